@@ -1,11 +1,11 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-const MESSAGES = 'protocol/lockkeeper/v1/lockkeeper.d.ts'
+const MESSAGES = 'src/protocol/lockkeeper/v1/lockkeeper.d.ts'
 const IMPORTED = /(?:from |import\()["'](\.[^"']+)["']/g
 
-/** Copies the declarations that these files need, themselves included, with their folders. */
-export function copyTypes(from: string, to: string, files: readonly string[]): void {
+/** Copies the declarations that `entry` needs, itself included, with their folders. */
+export function copyTypes(from: string, to: string, entry: string): void {
   const seen = new Set<string>()
   const copy = (file: string): void => {
     if (seen.has(file)) return
@@ -16,7 +16,7 @@ export function copyTypes(from: string, to: string, files: readonly string[]): v
     writeFileSync(join(to, file), kept.replace(/^\/\/# sourceMappingURL.*$/m, ''))
     for (const [, path] of kept.matchAll(IMPORTED)) copy(join(dirname(file), path!).replace(/\.js$/, '.d.ts'))
   }
-  for (const file of files) copy(file)
+  copy(entry)
 }
 
 /** The generated file begins with the messages. What follows, their encoding and the service, needs gRPC. */

@@ -46,7 +46,7 @@ describe('the package of the client', { timeout: 120_000 }, () => {
   it('is small, and installs nothing else', () => {
     assert.deepEqual(run('ls', 'node_modules').trim().split('\n'), ['lockkeeper-client'])
     const [kib] = run('du', '-sk', 'node_modules').split('\t')
-    assert.ok(Number(kib) < 5_000, `${kib} KiB`)
+    assert.ok(Number(kib) < 10_000, `${kib} KiB`)
   })
 
   it('works from ES modules and from CommonJS', async () => {

@@ -1,6 +1,7 @@
 import { Worker } from 'node:worker_threads'
 import type { ConnectOptions } from '../options.js'
 import type { BackgroundRenewerOwner, BackgroundRenewerThread } from '../ports.js'
+import { RENEWER_SCRIPT } from './background-renewer-script.js'
 import type { Heartbeat, RenewalConfig } from './renewal-config.js'
 
 export interface RenewerThreadData {
@@ -31,7 +32,8 @@ export function startBackgroundRenewer(
   let worker: Worker
   try {
     // The program's own flags (loaders, a debugger, --input-type) are not meant for this thread.
-    worker = new Worker(new URL('./background-renewer-worker.js', import.meta.url), {
+    worker = new Worker(RENEWER_SCRIPT, {
+      eval: typeof RENEWER_SCRIPT === 'string',
       workerData: {
         config,
         tls,

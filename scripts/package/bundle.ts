@@ -1,0 +1,78 @@
+import { isBuiltin } from 'node:module'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { entryPoints, own } from './manifest.js'
+
+const OPTIONS = {
+  platform: 'node',
+  target: 'node20.19',
+  minifySyntax: true,
+  legalComments: 'none',
+  logLevel: 'error',
+} satisfies BuildOptions
+
+/**
+ * Writes the entry points, with their libraries inside, to `esm/` and `cjs/` in `target`. They share what they have in
+ * common, so `instanceof` works across them. Resolves with the paths of the files that went in.
+ */
+export async function bundle(target: string): Promise<string[]> {
+  const { metafile } = await build({
+    ...OPTIONS,
+    entryPoints: entryPoints.map(({ name, file }) => ({ in: file, out: name })),
+    outdir: `${target}/esm`,
+    format: 'esm',
+    bundle: true,
+    splitting: true,
+    metafile: true,
+    external: Object.keys(own.peerDependencies),
+    plugins: [
+      importedBuiltins,
+      constants(/background-renewer-script\.js$/, { RENEWER_SCRIPT: await renewerSource() }),
+      constants(/src.platform.version\.js$/, { version: own.version }),
+    ],
+  })
+  // esbuild splits only ES modules, so these are converted one by one.
+  await build({
+    ...OPTIONS,
+    entryPoints: Object.keys(metafile.outputs),
+    outdir: `${target}/cjs`,
+    format: 'cjs',
+    supported: { 'dynamic-import': false },
+    logOverride: { 'empty-import-meta': 'error' },
+  })
+  return Object.keys(metafile.inputs)
+}
+
+async function renewerSource(): Promise<string> {
+  const { outputFiles } = await build({
+    ...OPTIONS,
+    entryPoints: ['dist/src/client/renewal/background-renewer-worker.js'],
+    format: 'cjs',
+    bundle: true,
+    minifyWhitespace: true,
+    write: false,
+  })
+  return outputFiles[0]!.text
+}
+
+/** Replaces a module that looks for a file next to itself: in the bundle of an application, there is none. */
+function constants(filter: RegExp, exports: Record<string, string>): Plugin {
+  return {
+    name: 'constants',
+    setup: ({ onLoad }) => onLoad({ filter }, () => ({ contents: JSON.stringify(exports), loader: 'json' })),
+  }
+}
+
+/** Turns `require('fs')` in libraries into an import. ES modules have no `require`, and bundlers can't follow `createRequire`. */
+const importedBuiltins: Plugin = {
+  name: 'imported-builtins',
+  setup: ({ onResolve, onLoad }) => {
+    onResolve({ filter: /^[^.]/ }, ({ path, kind }) =>
+      kind === 'require-call' && isBuiltin(path)
+        ? { path: path.replace(/^node:/, ''), namespace: 'builtin' }
+        : undefined,
+    )
+    onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
+      contents: `import builtin from 'node:${path}'; module.exports = builtin`,
+    }))
+  },
+}
