@@ -23,8 +23,9 @@ import {
   OpenSessionResponse,
   WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { NO_PORTS } from '../../src/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
-import { NO_PORTS, PLAIN_CLAIM, PLAIN_RELEASE } from './plain.js'
+import { PLAIN_CLAIM, PLAIN_RELEASE } from './plain.js'
 
 const ROOT: ClientIdentity = { ...ANONYMOUS, name: 'root', roles: ['admin'] }
 const ANN: ClientIdentity = { ...ANONYMOUS, name: 'ann' }

@@ -5,8 +5,9 @@ import { ANONYMOUS, type ClientIdentity } from '../../src/api/client-identity.js
 import { Service } from '../../src/api/service.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { NO_PORTS } from '../../src/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
-import { NO_PORTS, operation } from './plain.js'
+import { operation } from './plain.js'
 import { helloOf, newKey } from './raw-stream.js'
 
 const ANN: ClientIdentity = { ...ANONYMOUS, name: 'ann' }

@@ -3,9 +3,9 @@ import { describe, it } from 'node:test'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { Service } from '../../src/api/service.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
+import { NO_PORTS } from '../../src/simulated/serving.js'
 import { acquire, SHARED } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
-import { NO_PORTS } from './plain.js'
 
 const KEY = 7
 const CALLER = {

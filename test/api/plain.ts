@@ -26,14 +26,6 @@ export const PLAIN_CLAIM_STATE = wire.ClaimState.decode(NOTHING)
 /** A name that nobody uses. */
 export const PLAIN_NAME_STATE = wire.NameState.decode(NOTHING)
 
-/** A node without sockets. */
-export const NO_PORTS = () => ({
-  clientPort: undefined,
-  peerPort: undefined,
-  descriptorsMax: 0,
-  certificateExpiresMs: 0,
-})
-
 /** An operation of an Attach stream. */
 export function operation<N extends Operation['$case']>(
   name: N,

@@ -9,10 +9,10 @@ import {
   ListClaimsResponse,
   ListNamesResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { NO_PORTS } from '../../src/simulated/serving.js'
 import { acquire as claim, SHARED } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { anonymousCaller } from './anonymous-caller.js'
-import { NO_PORTS } from './plain.js'
 
 const NAMES = { prefix: '', after: '', pageSize: 0 }
 

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { Status } from '../../raft/index.js'
 import { Machine } from '../../src/machine/machine.js'
 import { Fencing, noteMember } from '../../src/membership/fencing.js'
-import { MemoryDisk } from '../suites/memory-disk.js'
+import { MemoryDisk } from '../../src/simulated/memory-disk.js'
 
 const OWN_DISK = 1
 

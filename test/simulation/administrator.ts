@@ -7,11 +7,11 @@ import {
   AccessVerb,
   type GetAccessPolicyResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type { ClientNetwork } from '../../src/simulated/client-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import type { Random } from '../../src/simulated/random.js'
 import { Actor } from './actor.js'
-import type { ClientNetwork } from './client-network.js'
 import type { History } from './history.js'
-import type { Process } from './process.js'
-import type { Random } from './random.js'
 
 export interface AdministratorParts {
   readonly process: Process

@@ -1,13 +1,13 @@
 import type { UnaryMethod } from '../../src/api/methods.js'
 import { RefusedError, UnreachableError } from '../../src/client/errors.js'
 import type { SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type { ClientNetwork } from '../../src/simulated/client-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import type { Random } from '../../src/simulated/random.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE, waiting } from '../api/plain.js'
 import { Actor } from './actor.js'
-import type { ClientNetwork } from './client-network.js'
 import type { History } from './history.js'
 import type { LogModel } from './log-model.js'
-import type { Process } from './process.js'
-import type { Random } from './random.js'
 
 export interface CallerParts {
   readonly process: Process

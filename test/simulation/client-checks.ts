@@ -2,11 +2,11 @@ import type { ReleaseOutcome } from '../../src/client/primitives/held.js'
 import type { Lock } from '../../src/client/primitives/lock.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { FrameObserver } from './client-network.js'
+import type { FrameObserver } from '../../src/simulated/client-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import type { SimulatedWorld } from '../../src/simulated/world.js'
 import type { History } from './history.js'
 import { type LoggedClaim, type LogModel, nameState } from './log-model.js'
-import type { Process } from './process.js'
-import type { World } from './world.js'
 
 interface Handle {
   readonly lock: Lock
@@ -22,7 +22,7 @@ interface ShownName {
 
 /** Compares what clients were sent, and what they assume, with the log at that moment: P5, P6, P8, P9. */
 export class ClientChecks implements FrameObserver {
-  readonly #world: World
+  readonly #world: SimulatedWorld
   readonly #log: LogModel
   readonly #history: History
   /** Handles that have not reported their end. */
@@ -33,7 +33,7 @@ export class ClientChecks implements FrameObserver {
   /** True time at which each session's newest acknowledged renewal was sent. */
   readonly #renewalSentMs = new Map<number, number>()
 
-  constructor(world: World, log: LogModel, history: History) {
+  constructor(world: SimulatedWorld, log: LogModel, history: History) {
     this.#world = world
     this.#log = log
     this.#history = history

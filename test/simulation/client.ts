@@ -2,17 +2,16 @@ import { connectWith } from '../../src/client/connect.js'
 import { ConnectError, LockkeeperError } from '../../src/client/errors.js'
 import type { Keeper } from '../../src/client/keeper.js'
 import type { ConnectOptions } from '../../src/client/options.js'
-import type { BackgroundRenewerOwner, BackgroundRenewerThread, Connector } from '../../src/client/ports.js'
+import type { Connector } from '../../src/client/ports.js'
 import type { Lock, LockOptions } from '../../src/client/primitives/lock.js'
-import { BackgroundRenewer } from '../../src/client/renewal/background-renewer.js'
-import type { RenewalConfig } from '../../src/client/renewal/renewal-config.js'
+import { backgroundRenewerIn } from '../../src/simulated/background-renewer.js'
+import type { ClientNetwork } from '../../src/simulated/client-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import type { Random } from '../../src/simulated/random.js'
 import type { ClientChecks } from './client-checks.js'
-import type { ClientNetwork } from './client-network.js'
 import type { History } from './history.js'
 import { KeeperWatcher } from './keeper-watcher.js'
 import type { LogModel } from './log-model.js'
-import type { Process } from './process.js'
-import type { Random } from './random.js'
 
 export interface ClientParts {
   readonly process: Process
@@ -167,8 +166,7 @@ export class Client {
       clock: process.clock,
       connector: network.connector(process),
       random: random.next,
-      startBackgroundRenewer: (config: RenewalConfig, owner: BackgroundRenewerOwner) =>
-        this.#startBackgroundRenewer(config, owner),
+      startBackgroundRenewer: backgroundRenewerIn(process, (thread) => this.#countedConnector(thread)),
     }
     try {
       this.#firstAddresses = addresses()
@@ -183,21 +181,15 @@ export class Client {
     }
   }
 
-  #startBackgroundRenewer(config: RenewalConfig, owner: BackgroundRenewerOwner): BackgroundRenewerThread {
-    const { process, network } = this.#parts
-    const thread = process.thread()
-    const connector = network.connector(thread)
-    const counted: Connector = {
+  #countedConnector(thread: Process): Connector {
+    const connector = this.#parts.network.connector(thread)
+    return {
       ...connector,
       call: (address, method, request, timeoutMs) => {
         this.counts.renewedInBackground++
         return connector.call(address, method, request, timeoutMs)
       },
     }
-    const renewer = new BackgroundRenewer({ clock: thread.clock, connector: counted }, config, () =>
-      process.take(() => owner.renewerReady()),
-    )
-    return { send: (heartbeat) => thread.take(() => renewer.heartbeat(heartbeat)), stop: () => thread.kill() }
   }
 
   async #something(keeper: Keeper): Promise<void> {

@@ -5,14 +5,21 @@ import { FencedOffError } from '../../src/membership/fencing.js'
 import { incarnationOf, numberOf } from '../../src/platform/member-id.js'
 import { CannotRejoinError } from '../../src/recovery/next-incarnation.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
-import type { Hello } from '../../src/transport/hello.js'
+import { addressOf, type ClientNetwork } from '../../src/simulated/client-network.js'
+import type { NodeTuning } from '../../src/simulated/create-node.js'
 import {
   type DiskChange,
   FullDiskError,
   type MemoryDisk,
   type MemoryDiskOptions,
-} from '../suites/memory-disk.js'
-import { addressOf, type ClientNetwork } from './client-network.js'
+} from '../../src/simulated/memory-disk.js'
+import { hostOf } from '../../src/simulated/peer-link.js'
+import type { PeerNetwork } from '../../src/simulated/peer-network.js'
+import { DRIFT_MAX, Process } from '../../src/simulated/process.js'
+import type { Random } from '../../src/simulated/random.js'
+import { peerAddressOf, type SimulatedTransport } from '../../src/simulated/simulated-transport.js'
+import type { SimulatedWorld } from '../../src/simulated/world.js'
+import type { Hello } from '../../src/transport/hello.js'
 import {
   copyOf,
   type DiskCopy,
@@ -25,19 +32,13 @@ import {
 } from './disk-loss.js'
 import type { History } from './history.js'
 import type { MachineChecks } from './machine-checks.js'
-import { type NodeTuning, type SimulatedNode, startNode } from './node.js'
+import { type SimulatedNode, startNode } from './node.js'
 import { NodeChecks } from './node-checks.js'
-import { hostOf } from './peer-link.js'
-import type { PeerNetwork } from './peer-network.js'
-import { DRIFT_MAX, Process } from './process.js'
-import type { Random } from './random.js'
 import { Repairs } from './repairs.js'
-import { peerAddressOf, type SimulatedTransport } from './simulated-transport.js'
 import type { CrashPoint, Effect, Site, SyncMs } from './site.js'
-import type { World } from './world.js'
 
 export interface ClusterParts {
-  readonly world: World
+  readonly world: SimulatedWorld
   readonly random: Random
   readonly history: History
   readonly peers: PeerNetwork

@@ -1,18 +1,18 @@
 import type { NodeId } from '../../raft/index.js'
+import type { ClientNetwork } from '../../src/simulated/client-network.js'
+import type { Paths, Weather } from '../../src/simulated/paths.js'
+import { hostOf, type WildNetwork } from '../../src/simulated/peer-link.js'
+import type { PeerNetwork } from '../../src/simulated/peer-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import type { Random } from '../../src/simulated/random.js'
+import type { SimulatedWorld } from '../../src/simulated/world.js'
 import type { Client } from './client.js'
-import type { ClientNetwork } from './client-network.js'
 import type { Cluster } from './cluster.js'
 import type { History } from './history.js'
-import type { Paths, Weather } from './paths.js'
-import { hostOf, type WildNetwork } from './peer-link.js'
-import type { PeerNetwork } from './peer-network.js'
-import type { Process } from './process.js'
-import type { Random } from './random.js'
 import type { Effect } from './site.js'
-import type { World } from './world.js'
 
 export interface FaultsParts {
-  readonly world: World
+  readonly world: SimulatedWorld
   readonly random: Random
   readonly history: History
   readonly cluster: Cluster

@@ -1,5 +1,5 @@
 import { createHash, type Hash } from 'node:crypto'
-import type { World } from './world.js'
+import type { SimulatedWorld } from '../../src/simulated/world.js'
 
 /** A promise that was broken, with the figures. */
 export interface Breach {
@@ -12,13 +12,13 @@ const LINES_PER_UPDATE = 256
 
 /** Everything that happened, as lines: hashed, so that two runs can be compared, and printed on demand. */
 export class History {
-  readonly #world: World
+  readonly #world: SimulatedWorld
   readonly #print: ((line: string) => void) | undefined
   readonly #hash: Hash = createHash('sha256')
   #lines: string[] = []
   #breach: Breach | undefined
 
-  constructor(world: World, print?: (line: string) => void) {
+  constructor(world: SimulatedWorld, print?: (line: string) => void) {
     this.#world = world
     this.#print = print
   }

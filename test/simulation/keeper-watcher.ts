@@ -1,9 +1,9 @@
 import { LockkeeperError } from '../../src/client/errors.js'
 import type { Keeper } from '../../src/client/keeper.js'
 import type { ChangeEvent, StateEvent } from '../../src/client/reading/watch.js'
+import type { Process } from '../../src/simulated/process.js'
 import type { History } from './history.js'
 import type { LogModel } from './log-model.js'
-import type { Process } from './process.js'
 
 export interface KeeperWatcherParts {
   readonly process: Process

@@ -1,29 +1,18 @@
 import { pino } from 'pino'
-import type { LogIndex, NodeId, NodeView, Output, RaftConfig, RaftNode } from '../../raft/index.js'
+import type { LogIndex, NodeId, NodeView, Output, RaftNode } from '../../raft/index.js'
 import type { Command, EntryCommands } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import type { ReadonlyMachine } from '../../src/machine/readonly-machine.js'
 import type { MembershipService } from '../../src/membership/membership.js'
-import { createNode, type Node, type NodePorts, type NodeSettings } from '../../src/node.js'
+import type { Node } from '../../src/node.js'
 import type { Logger } from '../../src/platform/logger.js'
 import type { AppliedEntry } from '../../src/replica/applier.js'
 import { decodeCommands } from '../../src/replica/payload.js'
 import type { Replica } from '../../src/replica/replica.js'
-import type { MemoryDisk } from '../suites/memory-disk.js'
+import { createSimulatedNode, type NodeEnvironment } from '../../src/simulated/create-node.js'
+import { hostOf } from '../../src/simulated/peer-link.js'
+import type { Process } from '../../src/simulated/process.js'
 import { observeReplica } from '../suites/observed-replica.js'
-import type { ClientNetwork } from './client-network.js'
-import { hostOf } from './peer-link.js'
-import type { Process } from './process.js'
-import type { Random } from './random.js'
-import { CLUSTER_ID, type SimulatedTransport } from './simulated-transport.js'
-
-/** Settings of the nodes, the same for all of a cluster. */
-export interface NodeTuning
-  extends Pick<NodeSettings, 'tickMs' | 'checkpointBytes' | 'applyBudget' | 'proposalLimits'> {
-  readonly raft: Omit<RaftConfig, 'id'>
-  /** Half of it is the reserve. */
-  readonly heapBytes: number
-}
 
 /** Observes the parts of a node. */
 export interface NodeObserver {
@@ -53,13 +42,7 @@ export interface LoggedError {
   readonly reason?: string
 }
 
-export interface SimulatedNodeParts extends Pick<NodeSettings, 'self' | 'nodes' | 'joins'> {
-  readonly process: Process
-  readonly disk: MemoryDisk
-  readonly transport: SimulatedTransport
-  readonly clients: ClientNetwork
-  readonly random: Random
-  readonly tuning: NodeTuning
+export interface SimulatedNodeParts extends Omit<NodeEnvironment, 'wallMs' | 'logger' | 'onFatal'> {
   readonly observer: NodeObserver
 }
 
@@ -115,22 +98,13 @@ export class SimulatedNode {
 }
 
 export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNode> {
-  const { self, nodes, joins, process, tuning, observer } = parts
-  const { heapBytes: _, ...tuned } = tuning
-  const node = await createNode(
-    {
-      ...tuned,
-      clusterId: CLUSTER_ID,
-      self,
-      nodes,
-      joins,
-      clientAddress: '',
-      // The clock does not advance during a simulated turn, so each turn does one step.
-      workBudgetMs: 0,
-      metricsPrefixes: [],
-    },
-    portsOf(parts),
-  )
+  const { self, process, observer } = parts
+  const node = await createSimulatedNode({
+    ...parts,
+    wallMs: () => WALL_MS + Math.floor(process.clock.nowMs()),
+    logger: loggerOf(self, observer),
+    onFatal: (error) => observer.fatal(self, error),
+  })
   const { raft, replica } = node.parts
   observeRaft(raft, observer)
   observeReplica(replica, (ofNode) => ({
@@ -155,43 +129,6 @@ export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNod
   observeDrain(node, parts)
   await node.start()
   return new SimulatedNode(self, process, node)
-}
-
-function portsOf(parts: SimulatedNodeParts): NodePorts {
-  const { self, process, disk, transport, clients, random, tuning, observer } = parts
-  const { clock } = process
-  const opened = disk.open()
-  return {
-    clock,
-    wallMs: () => WALL_MS + Math.floor(clock.nowMs()),
-    random: random.next,
-    disk: opened,
-    identity: opened.identity,
-    directoryCheck: { watch: () => () => undefined },
-    freeDiskBytes: async () => disk.freeBytes,
-    heap: new SimulatedHeap(tuning.heapBytes),
-    transport,
-    createApi: (frontEnd) => clients.apiOf(hostOf(self), process, frontEnd),
-    logger: loggerOf(self, observer),
-    onFatal: (error) => observer.fatal(self, error),
-  }
-}
-
-/** Reports how much the state of the node takes; everything else is free. */
-class SimulatedHeap {
-  #heldBytes: () => number = () => 0
-
-  constructor(readonly limitBytes: number) {}
-
-  get freeBytes(): number {
-    return Math.max(0, this.limitBytes - this.#heldBytes())
-  }
-
-  start(heldBytes: () => number): void {
-    this.#heldBytes = heldBytes
-  }
-
-  stop(): void {}
 }
 
 function loggerOf(self: NodeId, observer: NodeObserver): Logger {

@@ -2,19 +2,19 @@ import { membersOf, NOBODY, type NodeId } from '../../raft/index.js'
 import { ChangeRefused } from '../../src/membership/change-refused.js'
 import type { MemberList, MembershipService } from '../../src/membership/membership.js'
 import { incarnationOf } from '../../src/platform/member-id.js'
+import { addressOf } from '../../src/simulated/client-network.js'
+import type { Random } from '../../src/simulated/random.js'
+import { peerAddressOf } from '../../src/simulated/simulated-transport.js'
+import type { SimulatedWorld } from '../../src/simulated/world.js'
 import { Actor } from './actor.js'
-import { addressOf } from './client-network.js'
 import type { Cluster } from './cluster.js'
 import type { DiskCopy } from './disk-loss.js'
 import type { History } from './history.js'
-import type { Random } from './random.js'
 import type { Scenario } from './scenario.js'
-import { peerAddressOf } from './simulated-transport.js'
-import type { World } from './world.js'
 
 export interface OperatorParts {
   readonly name: string
-  readonly world: World
+  readonly world: SimulatedWorld
   readonly random: Random
   readonly history: History
   readonly cluster: Cluster

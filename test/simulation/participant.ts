@@ -9,14 +9,14 @@ import {
   type ReleaseRequest,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../src/protocol/operations.js'
+import type { ClientNetwork } from '../../src/simulated/client-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import type { Random } from '../../src/simulated/random.js'
 import { operation, PLAIN_CLAIM } from '../api/plain.js'
 import { Actor } from './actor.js'
 import type { ClientChecks } from './client-checks.js'
-import type { ClientNetwork } from './client-network.js'
 import type { History } from './history.js'
 import type { LoggedClaim, LogModel } from './log-model.js'
-import type { Process } from './process.js'
-import type { Random } from './random.js'
 import { SessionOver, type WireResult, WireSession } from './wire-session.js'
 
 export interface ParticipantParts {

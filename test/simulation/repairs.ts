@@ -5,9 +5,9 @@ import type { LeaderView } from '../../src/client/reading/operator.js'
 import { numberOf } from '../../src/platform/member-id.js'
 import { nextIncarnationOf } from '../../src/recovery/next-incarnation.js'
 import { Rejoin } from '../../src/recovery/rejoin.js'
-import { addressOf, type ClientNetwork } from './client-network.js'
-import type { Process } from './process.js'
-import { CLUSTER_ID, peerAddressOf } from './simulated-transport.js'
+import { addressOf, type ClientNetwork } from '../../src/simulated/client-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import { CLUSTER_ID, peerAddressOf } from '../../src/simulated/simulated-transport.js'
 
 export interface RepairsParts {
   readonly network: ClientNetwork

@@ -1,9 +1,9 @@
 import { RAFT_DEFAULTS } from '../../raft/index.js'
 import { PROPOSAL_LIMITS, type ProposalLimits } from '../../src/proposals/proposals.js'
-import type { NodeTuning } from './node.js'
-import type { Weather } from './paths.js'
-import type { WildNetwork } from './peer-link.js'
-import type { Random } from './random.js'
+import type { NodeTuning } from '../../src/simulated/create-node.js'
+import type { Weather } from '../../src/simulated/paths.js'
+import type { WildNetwork } from '../../src/simulated/peer-link.js'
+import type { Random } from '../../src/simulated/random.js'
 import type { SyncMs } from './site.js'
 
 /** The cluster, clients and surroundings of a seed, without faults. */

@@ -3,14 +3,19 @@ import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
-import { MemoryDisk, type MemoryDiskOptions } from '../suites/memory-disk.js'
+import { addressOf, ClientNetwork } from '../../src/simulated/client-network.js'
+import { MemoryDisk, type MemoryDiskOptions } from '../../src/simulated/memory-disk.js'
+import { Paths, type Weather } from '../../src/simulated/paths.js'
+import { PeerNetwork } from '../../src/simulated/peer-network.js'
+import { DRIFT_MAX, Process } from '../../src/simulated/process.js'
+import { Random } from '../../src/simulated/random.js'
+import { SimulatedWorld } from '../../src/simulated/world.js'
 import { wholeMachine } from '../suites/whole-machine.js'
 import { AccessChecks } from './access-checks.js'
 import { Administrator } from './administrator.js'
 import { UnaryCaller } from './caller.js'
 import { Client, drawOptions } from './client.js'
 import { ClientChecks } from './client-checks.js'
-import { addressOf, ClientNetwork } from './client-network.js'
 import { Cluster } from './cluster.js'
 import { Faults } from './faults.js'
 import { type Breach, History } from './history.js'
@@ -30,13 +35,8 @@ import type { SimulatedNode } from './node.js'
 import { Observer } from './observer.js'
 import { type ClusterOperator, startOperators } from './operator.js'
 import { Participant } from './participant.js'
-import { Paths, type Weather } from './paths.js'
-import { PeerNetwork } from './peer-network.js'
-import { DRIFT_MAX, Process } from './process.js'
-import { Random } from './random.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { PARTICIPANTS_NAMES, story } from './stories.js'
-import { World } from './world.js'
 
 /** Where a test may inject a defect, to see that it is detected. */
 export interface Seams {
@@ -95,7 +95,7 @@ export class Simulation {
   readonly #options: SimulationOptions
   readonly #seams: Seams
   readonly #random: Random
-  readonly #world = new World()
+  readonly #world = new SimulatedWorld()
   readonly #history: History
   readonly #paths = new Paths()
   readonly #log: LogModel

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../raft/index.js'
-import type { DiskChange, MemoryDisk } from '../suites/memory-disk.js'
+import type { DiskChange, MemoryDisk } from '../../src/simulated/memory-disk.js'
+import type { Process } from '../../src/simulated/process.js'
 import type { DiskLoss } from './disk-loss.js'
 import type { SimulatedNode } from './node.js'
-import type { Process } from './process.js'
 
 /** The state of the leader when it made an entry. */
 export interface Stamp {

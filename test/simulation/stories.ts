@@ -1,7 +1,7 @@
 import { ClaimMode } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type { Random } from '../../src/simulated/random.js'
 import { operation, waiting } from '../api/plain.js'
 import type { ClaimFields, GrantedClaim, Participant } from './participant.js'
-import type { Random } from './random.js'
 
 type Story = (participant: Participant) => Promise<void>
 

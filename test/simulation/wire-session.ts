@@ -9,11 +9,11 @@ import {
   RefusalCode,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../src/protocol/operations.js'
+import type { ClientNetwork } from '../../src/simulated/client-network.js'
+import type { Process } from '../../src/simulated/process.js'
+import type { Random } from '../../src/simulated/random.js'
 import { operation } from '../api/plain.js'
-import type { ClientNetwork } from './client-network.js'
 import type { History } from './history.js'
-import type { Process } from './process.js'
-import type { Random } from './random.js'
 
 export type WireResult = NonNullable<NumberedReply['result']>
 

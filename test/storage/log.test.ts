@@ -9,6 +9,7 @@ import { Level } from 'level'
 import type { Entry } from '../../raft/index.js'
 import { DamagedLogError, FailedDiskError } from '../../src/replica/ports/disk-errors.js'
 import type { LogStore, RecoveredLog } from '../../src/replica/ports/log-store.js'
+import { MemoryDisk } from '../../src/simulated/memory-disk.js'
 import {
   ForeignDataError,
   LockedDirectoryError,
@@ -17,7 +18,6 @@ import {
 import { encodeEntry, encodeHardState } from '../../src/storage/log/format.js'
 import { type Identity, openLevelLog } from '../../src/storage/log/index.js'
 import { entry, logStoreSuite, plain, run, startAt, write } from '../suites/log-store-suite.js'
-import { MemoryDisk } from '../suites/memory-disk.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }
 

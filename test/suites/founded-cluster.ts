@@ -1,8 +1,8 @@
 import type { NodeId } from '../../raft/index.js'
 import { Machine } from '../../src/machine/machine.js'
 import { encodeChange } from '../../src/replica/record-codec.js'
+import type { MemoryDisk } from '../../src/simulated/memory-disk.js'
 import { writeCheckpoint } from './checkpoint.js'
-import type { MemoryDisk } from './memory-disk.js'
 
 const FOUNDING_ID = 7
 

@@ -1,5 +1,5 @@
 import type { Random } from './random.js'
-import type { World } from './world.js'
+import type { SimulatedWorld } from './world.js'
 
 /** Which hosts can send packets to each other, one direction at a time. Hosts are identified by name. */
 export class Paths {
@@ -76,7 +76,7 @@ export class Channel {
   #closed = false
 
   constructor(
-    readonly world: World,
+    readonly world: SimulatedWorld,
     readonly random: Random,
     readonly paths: Paths,
     readonly weather: Weather,

@@ -1,18 +1,18 @@
-import type { ConnectedClient } from '../../src/api/caller.js'
-import type { ClientIdentity } from '../../src/api/client-identity.js'
-import type { RefusalError } from '../../src/api/refusal.js'
-import type { Service } from '../../src/api/service.js'
-import { UnreachableError } from '../../src/client/errors.js'
-import type { Problem } from '../../src/client/ports.js'
-import { WatchRequest, WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { AccessChecks } from './access-checks.js'
+import type { ConnectedClient } from '../api/caller.js'
+import type { ClientIdentity } from '../api/client-identity.js'
+import type { RefusalError } from '../api/refusal.js'
+import type { Service } from '../api/service.js'
+import { UnreachableError } from '../client/errors.js'
+import type { Problem } from '../client/ports.js'
+import { WatchRequest, WatchResponse } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Channel } from './paths.js'
 import type { Process } from './process.js'
+import type { CallObserver } from './serving.js'
 
 export interface WatchConnectionParts {
   readonly client: Process
   readonly principal: ClientIdentity
-  readonly access: AccessChecks
+  readonly access: CallObserver
   /** The host that is called. */
   readonly node: string
   /** Undefined while no node runs there. */

@@ -1,11 +1,11 @@
 import { assert, type Entry, type HardState, type LogStart, NOBODY, type Write } from '../../raft/index.js'
-import type { IdentityFacts, IdentityStore } from '../../src/replica/ports/identity-store.js'
-import type { LogStore, RecoveredLog } from '../../src/replica/ports/log-store.js'
-import type { NodeDisk, RecoveredDisk } from '../../src/replica/ports/node-disk.js'
-import type { Staging } from '../../src/replica/ports/snapshot.js'
-import type { StateRecord } from '../../src/replica/ports/state-record.js'
-import { LogTermIndex } from '../../src/storage/log/log-term-index.js'
-import { checkConsistency } from '../../src/storage/node-disk/consistency-check.js'
+import type { IdentityFacts, IdentityStore } from '../replica/ports/identity-store.js'
+import type { LogStore, RecoveredLog } from '../replica/ports/log-store.js'
+import type { NodeDisk, RecoveredDisk } from '../replica/ports/node-disk.js'
+import type { Staging } from '../replica/ports/snapshot.js'
+import type { StateRecord } from '../replica/ports/state-record.js'
+import { LogTermIndex } from '../storage/log/log-term-index.js'
+import { checkConsistency } from '../storage/node-disk/consistency-check.js'
 import { type MemoryCheckpoint, MemoryRecordStore, MemoryStaging } from './memory-records.js'
 
 /** What a sync is for. */

@@ -1,9 +1,9 @@
 import type { LogIndex, NodeId } from '../../raft/index.js'
-import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
-import type { NodePorts } from '../../src/node.js'
-import type { Timer } from '../../src/platform/clock.js'
-import type { PeerItem } from '../../src/replica/ports/transport.js'
-import { decodeItemsFrom } from '../../src/transport/codec.js'
+import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
+import type { NodePorts } from '../node.js'
+import type { Timer } from '../platform/clock.js'
+import type { PeerItem } from '../replica/ports/transport.js'
+import { decodeItemsFrom } from '../transport/codec.js'
 import {
   decodeHello,
   EMPTY_PEER_DIRECTORY,
@@ -13,9 +13,9 @@ import {
   type PeerDirectory,
   refusal,
   rollback,
-} from '../../src/transport/hello.js'
-import type { PeerHandlers } from '../../src/transport/index.js'
-import { CLOSE_NOTICE_MS } from '../../src/transport/limits.js'
+} from '../transport/hello.js'
+import type { PeerHandlers } from '../transport/index.js'
+import { CLOSE_NOTICE_MS } from '../transport/limits.js'
 import { hostOf, type PeerEndpoint, type PeerNetworkOptions, SimulatedPeerLink } from './peer-link.js'
 import type { Process } from './process.js'
 

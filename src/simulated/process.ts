@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../src/platform/clock.js'
+import type { Clock, Timer } from '../platform/clock.js'
 import type { Random } from './random.js'
-import type { World } from './world.js'
+import type { SimulatedWorld } from './world.js'
 
 /** By how much the clocks of two machines may differ in rate; real oscillators do by 0.02 %. */
 export const DRIFT_MAX = 0.005
@@ -19,7 +19,7 @@ export interface ProcessOptions {
  */
 export class Process {
   readonly clock: Clock
-  readonly #world: World
+  readonly #world: SimulatedWorld
   readonly #random: Random
   readonly #options: ProcessOptions
   readonly #originMs: number
@@ -33,7 +33,7 @@ export class Process {
   readonly #threads: Process[] = []
 
   constructor(
-    world: World,
+    world: SimulatedWorld,
     readonly name: string,
     random: Random,
     options: ProcessOptions,

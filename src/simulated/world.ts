@@ -1,4 +1,4 @@
-import type { Timer } from '../../src/platform/clock.js'
+import type { Timer } from '../platform/clock.js'
 
 interface Planned {
   readonly atMs: number
@@ -11,10 +11,10 @@ interface Planned {
 const BATCH = 512
 
 /**
- * True time, which no process of the simulation can see, and everything that is planned. Not a `FakeClock`: many
+ * True time, which no process of the simulation can see, and everything that is planned. Many
  * processes share it, each with a clock that drifts, and one run has a million events.
  */
-export class World {
+export class SimulatedWorld {
   #nowMs = 0
   #order = 0
   readonly #heap: Planned[] = []

@@ -1,36 +1,30 @@
 import type { NodeId } from '../../raft/index.js'
-import type { AttachedStream } from '../../src/api/attached-stream.js'
-import type { ConnectedClient } from '../../src/api/caller.js'
-import type { ClientIdentity } from '../../src/api/client-identity.js'
-import type { FrontEnd } from '../../src/api/front-end.js'
-import type { UnaryMethod } from '../../src/api/methods.js'
-import { Service } from '../../src/api/service.js'
-import { UnreachableError } from '../../src/client/errors.js'
-import type { Connector, Link, LinkHandlers, Problem, ReadMethod, Reads } from '../../src/client/ports.js'
-import type { NodePorts } from '../../src/node.js'
-import type { Timer } from '../../src/platform/clock.js'
-import {
-  AttachRequest,
-  AttachResponse,
-  LockkeeperService,
-} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { NO_PORTS } from '../api/plain.js'
-import type { AccessChecks } from './access-checks.js'
+import type { AttachedStream } from '../api/attached-stream.js'
+import type { ConnectedClient } from '../api/caller.js'
+import type { ClientIdentity } from '../api/client-identity.js'
+import type { FrontEnd } from '../api/front-end.js'
+import type { UnaryMethod } from '../api/methods.js'
+import { Service } from '../api/service.js'
+import { UnreachableError } from '../client/errors.js'
+import type { Connector, Link, LinkHandlers, Problem, ReadMethod, Reads } from '../client/ports.js'
+import type { NodePorts } from '../node.js'
+import type { Timer } from '../platform/clock.js'
+import { AttachRequest, AttachResponse, LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { Channel, type Paths, type Weather } from './paths.js'
 import { hostOf } from './peer-link.js'
 import type { Process } from './process.js'
 import type { Random } from './random.js'
-import { type Serving, toProblem } from './serving.js'
+import { type CallObserver, NO_PORTS, type Serving, toProblem } from './serving.js'
 import { WatchConnection } from './watch-connection.js'
-import type { World } from './world.js'
+import type { SimulatedWorld } from './world.js'
 
 export interface ClientNetworkOptions {
-  readonly world: World
+  readonly world: SimulatedWorld
   readonly random: Random
   readonly paths: Paths
   readonly weather: Weather
   readonly observer: FrameObserver
-  readonly access: AccessChecks
+  readonly access: CallObserver
   /** What the credential of a client says. */
   readonly identityOf: (client: string) => ClientIdentity
 }

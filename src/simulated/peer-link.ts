@@ -1,17 +1,17 @@
 import type { NodeId } from '../../raft/index.js'
-import type { Timer } from '../../src/platform/clock.js'
-import { numberOf } from '../../src/platform/member-id.js'
-import type { PeerItem } from '../../src/replica/ports/transport.js'
-import { encodeItems } from '../../src/transport/codec.js'
-import type { HelloRefusal } from '../../src/transport/hello.js'
-import type { PeerHandlers } from '../../src/transport/index.js'
+import type { Timer } from '../platform/clock.js'
+import { numberOf } from '../platform/member-id.js'
+import type { PeerItem } from '../replica/ports/transport.js'
+import { encodeItems } from '../transport/codec.js'
+import type { HelloRefusal } from '../transport/hello.js'
+import type { PeerHandlers } from '../transport/index.js'
 import { Channel, latencyMs, type Paths, type Weather } from './paths.js'
 import type { Process } from './process.js'
 import type { Random } from './random.js'
-import type { World } from './world.js'
+import type { SimulatedWorld } from './world.js'
 
 export interface PeerNetworkOptions {
-  readonly world: World
+  readonly world: SimulatedWorld
   readonly random: Random
   readonly paths: Paths
   readonly weather: Weather

@@ -1,21 +1,16 @@
 import { assert, type LogStart } from '../../raft/index.js'
-import type { CheckpointDraft, RecordStore } from '../../src/replica/ports/record-store.js'
+import type { CheckpointDraft, RecordStore } from '../replica/ports/record-store.js'
 import {
   NoSuchChunkError,
   type SnapshotChunk,
   type SnapshotSource,
   type Staging,
-} from '../../src/replica/ports/snapshot.js'
-import type { StateRecord } from '../../src/replica/ports/state-record.js'
-import {
-  ChunkBuilder,
-  ChunkReader,
-  lastChunk,
-  type SnapshotRow,
-} from '../../src/storage/checkpoints/chunks.js'
-import { decodeRecord, encodeRecord } from '../../src/storage/checkpoints/format.js'
-import { NO_RECORDS, plus } from '../../src/storage/checkpoints/totals.js'
-import { checksumOf } from '../../src/storage/leveldb/checksum.js'
+} from '../replica/ports/snapshot.js'
+import type { StateRecord } from '../replica/ports/state-record.js'
+import { ChunkBuilder, ChunkReader, lastChunk, type SnapshotRow } from '../storage/checkpoints/chunks.js'
+import { decodeRecord, encodeRecord } from '../storage/checkpoints/format.js'
+import { NO_RECORDS, plus } from '../storage/checkpoints/totals.js'
+import { checksumOf } from '../storage/leveldb/checksum.js'
 
 export interface MemoryCheckpoint {
   readonly start: LogStart
