@@ -2,19 +2,27 @@ import { getRandomValues } from 'node:crypto'
 import { hostname } from 'node:os'
 import { basename } from 'node:path'
 import type { Clock } from '../platform/clock.js'
+import { bootTimeMs } from './boot-time.js'
 
-const TIMEOUT_MS_MAX = 2 ** 31 - 1
+/** Node's timers stop while the machine is suspended. Longer ones look at the clock this often. */
+const TIMER_MS_MAX = 1_000
 const MANTISSA = 2 ** 53
 
-/**
- * CLOCK_MONOTONIC on Linux: it counts on through SIGSTOP, but not while the whole machine sleeps. A holder on a laptop that was closed is
- * notified by the cluster; until then its token protects the resource (P6 covers a stopped process by fencing).
- */
+/** Continues while the process is stopped, and while the machine is suspended. */
 export const processClock: Clock = {
-  // One origin for the whole process. That of `performance.now()` is, by its standard, each thread's own.
-  nowMs: () => Number(process.hrtime.bigint()) / 1e6,
+  nowMs: bootTimeMs,
   after(delayMs, action) {
-    const timer = setTimeout(action, Math.min(Math.ceil(delayMs), TIMEOUT_MS_MAX))
+    const atMs = bootTimeMs() + delayMs
+    let timer: NodeJS.Timeout
+    const wait = (leftMs: number): void => {
+      timer = leftMs > TIMER_MS_MAX ? setTimeout(check, TIMER_MS_MAX) : setTimeout(action, Math.ceil(leftMs))
+    }
+    const check = (): void => {
+      const leftMs = atMs - bootTimeMs()
+      if (leftMs > 0) wait(leftMs)
+      else action()
+    }
+    wait(delayMs)
     return { cancel: () => clearTimeout(timer) }
   },
   soon: (action) => {
