@@ -87,7 +87,7 @@ function connectTranslated(
 ): Promise<Keeper> {
   const connector = new TranslatingConnector(translation)
   return connectWith(
-    { clock: processClock, random: secureRandom, connector, startBackgroundRenewer },
+    { clock: processClock, wallMs: Date.now, random: secureRandom, connector, startBackgroundRenewer },
     addresses,
     options,
   )

@@ -1,5 +1,6 @@
 import { Keeper } from './keeper.js'
-import { type ConnectOptions, toAddresses, toSettings } from './options.js'
+import { assertKnown } from './known-options.js'
+import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { startBackgroundRenewer } from './renewal/background-renewer-thread.js'
 import { GrpcConnector } from './session/grpc-connector.js'
@@ -13,18 +14,23 @@ import { processClock, processLabel, secureRandom } from './system.js'
  * Rejects with a `ConnectError` that says what was tried when no node could be used within `connectTimeoutMs`; with a `RefusedError` when
  * the cluster refuses the session; with the reason of `signal`.
  */
-export function connect(
+export async function connect(
   addresses: string | readonly string[],
   options: ConnectOptions = {},
 ): Promise<Keeper> {
-  const { tls, token } = options
-  const ports: Ports = {
+  assertKnown(options, CONNECT_OPTIONS)
+  return await connectWith(processPorts(options), addresses, { label: processLabel(), ...options })
+}
+
+/** The real clocks, network and threads. Throws a `CredentialsError`. */
+export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token'>): Ports {
+  return {
     clock: processClock,
-    connector: new GrpcConnector(tls, token),
+    wallMs: () => Date.now(),
+    connector: new GrpcConnector(options.tls, options.token),
     random: secureRandom,
     startBackgroundRenewer: (config, owner) => startBackgroundRenewer(config, owner, options),
   }
-  return connectWith(ports, addresses, { label: processLabel(), ...options })
 }
 
 /** The same with other ports, as in a simulation. The connector is closed with the keeper, or when connecting fails. */

@@ -33,6 +33,7 @@ export {
   UnreachableError,
 } from './errors.js'
 export type { AcquireEvent, Keeper, SessionInfo } from './keeper.js'
+export { assertHeld, type CurrentLock, currentLock, runInLockContext } from './lock-context.js'
 export type { ConnectOptions } from './options.js'
 export type {
   BackgroundRenewerOwner,

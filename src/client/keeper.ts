@@ -1,5 +1,8 @@
+import { setMaxListeners } from 'node:events'
 import type { SessionState } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import { KeeperClosedError, type LockkeeperError, LockLostError } from './errors.js'
+import { KeeperClosedError, type LockkeeperError, LockLostError, RefusedError } from './errors.js'
+import { assertKnown } from './known-options.js'
+import { runInLockContext } from './lock-context.js'
 import type { ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { type AcquireOutcome, acquire, heldOf } from './primitives/acquire.js'
@@ -17,7 +20,7 @@ import {
   type SuspendOptions,
   suspend,
 } from './primitives/interventions.js'
-import { HeldLock, type Lock, type LockOptions, toLockRequest } from './primitives/lock.js'
+import { HeldLock, LOCK_OPTIONS, type Lock, type LockOptions, toLockRequest } from './primitives/lock.js'
 import { type OnceOptions, once } from './primitives/once.js'
 import { Schedule, type ScheduledRun, type ScheduleOptions } from './primitives/schedule.js'
 import { Semaphore, type SemaphoreOptions } from './primitives/semaphore.js'
@@ -36,7 +39,7 @@ export interface SessionInfo {
   readonly state: 'held' | 'unsure' | 'lost'
   readonly ttlMs: number
   /** Until `lost`, unless a renewal is acknowledged; in ms. */
-  readonly expiresInMs: number
+  readonly remainingMs: number
   /** The node it is attached to, if any. */
   readonly nodeId: number | undefined
   readonly address: string | undefined
@@ -73,6 +76,7 @@ export class Keeper implements AsyncDisposable {
   readonly #context: ClientContext
   readonly #lossListeners = new Set<(error: LockkeeperError) => void>()
   readonly #acquireListeners = new Set<(event: AcquireEvent) => void>()
+  readonly #closed = new AbortController()
   #session: ClientSession
   #closing: Promise<void> | undefined
 
@@ -84,8 +88,12 @@ export class Keeper implements AsyncDisposable {
     const { connectTimeoutMs } = settings
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, () => this.#session.address)
     this.#watcher = new Watcher(ports, this.#route, connectTimeoutMs, () => this.#session.address)
+    // Each schedule listens to it.
+    setMaxListeners(0, this.#closed.signal)
     this.#context = {
       clock: ports.clock,
+      wallMs: ports.wallMs,
+      closed: this.#closed.signal,
       random: ports.random,
       acquire: (Handle, request, waiting) => {
         request.traceParent = settings.traceParent?.() ?? ''
@@ -106,8 +114,8 @@ export class Keeper implements AsyncDisposable {
   get session(): SessionInfo {
     const { id, ttlMs, nodeId, address } = this.#session
     const state = this.#session.leaseState()
-    const expiresInMs = state === 'lost' ? 0 : Math.max(0, this.#session.deadlineInMs)
-    return { id, state, ttlMs, expiresInMs, nodeId, address }
+    const remainingMs = state === 'lost' ? 0 : Math.max(0, this.#session.deadlineInMs)
+    return { id, state, ttlMs, remainingMs, nodeId, address }
   }
 
   /**
@@ -131,6 +139,19 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
+   * Resolves with `null` if the lock is taken: now, or still after `waitMs`. Otherwise it is like `lock()`; in particular, it rejects
+   * if the cluster does not reply.
+   */
+  async tryLock(
+    names: string | readonly string[],
+    options: Omit<LockOptions, 'ifAvailable'> = {},
+  ): Promise<Lock | null> {
+    const request = toLockRequest(names, options)
+    request.ifAvailable = request.waitMs === 0
+    return heldOf(await this.#context.acquire(HeldLock, request, { ...options, ifAvailable: true }))
+  }
+
+  /**
    * Runs `work` while holding the lock, and releases it. Rejects with what `work` throws; else with a `LockLostError`
    * if the lock was lost before its release was confirmed: part of the work may then have run next to another holder's.
    */
@@ -147,10 +168,16 @@ export class Keeper implements AsyncDisposable {
   ): Promise<T> {
     const [options, work] =
       typeof optionsOrWork === 'function' ? [{}, optionsOrWork] : [optionsOrWork, maybeWork!]
+    assertKnown(options, LOCK_OPTIONS)
+    if ((options as LockOptions).ifAvailable)
+      throw new RefusedError(
+        'INVALID',
+        'withLock() does not take ifAvailable; give waitMs: 0, or use tryLock()',
+      )
     const lock = await this.lock(names, { ...options, ifAvailable: false })
     let result: T
     try {
-      result = await work(lock)
+      result = await runInLockContext(lock, work)
     } catch (error) {
       // The first error is the one to report. If the release fails as well, the claim ends with the session.
       await lock.release().catch(() => undefined)
@@ -190,7 +217,7 @@ export class Keeper implements AsyncDisposable {
     return once(this.#context, key, work, options)
   }
 
-  /** Runs `work` once per period across all hosts with the same schedule: see `Schedule`. */
+  /** Runs `work` once per period, or at each time of a cron expression, across all hosts with the same schedule: see `Schedule`. */
   schedule(name: string, options: ScheduleOptions, work: (run: ScheduledRun) => unknown): Schedule {
     return new Schedule(this.#context, name, options, work)
   }
@@ -211,6 +238,7 @@ export class Keeper implements AsyncDisposable {
 
   /** The names in use that begin with `prefix`, in order. Each page is linearizable; `pageSize` 0 is the server's. */
   list(prefix = '', options: { readonly pageSize?: number } = {}): AsyncGenerator<NameInfo, void, undefined> {
+    assertKnown(options, { pageSize: true })
     return this.#reader.list(prefix, options.pageSize ?? 0)
   }
 
@@ -280,7 +308,10 @@ export class Keeper implements AsyncDisposable {
   async #close(): Promise<void> {
     this.#reader.close()
     this.#watcher.close()
-    await this.#session.close()
+    const closing = this.#session.close()
+    // Afterwards, so that waits end with the session instead of being cancelled one by one.
+    this.#closed.abort(new KeeperClosedError())
+    await closing
     this.#ports.connector.close()
   }
 

@@ -54,7 +54,7 @@ export function instrument(
     unit: 's',
     description: 'How long the session and its locks last without another renewal.',
   })
-  const observe = (result: ObservableResult): void => result.observe(keeper.session.expiresInMs / 1_000)
+  const observe = (result: ObservableResult): void => result.observe(keeper.session.remainingMs / 1_000)
   margin.addCallback(observe)
 
   const follow = ({ names, held }: AcquireEvent): void => {

@@ -1,5 +1,6 @@
 import { type Duration, parseDuration } from './durations.js'
 import { RefusedError } from './errors.js'
+import { assertKnown } from './known-options.js'
 
 /** A token, or a function that is asked for one for each call. */
 export type BearerToken = string | (() => string | Promise<string>)
@@ -44,6 +45,18 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal
 }
 
+export const CONNECT_OPTIONS = {
+  ttlMs: true,
+  tls: true,
+  token: true,
+  label: true,
+  connectTimeoutMs: true,
+  lostMarginMs: true,
+  maxStallMs: true,
+  traceParent: true,
+  signal: true,
+} as const
+
 export interface ConnectSettings {
   readonly ttlMs: number
   readonly label: string
@@ -53,8 +66,9 @@ export interface ConnectSettings {
   readonly traceParent: (() => string | undefined) | undefined
 }
 
-/** @throws RefusedError `INVALID` for a number that makes no sense */
+/** @throws RefusedError `INVALID` for an unknown option, or a number that makes no sense */
 export function toSettings(options: ConnectOptions): ConnectSettings {
+  assertKnown(options, CONNECT_OPTIONS)
   const {
     ttlMs = 10_000,
     label = '',

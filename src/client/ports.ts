@@ -40,6 +40,8 @@ import type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
 export interface Ports {
   /** The same milliseconds in all threads. */
   readonly clock: Clock
+  /** Milliseconds since 1970. Only cron schedules depend on it. */
+  readonly wallMs: () => number
   readonly connector: Connector
   /** At least 0, less than 1. Also makes the session's key, so it should not be guessable. */
   readonly random: () => number

@@ -52,10 +52,10 @@ class FakeLock {
   constructor(clock: FakeClock) {
     this.#clock = clock
     this.#lease = new Lease(clock.nowMs(), TTL_MS, lostMarginMs(TTL_MS))
-    clock.after(this.expiresInMs, () => this.lose())
+    clock.after(this.remainingMs, () => this.lose())
   }
 
-  get expiresInMs(): number {
+  get remainingMs(): number {
     return this.signal.aborted ? 0 : Math.max(0, this.#lease.deadlineMs - this.#clock.nowMs())
   }
 

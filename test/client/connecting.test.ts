@@ -67,7 +67,7 @@ describe('connecting', () => {
     assert.deepEqual(world.link.hello.session, world.links[0]?.hello.session)
     assert.equal(world.link.hello.session?.id, 0)
     world.link.welcome(led(2))
-    assert.equal((await connecting).session.expiresInMs, 9_000 - 450 - 2_000)
+    assert.equal((await connecting).session.remainingMs, 9_000 - 450 - 2_000)
   })
 
   it('takes a new key when the session of the old one may expire soon', async () => {

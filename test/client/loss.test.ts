@@ -52,7 +52,7 @@ describe('the holder knows first (P6, fault 51)', () => {
     assert.equal(lock.state, 'unsure')
     world.links[0]!.renewed() // sent at 3,000
     assert.equal(lock.state, 'held')
-    assert.equal(lock.expiresInMs, 3_000 + 9_000 - MARGIN_MS - 8_000)
+    assert.equal(lock.remainingMs, 3_000 + 9_000 - MARGIN_MS - 8_000)
   })
 
   it('is lost as soon as the state is read after a freeze, though no timer has run', async () => {
@@ -64,7 +64,7 @@ describe('the holder knows first (P6, fault 51)', () => {
     assert.throws(() => lock.assertHeld(), LockLostError)
     assert.equal(lock.state, 'lost')
     assert.ok(signal.aborted)
-    assert.equal(lock.expiresInMs, 0)
+    assert.equal(lock.remainingMs, 0)
   })
 
   it('is not revived by an acknowledgement that waited in the socket during a freeze', async () => {

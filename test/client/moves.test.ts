@@ -86,7 +86,7 @@ describe('preferring the leader (fault 52)', () => {
     assert.equal(world.links.length, 2)
     const sentMs = world.clock.nowMs()
     world.link.welcome(led(2))
-    assert.equal(keeper.session.expiresInMs, sentMs + 9_000 - 450 - world.clock.nowMs() - 500)
+    assert.equal(keeper.session.remainingMs, sentMs + 9_000 - 450 - world.clock.nowMs() - 500)
   })
 
   it('sends a renewal when a request stays unanswered, and tries another node if that is not answered either', async () => {

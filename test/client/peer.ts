@@ -181,6 +181,7 @@ export class World {
   get ports(): Ports {
     return {
       clock: this.clock,
+      wallMs: () => this.clock.nowMs(),
       connector: this.connector,
       random: () => this.#chance(),
       startBackgroundRenewer: (config, owner) => {

@@ -52,7 +52,7 @@ function assertHandles(holder: BusyHolder, tokens: readonly number[], refusal: s
     seen.map((handle) => [handle.token, handle.refusal]),
     tokens.map((token) => [token, refusal]),
   )
-  assert.ok(seen.every(({ expiresInMs }) => expiresInMs > 0 === (refusal === undefined)))
+  assert.ok(seen.every(({ remainingMs }) => remainingMs > 0 === (refusal === undefined)))
 }
 
 test('a job that computes for longer than its TTL loses its lock', { timeout: 120_000 }, async (t) => {

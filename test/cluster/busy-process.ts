@@ -8,7 +8,7 @@ export interface Seen {
   readonly token: number
   /** The code of the error that `assertHeld()` throws, if any. */
   readonly refusal: string | undefined
-  readonly expiresInMs: number
+  readonly remainingMs: number
 }
 
 /** A report of a `BusyHolder` to the process that started it. */
@@ -48,7 +48,7 @@ function say(): void {
 
 function see(lock: Lock): Seen {
   const { name, token } = lock
-  return { name, token, refusal: refusal(lock), expiresInMs: lock.expiresInMs }
+  return { name, token, refusal: refusal(lock), remainingMs: lock.remainingMs }
 }
 
 function refusal(lock: Lock): string | undefined {

@@ -164,6 +164,7 @@ export class Client {
     const { process, network, random, addresses, options } = this.#parts
     const ports = {
       clock: process.clock,
+      wallMs: () => process.clock.nowMs(),
       connector: network.connector(process),
       random: random.next,
       startBackgroundRenewer: backgroundRenewerIn(process, (thread) => this.#countedConnector(thread)),

@@ -35,9 +35,9 @@ export function addForceRelease(program: Command): void {
     .addOption(noteOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (name: string, { prefix = false, ...options }: ForceFlags, self: Command) => {
+    .action(async (name: string, { prefix = false, token = 0, note = '' }: ForceFlags, self: Command) => {
       const release = async (keeper: Keeper, each: string): Promise<void> => {
-        const count = await keeper.forceRelease(each, options)
+        const count = await keeper.forceRelease(each, { token, note })
         print(`Took "${each}" from ${formatCount(count, 'holder')}.`)
       }
       await intervene(addressesOf(self), async (keeper) => {

@@ -25,8 +25,10 @@ export function addRequestRelease(program: Command): void {
     .addOption(noteOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (name: string, options: HolderFlags, self: Command) => {
-      const count = await intervene(addressesOf(self), (keeper) => keeper.requestRelease(name, options))
+    .action(async (name: string, { token = 0, note = '' }: HolderFlags, self: Command) => {
+      const count = await intervene(addressesOf(self), (keeper) =>
+        keeper.requestRelease(name, { token, note }),
+      )
       print(`Asked ${formatCount(count, 'holder')} to release "${name}".`)
     })
 }

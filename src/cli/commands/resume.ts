@@ -20,8 +20,8 @@ export function addResume(program: Command): void {
     .addOption(noteOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (name: string, options: NoteFlag, self: Command) => {
-      await intervene(addressesOf(self), (keeper) => keeper.resume(name, options))
+    .action(async (name: string, { note = '' }: NoteFlag, self: Command) => {
+      await intervene(addressesOf(self), (keeper) => keeper.resume(name, { note }))
       print(`Resumed "${name}".`)
     })
 }

@@ -34,7 +34,7 @@ export function graceMs(ttlMs: number): number {
  */
 export async function supervise(
   group: ProcessGroup,
-  lock: Pick<Lock, 'signal' | 'expiresInMs'>,
+  lock: Pick<Lock, 'signal' | 'remainingMs'>,
   grace: number,
   clock: Clock,
 ): Promise<number> {
@@ -57,10 +57,10 @@ export async function supervise(
  * Remembers when the lock would have been lost without another renewal. After this process was stopped (SIGSTOP), the loss is
  * noticed late, and the lock itself does not say how late.
  */
-function watchDeadline(lock: Pick<Lock, 'expiresInMs'>, clock: Clock): { atMs(): number; stop(): void } {
+function watchDeadline(lock: Pick<Lock, 'remainingMs'>, clock: Clock): { atMs(): number; stop(): void } {
   let atMs = clock.nowMs()
   const poll = () => {
-    const leftMs = lock.expiresInMs
+    const leftMs = lock.remainingMs
     if (leftMs > 0) atMs = clock.nowMs() + leftMs
     return clock.after(POLL_MS, () => {
       timer = poll()

@@ -1,4 +1,5 @@
 import { AnySignal } from '../any-signal.js'
+import { assertKnown } from '../known-options.js'
 import type { ClientContext } from '../session/context.js'
 import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
 import { Group, type Membership } from './group.js'
@@ -30,13 +31,14 @@ export class Barrier {
    * `LockLostError` if the membership is lost meanwhile. After a rejection this program is not among the participants.
    */
   async enter(data = '', options: EnterOptions = {}): Promise<Membership> {
-    const { signal } = options
+    assertKnown(options, { label: true, waitMs: true, signal: true })
+    const { label = '', signal } = options
     const lost = new AbortController()
     using any = new AnySignal(lost.signal, signal)
     const over = any.signal
     let membership: Membership | undefined
     const join = async (): Promise<void> => {
-      const joined = await new Group(this.#context, this.name).join(data, { ...options, signal: over })
+      const joined = await new Group(this.#context, this.name).join(data, { label, signal: over })
       joined.signal.addEventListener('abort', () => lost.abort(joined.signal.reason))
       membership = joined
     }

@@ -19,6 +19,16 @@ export interface ClaimOptions extends WaitOptions {
   readonly priority?: number
 }
 
+/** Without `data`, which a campaign takes as its value. */
+export const CLAIM_OPTIONS = {
+  waitMs: true,
+  ifAvailable: true,
+  signal: true,
+  label: true,
+  owner: true,
+  priority: true,
+} as const
+
 /** Fields that only some primitives use. */
 export type ClaimKind = Partial<
   Pick<

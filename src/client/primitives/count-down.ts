@@ -1,3 +1,4 @@
+import { assertKnown } from '../known-options.js'
 import type { ClientContext } from '../session/context.js'
 import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
 import { Group, type JoinOptions, type Membership } from './group.js'
@@ -29,7 +30,8 @@ export class CountDown {
    * Resolves when all have arrived. Rejects with a `LockTimeoutError` after `waitMs`; with the reason of `signal`; with a
    * `RefusedError` `CONFLICT` if changes were missed, among which that moment may have been; otherwise as `keeper.watch()` does.
    */
-  wait(options: ArrivalOptions = {}): Promise<void> {
-    return untilArrived(this.#context, this.name, this.count, options)
+  async wait(options: ArrivalOptions = {}): Promise<void> {
+    assertKnown(options, { waitMs: true, signal: true })
+    await untilArrived(this.#context, this.name, this.count, options)
   }
 }

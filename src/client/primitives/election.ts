@@ -1,9 +1,10 @@
+import { assertKnown } from '../known-options.js'
 import type { ClaimInfo } from '../reading/info.js'
 import { type Subscriber, subscribe } from '../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../reading/watch.js'
 import type { ClientContext } from '../session/context.js'
 import { heldOf } from './acquire.js'
-import { type ClaimOptions, toAcquireRequest } from './claim-options.js'
+import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from './claim-options.js'
 import { type Held, HeldClaim, type ReleaseOutcome } from './held.js'
 
 export interface CampaignOptions extends Omit<ClaimOptions, 'data'> {
@@ -66,6 +67,7 @@ export class Election {
   campaign(value: string, options?: CampaignOptions & { readonly ifAvailable?: false }): Promise<Leadership>
   campaign(value: string, options?: CampaignOptions): Promise<Leadership | null>
   async campaign(value: string, options: CampaignOptions = {}): Promise<Leadership | null> {
+    assertKnown(options, { ...CLAIM_OPTIONS, lockDelayMs: true })
     const { lockDelayMs = 0 } = options
     const request = toAcquireRequest(this.name, { ...options, data: value }, { lockDelayMs })
     return heldOf(await this.#context.acquire(HeldLeadership, request, options))

@@ -1,4 +1,5 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { assertKnown } from '../known-options.js'
 import type { ClaimInfo } from '../reading/info.js'
 import { type Subscriber, subscribe } from '../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../reading/watch.js'
@@ -59,6 +60,7 @@ export class Group {
 
   /** Joins at once, as the last in the order. The membership's `token` is its sequence number. */
   async join(data = '', options: JoinOptions = {}): Promise<Membership> {
+    assertKnown(options, { label: true, signal: true })
     const { label = '', signal } = options
     const request = toAcquireRequest(this.name, { label, data }, { mode: ClaimMode.MEMBER })
     return heldOf(

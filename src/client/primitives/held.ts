@@ -7,6 +7,8 @@ import type {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
+import { assertKnown } from '../known-options.js'
+import { toWholeMs } from '../options.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { type OnLimit, UNNUMBERED } from '../session/requests.js'
 import { assertText } from './claim-options.js'
@@ -31,7 +33,7 @@ export interface Held extends AsyncDisposable {
   /** By the clock at this moment: right even if the event loop was blocked. A lost lock never becomes held again. */
   readonly state: LockState
   /** How long it can still be held without another acknowledged renewal, in ms. 0 when it is not held. */
-  readonly expiresInMs: number
+  readonly remainingMs: number
   /**
    * Aborted, with a `LockLostError`, before anyone else can hold it; when it is taken by force, as soon as that is known;
    * or when the keeper is closed. Not aborted by `release()`. A blocked event loop delays it: before a write that
@@ -139,7 +141,7 @@ export class HeldClaim implements Held {
     return this.#releasing !== undefined && leaseState !== 'lost' ? 'released' : leaseState
   }
 
-  get expiresInMs(): number {
+  get remainingMs(): number {
     return this.isHeld ? Math.max(0, this.holder.deadlineInMs) : 0
   }
 
@@ -168,8 +170,14 @@ export class HeldClaim implements Held {
     return () => this.#requestListeners?.delete(listener)
   }
 
-  release({ cooldownMs = 0 }: ReleaseOptions = {}): Promise<ReleaseOutcome> {
-    return this.releaseWith(cooldownMs === 0 ? undefined : { cooldownMs })
+  release(options?: ReleaseOptions): Promise<ReleaseOutcome> {
+    return options === undefined ? this.releaseWith() : this.#releaseAs(options)
+  }
+
+  async #releaseAs(options: ReleaseOptions): Promise<ReleaseOutcome> {
+    assertKnown(options, { cooldownMs: true })
+    const cooldownMs = toWholeMs('cooldownMs', options.cooldownMs ?? 0)
+    return await this.releaseWith(cooldownMs === 0 ? undefined : { cooldownMs })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,3 +1,4 @@
+import { assertKnown } from '../known-options.js'
 import { toKeptMs } from '../options.js'
 import type { ClientContext } from '../session/context.js'
 import { UNNUMBERED } from '../session/requests.js'
@@ -40,8 +41,10 @@ export async function requestRelease(
 export async function suspend(
   context: ClientContext,
   name: string,
-  { forMs, note = '' }: SuspendOptions,
+  options: SuspendOptions,
 ): Promise<number> {
+  assertKnown(options, { forMs: true, note: true })
+  const { forMs, note = '' } = options
   assertTexts(name, note)
   const limitMs = forMs === undefined ? 0 : toKeptMs('forMs', forMs)
   return await context.perform({ $case: 'suspend', value: { ...UNNUMBERED, name, forMs: limitMs, note } })
@@ -50,13 +53,17 @@ export async function suspend(
 export async function resume(
   context: ClientContext,
   name: string,
-  { note = '' }: InterventionOptions,
+  options: InterventionOptions,
 ): Promise<void> {
+  assertKnown(options, { note: true })
+  const { note = '' } = options
   assertTexts(name, note)
   await context.perform({ $case: 'resume', value: { ...UNNUMBERED, name, note } })
 }
 
-function holdersOf(name: string, { token = 0, note = '' }: HolderOptions) {
+function holdersOf(name: string, options: HolderOptions) {
+  assertKnown(options, { token: true, note: true })
+  const { token = 0, note = '' } = options
   assertTexts(name, note)
   return { ...UNNUMBERED, name, token: toCount('token', token, Number.MAX_SAFE_INTEGER), note }
 }

@@ -1,8 +1,9 @@
 import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusedError } from '../errors.js'
+import { assertKnown } from '../known-options.js'
 import { UNNUMBERED } from '../session/requests.js'
 import { acquire, heldOf } from './acquire.js'
-import { type ClaimOptions, toAcquireRequest } from './claim-options.js'
+import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from './claim-options.js'
 import { type Held, HeldClaim } from './held.js'
 import type { WaitOptions } from './wait-options.js'
 
@@ -18,6 +19,16 @@ export interface LockOptions extends ClaimOptions {
   /** If the lock ends early, nobody is granted its names, this client included, until this long after the grant, in ms. */
   readonly minHoldMs?: number
 }
+
+export const LOCK_OPTIONS = {
+  ...CLAIM_OPTIONS,
+  data: true,
+  mode: true,
+  reentrant: true,
+  steal: true,
+  lockDelayMs: true,
+  minHoldMs: true,
+} as const
 
 /** A lock that was granted to this program. */
 export interface Lock extends Held {
@@ -44,6 +55,7 @@ export class HeldLock extends HeldClaim implements Lock {
   }
 
   async upgrade(options: UpgradeOptions = {}): Promise<Lock> {
+    assertKnown(options, { waitMs: true, signal: true, label: true })
     this.assertHeld()
     const { data, owner, priority, lockDelayMs, minHoldMs } = this.request
     const kind = { upgradeToken: this.token, lockDelayMs, minHoldMs }
@@ -55,6 +67,7 @@ export class HeldLock extends HeldClaim implements Lock {
 
 /** @throws RefusedError `INVALID` for invalid options */
 export function toLockRequest(names: string | readonly string[], options: LockOptions): AcquireRequest {
+  assertKnown(options, LOCK_OPTIONS)
   const { mode = 'exclusive', reentrant = false, steal = false, lockDelayMs = 0, minHoldMs = 0 } = options
   if (mode !== 'exclusive' && mode !== 'shared')
     throw new RefusedError('INVALID', `the mode is '${mode}'; give 'exclusive' or 'shared'`)

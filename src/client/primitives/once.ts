@@ -1,6 +1,8 @@
 import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Duration } from '../durations.js'
 import { LockLostError, RefusedError } from '../errors.js'
+import { assertKnown } from '../known-options.js'
+import { runInLockContext } from '../lock-context.js'
 import { toKeptMs } from '../options.js'
 import type { ClientContext } from '../session/context.js'
 import type { AcquireOutcome } from './acquire.js'
@@ -37,6 +39,7 @@ export async function once<T>(
   work: (claim: Held) => T | Promise<T>,
   options: OnceOptions,
 ): Promise<T> {
+  assertKnown(options, { ttl: true, fingerprint: true, label: true, waitMs: true, signal: true })
   // The cluster would refuse it only when the work has been done.
   const resultTtlMs = toKeptMs('ttl', options.ttl)
   const request = toAcquireRequest(key, options, {
@@ -49,7 +52,7 @@ export async function once<T>(
     throw new RefusedError('INTERNAL', 'refused as unavailable, although it was to wait')
   const { held } = outcome
   try {
-    const result = await work(held)
+    const result = await runInLockContext(held, work)
     if ((await held.releaseWith({ result: toData(result), resultTtlMs })) === 'released') return result
   } catch (error) {
     // The first error is the one to report. If the release fails as well, the claim ends with the session.

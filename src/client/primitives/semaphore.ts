@@ -3,9 +3,10 @@ import {
   type AcquireResponse,
   ClaimMode,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { assertKnown } from '../known-options.js'
 import type { ClientContext } from '../session/context.js'
 import { heldOf } from './acquire.js'
-import { type ClaimOptions, toAcquireRequest } from './claim-options.js'
+import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from './claim-options.js'
 import { type Held, HeldClaim, type Holder } from './held.js'
 
 export interface SemaphoreOptions {
@@ -17,6 +18,8 @@ export interface PermitOptions extends ClaimOptions {
   /** How many to take, all or none; 1 by default. */
   readonly permits?: number
 }
+
+const PERMIT_OPTIONS = { ...CLAIM_OPTIONS, data: true, permits: true } as const
 
 /** Permits that were granted to this program. */
 export interface Permits extends Held {
@@ -33,10 +36,11 @@ export class Semaphore {
   readonly capacity: number
   readonly #context: ClientContext
 
-  constructor(context: ClientContext, name: string, { capacity }: SemaphoreOptions) {
+  constructor(context: ClientContext, name: string, options: SemaphoreOptions) {
+    assertKnown(options, { capacity: true })
     this.#context = context
     this.name = name
-    this.capacity = capacity
+    this.capacity = options.capacity
   }
 
   /** Waits for permits. Rejects as `keeper.lock()` does; no claim is then left behind. */
@@ -44,6 +48,7 @@ export class Semaphore {
   acquire(options?: PermitOptions & { readonly ifAvailable?: false }): Promise<Permits>
   acquire(options?: PermitOptions): Promise<Permits | null>
   async acquire(options: PermitOptions = {}): Promise<Permits | null> {
+    assertKnown(options, PERMIT_OPTIONS)
     const { permits = 1 } = options
     const kind = { mode: ClaimMode.PERMITS, permits, capacity: this.capacity }
     const request = toAcquireRequest(this.name, options, kind)

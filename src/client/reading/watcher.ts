@@ -1,5 +1,6 @@
 import { AnySignal } from '../any-signal.js'
 import { ConnectError, KeeperClosedError, UnreachableError } from '../errors.js'
+import { assertKnown } from '../known-options.js'
 import { pause } from '../pause.js'
 import type { ReaderPorts } from '../ports.js'
 import { backoffMs } from '../session/backoff.js'
@@ -40,6 +41,7 @@ export class Watcher {
    * continue from the last revision; the reason of the signal; a `KeeperClosedError`.
    */
   async *watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined> {
+    assertKnown(options, { afterRevision: true, signal: true })
     const { clock, random } = this.#ports
     using ending = new AnySignal(this.#closing.signal, options.signal)
     const over = ending.signal

@@ -11,6 +11,10 @@ import type { WatchEvent, WatchOptions } from '../reading/watch.js'
 /** What a keeper offers to the primitives that are built on it. */
 export interface ClientContext {
   readonly clock: Clock
+  /** Milliseconds since 1970. */
+  readonly wallMs: () => number
+  /** Aborted, with a `KeeperClosedError`, when the keeper is closed. */
+  readonly closed: AbortSignal
   /** At least 0, less than 1. */
   readonly random: () => number
   /** In the keeper's session, or a new one if that is lost. @throws KeeperClosedError */
