@@ -1,14 +1,22 @@
 #!/usr/bin/env node
-import { complete } from './commands/completion.js'
-import { reportError } from './errors.js'
-import { CliError, EXIT } from './exit-codes.js'
-import { createProgram } from './program.js'
+import { CliError, EXIT, exitCodeOfSignal } from './exit-codes.js'
+import { ignoreStraySignals } from './running/signals.js'
 
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  // The reader has seen enough, as in `lockkeeper locks | head`.
-  if (error.code === 'EPIPE') process.exit(0)
+// Before the rest is loaded, which takes long enough for a signal to arrive.
+ignoreStraySignals()
+const { complete } = await import('./commands/completion.js')
+const { reportError } = await import('./errors.js')
+const { createProgram } = await import('./program.js')
+
+function exitWithoutOutput(error: NodeJS.ErrnoException): never {
+  // The reader has seen enough, as in `lockkeeper locks | head`. Not 0: the work may be unfinished.
+  if (error.code === 'EPIPE') process.exit(exitCodeOfSignal('SIGPIPE'))
   process.exit(reportError(new CliError(EXIT.fatal, `the output can't be written: ${error.message}`)))
-})
+}
+
+process.stdout.on('error', exitWithoutOutput)
+// There is nowhere to report it, and a lock still has to be released.
+process.stderr.on('error', () => {})
 
 try {
   const args = process.argv.slice(2)
@@ -18,4 +26,6 @@ try {
 } catch (error) {
   process.exitCode = reportError(error)
 }
-process.exit()
+// What a slow reader has not taken yet would be lost, and a write that has failed is reported only in the next turn.
+if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve))
+setImmediate(() => process.exit())

@@ -67,7 +67,7 @@ async function startMaster(script: string, then = '') {
     const { startProcessGroup } = await import(${module('process-group')})
     const watchdog = startWatchdog(100)
     const group = await startProcessGroup(['sh', '-c', ${JSON.stringify(script)}], {})
-    watchdog.watch(group.id)
+    watchdog.watch(group)
     console.log(group.id)
     ${then}`
   const master = spawn(process.execPath, ['--input-type=module', '-e', program], {

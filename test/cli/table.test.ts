@@ -24,6 +24,13 @@ describe('a table', () => {
     )
   })
 
+  it('continues below, with its first column, if it is too wide', () => {
+    const columns = [...COLUMNS, { title: 'MODE', cell: () => 'shared' }]
+    const rows = [{ name: 'a', token: 8 }]
+    assert.equal(renderTable(columns, rows, 19), 'NAME  TOKEN  MODE\na         8  shared')
+    assert.equal(renderTable(columns, rows, 18), 'NAME  TOKEN\na         8\n\nNAME  MODE\na     shared')
+  })
+
   it('has only its titles if there are no rows', () => {
     assert.equal(renderTable(COLUMNS, []), 'NAME  TOKEN')
   })

@@ -29,7 +29,8 @@ _lockkeeper() {
   done
   (( $#found )) && _describe 'lockkeeper' found || _files
 }
-compdef _lockkeeper lockkeeper`,
+# As a file in fpath, this script is the function, and is being asked already.
+if [[ $funcstack[1] == _lockkeeper ]]; then _lockkeeper; else compdef _lockkeeper lockkeeper; fi`,
   fish: `complete -c lockkeeper -a '(lockkeeper complete -- (commandline -opc)[2..] (commandline -ct) 2>/dev/null | string match -v ":*")'`,
 } as const
 

@@ -39,6 +39,10 @@ is killed. Only the fencing token protects the resource if the lock was taken by
 force (--steal, force-release), if a process has left the group (setsid), or
 while the machine is suspended.
 
+On Linux, the command gets the terminal, so sudo and ssh can ask for a password,
+unless stdin or stderr is redirected or stdout is a pipe. If all output is
+redirected from the terminal, as under nohup, SIGHUP is ignored.
+
 ${exitCodesOfRunning({ 75: 'the lock is taken, or was not granted in time; nothing was started' })}`
 
 interface LockFlags extends HoldFlags {

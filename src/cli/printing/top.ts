@@ -16,7 +16,10 @@ export function topText(
   const sorted = [...names].sort(
     (a, b) => longestWaitMs(b) - longestWaitMs(a) || longestHoldMs(b) - longestHoldMs(a),
   )
-  const rows = sorted.slice(0, Math.max(1, rowsMax - status.split('\n').length - 2))
+  const linesMax = Math.max(2, rowsMax - status.split('\n').length - 1)
+  const rows = sorted.slice(0, linesMax - 1)
+  // In a narrow terminal, a row takes more than one line.
+  while (rows.length > 1 && renderTable(LOCKS, rows).split('\n').length > linesMax) rows.pop()
   return [status, '', names.length === 0 ? 'No locks are in use.' : renderTable(LOCKS, rows)].join('\n')
 }
 

@@ -49,11 +49,14 @@ export async function runWhileHeld(
   try {
     held.assertHeld()
     const group = await startProcessGroup(command, environmentOf(held), onOutput)
-    watchdog.watch(group.id)
+    watchdog.watch(group)
     signals.to((signal) => group.signal(signal))
+    // A signal has arrived while the command was being started.
+    if (signals.interrupted.aborted) group.signal('SIGTERM')
     held.signal.addEventListener('abort', () => watchdog.trigger(), { once: true })
     const code = await supervise(group, held, grace, systemClock)
-    if (onOutput !== undefined) await Promise.race([group.outputEnded, setTimeout(STRAY_OUTPUT_MS)])
+    // Until it has exited, the command may have the terminal.
+    await Promise.race([Promise.all([group.exited, group.outputEnded]), setTimeout(STRAY_OUTPUT_MS)])
     if (code === EXIT.lost) printError(`${lossText(held)}; the command was stopped`)
     return code
   } finally {

@@ -11,6 +11,7 @@ import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { print, printError } from '../printing/print.js'
 import { aborted, onEndSignal } from './signals.js'
+import { writesToTerminal } from './terminal.js'
 
 /** How long a node that stops because of an error may take to close its files. */
 const CLOSE_MS = 5_000
@@ -124,7 +125,7 @@ function readyLine({ id, clusterId, peer, data }: NodeConfig, clientAddress: str
 function stopRequest(logger: Logger): AbortSignal {
   const stop = new AbortController()
   onEndSignal((signal) => {
-    if (signal === 'SIGHUP' && !process.stdin.isTTY)
+    if (signal === 'SIGHUP' && !writesToTerminal)
       return logger.info(
         'SIGHUP has no effect: new connections use the newest certificates anyway, and other changes need a restart',
       )
@@ -135,7 +136,7 @@ function stopRequest(logger: Logger): AbortSignal {
   return stop.signal
 }
 
-/** SIGUSR1 switches between the chosen level and `debug`. Without a listener, Node.js would open its debugger. */
+/** SIGUSR1 switches between the chosen level and `debug`. */
 function changeLevelOnSignal(logger: Logger, logLevel: LogLevel): void {
   process.on('SIGUSR1', () => {
     logger.level = logger.level === logLevel ? 'debug' : logLevel

@@ -1,8 +1,18 @@
 import { CliError, exitCodeOfSignal } from '../exit-codes.js'
+import { outlivesTerminal } from './terminal.js'
 
 /** What users and init systems send to end a process. */
-const END_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const
-export type EndSignal = (typeof END_SIGNALS)[number]
+export type EndSignal = 'SIGINT' | 'SIGTERM' | 'SIGQUIT' | 'SIGHUP'
+const END_SIGNALS: EndSignal[] = ['SIGINT', 'SIGTERM', 'SIGQUIT']
+if (!outlivesTerminal) END_SIGNALS.push('SIGHUP')
+/** Ctrl-Z, and what a process group gets if one of its processes uses the terminal from the background. */
+const STOP_SIGNALS = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'] as const
+
+/** SIGUSR1 would open the debugger of Node.js to all users of the machine, and SIGHUP would undo nohup. */
+export function ignoreStraySignals(): void {
+  process.on('SIGUSR1', () => {})
+  if (outlivesTerminal) process.on('SIGHUP', () => {})
+}
 
 /** Calls `handle` for each such signal, which then does not end this process, until the returned function is called. */
 export function onEndSignal(handle: (signal: EndSignal) => void): () => void {
@@ -12,10 +22,15 @@ export function onEndSignal(handle: (signal: EndSignal) => void): () => void {
   }
 }
 
-/** Calls `handle` on Ctrl-Z, which then does not stop this process, until the returned function is called. */
+/** Calls `handle` on Ctrl-Z. The terminal can't stop this process until the returned function is called. */
 export function onTerminalStop(handle: () => void): () => void {
-  process.on('SIGTSTP', handle)
-  return () => process.off('SIGTSTP', handle)
+  const listener = (signal: NodeJS.Signals): void => {
+    if (signal === 'SIGTSTP') handle()
+  }
+  for (const signal of STOP_SIGNALS) process.on(signal, listener)
+  return () => {
+    for (const signal of STOP_SIGNALS) process.off(signal, listener)
+  }
 }
 
 /** Resolves when `signal` is aborted. */

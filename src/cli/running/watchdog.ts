@@ -1,10 +1,14 @@
 import { spawn } from 'node:child_process'
+import type { ProcessGroup } from './process-group.js'
 
-/** Reads the id of the group, then waits until the other end of the pipe is closed, for whatever reason. */
+/**
+ * Reads the id of the group, then waits for another line, or for the end of the pipe, which means that this process is dead. The
+ * user's shell has the terminal again then, and the shell that lent it to the group must not take it back.
+ */
 const SCRIPT = `
 trap '' HUP INT QUIT TERM
-read -r group || exit 0
-read -r nothing
+read -r group shell || exit 0
+read -r triggered || [ -z "$shell" ] || kill -s KILL "$shell"
 kill -s TERM -- "-$group"
 sleep "$1"
 kill -s KILL -- "-$group"
@@ -16,7 +20,7 @@ kill -s KILL -- "-$group"
  * while this process is stopped (SIGSTOP) and not dead: for that there are fencing tokens.
  */
 export interface Watchdog {
-  watch(groupId: number): void
+  watch(group: Pick<ProcessGroup, 'id' | 'shell'>): void
   /** Ends the group now, also if this process is killed or stopped meanwhile. */
   trigger(): void
   /** The group has ended. */
@@ -35,8 +39,8 @@ export function startWatchdog(graceMs: number): Watchdog {
   shell.stdin.on('error', () => {})
   shell.unref()
   return {
-    watch: (groupId) => void shell.stdin.write(`${groupId}\n`),
-    trigger: () => void shell.stdin.end(),
+    watch: (group) => void shell.stdin.write(`${group.id} ${group.shell ?? ''}\n`),
+    trigger: () => void shell.stdin.end('\n'),
     // Not by closing the pipe: the id of a group that has ended may be reused.
     dismiss: () => void shell.kill('SIGKILL'),
   }
