@@ -3,6 +3,7 @@ import { adminNodesOf, hostNamesOf } from './admin/admin-nodes.js'
 import { AdminServer } from './admin/admin-server.js'
 import { checksOf } from './admin/checks.js'
 import { ConnectCalls } from './api/connect-calls.js'
+import type { Diagnose } from './api/debug-calls.js'
 import type { FrontEnd } from './api/front-end.js'
 import { ApiServer, type ApiServerParts } from './api/server.js'
 import { AuditFiles } from './audit/audit-files.js'
@@ -12,11 +13,12 @@ import { addProcessMetrics } from './metrics/process-metrics.js'
 import { createNode, type Node, type NodePorts, type NodeSettings } from './node.js'
 import { systemClock } from './platform/clock.js'
 import { isEmpty, listenAddresses, type NodeConfig } from './platform/config.js'
+import { cpuProfile } from './platform/cpu-profile.js'
 import { credentialsOf } from './platform/credentials.js'
 import { freeBytes } from './platform/free-bytes.js'
 import { Heap } from './platform/heap.js'
 import { JwtVerifier } from './platform/jwt/verifier.js'
-import type { Logger } from './platform/logger.js'
+import { type Logger, tailOf } from './platform/logger.js'
 import { connectionLimits, descriptorsMax, tryListening } from './platform/port/index.js'
 import { random, randomKey } from './platform/random.js'
 import { version } from './platform/version.js'
@@ -59,16 +61,23 @@ export interface RunningNode {
  */
 export async function startNode(config: NodeConfig, processPorts: ProcessPorts): Promise<RunningNode> {
   const { nodes: _, ...own } = config
-  processPorts.logger.info({ version, runtime: process.version, config: own }, 'starting')
+  const versions = { version, runtime: process.version }
+  processPorts.logger.info({ ...versions, config: own }, 'starting')
   if (isEmpty(config.data)) await processPorts.admin
   await prepare(config, processPorts.logger)
   const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id })
   try {
     const admin = await processPorts.admin
     const audit = auditOf(config, processPorts.logger)
+    const diagnose: Diagnose = async (profileMs, signal) => ({
+      cpuProfile: profileMs === 0 ? '' : await cpuProfile(profileMs, signal),
+      config: JSON.stringify({ ...versions, config }, undefined, 2),
+      metrics: await node.parts.metrics.registry.metrics(),
+      log: tailOf(processPorts.logger),
+    })
     let api!: ApiServer
     const ports = await openPorts(config, disk, processPorts, (frontEnd, parts) => {
-      api = new ApiServer(frontEnd, { ...parts, audit })
+      api = new ApiServer(frontEnd, { ...parts, audit, diagnose })
       return api
     })
     const node = await createNode(settingsOf(config, disk, ports), ports)
@@ -176,7 +185,7 @@ async function openPorts(
   config: NodeConfig,
   disk: LevelNodeDisk,
   processPorts: ProcessPorts,
-  createApi: (frontEnd: FrontEnd, parts: Omit<ApiServerParts, 'audit'>) => ApiServer,
+  createApi: (frontEnd: FrontEnd, parts: Omit<ApiServerParts, 'audit' | 'diagnose'>) => ApiServer,
 ): Promise<NodePorts> {
   const { data, clusterId, peer } = config
   const { logger } = processPorts

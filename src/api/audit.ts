@@ -58,6 +58,9 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   listMembers: 'if refused',
   getAccessPolicy: 'if refused',
   setAccessPolicy: 'admin',
+  endSession: 'admin',
+  getDiagnostics: 'admin',
+  setLogLevel: 'admin',
   checkAccess: 'if refused',
 }
 
@@ -76,8 +79,8 @@ const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
 ])
 
 /** Fields that are recorded unless they have their default value. No others: they may be secret, or large. */
-const REQUEST_FIELDS = ['steal', 'token', 'note', 'forMs', 'id', 'peerAddress', 'clientAddress']
-const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId']
+const REQUEST_FIELDS = ['steal', 'token', 'note', 'forMs', 'id', 'peerAddress', 'clientAddress', 'level']
+const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen']
 
 /** Characters. Nothing has checked how long the texts of a refused request are. */
 const REFUSED_DETAILS_MAX = 1_000

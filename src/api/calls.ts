@@ -2,6 +2,7 @@ import type { Command, Notice, RequestId, SessionId, Token } from '../machine/co
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
 import {
+  type EndSessionRequest,
   type KeepAliveRequest,
   LockkeeperService,
   type OpenSessionRequest,
@@ -41,6 +42,7 @@ type Handlers = {
   readonly [N in OperationName]: (request: OperationRequests[N], caller: Caller) => Promise<Buffer>
 } & {
   readonly openSession: (request: OpenSessionRequest, caller: Caller) => Promise<Buffer>
+  readonly endSession: (request: EndSessionRequest, caller: Caller) => Promise<Buffer>
   readonly setAccessPolicy: (request: SetAccessPolicyRequest, caller: Caller) => Promise<Buffer>
 }
 
@@ -67,6 +69,7 @@ export class Calls {
       ...(Object.fromEntries(operations) as Handlers),
       openSession: (request, caller) => this.#openSession(request, caller),
       keepAlive: (request, caller) => this.#keepAlive(request, caller),
+      endSession: (request, caller) => this.#endSession(request, caller),
       setAccessPolicy: (request, caller) => this.#setAccessPolicy(request, caller),
     }
   }
@@ -80,6 +83,18 @@ export class Calls {
       const session = { id: reply.session, key }
       return LockkeeperService.openSession.responseSerialize({ session, ttlMs: reply.ttlMs })
     })
+  }
+
+  async #endSession({ id }: EndSessionRequest, caller: Caller): Promise<Buffer> {
+    await this.#reads.confirm(caller)
+    return await this.#respond(
+      { op: 'endSession', id, by: principalOf(caller.principal) },
+      caller,
+      (reply) => {
+        if (reply.kind !== 'done') throw refusalIn(reply)
+        return LockkeeperService.endSession.responseSerialize({ wasOpen: reply.count > 0 })
+      },
+    )
   }
 
   async #setAccessPolicy({ ifRevision, policy }: SetAccessPolicyRequest, caller: Caller): Promise<Buffer> {

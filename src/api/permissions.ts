@@ -40,6 +40,10 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   getAccessPolicy: () => ['admin', ''],
   // Checked before as well: a policy is large, and the log keeps what it refuses.
   setAccessPolicy: () => ['admin', ''],
+  // Not `force`, which can be denied for some of the names that the session holds.
+  endSession: () => ['admin', ''],
+  getDiagnostics: () => ['admin', ''],
+  setLogLevel: () => ['admin', ''],
   checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),
 }
 

@@ -20,6 +20,7 @@ import {
 } from './authentication.js'
 import type { ConnectedClient } from './caller.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
+import type { Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { type AttachCall, GrpcClientStream, grpcError } from './grpc-client-stream.js'
 import { Health } from './health.js'
@@ -73,6 +74,7 @@ export interface ApiServerParts {
   readonly audit: { readonly log: AuditLog; readonly operations: AuditedOperations } | undefined
   /** Gives secrets from 1 to 2^53 - 1. */
   readonly randomKey: () => number
+  readonly diagnose: Diagnose
 }
 
 /** A client that does not use gRPC, and its credential. */
@@ -90,7 +92,7 @@ export class ApiServer {
   readonly #audit: Audit | undefined
   readonly #sockets: Sockets
 
-  constructor(frontEnd: FrontEnd, { sockets, jwt, audit, randomKey }: ApiServerParts) {
+  constructor(frontEnd: FrontEnd, { sockets, jwt, audit, randomKey, diagnose }: ApiServerParts) {
     const { clock, logger, workQueue, replica } = frontEnd.context
     const userOfToken = (hash: string) => replica.machine.access.rules.userOfToken(hash)
     const isRequired = sockets.credentials !== undefined
@@ -100,7 +102,7 @@ export class ApiServer {
     this.#audit = audit && new Audit(frontEnd.context, audit.log, audit.operations)
     this.#frontEnd = frontEnd
     this.#sockets = sockets
-    this.#service = new Service(frontEnd, randomKey, () => this.portsStatus)
+    this.#service = new Service(frontEnd, randomKey, () => this.portsStatus, diagnose)
     this.#port = new GrpcPort({
       server: OPTIONS,
       limits: clientPortLimits(sockets.connectionsMax),

@@ -3,6 +3,7 @@ import { AccessCalls } from './access-calls.js'
 import { Backups } from './backups.js'
 import type { Caller, ConnectedClient } from './caller.js'
 import { Calls } from './calls.js'
+import { DebugCalls, type Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { Inspection, type PortsStatus } from './inspection.js'
 import { MemberCalls } from './member-calls.js'
@@ -32,7 +33,12 @@ export class Service {
   readonly #streaming: StreamingHandlers
 
   /** `randomKey` gives secrets from 1 to 2^53 - 1. */
-  constructor(frontEnd: FrontEnd, randomKey: () => number, portsStatus: () => PortsStatus) {
+  constructor(
+    frontEnd: FrontEnd,
+    randomKey: () => number,
+    portsStatus: () => PortsStatus,
+    diagnose?: Diagnose,
+  ) {
     this.#frontEnd = frontEnd
     const reads = new StateReads(frontEnd)
     // The public fields of each are the handlers of the calls with their names.
@@ -41,6 +47,7 @@ export class Service {
       ...new Inspection(frontEnd, reads, portsStatus),
       ...new MemberCalls(frontEnd, reads),
       ...new AccessCalls(frontEnd, reads),
+      ...new DebugCalls(frontEnd, diagnose),
     }
     this.#streaming = { ...new Watches(frontEnd, reads), ...new Backups(frontEnd, reads) }
   }

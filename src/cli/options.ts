@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { LIMITS } from '../machine/commands/limits.js'
 import { parseAddress } from '../platform/address.js'
-import { LOG_LEVELS, type LogLevel } from '../platform/logger.js'
+import { LOG_LEVELS, type LogLevel } from '../platform/debugging.js'
 import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** Options that several commands have. */

@@ -6,8 +6,10 @@ import { addBackup } from './commands/backup.js'
 import { addCan } from './commands/can.js'
 import { addCerts } from './commands/certs.js'
 import { addCompletion } from './commands/completion.js'
+import { addDebug } from './commands/debug.js'
 import { addDev } from './commands/dev.js'
 import { addElect } from './commands/elect.js'
+import { addEndSession } from './commands/end-session.js'
 import { addForceRelease } from './commands/force-release.js'
 import { addGroup } from './commands/group.js'
 import { addHealth } from './commands/health.js'
@@ -39,8 +41,8 @@ import { defaultConnectOption, tlsOption, tokenFileOption } from './options.js'
 const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>> = {
   'Run a node:': [addServe, addHealth, addDev, addSale],
   'Run commands under a lock:': [addLock, addElect, addOnce, addGroup],
-  'Inspect locks and nodes:': [addTop, addLocks, addShow, addWhy, addWatch, addSessions, addStatus],
-  'Intervene in locks:': [addRequestRelease, addForceRelease, addSuspend, addResume],
+  'Inspect locks and nodes:': [addTop, addLocks, addShow, addWhy, addWatch, addSessions, addStatus, addDebug],
+  'Intervene in locks:': [addRequestRelease, addForceRelease, addEndSession, addSuspend, addResume],
   'Administer the cluster:': [addMembers, addTransfer, addBackup, addRestore, addVerify, addAudit],
   'Control access:': [addCerts, addAuth, addRole, addUser, addToken, addCan],
   'Help:': [addHelp, addCompletion],

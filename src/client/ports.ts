@@ -6,8 +6,12 @@ import type {
   AttachResponse,
   CheckAccessRequest,
   CheckAccessResponse,
+  EndSessionRequest,
+  EndSessionResponse,
   GetAccessPolicyRequest,
   GetAccessPolicyResponse,
+  GetDiagnosticsRequest,
+  GetDiagnosticsResponse,
   GetNameRequest,
   GetNameResponse,
   GetStatusRequest,
@@ -28,6 +32,8 @@ import type {
   RemoveMemberResponse,
   SetAccessPolicyRequest,
   SetAccessPolicyResponse,
+  SetLogLevelRequest,
+  SetLogLevelResponse,
   TransferLeadershipRequest,
   TransferLeadershipResponse,
   WatchRequest,
@@ -112,6 +118,9 @@ export interface Reads {
   getStatus: { request: GetStatusRequest; response: GetStatusResponse }
   getAccessPolicy: { request: GetAccessPolicyRequest; response: GetAccessPolicyResponse }
   setAccessPolicy: { request: SetAccessPolicyRequest; response: SetAccessPolicyResponse }
+  endSession: { request: EndSessionRequest; response: EndSessionResponse }
+  getDiagnostics: { request: GetDiagnosticsRequest; response: GetDiagnosticsResponse }
+  setLogLevel: { request: SetLogLevelRequest; response: SetLogLevelResponse }
   checkAccess: { request: CheckAccessRequest; response: CheckAccessResponse }
   keepAlive: { request: KeepAliveRequest; response: KeepAliveResponse }
 }

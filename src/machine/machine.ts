@@ -19,6 +19,7 @@ import { Members } from './cluster/members.js'
 import type {
   Command,
   CommandReply,
+  EndSession,
   EntryCommands,
   ForgetMember,
   FoundCluster,
@@ -327,6 +328,7 @@ export class Machine {
     if (command.op === 'forgetMember') return this.#forgetMember(command)
     if (command.op === 'registerDisk') return this.disks.register(command)
     if (command.op === 'setAccessPolicy') return this.#setAccessPolicy(command)
+    if (command.op === 'endSession') return this.#endSession(command)
     if (command.op === 'raiseFeatureLevel') {
       this.#raise(command.level)
       return ACCEPTED
@@ -356,6 +358,16 @@ export class Machine {
     const reply = this.access.set(command)
     if (mayRevoke(before, this.access.policy)) this.#lifecycle.recheckedUpTo = ''
     return reply
+  }
+
+  /** As an expiry, so that lock delays apply: the client may still be working. */
+  #endSession({ id, by }: EndSession): CommandReply {
+    const denied = this.access.rules.check(by, 'admin', [''])
+    if (denied !== undefined) return denied
+    const session = this.sessions.get(id)
+    if (session === undefined || isOver(session, this.at)) return { kind: 'done', count: 0 }
+    this.#backlog.end(session, 'expired')
+    return { kind: 'done', count: 1 }
   }
 
   #openSession(command: OpenSession): CommandReply {

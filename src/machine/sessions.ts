@@ -192,7 +192,7 @@ export class Sessions {
     // A newer session may have this key by now.
     if (this.#byKey.get(session.key) === session) this.#byKey.delete(session.key)
     session.ended = reason
-    if (reason === 'closed') session.expiry.at = at
+    session.expiry.at = Math.min(session.expiry.at, at)
     this.endings.put(session.expiry)
   }
 

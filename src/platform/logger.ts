@@ -6,12 +6,12 @@ import {
   pino,
   stdTimeFunctions,
 } from 'pino'
+import type { LogLevel } from './debugging.js'
+import { LogTail } from './log-tail.js'
 import { RepeatedWarnings } from './repeated-warnings.js'
 
 export type { Logger } from 'pino'
-
-export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const
-export type LogLevel = (typeof LOG_LEVELS)[number]
+export type { LogLevel }
 
 const STDERR = 2
 /**
@@ -20,6 +20,7 @@ const STDERR = 2
  */
 const BUFFERED_BYTES_MAX = 1024 * 1024
 const { warn: WARN = 0, error: ERROR = 0 } = pino.levels.values
+const tails = new WeakMap<Logger, LogTail>()
 
 /**
  * Writes JSON lines to stderr, asynchronously, and flushes them when the process exits. Each line includes `context`.
@@ -37,8 +38,23 @@ export function createLogger(
   nowMs: () => number = () => performance.now(),
 ): Logger {
   const formatters = { level: (label: string) => ({ level: label }) }
-  const hooks = { logMethod: limitRepeats(new RepeatedWarnings(nowMs)) }
-  return pino({ level, base: context, timestamp: stdTimeFunctions.isoTime, formatters, hooks }, destination)
+  const tail = new LogTail()
+  const streamWrite = (line: string): string => {
+    tail.add(line)
+    return line
+  }
+  const hooks = { logMethod: limitRepeats(new RepeatedWarnings(nowMs)), streamWrite }
+  const logger = pino(
+    { level, base: context, timestamp: stdTimeFunctions.isoTime, formatters, hooks },
+    destination,
+  )
+  tails.set(logger, tail)
+  return logger
+}
+
+/** The newest lines of a logger that `createLogger` has made, and of its children. */
+export function tailOf(logger: Logger): string {
+  return tails.get(logger)?.text ?? ''
 }
 
 function limitRepeats(

@@ -23,11 +23,11 @@ export function laneOf(command: Command, { sessions }: ReadonlyMachine): number 
 
 /**
  * Renewals overtake everything else: no other request depends on when its session is renewed. So do the commands of the cluster itself, which
- * are rare. A change of the access policy is a request of a client, and may be large.
+ * are rare. A command that says `by` whom it is comes from a client, and may be large.
  */
 export function isUrgent(command: Command): boolean {
   if (command.op === 'keepAlive') return true
-  return !('session' in command || command.op === 'openSession' || command.op === 'setAccessPolicy')
+  return !('session' in command || command.op === 'openSession' || 'by' in command)
 }
 
 /**
@@ -57,6 +57,8 @@ function textBytesOf(command: Command): number {
       return bytesOf(command.label) + bytesOfPrincipal(command.principal)
     case 'setAccessPolicy':
       return bytesOf(JSON.stringify(command.policy)) + bytesOfPrincipal(command.by)
+    case 'endSession':
+      return bytesOfPrincipal(command.by)
     case 'forceRelease':
     case 'requestRelease':
     case 'suspend':

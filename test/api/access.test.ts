@@ -62,6 +62,9 @@ const CALLS: { readonly [M in AnyMethod]: readonly [request: RequestTo<M>, verb:
   listMembers: [{}, undefined],
   getAccessPolicy: [{}, 'admin'],
   setAccessPolicy: [{ policy: POLICY, ifRevision: 1 }, 'admin'],
+  endSession: [{ id: 2 }, 'admin'],
+  getDiagnostics: [{ nodeId: 0, profileMs: 0 }, 'admin'],
+  setLogLevel: [{ nodeId: 0, level: 'silent' }, 'admin'],
   checkAccess: [{ user: 'ben', roles: [], verb: AccessVerb.READ, resource: '' }, 'admin'],
 }
 

@@ -42,6 +42,20 @@ describe('for operators', { timeout: 90_000 }, () => {
     assert.match(again.stderr, /nobody holds a lock whose name begins with "jobs\/"/)
   })
 
+  it('"end-session" takes everything from one client, and keeps its lock delays', async () => {
+    await using stuck = await connect(cluster.addresses, { label: 'stuck', ttlMs: 600_000 })
+    await using other = await connect(cluster.addresses)
+    const held = await stuck.lock('ended/plain')
+    await stuck.lock('ended/delayed', { lockDelayMs: 600_000 })
+    const { holders } = await other.get('ended/plain')
+    const end = ['end-session', '--connect', cluster.addresses, String(holders[0]!.sessionId)]
+    assert.match((await runCli(end)).stdout, /^Ended session \d+\.\n$/)
+    assert.ok((await other.lock('ended/plain', { waitMs: 0 })).token > held.token)
+    await assert.rejects(other.lock('ended/delayed', { waitMs: 0 }))
+    await eventually('the holder is notified', SOON_MS, () => held.state === 'lost' || undefined)
+    assert.equal((await runCli(end)).code, 75)
+  })
+
   it('"backup --every" saves backups regularly, keeps the newest, and goes on after a failure', async () => {
     const directory = join(cluster.directory, 'backups')
     const backup = ['backup', '--connect', cluster.addresses, '--every', '1s', '--keep', '2']

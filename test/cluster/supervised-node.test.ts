@@ -27,7 +27,7 @@ test('a supervised node answers to health checks, and SIGHUP and SIGUSR1 do not 
   )
   for (const level of ['debug', 'info']) {
     process.kill(node!.pid!, 'SIGUSR1')
-    const line = new RegExp(`"level":"${level}","msg":"SIGUSR1 has changed`)
+    const line = new RegExp(`"to":"${level}","msg":"SIGUSR1 has changed`)
     await eventually(`the log level is ${level}`, SOON_MS, () => line.test(node!.output()) || undefined)
   }
   assert.doesNotMatch(node!.output(), /Debugger listening/)

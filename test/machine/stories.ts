@@ -68,7 +68,8 @@ const speaks = fc
     ({ by, op }): Wish =>
       (twin) => {
         const { session, key } = requestOf(by, twin)
-        return { op, session, key }
+        const isForced = op === 'closeSession' && session % 3 === 0
+        return isForced ? { op: 'endSession', id: session, by: DEFAULT_PRINCIPAL } : { op, session, key }
       },
   )
 

@@ -117,7 +117,7 @@ export class TwinSessions extends TwinNames {
 
   endSession(session: TwinSession, reason: 'expired' | 'closed'): void {
     session.ended = reason
-    if (reason === 'closed') session.deadline = this.at
+    session.deadline = Math.min(session.deadline, this.at)
     this.events.push(`session ${session.id} ${reason}`)
     this.removeSession(session)
   }

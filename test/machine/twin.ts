@@ -79,6 +79,12 @@ export class Twin extends TwinSessions {
       case 'foundCluster':
         this.foundingId ||= command.foundingId
         return 'accepted'
+      case 'endSession': {
+        if (!isAllowed(this.policy, command.by, 'admin', '')) return 'PERMISSION_DENIED'
+        const open = this.sessions.filter((each) => each.id === command.id && !this.isPast(each))
+        for (const session of open) this.endSession(session, 'expired')
+        return `done ${open.length}`
+      }
       case 'setAccessPolicy':
         return this.setPolicy(command)
       default:

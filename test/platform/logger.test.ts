@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { createLogger } from '../../src/platform/logger.js'
+import { createLogger, tailOf } from '../../src/platform/logger.js'
 
 const MINUTE_MS = 60_000
 
@@ -52,4 +52,14 @@ describe('a warning with a reason', () => {
     }
     assert.equal(taken().length, 9)
   })
+})
+
+it('the tail of a log has the newest 2,000 lines, each of a limited length', () => {
+  const logger = createLogger('info', {}, { write: () => {} })
+  for (let k = 0; k < 2_500; k++) logger.info(`line ${k}`)
+  logger.child({ peer: 2 }).info('x'.repeat(10_000))
+  const lines = tailOf(logger).trimEnd().split('\n')
+  assert.equal(lines.length, 2_000)
+  assert.match(lines[0]!, /line 501/)
+  assert.equal(lines.at(-1)!.length, 4_097)
 })

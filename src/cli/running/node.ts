@@ -140,7 +140,7 @@ function stopRequest(logger: Logger): AbortSignal {
 function changeLevelOnSignal(logger: Logger, logLevel: LogLevel): void {
   process.on('SIGUSR1', () => {
     logger.level = logger.level === logLevel ? 'debug' : logLevel
-    logger.info({ level: logger.level }, 'SIGUSR1 has changed the log level')
+    logger.info({ to: logger.level }, 'SIGUSR1 has changed the log level')
   })
 }
 

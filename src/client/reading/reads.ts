@@ -117,6 +117,12 @@ export class Reader {
     return await this.#call('getAccessPolicy', {})
   }
 
+  /** Lets any session expire now. Resolves with false if it is not open. */
+  async endSession(id: number): Promise<boolean> {
+    const { wasOpen } = await this.#call('endSession', { id })
+    return wasOpen
+  }
+
   /** Whether a user may do something, and why. */
   async access(request: CheckAccessRequest): Promise<CheckAccessResponse> {
     return await this.#call('checkAccess', request)

@@ -216,6 +216,12 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     },
     rare: { by: [inline(PRINCIPAL)] },
   },
+  endSession: {
+    number: 10,
+    doc: 'An administrator lets a session expire now. The reply counts the sessions that it has ended: 0 if it is repeated.',
+    common: { id: [ID] },
+    rare: { by: [inline(PRINCIPAL)] },
+  },
   acquire: {
     number: 64,
     doc: 'Claims names.',

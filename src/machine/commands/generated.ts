@@ -218,6 +218,16 @@ export interface SetAccessPolicy {
   readonly by: Principal
 }
 
+/**
+ * An administrator lets a session expire now. The reply counts the sessions that it has ended: 0 if it is
+ * repeated.
+ */
+export interface EndSession {
+  readonly op: 'endSession'
+  readonly id: number
+  readonly by: Principal
+}
+
 /** Claims names. */
 export interface Acquire extends RequestId {
   readonly op: 'acquire'
@@ -322,6 +332,7 @@ export type Command =
   | RegisterDisk
   | FoundCluster
   | SetAccessPolicy
+  | EndSession
   | Acquire
   | Release
   | Cancel
@@ -466,6 +477,8 @@ export function writeCommand(value: Command): unknown[] {
       return [8, value.foundingId, value.wallMs]
     case 'setAccessPolicy':
       return writeSetAccessPolicy(value)
+    case 'endSession':
+      return writeEndSession(value)
     case 'acquire':
       return writeAcquire(value)
     case 'release':
@@ -511,6 +524,12 @@ function writeSetAccessPolicy(value: SetAccessPolicy): unknown[] {
   if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
     return [9, value.ifRevision, writePolicy(value.policy)]
   return [9, value.ifRevision, writePolicy(value.policy), value.by.name, value.by.roles]
+}
+
+function writeEndSession(value: EndSession): unknown[] {
+  if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
+    return [10, value.id]
+  return [10, value.id, value.by.name, value.by.roles]
 }
 
 function writeAcquire(value: Acquire): unknown[] {
@@ -731,6 +750,8 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readFoundCluster(tuple)
     case 9:
       return readSetAccessPolicy(tuple)
+    case 10:
+      return readEndSession(tuple)
     case 64:
       return readAcquire(tuple)
     case 65:
@@ -847,6 +868,16 @@ function readSetAccessPolicy(tuple: readonly unknown[]): SetAccessPolicy | undef
     policy,
     by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
   }
+}
+
+function readEndSession(tuple: readonly unknown[]): EndSession | undefined {
+  const id = tuple[1]
+  if (typeof id !== 'number') return undefined
+  if (tuple.length === 2) return { op: 'endSession', id, by: DEFAULT_PRINCIPAL }
+  const name = tuple[2]
+  const roles = tuple[3]
+  if (tuple.length !== 4 || typeof name !== 'string' || !isTexts(roles)) return undefined
+  return { op: 'endSession', id, by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles } }
 }
 
 function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
@@ -1239,6 +1270,8 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkFoundClusterFields(value)
     case 'setAccessPolicy':
       return checkSetAccessPolicyFields(value)
+    case 'endSession':
+      return checkEndSessionFields(value)
     case 'acquire':
       return checkAcquireFields(value)
     case 'release':
@@ -1307,6 +1340,13 @@ export function checkSetAccessPolicyFields(value: SetAccessPolicy): Refused | un
   return (
     checkInteger('if_revision', value.ifRevision, 0, Number.MAX_SAFE_INTEGER) ??
     checkPolicyFields(value.policy) ??
+    (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
+  )
+}
+
+export function checkEndSessionFields(value: EndSession): Refused | undefined {
+  return (
+    checkInteger('id', value.id, 1, Number.MAX_SAFE_INTEGER) ??
     (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
   )
 }
@@ -1392,6 +1432,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   7: [3],
   8: [3],
   9: [5],
+  10: [4],
   64: [19],
   65: [9],
   66: [5],

@@ -1,0 +1,79 @@
+import { LOG_LEVELS, PROFILE_MS_MAX } from '../platform/debugging.js'
+import { memberName } from '../platform/member-id.js'
+import type {
+  GetDiagnosticsRequest,
+  GetDiagnosticsResponse,
+  SetLogLevelRequest,
+  SetLogLevelResponse,
+} from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Caller } from './caller.js'
+import type { FrontEnd } from './front-end.js'
+import { CALLER_LEFT, RefusalError } from './refusal.js'
+
+/** Collects what the process of a node knows about itself. `signal` ends the profile early. */
+export type Diagnose = (profileMs: number, signal: AbortSignal) => Promise<GetDiagnosticsResponse>
+
+/**
+ * The calls for finding out what is wrong with this node, by name. They are needed most when there is no leader, so they are checked
+ * against the access policy that this node has. Each rejects with a `RefusalError`.
+ */
+export class DebugCalls {
+  readonly #frontEnd: FrontEnd
+  readonly #diagnose: Diagnose | undefined
+  #isCollecting = false
+
+  /** A simulated node has no `diagnose`. */
+  constructor(frontEnd: FrontEnd, diagnose: Diagnose | undefined) {
+    this.#frontEnd = frontEnd
+    this.#diagnose = diagnose
+  }
+
+  readonly setLogLevel = async (
+    { nodeId, level }: SetLogLevelRequest,
+    caller: Caller,
+  ): Promise<SetLogLevelResponse> => {
+    this.#check(caller, nodeId)
+    if (!LOG_LEVELS.some((known) => known === level))
+      throw new RefusalError('INVALID', `level must be one of ${LOG_LEVELS.join(', ')}`)
+    const { logger } = this.#frontEnd.context
+    const previousLevel = logger.level
+    logger.warn({ from: previousLevel, to: level, by: caller.principal.name }, 'changing the log level')
+    logger.level = level
+    return { previousLevel }
+  }
+
+  readonly getDiagnostics = async (
+    { nodeId, profileMs }: GetDiagnosticsRequest,
+    caller: Caller,
+  ): Promise<GetDiagnosticsResponse> => {
+    this.#check(caller, nodeId)
+    if (profileMs > PROFILE_MS_MAX)
+      throw new RefusalError('INVALID', `profile_ms must be at most ${PROFILE_MS_MAX}`)
+    if (this.#diagnose === undefined)
+      throw new RefusalError('UNSUPPORTED', 'a simulated node has no diagnostics')
+    if (this.#isCollecting)
+      throw new RefusalError('BUSY', 'this node is collecting diagnostics for another call; try again later')
+    const end = new AbortController()
+    const refuse = (refusal: RefusalError): void => end.abort(refusal)
+    const leave = this.#frontEnd.enter({ needsLeader: false, principal: caller.principal, refuse })
+    caller.onGone(() => refuse(CALLER_LEFT))
+    this.#isCollecting = true
+    try {
+      this.#frontEnd.context.logger.info({ profileMs, by: caller.principal.name }, 'collecting diagnostics')
+      const diagnostics = await this.#diagnose(profileMs, end.signal)
+      end.signal.throwIfAborted()
+      return diagnostics
+    } finally {
+      this.#isCollecting = false
+      leave()
+    }
+  }
+
+  #check(caller: Caller, meant: number): void {
+    caller.permission.check()
+    const { nodeId } = this.#frontEnd.context
+    if (meant === 0 || meant === nodeId) return
+    const problem = `this is node ${memberName(nodeId)}, not ${memberName(meant)}`
+    throw new RefusalError('INVALID', `${problem}; connect to that node without a load balancer`)
+  }
+}

@@ -1,0 +1,174 @@
+import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Argument, type Command, Option } from 'commander'
+import { LockkeeperError } from '../../client/index.js'
+import { GrpcConnector } from '../../client/session/grpc-connector.js'
+import { LOG_LEVELS, PROFILE_MS_MAX } from '../../platform/debugging.js'
+import { numberOf } from '../../platform/member-id.js'
+import { exitCodeOf, messageOf } from '../errors.js'
+import { CliError, EXIT } from '../exit-codes.js'
+import { addressesOf, connectOption } from '../options.js'
+import { duration, nodeNumber } from '../parsers.js'
+import { type Report, rowsOf, statusJson } from '../printing/cluster.js'
+import { summaryOf } from '../printing/cluster-text.js'
+import { exitCodesOfConnecting } from '../printing/help.js'
+import { print, printError } from '../printing/print.js'
+import { askAll } from './status.js'
+
+const REPLY_MS_MAX = 15_000
+
+const EXIT_CODES = exitCodesOfConnecting({
+  0: 'done for all nodes',
+  69: 'no node answered, or some did not: it is done for the others',
+})
+
+const HELP = `
+Examples:
+  lockkeeper debug bundle incident-17
+  lockkeeper debug log-level debug
+
+They need the permission "admin", and work without a leader.
+
+${EXIT_CODES}`
+
+const BUNDLE_HELP = `
+Examples:
+  lockkeeper debug bundle incident-17
+  lockkeeper debug bundle slow --node 2 --profile 10s
+
+It has no private keys, tokens or environment variables. It has addresses, and
+the log may have names of locks and clients: read it before you share it.
+Chrome DevTools and speedscope open the profile.
+
+${EXIT_CODES}`
+
+const LOG_LEVEL_HELP = `
+Examples:
+  lockkeeper debug log-level debug --node 2
+  lockkeeper debug log-level info
+
+${EXIT_CODES}`
+
+interface DebugFlags {
+  readonly node?: number
+  /** In ms. */
+  readonly profile?: number
+}
+
+export function addDebug(program: Command): void {
+  const debug = program
+    .command('debug')
+    .summary('collect a support bundle, or change the log level')
+    .description('Helps to find out what is wrong with running nodes.')
+    .addHelpText('after', HELP)
+  debug
+    .command('bundle')
+    .summary('save what is needed to examine a problem')
+    .description(
+      'Saves the status of the cluster, and the metrics, configuration and newest log lines of each node.',
+    )
+    .argument('<directory>', 'a directory to create')
+    .option('--profile <duration>', 'also take a CPU profile, for this long', duration(1, PROFILE_MS_MAX))
+    .addOption(onlyNodeOption())
+    .addOption(connectOption())
+    .addHelpText('after', BUNDLE_HELP)
+    .action(saveBundle)
+  debug
+    .command('log-level')
+    .summary('change the log level of running nodes')
+    .description('Changes the log level of nodes until they are restarted.')
+    .addArgument(new Argument('<level>', 'the new level').choices(LOG_LEVELS))
+    .addOption(onlyNodeOption())
+    .addOption(connectOption())
+    .addHelpText('after', LOG_LEVEL_HELP)
+    .action(setLogLevel)
+}
+
+function onlyNodeOption(): Option {
+  return new Option('--node <id>', 'only this node (default: all)').argParser(nodeNumber)
+}
+
+async function saveBundle(
+  directory: string,
+  { node, profile = 0 }: DebugFlags,
+  self: Command,
+): Promise<void> {
+  const connector = new GrpcConnector()
+  const reports = await askAll(connector, addressesOf(self))
+  const nodes = nodesIn(reports, node)
+  await writeDirectory(directory, { 'status.json': JSON.stringify(statusJson(reports), undefined, 2) })
+  await forEachNode(nodes, async ({ id, address }) => {
+    const request = { nodeId: id, profileMs: profile }
+    const found = await connector.call(address, 'getDiagnostics', request, profile + REPLY_MS_MAX)
+    const own = join(directory, `node-${numberOf(id)}`)
+    await writeDirectory(own, {
+      'config.json': found.config,
+      'metrics.txt': found.metrics,
+      'log.jsonl': found.log,
+      ...(profile > 0 && { 'cpu.cpuprofile': found.cpuProfile }),
+    })
+    return `saved in ${own}`
+  })
+  connector.close()
+}
+
+async function setLogLevel(level: string, { node }: DebugFlags, self: Command): Promise<void> {
+  const connector = new GrpcConnector()
+  const nodes = nodesIn(await askAll(connector, addressesOf(self)), node)
+  await forEachNode(nodes, async ({ id, address }) => {
+    const { previousLevel } = await connector.call(
+      address,
+      'setLogLevel',
+      { nodeId: id, level },
+      REPLY_MS_MAX,
+    )
+    return `the log level is ${level}, and was ${previousLevel}`
+  })
+  connector.close()
+}
+
+interface DebuggedNode {
+  readonly id: number
+  readonly address: string
+}
+
+/** All members, or the one with this number, each with the address at which it has answered. */
+function nodesIn(reports: readonly Report[], only: number | undefined): DebuggedNode[] {
+  const rows = rowsOf(reports)
+  const nodes = rows.flatMap(({ id, address }) => {
+    const answered = [...reports]
+      .reverse()
+      .find((report) => 'status' in report && report.status.nodeId === id)
+    return id === undefined ? [] : { id, address: answered?.address ?? address }
+  })
+  if (nodes.length === 0) throw new CliError(EXIT.unavailable, summaryOf(reports, rows))
+  const chosen = nodes.filter(({ id }) => only === undefined || numberOf(id) === only)
+  if (chosen.length === 0)
+    throw new CliError(EXIT.usage, `the cluster has no node ${only}; see "lockkeeper status"`)
+  return chosen
+}
+
+/** Prints what `act` resolves with. A node that fails sets the exit code, and does not stop the others. */
+async function forEachNode(
+  nodes: readonly DebuggedNode[],
+  act: (node: DebuggedNode) => Promise<string>,
+): Promise<void> {
+  const results = await Promise.allSettled(nodes.map(act))
+  for (const [index, result] of results.entries()) {
+    const number = numberOf(nodes[index]!.id)
+    if (result.status === 'fulfilled') print(`Node ${number}: ${result.value}.`)
+    else if (result.reason instanceof LockkeeperError) {
+      printError(`node ${number}: ${result.reason.message}`)
+      process.exitCode = exitCodeOf(result.reason) ?? EXIT.unavailable
+    } else throw result.reason
+  }
+}
+
+async function writeDirectory(directory: string, files: Readonly<Record<string, string>>): Promise<void> {
+  try {
+    await mkdir(directory, { mode: 0o700 })
+    for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text)
+  } catch (error) {
+    throw new CliError(EXIT.fatal, `the bundle can't be saved: ${messageOf(error)}; name a new directory`)
+  }
+}
