@@ -1,7 +1,11 @@
-import { resolve } from 'node:path'
-import type { Command } from 'commander'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { type Command, Option } from 'commander'
 import { DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../platform/config.js'
 import type { LogLevel } from '../../platform/logger.js'
+import { ListenError } from '../../platform/port/index.js'
+import { freeAddresses } from '../local-cluster/free-ports.js'
 import { logLevelOption } from '../options.js'
 import { wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
@@ -10,11 +14,14 @@ import { runNode } from '../running/node.js'
 /** A single node has no peers, but listens for them. */
 const PEER_PORT_OFFSET = 100
 const ADMIN_PORT_OFFSET = 200
+/** Tests that run in parallel may find the same port free. */
+const FREE_PORT_ATTEMPTS = 3
 
 const HELP = `
 Examples:
   lockkeeper dev
   lockkeeper lock hello -- echo "only me"          in another terminal
+  lockkeeper dev --port 0 --temporary              for tests; prints its ports
 
 Data is durable, but there is no second node: not for production.
 
@@ -26,6 +33,7 @@ ${exitCodes({
 interface DevFlags {
   readonly port: number
   readonly data: string
+  readonly temporary?: true
   readonly logLevel: LogLevel
 }
 
@@ -36,27 +44,47 @@ export function addDev(program: Command): void {
     .description('Runs a cluster of one node in the foreground, without a configuration file.')
     .option(
       '--port <port>',
-      'port for clients; the port for peers is 100 higher',
-      wholeNumber(1, 65_535 - ADMIN_PORT_OFFSET),
+      'port for clients; the port for peers is 100 higher; 0: any free ports',
+      wholeNumber(0, 65_535 - ADMIN_PORT_OFFSET),
       7101,
     )
     .option('--data <directory>', 'data directory', './data/dev')
+    .addOption(new Option('--temporary', 'use a new data directory, and delete it at exit').conflicts('data'))
     .addOption(logLevelOption('warn'))
     .addHelpText('after', HELP)
-    .action(async ({ port, data, logLevel }: DevFlags) => {
-      await runNode(devConfig(port, data), logLevel)
+    .action(async ({ port, data, temporary, logLevel }: DevFlags) => {
+      const directory = temporary ? temporaryDirectory() : data
+      if (port === 0) await runOnFreePorts(directory, logLevel)
+      else await runNode(devConfig(port, directory), logLevel)
     })
+}
+
+function temporaryDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-dev-'))
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
+  return directory
+}
+
+/** A node needs its addresses before it listens, so the system cannot choose them. */
+async function runOnFreePorts(data: string, logLevel: LogLevel): Promise<void> {
+  for (let attempt = 1; ; attempt++)
+    try {
+      return await runNode(configAt(await freeAddresses(3), data), logLevel)
+    } catch (error) {
+      if (!(error instanceof ListenError) || attempt === FREE_PORT_ATTEMPTS) throw error
+    }
 }
 
 /** The same as cluster-configs/dev.yaml. */
 export function devConfig(clientPort: number, data: string): NodeConfig {
-  const own = {
-    id: 1,
-    peer: `127.0.0.1:${clientPort + PEER_PORT_OFFSET}`,
-    client: `127.0.0.1:${clientPort}`,
-    admin: `127.0.0.1:${clientPort + ADMIN_PORT_OFFSET}`,
-    data: resolve(data),
-  }
+  const addresses = [0, PEER_PORT_OFFSET, ADMIN_PORT_OFFSET].map(
+    (offset) => `127.0.0.1:${clientPort + offset}`,
+  )
+  return configAt(addresses, data)
+}
+
+function configAt([client, peer, admin]: readonly string[], data: string): NodeConfig {
+  const own = { id: 1, peer: peer!, client: client!, admin: admin!, data: resolve(data) }
   return {
     ...own,
     clusterId: 'dev',

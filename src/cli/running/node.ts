@@ -114,8 +114,9 @@ async function close(starting: Promise<RunningNode>, logger: Logger): Promise<vo
 }
 
 /** Scripts wait for the word "ready". */
-function readyLine({ id, clusterId, peer, data }: NodeConfig, clientAddress: string): string {
-  return `lockkeeper: node ${id} of cluster ${clusterId} is ready: clients at ${clientAddress}, peers at ${peer}, data in ${data}`
+function readyLine({ id, clusterId, peer, admin, data }: NodeConfig, clientAddress: string): string {
+  const adminPart = admin === undefined ? '' : `, admin at ${admin}`
+  return `lockkeeper: node ${id} of cluster ${clusterId} is ready: clients at ${clientAddress}, peers at ${peer}${adminPart}, data in ${data}`
 }
 
 /**
