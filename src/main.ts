@@ -1,3 +1,5 @@
+// Loads the native add-on that decodes strings faster. The codecs import 'msgpackr/pack', so that the test kit runs without it.
+import 'msgpackr'
 import { RAFT_DEFAULTS } from '../raft/index.js'
 import { adminNodesOf, hostNamesOf } from './admin/admin-nodes.js'
 import { AdminServer } from './admin/admin-server.js'

@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr'
+import { Packr } from 'msgpackr/pack'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import {
   COMMAND_SIZES,

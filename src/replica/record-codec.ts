@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr'
+import { Packr } from 'msgpackr/pack'
 import { Machine } from '../machine/machine.js'
 import type { RecordChange } from '../machine/records/dirty-records.js'
 import { RecordReader } from '../machine/records/records.js'

@@ -23,8 +23,12 @@ export interface ClientNetworkOptions {
   readonly random: Random
   readonly paths: Paths
   readonly weather: Weather
+  /** Share of the frames of nodes that have to wait for room in their socket. */
+  readonly fullSocketShare: number
   readonly observer: FrameObserver
   readonly access: CallObserver
+  /** A client has tried a node that is not running. */
+  readonly onRefused?: () => void
   /** What the credential of a client says. */
   readonly identityOf: (client: string) => ClientIdentity
 }
@@ -80,8 +84,11 @@ export class ClientNetwork {
     }
   }
 
+  /** For a client that arrives at the host now. */
   serving(host: string): Serving | undefined {
-    return this.#serving.get(host)
+    const serving = this.#serving.get(host)
+    if (serving === undefined) this.options.onRefused?.()
+    return serving
   }
 
   /** The process at this host has ended, a node's or a client's: its connections are reset. */
@@ -297,8 +304,10 @@ class AttachConnection implements Link {
 
   /** A socket takes a frame at once or, if it is full, some time later. */
   #whenTaken(process: Process, onWritten: () => void): void {
-    const { world, random } = this.#network.options
-    world.plan(random.next() < 0.9 ? 0 : random.between(0, TAKING_MS_MAX), () => process.take(onWritten))
+    const { world, random, fullSocketShare } = this.#network.options
+    world.plan(random.next() < 1 - fullSocketShare ? 0 : random.between(0, TAKING_MS_MAX), () =>
+      process.take(onWritten),
+    )
   }
 
   #toClient(bytes: Uint8Array): void {

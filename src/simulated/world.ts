@@ -1,3 +1,4 @@
+import timers from 'node:timers'
 import type { Timer } from '../platform/clock.js'
 
 interface Planned {
@@ -7,8 +8,11 @@ interface Planned {
   action: (() => void) | undefined
 }
 
-/** Events of one batch of immediates; see `run`. */
-const BATCH = 512
+/** Taken now: the fake timers of test runners replace it later. */
+const { setImmediate } = timers
+
+/** Events of one batch of immediates; see `runWhile`. */
+const BATCH = 64
 
 /**
  * True time, which no process of the simulation can see, and everything that is planned. Many
@@ -20,8 +24,15 @@ export class SimulatedWorld {
   readonly #heap: Planned[] = []
   #events = 0
 
+  constructor(readonly onPlanned?: () => void) {}
+
   get nowMs(): number {
     return this.#nowMs
+  }
+
+  /** Until the next event; infinite if there is none. */
+  get nextInMs(): number {
+    return this.#nextAtMs() - this.#nowMs
   }
 
   get events(): number {
@@ -32,6 +43,7 @@ export class SimulatedWorld {
   plan(delayMs: number, action: () => void): Timer {
     const planned: Planned = { atMs: this.#nowMs + Math.max(0, delayMs), order: this.#order++, action }
     this.#push(planned)
+    this.onPlanned?.()
     return {
       cancel: () => {
         planned.action = undefined
@@ -39,11 +51,17 @@ export class SimulatedWorld {
     }
   }
 
-  /**
-   * Lets time pass until `endMs`, or until `over` is true after some event. One event at a time, and all promises that it
-   * settles run before the next: immediates queued together run in order, with the microtasks drained after each.
-   */
+  /** Lets time pass until `endMs`, or until `over` is true after some event. */
   async run(endMs: number, over: () => boolean): Promise<void> {
+    await this.runWhile(() => !over() && this.#nextAtMs() <= endMs)
+    if (!over()) this.#nowMs = Math.max(this.#nowMs, endMs)
+  }
+
+  /**
+   * Runs one event at a time, and all promises that it settles before the next: immediates queued together run in order, with
+   * the microtasks drained after each.
+   */
+  async runWhile(goesOn: () => boolean): Promise<void> {
     for (let more = true; more; ) {
       more = await new Promise<boolean>((resolve, reject) => {
         let done = false
@@ -55,7 +73,7 @@ export class SimulatedWorld {
           setImmediate(() => {
             if (done) return
             try {
-              if (over() || !this.#runNext(endMs)) end(false)
+              if (!goesOn() || !this.#runNext()) end(false)
             } catch (error) {
               done = true
               reject(error)
@@ -67,19 +85,22 @@ export class SimulatedWorld {
         })
       })
     }
-    if (!over()) this.#nowMs = Math.max(this.#nowMs, endMs)
   }
 
-  #runNext(endMs: number): boolean {
-    for (let next = this.#heap[0]; next !== undefined && next.atMs <= endMs; next = this.#heap[0]) {
-      this.#pop()
-      if (next.action === undefined) continue
-      this.#nowMs = next.atMs
-      this.#events++
-      next.action()
-      return true
-    }
-    return false
+  /** Drops the cancelled events before it. */
+  #nextAtMs(): number {
+    while (this.#heap.length > 0 && this.#heap[0]!.action === undefined) this.#pop()
+    return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY
+  }
+
+  #runNext(): boolean {
+    if (this.#nextAtMs() === Number.POSITIVE_INFINITY) return false
+    const { atMs, action } = this.#heap[0]!
+    this.#pop()
+    this.#nowMs = atMs
+    this.#events++
+    action!()
+    return true
   }
 
   #push(planned: Planned): void {

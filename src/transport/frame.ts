@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr'
+import { Packr } from 'msgpackr/pack'
 import { FrameError } from './frame-error.js'
 import { checkShape } from './frame-shape.js'
 

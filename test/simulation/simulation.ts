@@ -141,6 +141,7 @@ export class Simulation {
       paths,
       random: random.fork(),
       weather: this.#clientWeather,
+      fullSocketShare: 0.1,
       observer: this.#checks,
       access: this.#access,
       identityOf: (name) => this.#administrator?.identityOf(name) ?? { ...ANONYMOUS, name },

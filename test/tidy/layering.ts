@@ -33,6 +33,8 @@ const LAYERS = `
   src/client/           src/protocol/ src/tls/ | src/platform/clock.ts
   src/simulated/        raft/index.ts src/node.ts src/machine/ src/platform/ src/protocol/ src/replica/ports/ src/storage/
                         src/transport/ src/api/ src/client/
+  src/testing/          raft/index.ts src/simulated/ src/client/ src/api/client-identity.ts src/proposals/ src/replica/
+                        | src/node.ts
   src/recovery/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/
                         src/membership/ src/client/
   src/cli/              src/machine/commands/ src/tls/ src/audit/ src/client/ src/platform/ src/recovery/ src/main.ts

@@ -31,6 +31,8 @@ export interface ScheduleOptions {
   readonly whenLate?: 'skip' | 'queue'
   /** Shown to operators: which client this is. */
   readonly label?: string
+  /** Shown to other clients, with the claim of this host. */
+  readonly data?: string
   /** Gets the errors of runs, lost claims, overruns, and the reasons why this host could not wait for its turn. It keeps trying. */
   readonly onError: (error: unknown) => void
 }
@@ -55,6 +57,7 @@ const SCHEDULE_OPTIONS = {
   atLeast: true,
   whenLate: true,
   label: true,
+  data: true,
   onError: true,
 } as const
 
@@ -87,7 +90,7 @@ export class Schedule implements AsyncDisposable {
     work: (run: ScheduledRun) => unknown,
   ) {
     assertKnown(options, SCHEDULE_OPTIONS)
-    const { atMost, atLeast = 0, label = '', whenLate = 'skip' } = options
+    const { atMost, atLeast = 0, label = '', data = '', whenLate = 'skip' } = options
     this.#context = context
     this.name = name
     this.#options = options
@@ -99,7 +102,7 @@ export class Schedule implements AsyncDisposable {
     if (typeof options.onError !== 'function')
       throw new RefusedError('INVALID', 'onError is missing; give a function that gets the errors of runs')
     const atLeastMs = toWholeMs('atLeast', atLeast)
-    this.#request = toAcquireRequest(name, { label }, { minHoldMs: atLeastMs, lockDelayMs: atLeastMs })
+    this.#request = toAcquireRequest(name, { label, data }, { minHoldMs: atLeastMs, lockDelayMs: atLeastMs })
     this.#over = new AnySignal(this.#stopping.signal, context.closed)
     this.#ended = this.#repeat(
       typeof times === 'number' ? () => this.#runPeriod(times) : this.#cronStep(times),

@@ -1,0 +1,52 @@
+import type { Ports } from '../client/ports.js'
+import { backgroundRenewerIn } from '../simulated/background-renewer.js'
+import type { Process } from '../simulated/process.js'
+import type { TestNodes } from './test-nodes.js'
+
+/** The simulated machine of one client, and its faults. Beginning or ending a fault twice has no further effect. */
+export class ClientHost {
+  readonly ports: Ports
+  readonly #nodes: TestNodes
+  readonly #process: Process
+  #frozenAtMs: number | undefined
+  #endCut: (() => void) | undefined
+
+  constructor(name: string, nodes: TestNodes) {
+    const process = nodes.createProcess(name)
+    this.#nodes = nodes
+    this.#process = process
+    this.ports = {
+      // The code of a test cannot be stopped. What it does during a freeze sees the last moment before it.
+      clock: { ...process.clock, nowMs: () => this.#frozenAtMs ?? process.clock.nowMs() },
+      wallMs: nodes.wallMs,
+      connector: nodes.clients.connector(process),
+      random: nodes.random.fork().next,
+      startBackgroundRenewer: backgroundRenewerIn(process, (thread) => nodes.clients.connector(thread)),
+    }
+  }
+
+  get isCutOff(): boolean {
+    return this.#endCut !== undefined
+  }
+
+  freeze(): void {
+    if (this.#frozenAtMs !== undefined) return
+    this.#frozenAtMs = this.#process.clock.nowMs()
+    this.#process.stop()
+  }
+
+  thaw(): void {
+    if (this.#frozenAtMs === undefined) return
+    this.#frozenAtMs = undefined
+    this.#process.continue()
+  }
+
+  cutOff(): void {
+    this.#endCut ??= this.#nodes.cutOff(this.#process.name)
+  }
+
+  reconnect(): void {
+    this.#endCut?.()
+    this.#endCut = undefined
+  }
+}

@@ -1,0 +1,143 @@
+import { pino } from 'pino'
+import { type NodeId, RAFT_DEFAULTS } from '../../raft/index.js'
+import { ANONYMOUS } from '../api/client-identity.js'
+import type { Node } from '../node.js'
+import { proposalLimits } from '../proposals/proposals.js'
+import { APPLY_BUDGET } from '../replica/applier.js'
+import { addressOf, ClientNetwork } from '../simulated/client-network.js'
+import { createSimulatedNode, type NodeTuning } from '../simulated/create-node.js'
+import { MemoryDisk } from '../simulated/memory-disk.js'
+import { Paths } from '../simulated/paths.js'
+import { hostOf } from '../simulated/peer-link.js'
+import { PeerNetwork } from '../simulated/peer-network.js'
+import { Process } from '../simulated/process.js'
+import type { Random } from '../simulated/random.js'
+import { peerAddressOf } from '../simulated/simulated-transport.js'
+import type { VirtualTime } from './virtual-time.js'
+
+const HEAP_BYTES = 1024 ** 3
+/** The election timeouts of a server, in a fifth of the ticks: ticks and heartbeats are what virtual time costs. */
+const TUNING: NodeTuning = {
+  tickMs: 50,
+  raft: { ...RAFT_DEFAULTS, heartbeatTicks: 5, electionTicks: 12, disconnectTicks: 2 },
+  checkpointBytes: 2 * 1024 ** 2,
+  applyBudget: APPLY_BUDGET,
+  proposalLimits: proposalLimits(HEAP_BYTES),
+  heapBytes: HEAP_BYTES,
+}
+const LATENCY_MS = 0.1
+/** Longer than the first few pauses of a client between two nodes. */
+const BACKOFF_MS = 200
+
+const ignore = (): void => undefined
+const logger = pino({ level: 'silent' }, { write: ignore })
+
+/** The nodes of a test cluster, with their disks and networks. */
+export class TestNodes {
+  readonly ids: readonly NodeId[]
+  readonly clients: ClientNetwork
+  readonly #paths = new Paths()
+  readonly #peers: PeerNetwork
+  readonly #disks = new Map<NodeId, MemoryDisk>()
+  readonly #running = new Map<NodeId, { readonly process: Process; readonly node: Node }>()
+
+  constructor(
+    count: number,
+    readonly time: VirtualTime,
+    readonly random: Random,
+    readonly wallMs: () => number,
+  ) {
+    const { world } = time
+    const network = { world, random, paths: this.#paths, weather: { latencyMs: LATENCY_MS, slowShare: 0 } }
+    this.#peers = new PeerNetwork({ ...network, wild: undefined, tamper: (item) => item })
+    this.clients = new ClientNetwork({
+      ...network,
+      fullSocketShare: 0,
+      observer: { sent: ignore, received: ignore },
+      access: { called: () => ignore },
+      // The client pauses before it tries the next node. Its request is to complete by itself all the same.
+      onRefused: () => this.hasMajority && time.keepRunning(BACKOFF_MS),
+      identityOf: () => ANONYMOUS,
+    })
+    this.ids = Array.from({ length: count }, (_, k) => k + 1)
+    for (const id of this.ids)
+      this.#disks.set(
+        id,
+        new MemoryDisk({ sync: (done) => world.plan(LATENCY_MS, done), random: random.next }),
+      )
+  }
+
+  get hasMajority(): boolean {
+    return this.#running.size > this.ids.length / 2
+  }
+
+  /** The leader, once every running node is connected to it and has applied what it has. */
+  get leader(): NodeId | undefined {
+    const nodes = [...this.#running.values()].map(({ node }) => node.parts)
+    const leader = nodes.find(({ replica }) => replica.status.serving)?.replica
+    if (leader === undefined || !this.hasMajority) return undefined
+    const id = leader.status.leader
+    const isFollowed = nodes.every(
+      ({ replica, frontEnd }) =>
+        replica.status.leader === id &&
+        replica.appliedIndex === leader.appliedIndex &&
+        (replica === leader || frontEnd.context.connected().has(id)),
+    )
+    return isFollowed ? id : undefined
+  }
+
+  isGranted(token: number): boolean {
+    return [...this.#running.values()].some(({ node }) => node.parts.replica.machine.claims.withToken(token))
+  }
+
+  createProcess(host: string): Process {
+    return new Process(this.time.world, host, this.random.fork(), { clockRate: 1, busyness: 0 })
+  }
+
+  /** Drops all packets between the host and the nodes. Returns a function that ends this. */
+  cutOff(host: string): () => void {
+    return this.#paths.cut(
+      this.ids.map(hostOf).flatMap((node) => [[host, node] as const, [node, host] as const]),
+    )
+  }
+
+  /** Starts the nodes that are not running. */
+  async start(): Promise<void> {
+    for (const [id, disk] of this.#disks) if (!this.#running.has(id)) await this.#start(id, disk)
+  }
+
+  kill(id: NodeId): void {
+    this.#running.get(id)?.process.kill()
+    this.#running.delete(id)
+    this.#disks.get(id)?.crash()
+    this.#peers.gone(id)
+    this.clients.gone(hostOf(id))
+  }
+
+  async #start(self: NodeId, disk: MemoryDisk): Promise<void> {
+    const process = this.createProcess(hostOf(self))
+    const node = await createSimulatedNode({
+      self,
+      nodes: this.ids.map((id) => ({ id, peer: peerAddressOf(id), client: addressOf(id) })),
+      joins: false,
+      process,
+      disk,
+      transport: this.#peers.createTransport(self, disk.facts.disk, process, {
+        onSent: ignore,
+        onAccepted: ignore,
+      }),
+      clients: this.clients,
+      random: this.random.fork(),
+      tuning: TUNING,
+      wallMs: this.wallMs,
+      logger,
+      // From an event of its own, so that it reaches the test and not a `catch` of the node.
+      onFatal: (error) =>
+        this.time.world.plan(0, () => {
+          throw error
+        }),
+    })
+    this.#running.set(self, { process, node })
+    await node.start()
+  }
+}
