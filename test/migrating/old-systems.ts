@@ -1,0 +1,96 @@
+import { existsSync } from 'node:fs'
+import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
+import { eventually } from '../cluster/eventually.js'
+import { DatabaseServer } from '../guards/database-server.js'
+import { needs } from '../needs.js'
+import type { PageProject } from '../page-project.js'
+
+/** As Debian installs them. That of ZooKeeper refers to the others that it needs, among them Jackson. */
+const JARS = ['zookeeper', 'curator-client', 'curator-framework', 'curator-recipes', 'guava'].map(
+  (name) => `/usr/share/java/${name}.jar`,
+)
+const START_MS_MAX = 90_000
+
+export const CLASS_PATH = ['.', ...JARS].join(':')
+export const JAVA = ['java', '-XX:TieredStopAtLevel=1', '-cp', CLASS_PATH]
+export const NO_JAVA =
+  needs('java', 'javac') || (!JARS.every(existsSync) && 'needs the jars of Curator and ZooKeeper')
+
+/** A server that people migrate from. */
+export interface OldSystem {
+  readonly server: AsyncDisposable
+  /** Where the programs of the guide find it. */
+  readonly env: NodeJS.ProcessEnv
+  /** A command that succeeds once it grants locks. None if its clients wait for that. */
+  readonly probe?: readonly string[]
+}
+
+export async function untilReady(project: PageProject, { env, probe }: OldSystem): Promise<void> {
+  if (probe === undefined) return
+  await eventually(probe.join(' '), START_MS_MAX, async () => {
+    await using program = project.start(probe, env)
+    return (await program.ended(START_MS_MAX)).code === 0 || undefined
+  })
+}
+
+export async function redis(): Promise<OldSystem> {
+  const server = await DatabaseServer.redis()
+  return {
+    server,
+    env: { REDIS_ADDRESS: `127.0.0.1:${server.port}` },
+    probe: ['redis-cli', '-p', `${server.port}`, 'ping'],
+  }
+}
+
+export async function postgres(): Promise<OldSystem> {
+  const server = await DatabaseServer.postgres()
+  const url = `postgres://postgres@127.0.0.1:${server.port}`
+  return { server, env: { DATABASE_URL: url }, probe: ['pg_isready', '-d', url] }
+}
+
+export async function etcd(project: PageProject): Promise<OldSystem> {
+  const [client, peer] = (await freeAddresses(2)).map((address) => `http://${address}`)
+  const server = project.start([
+    'etcd',
+    `--listen-client-urls=${client}`,
+    `--advertise-client-urls=${client}`,
+    `--listen-peer-urls=${peer}`,
+  ])
+  return { server, env: { ETCDCTL_ENDPOINTS: client }, probe: ['etcdctl', 'put', 'ready', 'yes'] }
+}
+
+export async function consul(project: PageProject): Promise<OldSystem> {
+  const [http, rpc, gossip] = await freePorts(3)
+  const ports = { http, server: rpc, serf_lan: gossip, serf_wan: -1, dns: -1, grpc: -1 }
+  // Not `-dev`: its timeouts are too short for a busy machine.
+  const config = {
+    ports,
+    server: true,
+    bootstrap: true,
+    data_dir: 'consul-data',
+    bind_addr: '127.0.0.1',
+    disable_update_check: true,
+    performance: { raft_multiplier: 1 },
+  }
+  project.write('consul.json', JSON.stringify(config))
+  const server = project.start(['consul', 'agent', '-config-file=consul.json'])
+  return {
+    server,
+    env: { CONSUL_HTTP_ADDR: `127.0.0.1:${http}`, SHELL: '/bin/sh' },
+    probe: ['consul', 'lock', 'ready', 'true'],
+  }
+}
+
+export async function zookeeper(project: PageProject): Promise<OldSystem> {
+  const [port] = await freePorts(1)
+  project.write(
+    'zoo.cfg',
+    `clientPort=${port}\nclientPortAddress=127.0.0.1\ndataDir=./zookeeper\nadmin.enableServer=false`,
+  )
+  const server = project.start([...JAVA, 'org.apache.zookeeper.server.ZooKeeperServerMain', './zoo.cfg'])
+  return { server, env: { ZOOKEEPER: `127.0.0.1:${port}` } }
+}
+
+async function freePorts(count: number): Promise<number[]> {
+  return (await freeAddresses(count)).map((address) => Number(address.split(':')[1]))
+}
