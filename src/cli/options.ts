@@ -94,7 +94,7 @@ export interface HoldFlags {
 
 export function waitOption(): Option {
   const description =
-    'give up after this time; 0: do not wait (default: no limit, but 5s if there is no leader)'
+    'give up after this time; 0: do not wait (default: no limit). Without a leader: at least 2s; 5s for 0 and by default'
   return new Option('--wait <duration>', description).argParser(duration(0, LIMITS.waitMsMax))
 }
 

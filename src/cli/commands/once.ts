@@ -119,7 +119,11 @@ async function resultOf(held: Held, command: readonly string[], session: CliSess
     if (bytes <= OUTPUT_BYTES_MAX) chunks.push(chunk)
     bytes += chunk.length
   })
-  if (code !== 0) throw new CommandFailed(code)
+  if (code !== 0) {
+    // Releases the key, and waits less for an unavailable cluster than a release does.
+    await session.keeper.close()
+    throw new CommandFailed(code)
+  }
   const output = Buffer.concat(chunks).toString()
   const isCut = Buffer.byteLength(JSON.stringify(output)) > OUTPUT_BYTES_MAX
   return { output: isCut ? '' : output, isCut }

@@ -28,7 +28,7 @@ export async function runAndRelease(
 ): Promise<number> {
   const run = command.length === 0 ? holdUntilSignal(held, session) : runWhileHeld(held, command, session)
   const code = await run
-  if (code !== EXIT.lost) await release(held, session.ttlMs)
+  if (code !== EXIT.lost) await release(held, session)
   return code
 }
 
@@ -96,11 +96,15 @@ function lossText({ names, signal: { reason: error } }: Held): string {
   return `the lock on ${quote(names)} was lost: ${error instanceof LockLostError ? error.reason : messageOf(error)}`
 }
 
-/** The command has ended: a release that is not confirmed does not change the exit code. */
-async function release(held: Held, ttlMs: number): Promise<void> {
-  const outcome = await held.release().catch((error: unknown) => {
+/**
+ * The command has ended: a release that is not confirmed does not change the exit code. Closing the keeper at the same time saves a
+ * round trip, and limits the wait during an outage.
+ */
+async function release(held: Held, { keeper, ttlMs }: CliSession): Promise<void> {
+  const releasing = held.release().catch((error: unknown) => {
     if (!(error instanceof LockkeeperError)) throw error
   })
+  const [outcome] = await Promise.all([releasing, keeper.close()])
   if (outcome === 'released') return
   printError(
     `no node confirmed the release of ${quote(held.names)}: it may stay locked for ${formatDuration(ttlMs)}`,

@@ -22,8 +22,10 @@ export interface CliSession {
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
 }
 
+/** Without a wait limit, or with one of 0, which only concerns the queue. */
+const CONNECT_MS = 5_000
 /** An election takes less. */
-const CONNECT_MS_MIN = 5_000
+const CONNECT_MS_MIN = 2_000
 /** Connecting takes moments: only what it takes beyond that is taken off the time for the queue. */
 const CONNECT_MS_USUAL = 1_000
 
@@ -36,7 +38,7 @@ export async function withSession<T>(
   const { interrupted: signal } = signals
   try {
     const beganMs = systemClock.nowMs()
-    const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs ?? 0)
+    const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
     const label = `${userName()}@${hostname()} pid ${process.pid}`
     const options = { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal }
     await using keeper = await connect(addresses, options)
