@@ -24,7 +24,7 @@ export function submit(
   if (shortage !== undefined && growsState(command, replica.machine))
     return new RefusalError(
       'BUSY',
-      `nothing new is accepted because of ${shortage}. Releases and renewals are accepted, and this request can be sent again with the same slot and seq`,
+      `nothing new is accepted because of ${shortage}. Releases and renewals are accepted; send the same request again later`,
     )
   return proposals.submit(command, listener) ? undefined : tooManyInProgress()
 }

@@ -5,6 +5,7 @@ import type { Ports } from './ports.js'
 import { startBackgroundRenewer } from './renewal/background-renewer-thread.js'
 import { GrpcConnector } from './session/grpc-connector.js'
 import { processClock, processLabel, secureRandom } from './system.js'
+import { warnIfNeverClosed } from './unclosed.js'
 
 /**
  * Connects to a cluster and opens a session.
@@ -19,7 +20,9 @@ export async function connect(
   options: ConnectOptions = {},
 ): Promise<Keeper> {
   assertKnown(options, CONNECT_OPTIONS)
-  return await connectWith(processPorts(options), addresses, { label: processLabel(), ...options })
+  const keeper = await connectWith(processPorts(options), addresses, { label: processLabel(), ...options })
+  warnIfNeverClosed(keeper, options.maxStallMs !== undefined)
+  return keeper
 }
 
 /** The real clocks, network and threads. Throws a `CredentialsError`. */

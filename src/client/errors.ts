@@ -82,8 +82,8 @@ export class ConnectError extends LockkeeperError {
 export class LockTimeoutError extends LockkeeperError {
   override readonly name = 'LockTimeoutError'
 
-  constructor(names: readonly string[], waitMs: number) {
-    super('TIMEOUT', `${quote(names)} was not granted within ${waitMs} ms; wait longer, or go on without it`)
+  constructor(names: readonly string[], waitMs: number, remedy = 'wait longer, or go on without it') {
+    super('TIMEOUT', `${quote(names)} was not granted within ${waitMs} ms; ${remedy}`)
   }
 }
 
@@ -155,9 +155,17 @@ export function describe(tried: readonly Tried[]): string {
   return tried
     .map(({ address, attempts, problem }, k) => {
       const times = attempts === 1 ? 'once' : `${attempts} times`
-      return `${address} (${times}: ${problem === tried[k - 1]?.problem ? 'the same' : problem})`
+      return `${address} (${times}: ${problem === tried[k - 1]?.problem ? 'the same' : plainText(problem)})`
     })
     .join(', ')
+}
+
+/** Without what only the author of a client needs: the states of gRPC, and a node's advice to repeat a request, which was followed. */
+export function plainText(problem: string): string {
+  return problem
+    .replace(/^(UNAVAILABLE|DEADLINE_EXCEEDED): (No connection established\. Last error: (Error: )?)?/, '')
+    .replace(/^Deadline exceeded after ([\d.]+s).*/, 'no reply within $1')
+    .replace(/; send the same request.*/, '')
 }
 
 function lockText({ names, token }: NamesAndToken): string {

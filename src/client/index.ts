@@ -16,6 +16,7 @@ export type {
   TopologyMember,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 export { connect, connectWith } from './connect.js'
+export { type CronTaskOptions, cronTask } from './cron-task.js'
 export type { Duration } from './durations.js'
 export {
   ConnectError,
@@ -32,7 +33,9 @@ export {
   type Tried,
   UnreachableError,
 } from './errors.js'
+export type { KeeperEvent, KeeperLogger } from './events.js'
 export type { AcquireEvent, Keeper, SessionInfo } from './keeper.js'
+export { type Liveness, liveness } from './liveness.js'
 export { assertHeld, type CurrentLock, currentLock, runInLockContext } from './lock-context.js'
 export type { ConnectOptions } from './options.js'
 export type {
@@ -51,6 +54,7 @@ export type { Barrier, EnterOptions } from './primitives/barrier.js'
 export type { ClaimOptions } from './primitives/claim-options.js'
 export type { CountDown } from './primitives/count-down.js'
 export type { CampaignOptions, Candidate, Election, LeaderEvent, Leadership } from './primitives/election.js'
+export type { ExportedLock, ExportOptions } from './primitives/exported-lock.js'
 export type {
   Group,
   GroupEvent,
@@ -62,8 +66,10 @@ export type {
 } from './primitives/group.js'
 export type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './primitives/held.js'
 export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/interventions.js'
-export type { Lock, LockOptions, UpgradeOptions } from './primitives/lock.js'
+export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/lock.js'
+export type { Mutex, MutexKey } from './primitives/mutex.js'
 export type { OnceOptions } from './primitives/once.js'
+export { RetriesExhaustedError } from './primitives/retry.js'
 export type { Schedule, ScheduledRun, ScheduleOptions } from './primitives/schedule.js'
 export type { PermitOptions, Permits, Semaphore, SemaphoreOptions } from './primitives/semaphore.js'
 export type { WaitOptions } from './primitives/wait-options.js'
@@ -72,3 +78,5 @@ export type { ClaimList } from './reading/reads.js'
 export type { Subscriber } from './reading/subscribe.js'
 export type { ChangeEvent, StateEvent, WatchEvent, WatchOptions } from './reading/watch.js'
 export type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
+export { type RunLockedOptions, runLocked } from './run-locked.js'
+export { releaseOnShutdown } from './shutdown.js'

@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events'
 import type { SessionState } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import { KeeperClosedError, type LockkeeperError, LockLostError, RefusedError } from './errors.js'
+import { KeeperClosedError, type LockkeeperError } from './errors.js'
+import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
-import { runInLockContext } from './lock-context.js'
 import type { ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { type AcquireOutcome, acquire, heldOf } from './primitives/acquire.js'
@@ -10,6 +10,7 @@ import { Barrier } from './primitives/barrier.js'
 import { CountDown } from './primitives/count-down.js'
 import { Election } from './primitives/election.js'
 import { Group } from './primitives/group.js'
+import { adoptLock, exportLock } from './primitives/handoff.js'
 import { callSafely, type Held } from './primitives/held.js'
 import {
   forceRelease,
@@ -20,8 +21,19 @@ import {
   type SuspendOptions,
   suspend,
 } from './primitives/interventions.js'
-import { HeldLock, LOCK_OPTIONS, type Lock, type LockOptions, toLockRequest } from './primitives/lock.js'
+import {
+  HeldLock,
+  type Lock,
+  type LockOptions,
+  runAndRelease,
+  toLockRequest,
+  tryLock,
+  type WaitingLockOptions,
+  waitForLock,
+} from './primitives/lock.js'
+import { Mutex } from './primitives/mutex.js'
 import { type OnceOptions, once } from './primitives/once.js'
+import { withRetries } from './primitives/retry.js'
 import { Schedule, type ScheduledRun, type ScheduleOptions } from './primitives/schedule.js'
 import { Semaphore, type SemaphoreOptions } from './primitives/semaphore.js'
 import type { ClaimInfo, NameInfo, NodeInfo } from './reading/info.js'
@@ -29,6 +41,7 @@ import { type ClaimList, Reader } from './reading/reads.js'
 import type { WatchEvent, WatchOptions } from './reading/watch.js'
 import { Watcher } from './reading/watcher.js'
 import type { ClientContext } from './session/context.js'
+import { Escrow } from './session/escrow.js'
 import { Route } from './session/route.js'
 import { ClientSession } from './session/session.js'
 
@@ -40,6 +53,8 @@ export interface SessionInfo {
   readonly ttlMs: number
   /** Until `lost`, unless a renewal is acknowledged; in ms. */
   readonly remainingMs: number
+  /** Whether a request has yet to be answered, such as one that waits in a queue. */
+  readonly isWaiting: boolean
   /** The node it is attached to, if any. */
   readonly nodeId: number | undefined
   readonly address: string | undefined
@@ -74,7 +89,7 @@ export class Keeper implements AsyncDisposable {
   readonly #reader: Reader
   readonly #watcher: Watcher
   readonly #context: ClientContext
-  readonly #lossListeners = new Set<(error: LockkeeperError) => void>()
+  readonly #eventListeners = new Set<(event: KeeperEvent) => void>()
   readonly #acquireListeners = new Set<(event: AcquireEvent) => void>()
   readonly #closed = new AbortController()
   #session: ClientSession
@@ -85,19 +100,30 @@ export class Keeper implements AsyncDisposable {
     this.#ports = ports
     this.#settings = settings
     this.#route = new Route(addresses)
-    const { connectTimeoutMs } = settings
+    const { connectTimeoutMs, logger } = settings
+    if (logger !== undefined) this.onEvent((event) => logEvent(logger, event))
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, () => this.#session.address)
     this.#watcher = new Watcher(ports, this.#route, connectTimeoutMs, () => this.#session.address)
-    // Each schedule listens to it.
+    // Each schedule, retry and handoff listens to it.
     setMaxListeners(0, this.#closed.signal)
     this.#context = {
       clock: ports.clock,
       wallMs: ports.wallMs,
       closed: this.#closed.signal,
       random: ports.random,
+      connectTimeoutMs,
       acquire: (Handle, request, waiting) => {
         request.traceParent = settings.traceParent?.() ?? ''
-        return this.#observed(request.names, acquire(this.#currentSession(), Handle, request, waiting))
+        const attempt = () => acquire(this.#currentSession(), Handle, request, waiting)
+        const { names } = request
+        return this.#observed(
+          names,
+          waiting.retries === undefined ? attempt() : withRetries(this.#context, names, waiting, attempt),
+        )
+      },
+      escrow: (hello) => {
+        this.#closed.signal.throwIfAborted()
+        return new Escrow(ports, this.#route, hello, connectTimeoutMs, this.#closed.signal)
       },
       perform: (operation) => this.#currentSession().perform(operation),
       claims: (name, list) => this.#reader.claims(name, list),
@@ -112,17 +138,17 @@ export class Keeper implements AsyncDisposable {
   }
 
   get session(): SessionInfo {
-    const { id, ttlMs, nodeId, address } = this.#session
+    const { id, ttlMs, isWaiting, nodeId, address } = this.#session
     const state = this.#session.leaseState()
     const remainingMs = state === 'lost' ? 0 : Math.max(0, this.#session.deadlineInMs)
-    return { id, state, ttlMs, remainingMs, nodeId, address }
+    return { id, state, ttlMs, remainingMs, isWaiting, nodeId, address }
   }
 
   /**
    * Waits in the queue of the name, or of all the names at once, and resolves when all are granted.
    *
    * Rejects with a `LockTimeoutError` after `waitMs`; with the reason of `signal`; with a `SessionLostError` when the
-   * session is lost meanwhile; with a `ConnectError` when a new session was needed and could not be opened in
+   * session is lost meanwhile; with a `ConnectError` when no node could be reached within `waitMs`, or for a new session within
    * `connectTimeoutMs`; with a `RefusedError` otherwise. In every case no claim is left behind.
    */
   lock(
@@ -142,13 +168,8 @@ export class Keeper implements AsyncDisposable {
    * Resolves with `null` if the lock is taken: now, or still after `waitMs`. Otherwise it is like `lock()`; in particular, it rejects
    * if the cluster does not reply.
    */
-  async tryLock(
-    names: string | readonly string[],
-    options: Omit<LockOptions, 'ifAvailable'> = {},
-  ): Promise<Lock | null> {
-    const request = toLockRequest(names, options)
-    request.ifAvailable = request.waitMs === 0
-    return heldOf(await this.#context.acquire(HeldLock, request, { ...options, ifAvailable: true }))
+  async tryLock(names: string | readonly string[], options: WaitingLockOptions = {}): Promise<Lock | null> {
+    return await tryLock(this.#context, names, options)
   }
 
   /**
@@ -158,33 +179,33 @@ export class Keeper implements AsyncDisposable {
   withLock<T>(names: string | readonly string[], work: (lock: Lock) => T | Promise<T>): Promise<T>
   withLock<T>(
     names: string | readonly string[],
-    options: Omit<LockOptions, 'ifAvailable'>,
+    options: WaitingLockOptions,
     work: (lock: Lock) => T | Promise<T>,
   ): Promise<T>
   async withLock<T>(
     names: string | readonly string[],
-    optionsOrWork: Omit<LockOptions, 'ifAvailable'> | ((lock: Lock) => T | Promise<T>),
+    optionsOrWork: WaitingLockOptions | ((lock: Lock) => T | Promise<T>),
     maybeWork?: (lock: Lock) => T | Promise<T>,
   ): Promise<T> {
     const [options, work] =
       typeof optionsOrWork === 'function' ? [{}, optionsOrWork] : [optionsOrWork, maybeWork!]
-    assertKnown(options, LOCK_OPTIONS)
-    if ((options as LockOptions).ifAvailable)
-      throw new RefusedError(
-        'INVALID',
-        'withLock() does not take ifAvailable; give waitMs: 0, or use tryLock()',
-      )
-    const lock = await this.lock(names, { ...options, ifAvailable: false })
-    let result: T
-    try {
-      result = await runInLockContext(lock, work)
-    } catch (error) {
-      // The first error is the one to report. If the release fails as well, the claim ends with the session.
-      await lock.release().catch(() => undefined)
-      throw error
-    }
-    if ((await lock.release()) === 'released') return result
-    throw LockLostError.of(lock, 'before its release was confirmed, though the work had ended')
+    return await runAndRelease(await waitForLock(this.#context, names, options), work)
+  }
+
+  /**
+   * Takes over a lock that another process has exported, ahead of all waiters and with a greater token. Needs the permission to read
+   * the name.
+   *
+   * Rejects with a `RefusedError` `NOT_HELD` if it has been adopted, has expired, was taken by force, or was exported by another user;
+   * `INVALID` if `secret` is not the text of `ExportedLock.reveal()`; otherwise as `lock()` does.
+   */
+  adopt(secret: string): Promise<Lock> {
+    return adoptLock(this.#context, HeldLock, secret)
+  }
+
+  /** One lock for each key, such as each order: see `Mutex`. */
+  mutex(prefix: string, options: WaitingLockOptions = {}): Mutex {
+    return new Mutex(this.#context, prefix, options)
   }
 
   /** A limited number of holders at a time, each with permit numbers of its own. */
@@ -288,8 +309,15 @@ export class Keeper implements AsyncDisposable {
 
   /** Calls `listener` whenever a session is lost (not when it is closed). Returns a function that removes it. */
   onSessionLost(listener: (error: LockkeeperError) => void): () => void {
-    this.#lossListeners.add(listener)
-    return () => this.#lossListeners.delete(listener)
+    return this.onEvent((event) => {
+      if (event.kind === 'lost') listener(event.error)
+    })
+  }
+
+  /** Calls `listener` with each event of this session and of later ones. Returns a function that removes it. */
+  onEvent(listener: (event: KeeperEvent) => void): () => void {
+    this.#eventListeners.add(listener)
+    return () => this.#eventListeners.delete(listener)
   }
 
   /**
@@ -313,6 +341,7 @@ export class Keeper implements AsyncDisposable {
     this.#closed.abort(new KeeperClosedError())
     await closing
     this.#ports.connector.close()
+    this.#emit({ kind: 'closed' })
   }
 
   #currentSession(): ClientSession {
@@ -354,8 +383,13 @@ export class Keeper implements AsyncDisposable {
   }
 
   #openSession(): ClientSession {
-    return new ClientSession(this.#ports, this.#route, this.#settings, (error) => {
-      for (const listener of this.#lossListeners) callSafely(() => listener(error))
+    return new ClientSession(this.#ports, this.#route, this.#settings, {
+      emit: (event) => this.#emit(event),
+      export: (held, request, options) => exportLock(this.#context, held, request, options),
     })
+  }
+
+  #emit(event: KeeperEvent): void {
+    for (const listener of this.#eventListeners) queueMicrotask(() => listener(event))
   }
 }

@@ -1,5 +1,6 @@
 import { type Duration, parseDuration } from './durations.js'
 import { RefusedError } from './errors.js'
+import type { KeeperLogger } from './events.js'
 import { assertKnown } from './known-options.js'
 
 /** A token, or a function that is asked for one for each call. */
@@ -41,6 +42,8 @@ export interface ConnectOptions {
    * `AcquireEvent.blockedBy`. With OpenTelemetry, give the `traceParent` of `lockkeeper/opentelemetry`.
    */
   readonly traceParent?: () => string | undefined
+  /** Gets a line for each `KeeperEvent`. By default nothing is logged. */
+  readonly logger?: KeeperLogger
   /** Stops connecting. Has no effect once connected. */
   readonly signal?: AbortSignal
 }
@@ -54,6 +57,7 @@ export const CONNECT_OPTIONS = {
   lostMarginMs: true,
   maxStallMs: true,
   traceParent: true,
+  logger: true,
   signal: true,
 } as const
 
@@ -64,6 +68,7 @@ export interface ConnectSettings {
   readonly lostMarginMs: number | undefined
   readonly maxStallMs: number | undefined
   readonly traceParent: (() => string | undefined) | undefined
+  readonly logger: KeeperLogger | undefined
 }
 
 /** @throws RefusedError `INVALID` for an unknown option, or a number that makes no sense */
@@ -76,7 +81,10 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
     lostMarginMs,
     maxStallMs,
     traceParent,
+    logger,
   } = options
+  if (logger !== undefined && (typeof logger?.info !== 'function' || typeof logger.warn !== 'function'))
+    throw new RefusedError('INVALID', 'the logger must have the methods info() and warn(), as console does')
   if (maxStallMs !== undefined && maxStallMs < ttlMs)
     throw new RefusedError('INVALID', `maxStallMs is ${maxStallMs}; give at least the TTL, which is ${ttlMs}`)
   return {
@@ -86,6 +94,7 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
     lostMarginMs: lostMarginMs === undefined ? undefined : toWholeMs('lostMarginMs', lostMarginMs),
     maxStallMs: maxStallMs === undefined ? undefined : toWholeMs('maxStallMs', maxStallMs),
     traceParent,
+    logger,
   }
 }
 

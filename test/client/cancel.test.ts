@@ -105,7 +105,7 @@ describe('cancelling an acquire (faults 45 to 48)', () => {
     await world.clock.turn()
     await Promise.all([assert.rejects(promise, LockTimeoutError), world.clock.pass(700)])
     assert.equal(link.count('cancel'), 1)
-    await Promise.all([assert.rejects(longer, LockTimeoutError), world.clock.pass(1_000)])
+    await Promise.all([assert.rejects(longer, { code: 'NO_LEADER' }), world.clock.pass(1_000)])
     assert.equal(link.count('cancel'), 2)
   })
 
@@ -121,7 +121,7 @@ describe('cancelling an acquire (faults 45 to 48)', () => {
       assert.rejects(promise, {
         name: 'RefusedError',
         code: 'BUSY',
-        message: /^no node took the request for "[abc]" within (1500|2000) ms: BUSY$/,
+        message: /^no node took the request for "[abc]" within (1500|2000) ms: BUSY\. See/,
       }),
     )
     for (let refused = 0, passedMs = 0; passedMs < 2_100; passedMs += 50) {

@@ -72,6 +72,16 @@ describe('a cron schedule', () => {
     await until(() => runs === 2)
   })
 
+  it('is not repeated by its own host if the cluster has not recorded the run', async () => {
+    let runs = 0
+    const operator = await served.connect()
+    const work = (): unknown => runs++ === 0 && operator.forceRelease(`unrecorded@${DUE}`)
+    await using host = await Host.start('unrecorded', work, { onError: () => undefined })
+    host.wallMs = DUE_MS
+    await until(async () => (await operator.get(`unrecorded@${DUE}`)).storedResult !== undefined)
+    assert.equal(runs, 1)
+  })
+
   it('skips its time while the name is held, or queues with whenLate', async () => {
     const runs: string[] = []
     await using skips = await Host.start('skips', () => runs.push('skips'))

@@ -24,7 +24,9 @@ test('without a majority clients and operators get errors that say so, and with 
   const token = await session.acquire('kept', 0)
 
   await Promise.all(others.map((node) => node.kill()))
-  const shortWait = assert.rejects(keeper.lock('free', { waitMs: 200 }), { code: /^(TIMEOUT|NO_LEADER)$/ })
+  const shortWait = assert.rejects(keeper.lock('free', { waitMs: 200 }), {
+    code: /^(TIMEOUT|NO_LEADER|NOT_CONNECTED)$/,
+  })
   const lost = eventually('the handle is lost', SOON_MS, () => (lock.state === 'lost' ? lock : undefined))
 
   for (const deadlineMs of [1_000, 2_000]) {

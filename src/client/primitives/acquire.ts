@@ -1,5 +1,5 @@
 import type { AcquireRequest, StoredResult } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { type LockkeeperError, LockTimeoutError, quote, RefusedError } from '../errors.js'
+import { type LockkeeperError, LockTimeoutError, plainText, quote, RefusedError } from '../errors.js'
 import type { HandleClass, HeldClaim, Holder } from './held.js'
 import type { WaitOptions } from './wait-options.js'
 
@@ -55,7 +55,8 @@ export function acquire<H extends HeldClaim>(
     const limitMs = limitOf(request, holder)
     const limit = limitMs !== undefined && {
       atMs: holder.clock.nowMs() + limitMs,
-      onLimit: (refusal?: RefusedError): void => giveUp(unansweredError(request, limitMs, refusal)),
+      onLimit: (refusal?: RefusedError): void =>
+        giveUp(unansweredError(request, limitMs, refusal ?? holder.outage(limitMs))),
     }
     const cancel = holder.acquire(Handle, request, handlers, limit || undefined)
     signal?.addEventListener('abort', onAbort, { once: true })
@@ -83,16 +84,18 @@ function limitOf({ ifAvailable, waitMs }: AcquireRequest, holder: Holder): numbe
   return waitMs === 0 ? undefined : waitMs + WAIT_GRACE_MS
 }
 
-/** Without a reply of the cluster, only a claim with a wait limit is known not to have been granted in time. */
+/** Without a sign of an outage, the cluster may just be late with its report that the wait limit has passed. */
 function unansweredError(
-  request: AcquireRequest,
+  { names, waitMs, ifAvailable }: AcquireRequest,
   limitMs: number,
-  refusal: RefusedError | undefined,
+  problem: LockkeeperError | undefined,
 ): LockkeeperError {
-  if (refusal === undefined && !request.ifAvailable) return timeoutError(request)
-  const { code, message } = refusal ?? { code: 'NO_LEADER', message: 'no node has replied' }
-  const unanswered = `no node took the request for ${quote(request.names)} within ${limitMs} ms`
-  return new RefusedError(code, `${unanswered}: ${message}`)
+  if (problem === undefined && !ifAvailable)
+    return new LockTimeoutError(names, waitMs, 'the cluster has not replied, so it may be unavailable')
+  if (problem !== undefined && !(problem instanceof RefusedError)) return problem
+  const { code, message } = problem ?? { code: 'NO_LEADER', message: 'no node has replied' }
+  const unanswered = `no node took the request for ${quote(names)} within ${limitMs} ms`
+  return new RefusedError(code, `${unanswered}: ${plainText(message)}. See lockkeeper status`)
 }
 
 function timeoutError({ names, waitMs }: AcquireRequest): LockTimeoutError {

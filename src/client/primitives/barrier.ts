@@ -3,6 +3,7 @@ import { assertKnown } from '../known-options.js'
 import type { ClientContext } from '../session/context.js'
 import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
 import { Group, type Membership } from './group.js'
+import { releaseQuietly } from './held.js'
 
 export interface EnterOptions extends ArrivalOptions {
   /** Shown to operators: which client this is. */
@@ -47,8 +48,7 @@ export class Barrier {
       membership!.assertHeld()
       return membership!
     } catch (error) {
-      // The first error is the one to report. If the release fails as well, the claim ends with the session.
-      await membership?.release().catch(() => undefined)
+      await releaseQuietly(membership)
       throw error
     }
   }

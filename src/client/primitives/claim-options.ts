@@ -23,6 +23,8 @@ export interface ClaimOptions extends WaitOptions {
 export const CLAIM_OPTIONS = {
   waitMs: true,
   ifAvailable: true,
+  retries: true,
+  retryDelayMs: true,
   signal: true,
   label: true,
   owner: true,

@@ -2,16 +2,17 @@ import type { Clock } from '../../platform/clock.js'
 import type {
   AcquireRequest,
   AcquireResponse,
-  ReleaseRequest,
   StoredResult,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
+import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
 import type { LeaseState } from '../renewal/lease.js'
-import { type OnLimit, UNNUMBERED } from '../session/requests.js'
+import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
 import { assertText } from './claim-options.js'
+import type { ExportedLock, ExportOptions } from './exported-lock.js'
 
 /**
  * `held`: nobody else can hold it, unless it was taken by force and the notice has yet to arrive. `unsure`: the same, but renewals are not
@@ -23,7 +24,10 @@ export type LockState = LeaseState | 'released'
 /** `lost`: this handle no longer held it, or no node could confirm the release. The next holder is not affected. */
 export type ReleaseOutcome = 'released' | 'lost'
 
-/** A claim that was granted to this program. It is released at the end of an `await using` block, which does not report a loss. */
+/**
+ * A claim that was granted to this program. It is released at the end of an `await using` block, which does not report a loss, and
+ * waits for the cluster for `connectTimeoutMs` at most.
+ */
 export interface Held extends AsyncDisposable {
   /** The name, or the first of several. */
   readonly name: string
@@ -44,6 +48,11 @@ export interface Held extends AsyncDisposable {
   assertHeld(): void
   /** Calls `listener` with each new state. Returns a function that removes it. */
   onStateChange(listener: (state: LockState) => void): () => void
+  /**
+   * Calls `listener` when it is about to expire: each time that it becomes `unsure`, and at once if it is. Returns a function that
+   * removes it.
+   */
+  onExpiring(listener: (remainingMs: number) => void): () => void
   /** Calls `listener` with the note when somebody asks to release it. Returns a function that removes it. */
   onReleaseRequested(listener: (note: string) => void): () => void
   /**
@@ -58,11 +67,6 @@ export interface ReleaseOptions {
   readonly cooldownMs?: number
 }
 
-/** What a release does in addition to granting the names to the next in the queue. */
-export type ReleaseEffects = Partial<
-  Pick<ReleaseRequest, 'successor' | 'cooldownMs' | 'result' | 'resultTtlMs'>
->
-
 /** Exactly one of these is called, once. */
 export interface AcquireHandlers<H> {
   readonly onGranted: (held: H) => void
@@ -71,9 +75,19 @@ export interface AcquireHandlers<H> {
   readonly onFailed: (error: LockkeeperError) => void
 }
 
+/** What a session and its handles need of their keeper. */
+export interface SessionOwner {
+  /** The listeners are called later, so they can't interfere with what the session does next. */
+  emit(event: KeeperEvent): void
+  export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
+}
+
 /** The session that a handle depends on. */
 export interface Holder {
   readonly clock: Clock
+  readonly owner: SessionOwner
+  /** Why the cluster does not reply, if there is a sign of an outage. */
+  outage(waitedMs: number): LockkeeperError | undefined
   leaseState(): LeaseState
   readonly deadlineInMs: number
   /** For how long to look for a node that takes a request, in ms. */
@@ -90,7 +104,8 @@ export interface Holder {
     handlers: AcquireHandlers<H>,
     limit?: Limit,
   ): () => void
-  release(held: HeldClaim, effects?: ReleaseEffects): Promise<ReleaseOutcome>
+  /** @param onOverdue called if there is no reply within `connectTimeoutMs`; the release continues */
+  release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome>
   /** Resolves with the number of claims concerned. Rejects with a `RefusedError`, or when the session is lost. */
   perform(operation: Operation): Promise<number>
 }
@@ -164,6 +179,14 @@ export class HeldClaim implements Held {
     return () => this.#stateListeners?.delete(listener)
   }
 
+  onExpiring(listener: (remainingMs: number) => void): () => void {
+    const onState = (state: LockState): void => {
+      if (state === 'unsure') listener(this.remainingMs)
+    }
+    onState(this.state)
+    return this.onStateChange(onState)
+  }
+
   onReleaseRequested(listener: (note: string) => void): () => void {
     this.#requestListeners ??= new Set()
     this.#requestListeners.add(listener)
@@ -180,8 +203,11 @@ export class HeldClaim implements Held {
     return await this.releaseWith(cooldownMs === 0 ? undefined : { cooldownMs })
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.release()
+  [Symbol.asyncDispose](): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const done = (): void => resolve()
+      this.releaseWith(undefined, done).then(done, reject)
+    })
   }
 
   /** Replaces the data that others can read. Rejects with a `LockLostError`, or a `RefusedError`. */
@@ -192,10 +218,10 @@ export class HeldClaim implements Held {
   }
 
   /** The cluster may refuse the effects: the claim is then held as before. */
-  releaseWith(effects?: ReleaseEffects): Promise<ReleaseOutcome> {
+  releaseWith(effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
     if (this.#releasing !== undefined) return this.#releasing
     if (this.state === 'lost') return Promise.resolve('lost')
-    const outcome = this.holder.release(this, effects)
+    const outcome = this.holder.release(this, effects, onOverdue)
     this.#releasing = outcome
     if (effects === undefined) this.end('released', undefined)
     else
@@ -236,6 +262,11 @@ export class HeldClaim implements Held {
     const { state } = this
     return state === 'held' || state === 'unsure'
   }
+}
+
+/** After an error, which is the one to report. Never rejects: if the release fails as well, the claim ends with the session. */
+export async function releaseQuietly(held: Held | null | undefined): Promise<void> {
+  await held?.[Symbol.asyncDispose]().then(undefined, () => undefined)
 }
 
 /** A listener that throws must not stop the others. Its error surfaces as an uncaught exception, as with events. */

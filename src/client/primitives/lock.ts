@@ -1,10 +1,13 @@
 import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { RefusedError } from '../errors.js'
+import { LockLostError, LockTimeoutError, RefusedError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
+import { runInLockContext } from '../lock-context.js'
+import type { ClientContext } from '../session/context.js'
 import { UNNUMBERED } from '../session/requests.js'
 import { acquire, heldOf } from './acquire.js'
 import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from './claim-options.js'
-import { type Held, HeldClaim } from './held.js'
+import type { ExportedLock, ExportOptions } from './exported-lock.js'
+import { type Held, HeldClaim, releaseQuietly } from './held.js'
 import type { WaitOptions } from './wait-options.js'
 
 export interface LockOptions extends ClaimOptions {
@@ -19,6 +22,9 @@ export interface LockOptions extends ClaimOptions {
   /** If the lock ends early, nobody is granted its names, this client included, until this long after the grant, in ms. */
   readonly minHoldMs?: number
 }
+
+/** For calls that define what happens if the lock is taken. */
+export type WaitingLockOptions = Omit<LockOptions, 'ifAvailable'>
 
 export const LOCK_OPTIONS = {
   ...CLAIM_OPTIONS,
@@ -42,6 +48,14 @@ export interface Lock extends Held {
    * this lock is released as well: it may have been replaced already.
    */
   upgrade(options?: UpgradeOptions): Promise<Lock>
+  /**
+   * Gives the lock up for another process to `adopt()`. Nobody else is granted it meanwhile, even if this process ends. This handle
+   * becomes `released`. Needs the permission to read the name.
+   *
+   * Rejects with a `RefusedError` `INVALID` for a lock that is shared, reentrant or has `minHoldMs`; with a `LockLostError`; with a
+   * `ConnectError` after `connectTimeoutMs`; with a `RefusedError` otherwise. `state` then shows whether this program still holds it.
+   */
+  export(options?: ExportOptions): Promise<ExportedLock>
 }
 
 export interface UpgradeOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
@@ -49,6 +63,10 @@ export interface UpgradeOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
 }
 
 export class HeldLock extends HeldClaim implements Lock {
+  export(options: ExportOptions = {}): Promise<ExportedLock> {
+    return this.holder.owner.export(this, this.request, options)
+  }
+
   async downgrade(): Promise<void> {
     this.assertHeld()
     await this.holder.perform({ $case: 'downgrade', value: { ...UNNUMBERED, token: this.token } })
@@ -78,4 +96,56 @@ export function toLockRequest(names: string | readonly string[], options: LockOp
     lockDelayMs,
     minHoldMs,
   })
+}
+
+/** See `Keeper.tryLock()`. */
+export async function tryLock(
+  context: ClientContext,
+  names: string | readonly string[],
+  options: WaitingLockOptions,
+): Promise<Lock | null> {
+  const request = toLockRequest(names, options)
+  request.ifAvailable = request.waitMs === 0
+  try {
+    return heldOf(await context.acquire(HeldLock, request, { ...options, ifAvailable: true }))
+  } catch (error) {
+    // `waitMs` is over by our own clock.
+    if (error instanceof LockTimeoutError) return null
+    throw error
+  }
+}
+
+/** For callers that have no way to report that the lock is taken, other than an error. */
+export function assertWaits({ ifAvailable }: LockOptions): void {
+  if (ifAvailable)
+    throw new RefusedError('INVALID', 'this call does not take ifAvailable; give waitMs: 0, or use tryLock()')
+}
+
+export async function waitForLock(
+  context: ClientContext,
+  names: string | readonly string[],
+  options: LockOptions,
+): Promise<Lock> {
+  const request = toLockRequest(names, options)
+  assertWaits(options)
+  return heldOf(await context.acquire(HeldLock, request, options))!
+}
+
+/** See `Keeper.withLock()`. `onReleasing` is called in the turn in which the release is sent. */
+export async function runAndRelease<T>(
+  lock: Lock,
+  work: (lock: Lock) => T | Promise<T>,
+  onReleasing?: () => void,
+): Promise<T> {
+  let result: T
+  try {
+    result = await runInLockContext(lock, work)
+  } catch (error) {
+    await Promise.all([releaseQuietly(lock), onReleasing?.()])
+    throw error
+  }
+  const releasing = lock.release()
+  onReleasing?.()
+  if ((await releasing) === 'released') return result
+  throw LockLostError.of(lock, 'before its release was confirmed, though the work had ended')
 }

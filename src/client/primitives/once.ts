@@ -7,7 +7,7 @@ import { toKeptMs } from '../options.js'
 import type { ClientContext } from '../session/context.js'
 import type { AcquireOutcome } from './acquire.js'
 import { toAcquireRequest } from './claim-options.js'
-import { type Held, HeldClaim } from './held.js'
+import { type Held, HeldClaim, releaseQuietly } from './held.js'
 import type { WaitOptions } from './wait-options.js'
 
 export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
@@ -55,8 +55,7 @@ export async function once<T>(
     const result = await runInLockContext(held, work)
     if ((await held.releaseWith({ result: toData(result), resultTtlMs })) === 'released') return result
   } catch (error) {
-    // The first error is the one to report. If the release fails as well, the claim ends with the session.
-    await held.release().catch(() => undefined)
+    await releaseQuietly(held)
     throw error
   }
   throw LockLostError.of(held, 'before the result was stored, though the work had ended')

@@ -81,6 +81,8 @@ export class Schedule implements AsyncDisposable {
   readonly #ended: Promise<void>
   /** The newest run. Never rejects. */
   #working: Promise<void> | undefined
+  /** The newest time of `cron` for which this host has started a run. */
+  #startedMs: number | undefined
 
   /** Starts at once. @throws RefusedError `INVALID` for invalid options */
   constructor(
@@ -165,8 +167,12 @@ export class Schedule implements AsyncDisposable {
     const ifAvailable = this.#options.whenLate !== 'queue'
     const request = { ...this.#request, ifAvailable }
     const run = async (): Promise<void> => {
+      // The run has ended here, but the cluster has yet to record that.
+      if (this.#startedMs === dueMs) return
       const outcome = await this.#context.acquire(HeldClaim, request, { signal, ifAvailable })
-      if (outcome.kind === 'held') await this.#run(outcome.held, () => 0)
+      if (outcome.kind !== 'held') return
+      this.#startedMs = dueMs
+      await this.#run(outcome.held, () => 0)
     }
     const key = `${this.name}@${new Date(dueMs).toISOString()}`
     await once(this.#context, key, run, { ttl, label: request.label, signal })

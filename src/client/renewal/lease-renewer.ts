@@ -6,12 +6,18 @@ import type { Lease, LeaseState } from './lease.js'
  * right, so each such renewal doubles the time until the next: a long wait costs the log only a few of them.
  */
 const SILENCE_FIRST_MS = 250
+/** A node that leaves a renewal unanswered for this long is not just slow. */
+const UNANSWERED_MS = 1_000
+/** Of the TTL: half of the time from when a renewal is due until the lease is `unsure`. */
+const LATE_SHARE = 1 / 6
 
 export interface LeaseRenewerOwner {
   /** Sends a renewal, if a node is attached. */
   sendRenewal(): void
   /** The attached node has not answered a renewal in time; another node may do better. */
   onSilence(): void
+  /** A renewal was acknowledged this long after it was due. */
+  onLate(lateMs: number): void
   /** The lease state has changed. `lost` is the last. */
   onChange(state: LeaseState): void
 }
@@ -51,6 +57,10 @@ export class LeaseRenewer {
     const state = this.#lease.state(this.#clock.nowMs())
     if (state !== this.#state) this.#change(state)
     return state
+  }
+
+  get isUnanswered(): boolean {
+    return this.#sentMs !== undefined && this.#clock.nowMs() - this.#sentMs >= UNANSWERED_MS
   }
 
   /** A node has sent its welcome to a hello that was sent at `sentMs`. */
@@ -106,9 +116,11 @@ export class LeaseRenewer {
   #acknowledged(sentMs: number): void {
     this.#sentMs = undefined
     if (this.#silentSinceMs !== undefined) this.#silentSinceMs = this.#clock.nowMs()
+    const lateMs = this.#clock.nowMs() - this.#lease.renewAtMs
     this.#lease.onRenewed(sentMs, this.#clock.nowMs())
     this.#nextMs = this.#lease.renewAtMs
     this.#check()
+    if (this.#state !== 'lost' && lateMs > this.#lease.ttlMs * LATE_SHARE) this.#owner.onLate(lateMs)
   }
 
   #check(): void {

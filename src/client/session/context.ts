@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.js'
-import type { AcquireRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { AcquireRequest, ClientHello } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
 import type { AcquireOutcome } from '../primitives/acquire.js'
 import type { HandleClass, HeldClaim } from '../primitives/held.js'
@@ -7,6 +7,7 @@ import type { WaitOptions } from '../primitives/wait-options.js'
 import type { ClaimInfo } from '../reading/info.js'
 import type { ClaimList } from '../reading/reads.js'
 import type { WatchEvent, WatchOptions } from '../reading/watch.js'
+import type { Escrow } from './escrow.js'
 
 /** What a keeper offers to the primitives that are built on it. */
 export interface ClientContext {
@@ -15,6 +16,7 @@ export interface ClientContext {
   readonly wallMs: () => number
   /** Aborted, with a `KeeperClosedError`, when the keeper is closed. */
   readonly closed: AbortSignal
+  readonly connectTimeoutMs: number
   /** At least 0, less than 1. */
   readonly random: () => number
   /** In the keeper's session, or a new one if that is lost. @throws KeeperClosedError */
@@ -25,6 +27,8 @@ export interface ClientContext {
   ): Promise<AcquireOutcome<H>>
   /** Any operation but acquire and release. Resolves with the number of claims concerned. @throws KeeperClosedError */
   perform(operation: Operation): Promise<number>
+  /** Opens or resumes an escrow session. @throws KeeperClosedError */
+  escrow(hello: ClientHello): Escrow
   claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined>
   watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined>
 }

@@ -32,12 +32,16 @@ export class Handles {
     for (const held of this.#live) held.stateChanged(state)
   }
 
-  onNotices(notices: readonly ClaimNotice[]): void {
+  onNotices(notices: readonly ClaimNotice[], onForced: (error: LockLostError) => void): void {
     for (const { kind, token, note } of notices) {
       if (kind === NoticeKind.RELEASE_REQUESTED) this.#releaseRequested(token, note)
       if (kind !== NoticeKind.LOST) continue
       this.#remember(token, note)
-      this.#endToken(token, (held) => held.end('lost', this.#lossOf(held)))
+      this.#endToken(token, (held) => {
+        const error = this.#lossOf(held)!
+        held.end('lost', error)
+        onForced(error)
+      })
     }
   }
 

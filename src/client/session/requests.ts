@@ -1,5 +1,9 @@
 import type { Clock, Timer } from '../../platform/clock.js'
-import type { NumberedReply, NumberedRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type {
+  NumberedReply,
+  NumberedRequest,
+  ReleaseRequest,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import { type LockkeeperError, RefusedError } from '../errors.js'
 import { backoffMs } from './backoff.js'
@@ -8,6 +12,24 @@ import { RequestSlots } from './slots.js'
 
 /** In a stream, the numbers of a request are next to the operation, not in it. */
 export const UNNUMBERED = { session: undefined, slot: 0, seq: 0 } as const
+
+/** What a release does in addition to granting the names to the next in the queue. */
+export type ReleaseEffects = Partial<
+  Pick<ReleaseRequest, 'successor' | 'cooldownMs' | 'result' | 'resultTtlMs'>
+>
+
+export function releaseOf(token: number, effects: ReleaseEffects = {}): Operation {
+  const { successor = 0, cooldownMs = 0, result = '', resultTtlMs = 0 } = effects
+  return {
+    $case: 'release',
+    value: { session: undefined, slot: 0, seq: 0, token, successor, cooldownMs, result, resultTtlMs },
+  }
+}
+
+/** For a new session: from 1 to 2^53 - 1. */
+export function randomKey(random: () => number): number {
+  return 1 + Math.floor(random() * (Number.MAX_SAFE_INTEGER - 1))
+}
 
 /** Exactly one of the two is called, once. */
 export interface ReplyHandlers {
@@ -92,7 +114,7 @@ export class SessionRequests {
   }
 
   /**
-   * @param onLimit called at `limitMs` if there is no result by then; is expected to `cancel` the request
+   * @param onLimit called at `limitMs` if there is no result by then; perhaps repeatedly, unless it cancels the request
    * @throws RefusedError `LIMIT` for an acquire that would leave too little room for releases
    */
   submit(operation: Operation, handlers: ReplyHandlers, limitMs = NEVER, onLimit?: OnLimit): Pending {

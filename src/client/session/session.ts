@@ -28,8 +28,8 @@ import type {
   HeldClaim,
   Holder,
   Limit,
-  ReleaseEffects,
   ReleaseOutcome,
+  SessionOwner,
 } from '../primitives/held.js'
 import { Heartbeats } from '../renewal/heartbeats.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
@@ -38,16 +38,12 @@ import { Failures } from './failures.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
-import { SessionRequests } from './requests.js'
+import { type ReleaseEffects, randomKey, releaseOf, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
 import { type AttemptTimeout, SessionStream } from './stream.js'
 
-/** Called when the session is over without having been closed. */
-export type LossListener = (error: LockkeeperError) => void
-
 const CLOSE_TIMEOUT_MS = 2_000
 const UNANSWERED_MAX = 10
-const KEY_MAX = Number.MAX_SAFE_INTEGER
 const KEEP_ALIVE: Operation = { $case: 'keepAlive', value: { session: undefined } }
 const CLOSE: Operation = { $case: 'closeSession', value: { session: undefined } }
 /** Errors of a release which mean that this session does not hold the claim any more. */
@@ -63,7 +59,7 @@ export class ClientSession implements Holder {
   readonly #route: Route
   readonly #stream: SessionStream
   readonly #requests: SessionRequests
-  readonly #onLost: LossListener
+  readonly owner: SessionOwner
   readonly #handles = new Handles()
   readonly #openTimeout: Timer
   readonly opened: Promise<void>
@@ -86,11 +82,11 @@ export class ClientSession implements Holder {
   #isClosed = false
   #closing: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined
 
-  constructor(ports: Ports, route: Route, settings: ConnectSettings, onLost: LossListener) {
+  constructor(ports: Ports, route: Route, settings: ConnectSettings, owner: SessionOwner) {
     this.#ports = ports
     this.#route = route
     this.#settings = settings
-    this.#onLost = onLost
+    this.owner = owner
     this.#stream = new SessionStream(ports, route, this, attemptTimeout(settings))
     this.#requests = new SessionRequests(ports.clock, ports.random, {
       send: (request) => this.#send(request),
@@ -133,6 +129,10 @@ export class ClientSession implements Holder {
     return this.#stream.nodeId
   }
 
+  get isWaiting(): boolean {
+    return this.#requests.isWaiting
+  }
+
   get isOver(): boolean {
     // Checks the lease by the clock: if it has run out, the renewer reports that, which sets `#end`.
     if (this.#end === undefined) this.#renewer?.state()
@@ -143,6 +143,12 @@ export class ClientSession implements Holder {
   leaseState(): LeaseState {
     if (this.#end !== undefined) return 'lost'
     return this.#renewer?.state() ?? 'unsure'
+  }
+
+  outage(waitedMs: number): LockkeeperError | undefined {
+    if (this.address === undefined) return new ConnectError(waitedMs, this.#route.tried())
+    if (this.#route.topology.leaderId === 0) return new RefusedError('NO_LEADER', 'the cluster has no leader')
+    return this.#renewer?.isUnanswered ? new RefusedError('NO_LEADER', 'no node has replied') : undefined
   }
 
   acquire<H extends HeldClaim>(
@@ -163,7 +169,7 @@ export class ClientSession implements Holder {
   }
 
   /** After `close` it waits for the same confirmation: otherwise the cluster may still hold the claim. */
-  release(held: HeldClaim, effects?: ReleaseEffects): Promise<ReleaseOutcome> {
+  release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
     if (this.#end !== undefined) return Promise.resolve(this.#isClosed ? 'released' : 'lost')
     if (effects === undefined) this.#handles.delete(held)
     const outcome = new Promise<ReleaseOutcome>((resolve, reject) => {
@@ -175,22 +181,10 @@ export class ClientSession implements Holder {
         if (GONE.has(error.code)) over('lost')
         else reject(error)
       }
-      const { successor = 0, cooldownMs = 0, result = '', resultTtlMs = 0 } = effects ?? {}
-      const operation = {
-        $case: 'release',
-        value: {
-          session: undefined,
-          slot: 0,
-          seq: 0,
-          token: held.token,
-          successor,
-          cooldownMs,
-          result,
-          resultTtlMs,
-        },
-      } as const
+      const operation = releaseOf(held.token, effects)
       assertFits(operation)
-      this.#requests.submit(operation, { onResult: () => over('released'), onFailed })
+      const limitMs = onOverdue && this.clock.nowMs() + this.connectTimeoutMs
+      this.#requests.submit(operation, { onResult: () => over('released'), onFailed }, limitMs, onOverdue)
     })
     // A caller that does not wait for the release must not be ended by an unhandled rejection.
     outcome.catch(() => undefined)
@@ -245,7 +239,7 @@ export class ClientSession implements Holder {
     const nowMs = this.#ports.clock.nowMs()
     if (this.#id === 0 && nowMs - (this.#openSentMs ?? Number.NEGATIVE_INFINITY) > this.#settings.ttlMs / 2) {
       // A session that an older hello has opened would expire soon. It holds nothing: open another one.
-      this.#key = 1 + Math.floor(this.#ports.random() * (KEY_MAX - 1))
+      this.#key = randomKey(this.#ports.random)
       this.#openSentMs = nowMs
     }
     const { ttlMs, label } = this.#settings
@@ -253,16 +247,19 @@ export class ClientSession implements Holder {
   }
 
   onWelcome(welcome: Welcome, helloSentMs: number): void {
-    if (this.#id === 0) this.#open(welcome)
+    const isNew = this.#id === 0
+    if (isNew) this.#open(welcome)
     else this.#renewer?.onAttached(helloSentMs)
     if (this.#id === 0 || this.#end !== undefined) return
     this.#requests.resend()
     if (this.#closing !== undefined) this.#sendOwn(CLOSE)
+    else if (!isNew) this.owner.emit({ kind: 'moved', address: this.address!, nodeId: welcome.nodeId })
   }
 
   onDetached(address: string, problem: Problem): void {
     this.#renewer?.onDetached()
     if (problem.code === 'BUSY') this.#endedUnanswered(address, problem)
+    this.owner.emit({ kind: 'disconnected', address, error: problem })
   }
 
   onReplies(replies: readonly NumberedReply[]): void {
@@ -282,7 +279,7 @@ export class ClientSession implements Holder {
   }
 
   onNotices(notices: readonly ClaimNotice[]): void {
-    this.#handles.onNotices(notices)
+    this.#handles.onNotices(notices, (error) => this.owner.emit({ kind: 'forced', error }))
   }
 
   onRefused(refusal: RefusedError): void {
@@ -320,7 +317,7 @@ export class ClientSession implements Holder {
     const isOurs = session !== undefined && session.id !== 0 && session.key === this.#key
     if (!isOurs || lease.state(nowMs) === 'lost') {
       this.#openSentMs = undefined
-      this.#stream.drop(new UnreachableError('the welcome came too late'))
+      this.#stream.drop(new UnreachableError('the node took too long to open a session'))
       return
     }
     this.#id = session.id
@@ -328,6 +325,7 @@ export class ClientSession implements Holder {
     this.#lease = lease
     this.#renewer = new LeaseRenewer(this.#ports.clock, lease, {
       sendRenewal: () => this.#sendOwn(KEEP_ALIVE),
+      onLate: (lateMs) => this.owner.emit({ kind: 'lateRenewal', lateMs: Math.round(lateMs) }),
       onSilence: () => this.#stream.seek(true),
       onChange: (state) => this.#leaseChanged(state),
     })
@@ -409,8 +407,10 @@ export class ClientSession implements Holder {
 
   #leaseChanged(state: LeaseState): void {
     if (state === 'lost')
-      this.#ended(`no renewal was acknowledged in time; failed: ${describe(this.#route.tried())}`)
-    else this.#handles.stateChanged(state)
+      return this.#ended(`no renewal was acknowledged in time; failed: ${describe(this.#route.tried())}`)
+    const remainingMs = Math.round(this.deadlineInMs)
+    this.owner.emit(state === 'held' ? { kind: 'recovered' } : { kind: 'unsure', remainingMs })
+    this.#handles.stateChanged(state)
   }
 
   /** The cluster has ended it, or the deadline has passed. If it was being closed, that is done, too. */
@@ -426,7 +426,7 @@ export class ClientSession implements Holder {
     this.#end = error
     this.#handles.endAll('lost', (held) => LockLostError.of(held, reason))
     this.#finish(error, error)
-    this.#onLost(error)
+    this.owner.emit({ kind: 'lost', error })
   }
 
   /** @param requestError what requests in progress fail with; undefined if the cluster has confirmed the end */

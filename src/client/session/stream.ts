@@ -22,9 +22,9 @@ export interface StreamOwner {
   /** Attached. Whatever was sent before and not answered must be sent again. */
   onWelcome(welcome: Welcome, helloSentMs: number): void
   /** No node is attached now; the stream looks for another. */
-  onDetached(address: string, problem: Problem): void
+  onDetached?(address: string, problem: Problem): void
   onReplies(replies: readonly NumberedReply[]): void
-  onNotices(notices: readonly ClaimNotice[]): void
+  onNotices?(notices: readonly ClaimNotice[]): void
   /** A node refused the hello, or ended the stream with a refusal. */
   onRefused(refusal: RefusedError): void
   onSessionEnded(reason: SessionEndReason): void
@@ -157,7 +157,7 @@ export class SessionStream {
     const timeout = this.#ports.clock.after(timeoutMs, () => {
       this.#timeouts.set(address, timeouts + 1)
       link.close()
-      this.#closed(attempt, new UnreachableError(`no welcome within ${Math.round(timeoutMs)} ms`))
+      this.#closed(attempt, new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`))
     })
     const attempt: Attempt = { link, address, helloSentMs, timeout, isForSilence }
     this.#attempt = attempt
@@ -170,7 +170,7 @@ export class SessionStream {
     if (from.link !== this.#attached?.link) return
     if (sessionEnded !== undefined) this.#owner.onSessionEnded(sessionEnded.reason)
     if (replies.length > 0 && !this.#isStopped) this.#owner.onReplies(replies)
-    if (notices.length > 0 && !this.#isStopped) this.#owner.onNotices(notices)
+    if (notices.length > 0 && !this.#isStopped) this.#owner.onNotices?.(notices)
     if (topology !== undefined && !this.#isStopped) this.#learn(topology)
   }
 
@@ -204,7 +204,7 @@ export class SessionStream {
     this.#timeouts.clear()
     this.#move?.cancel()
     this.#outbox.clear()
-    this.#owner.onDetached(attached.address, problem)
+    this.#owner.onDetached?.(attached.address, problem)
     this.#failed(attached.address, problem)
   }
 
