@@ -13,6 +13,8 @@ export interface NodeFigures {
   readonly isRunning: boolean
   /** Of the node's own work in one turn of its event loop. */
   readonly longestTurnMs: number
+  /** The part of that turn in which the garbage collector paused the node, by the wall clock. */
+  readonly ofWhichCollectorMs: number
   /** Since the attack began. */
   readonly memoryGrewMiB: number
   readonly memoryMaxMiB: number
@@ -46,7 +48,7 @@ export class NodeWatch {
     return this.#nodes.map(({ node, from, firstMiB, maxMiB }) => ({
       node: node.id,
       isRunning: node.isRunning,
-      longestTurnMs: longestTurnMs(node, from),
+      ...longestTurn(node, from),
       memoryGrewMiB: Math.round(maxMiB - firstMiB),
       memoryMaxMiB: Math.round(maxMiB),
     }))
@@ -69,10 +71,20 @@ export class NodeWatch {
 }
 
 /** The longest turn of its own work, since its output had this length. */
-export function longestTurnMs(node: NodeProcess, from: number): number {
-  let longest = 0
-  for (const { stall } of linesOf(node, from)) longest = Math.max(longest, stall?.ownMs ?? 0)
-  return Number(longest.toFixed(1))
+export function longestTurn(
+  node: NodeProcess,
+  from: number,
+): Pick<NodeFigures, 'longestTurnMs' | 'ofWhichCollectorMs'> {
+  const lines = [...linesOf(node, from)]
+  let turn = { atMs: 0, ms: 0, ownMs: 0 }
+  for (const { stall } of lines) if (stall?.ownMs > turn.ownMs) turn = stall
+  let collectorMs = 0
+  for (const { collector: pause } of lines) {
+    if (pause === undefined) continue
+    const endMs = Math.min(pause.atMs + pause.ms, turn.atMs + turn.ms)
+    collectorMs += Math.max(0, endMs - Math.max(pause.atMs, turn.atMs))
+  }
+  return { longestTurnMs: Math.round(turn.ownMs), ofWhichCollectorMs: Math.round(collectorMs) }
 }
 
 /** What a node has logged since its output had this length. Lines that are not JSON are skipped. */

@@ -1,7 +1,7 @@
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { ownLocks, runLoad, withKeepers } from '../../bench/load.js'
 import type { Attack } from '../attack.js'
-import { longestTurnMs } from '../node-watch.js'
+import { longestTurn } from '../node-watch.js'
 
 const ROUNDS = 5
 const LOAD = { workers: 256, warmUpMs: 0, measuredMs: 15_000 }
@@ -19,7 +19,7 @@ async function round(cluster: LocalCluster): Promise<{ turnMs: number; leaderMs:
   const leaderMs = performance.now() - killedMs
   await leader.restart()
   await cluster.settled()
-  return { turnMs: longestTurnMs(follower, from), leaderMs }
+  return { turnMs: longestTurn(follower, from).longestTurnMs, leaderMs }
 }
 
 export const attack: Attack = {
