@@ -2,7 +2,7 @@ import { constants, type ServerHttp2Stream } from 'node:http2'
 import { Metadata, ServerInterceptingCall, type ServerInterceptingCallInterface, status } from '@grpc/grpc-js'
 import type { CallHeaders } from './call-headers.js'
 import type { PortCall, PortConnection } from './connection.js'
-import { MESSAGE_BYTES, PIECE_BYTES } from './limits.js'
+import { CALL_BYTES, MESSAGE_BYTES, PIECE_BYTES } from './limits.js'
 import { MESSAGE_HEAD_BYTES, MessageEnds } from './message-ends.js'
 
 type BaseCall = ServerInterceptingCallInterface
@@ -76,6 +76,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   #messages = 0
   /** Since when the rest of a message or of the request is awaited; undefined if none is. */
   #awaitedSinceMs: number | undefined
+  /** 0 once the first message has been delivered. */
+  #silentCallBytes = CALL_BYTES
   #untakenBytes = 0
   #hasSentMetadata = false
   /** Messages read since the last piece arrived. Not reset while a reply waits. */
@@ -101,7 +103,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#messageBytesMax = messageBytesMax.later
     this.#awaitedSinceMs = meter.nowMs
     this.#headers = headers
-    meter.countReceived(connection, headers.bytes)
+    meter.countReceived(connection, headers.bytes + CALL_BYTES)
     const { deadlineMs } = headers
     if (deadlineMs < Number.POSITIVE_INFINITY)
       this.#deadline = meter.after(Math.max(0, deadlineMs - Date.now()), () =>
@@ -194,7 +196,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   onClosed(): void {
     this.#keepPart(0)
     const messageBytes = this.#messages * MESSAGE_BYTES
-    this.#meter.countReceived(this.#connection, -this.#headers.bytes - messageBytes)
+    this.#meter.countReceived(this.#connection, -this.#headers.bytes - messageBytes - this.#silentCallBytes)
     this.#countReply(-this.#untakenBytes)
     this.#deadline?.cancel()
     this.#isClosed = true
@@ -253,7 +255,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#nextMessageBytesMax = this.#messageBytesMax
     const isBytes = message instanceof Uint8Array
     this.#messages--
-    this.#meter.countReceived(this.#connection, -MESSAGE_BYTES)
+    this.#meter.countReceived(this.#connection, -MESSAGE_BYTES - this.#silentCallBytes)
+    this.#silentCallBytes = 0
     if (!this.#isStreaming) return
     this.#keepPart(isBytes ? Math.max(0, this.#partBytes - message.length - MESSAGE_HEAD_BYTES) : 0)
     this.#awaitedSinceMs = undefined

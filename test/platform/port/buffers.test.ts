@@ -12,6 +12,18 @@ async function isServed(client: RawClient): Promise<void> {
   assert.match(await client.call('Bytes').send(Buffer.from('1')).end().read().status, /^OK/)
 }
 
+describe('calls without a request', TIMEOUT, () => {
+  it('count as buffered data, unlike calls that wait for their reply', async () => {
+    const port = await portWith({ bufferedBytesMax: 500_000, callsMax: 1_000 })
+    const [silent, waiting] = [await port.client(), await port.client()]
+    for (let k = 0; k < 40; k++) waiting.call('Wait').send(Buffer.from('1')).end()
+    await until(() => port.figures.calls === 40)
+    for (let k = 0; k < 40; k++) silent.call('Listen')
+    await silent.closed
+    await isServed(waiting)
+  })
+})
+
 describe('incomplete messages', TIMEOUT, () => {
   it('are refused as soon as they exceed the limit', async () => {
     const client = await (await portWith()).client()

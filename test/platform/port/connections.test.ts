@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2 } from '../../../scripts/attack/raw-http2.js'
 import { until } from '../../api/one-node.js'
-import { portsForTests } from './test-port.js'
+import { portsForTests, roomFor } from './test-port.js'
 
 const TIMEOUT = { timeout: 20_000 }
 const portWith = portsForTests()
@@ -136,7 +136,7 @@ describe('connections', TIMEOUT, () => {
     })
 
   it('start and end calls that arrive together in several turns of the event loop', async () => {
-    const port = await portWith({ callsMax: 10_000, callsPerConnectionMax: 1_000 })
+    const port = await portWith({ callsMax: 10_000, callsPerConnectionMax: 1_000, ...roomFor(1_000) })
     const raw = await RawHttp2.open(port.address)
     await until(() => port.figures.connections > 0)
     let turn = 0

@@ -13,6 +13,7 @@ import { pino } from 'pino'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import type { GrpcPortOptions } from '../../../src/platform/port/grpc-port.js'
 import { GrpcPort, type PortFigures, type PortLimits } from '../../../src/platform/port/index.js'
+import { CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { STEPS_PER_TURN_MAX, TURN_BUDGET_MS } from '../../../src/platform/work-queue.js'
 import { FakeClock } from '../../fake-clock.js'
 
@@ -28,6 +29,12 @@ export const LIMITS: PortLimits = {
   idleMsMax: 60_000,
   messageMsMax: 10_000,
   untakenMsMax: 30_000,
+}
+
+/** Buffers in which this many calls can wait for their requests. */
+export function roomFor(calls: number): Partial<PortLimits> {
+  const bytes = LIMITS.bufferedBytesMax + calls * CALL_BYTES
+  return { bufferedBytesMax: bytes, bufferedBytesPerConnectionMax: bytes }
 }
 
 const asItIs = (bytes: Buffer): Buffer => bytes

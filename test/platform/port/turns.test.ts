@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/platform/clock.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
 import { ReadingTurn } from '../../../src/platform/port/reading-turn.js'
 import { until } from '../../api/one-node.js'
-import { LIMITS, TestPort } from './test-port.js'
+import { LIMITS, roomFor, TestPort } from './test-port.js'
 
 const CONNECTIONS = 20
 const CALLS = 500
@@ -28,6 +28,7 @@ describe('work of many connections at once', { timeout: 60_000 }, () => {
       connectionsPerAddressMax: CONNECTIONS,
       callsMax: 2 * ALL,
       callsPerConnectionMax: CALLS,
+      ...roomFor(ALL),
       silentMsMax: 30_000,
     })
     taken = 0
