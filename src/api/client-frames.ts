@@ -1,6 +1,6 @@
 import { Fifo } from '../platform/fifo.js'
 import { ClientHello, NumberedRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import { API_LIMITS } from './limits.js'
+import { REQUEST_LIMITS } from '../protocol/request-limits.js'
 import { RequestReader } from './request-reader.js'
 
 /** One field of a frame. `unreadable`: the bytes that follow are not a message. */
@@ -126,9 +126,9 @@ function messageIn<Message>(
   type: { decode(reader: RequestReader, length: number): Message },
 ): Message {
   const bytes = reader.uint32()
-  if (bytes > API_LIMITS.requestBytesMax) throw new RangeError(`a message of ${bytes} bytes`)
+  if (bytes > REQUEST_LIMITS.bytesMax) throw new RangeError(`a message of ${bytes} bytes`)
   const end = reader.pos + bytes
-  const message = type.decode(reader, bytes)
+  const message = reader.limited(REQUEST_LIMITS.fieldsMax, () => type.decode(reader, bytes))
   if (reader.pos !== end) throw new RangeError('a message with another length')
   return message
 }

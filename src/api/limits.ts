@@ -1,7 +1,5 @@
 /** What clients may cost this node. Limits that all nodes apply alike are in `src/machine/commands/limits.ts`. */
 export const API_LIMITS = {
-  /** One request, encoded: room for the names and the label of the largest claim, and what surrounds them. */
-  requestBytesMax: 64 * 1024,
   /** One gRPC message, encoded: a frame of an Attach stream. */
   frameBytesMax: 4 * 1024 * 1024,
   /**

@@ -1,6 +1,14 @@
 import type { deserialize, MethodDefinition, ServiceDefinition } from '@grpc/grpc-js'
+import { LIMITS } from '../machine/commands/limits.js'
+import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { REQUEST_LIMITS } from '../protocol/request-limits.js'
 import { RefusalError } from './refusal.js'
 import { RequestReader } from './request-reader.js'
+
+type Decoding<Request> = Pick<MethodDefinition<Request, unknown>, 'path' | 'requestDeserialize'>
+
+/** The limit of a policy is in bytes of JSON, where a field takes at least four. */
+const POLICY_FIELDS_MAX = LIMITS.policyBytesMax / 4
 
 /** Decodes a received request. @throws RefusalError if the bytes are not that message */
 export type Undecoded<Request> = () => Request
@@ -12,34 +20,42 @@ export type Undecoded<Request> = () => Request
 export function decodedLazily<S extends ServiceDefinition>(service: S): S {
   const methods = Object.entries(service as Record<string, MethodDefinition<unknown, unknown>>)
   return Object.fromEntries(
-    methods.map(([name, method]) => [
-      name,
-      { ...method, requestDeserialize: undecoded(method.requestDeserialize) },
-    ]),
+    methods.map(([name, method]) => [name, { ...method, requestDeserialize: undecoded(method) }]),
   ) as S
 }
 
 export function malformedRefusal(): RefusalError {
-  const hint = 'whole numbers are at most 2^53 - 1 and never negative'
+  const hint = `whole numbers are at most 2^53 - 1 and never negative; a request has at most ${REQUEST_LIMITS.fieldsMax} fields`
   return new RefusalError('INVALID', `the message can't be read; check it against lockkeeper.proto (${hint})`)
 }
 
-function undecoded<Request>(decode: deserialize<Request>): deserialize<Undecoded<Request>> {
-  return (bytes) => {
-    // gRPC keeps the function for as long as the call lasts; the bytes are needed once.
-    let undecodedBytes: typeof bytes | undefined = bytes
-    return () => {
-      if (undecodedBytes === undefined) throw new Error('a request is decoded once')
-      const reader = new RequestReader(undecodedBytes)
-      undecodedBytes = undefined
-      try {
-        // The generated functions also take a reader.
-        const request = decode(reader as unknown as Buffer)
-        if (reader.pos !== reader.len) throw new RangeError('more than a message')
-        return request
-      } catch {
-        throw malformedRefusal()
-      }
+/** How many fields a request of this call may have. */
+export function fieldsMaxOf(path: string): number {
+  return path === LockkeeperService.setAccessPolicy.path ? POLICY_FIELDS_MAX : REQUEST_LIMITS.fieldsMax
+}
+
+/** Throws if the bytes are not a request of this call, or would take long to decode. */
+export function decodeBounded<Request>(
+  { path, requestDeserialize }: Decoding<Request>,
+  bytes: Buffer,
+): Request {
+  const reader = new RequestReader(bytes)
+  // The generated functions also take a reader.
+  const request = reader.limited(fieldsMaxOf(path), () => requestDeserialize(reader as unknown as Buffer))
+  if (reader.pos !== reader.len) throw new RangeError('more than a message')
+  return request
+}
+
+function undecoded<Request>(method: Decoding<Request>): deserialize<Undecoded<Request>> {
+  return (bytes: Buffer | undefined) => () => {
+    if (bytes === undefined) throw new Error('a request is decoded once')
+    try {
+      return decodeBounded(method, bytes)
+    } catch {
+      throw malformedRefusal()
+    } finally {
+      // gRPC keeps the function for as long as the call lasts.
+      bytes = undefined
     }
   }
 }

@@ -13,6 +13,7 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { LockkeeperService, Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { DESCRIPTORS } from './descriptors.js'
+import { decodeBounded, fieldsMaxOf } from './malformed.js'
 import type { RequestTo, UnaryMethod } from './methods.js'
 import { RefusalError, toRefusal } from './refusal.js'
 
@@ -42,9 +43,13 @@ export function decodeRequest<M extends UnaryMethod>(
   body: Buffer,
 ): RequestTo<M> {
   const { input } = descriptorOf(method)
+  const definition = LockkeeperService[method]
   try {
-    const bytes = format === 'application/proto' ? body : fromJsonText(input, body.toString('utf8'))
-    return LockkeeperService[method].requestDeserialize(bytes) as RequestTo<M>
+    const bytes =
+      format === 'application/proto'
+        ? body
+        : fromJsonText(input, body.toString('utf8'), fieldsMaxOf(definition.path))
+    return decodeBounded<unknown>(definition, bytes) as RequestTo<M>
   } catch (error) {
     throw new RefusalError('INVALID', `the request is not a ${input.typeName}: ${(error as Error).message}`)
   }
@@ -63,8 +68,13 @@ export function encodeResponse(
   return JSON.stringify(toReadableJson(descriptorOf(method).output, bytes))
 }
 
-function fromJsonText(descriptor: DescMessage, json: string): Buffer {
-  const message = fromJson(descriptor, JSON.parse(json === '' ? '{}' : json) as JsonValue)
+function fromJsonText(descriptor: DescMessage, json: string, fieldsMax: number): Buffer {
+  let fields = 0
+  const counted = (_: string, value: unknown): unknown => {
+    if (++fields > fieldsMax) throw new RangeError('too many fields')
+    return value
+  }
+  const message = fromJson(descriptor, JSON.parse(json === '' ? '{}' : json, counted) as JsonValue)
   return Buffer.from(toBinary(descriptor, message))
 }
 

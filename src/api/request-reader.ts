@@ -1,14 +1,34 @@
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
 
-/**
- * Reads what a client has sent. `skip` takes no time, whatever follows: it refuses groups, which may have millions of
- * fields, and numbers of more than 10 bytes. The contract has neither.
- */
+/** `uint32` reads the tag of a field, and its length or value. */
+const READS_PER_FIELD = 2
+/** The library sets it on each instance, so a method can't override it. */
+const readUint32 = new BinaryReader(new Uint8Array(0)).uint32
+
+/** Reads what a client has sent, in bounded time. Throws a `RangeError` for what would take longer. */
 export class RequestReader extends BinaryReader {
+  #readsLeft = Number.POSITIVE_INFINITY
+
+  override uint32 = this.#countedUint32
+
+  /** Runs `decode`, which may read `fieldsMax` fields from this reader, those of nested messages included. */
+  limited<Message>(fieldsMax: number, decode: () => Message): Message {
+    this.#readsLeft = READS_PER_FIELD * fieldsMax
+    const message = decode()
+    this.#readsLeft = Number.POSITIVE_INFINITY
+    return message
+  }
+
+  /** Refuses groups, which may have millions of fields, and numbers of more than 10 bytes. The contract has neither. */
   override skip(wireType: WireType): Uint8Array {
     if (wireType === WireType.StartGroup) throw new RangeError('a group')
     if (wireType === WireType.Varint) this.#checkNumber()
     return super.skip(wireType)
+  }
+
+  #countedUint32(): number {
+    if (--this.#readsLeft < 0) throw new RangeError('too many fields')
+    return readUint32.call(this)
   }
 
   #checkNumber(): void {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ClientFrames } from '../../src/api/client-frames.js'
-import { API_LIMITS } from '../../src/api/limits.js'
+import { decodeRequest } from '../../src/api/message-codec.js'
+import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
 
 /** A field with this number that is a message, text or bytes. */
 function field(number: number, bytes: Uint8Array): Buffer {
@@ -11,9 +12,13 @@ function field(number: number, bytes: Uint8Array): Buffer {
   return Buffer.concat([Buffer.from([...head, length]), bytes])
 }
 
-/** An acquire with very many names of one byte, which is invalid text. */
-function manyNames(bytes: number): Buffer {
-  return field(2, field(3, Buffer.alloc(bytes - (bytes % 3), Buffer.from([0x22, 1, 0x78]))))
+/** An `AcquireRequest` with this many names of this length. */
+function names(count: number, bytes = 1): Buffer {
+  return Buffer.concat(Array(count).fill(field(4, Buffer.alloc(bytes, 'x'))))
+}
+
+function frameWith(acquire: Buffer): Buffer {
+  return field(2, field(3, acquire))
 }
 
 function kindsIn(frame: Uint8Array): string[] {
@@ -27,13 +32,31 @@ function kindsIn(frame: Uint8Array): string[] {
   return kinds
 }
 
+describe('a request with more fields than any valid one', () => {
+  const [fewer, more] = [REQUEST_LIMITS.fieldsMax - 10, REQUEST_LIMITS.fieldsMax + 10]
+
+  it('is not decoded in a frame, where each request has its own limit', () => {
+    const frame = Buffer.concat([fewer, fewer, more].map((count) => frameWith(names(count))))
+    assert.deepEqual(kindsIn(frame), ['request', 'request', 'unreadable'])
+  })
+
+  it('is not decoded in a unary call', () => {
+    assert.equal(decodeRequest('acquire', 'application/proto', names(fewer)).names.length, fewer)
+    assert.throws(() => decodeRequest('acquire', 'application/proto', names(more)), /too many fields/)
+  })
+
+  it('is not converted from JSON', () => {
+    // Converting it would fail for another reason.
+    const json = Buffer.from(JSON.stringify({ names: Array(more).fill({}) }))
+    assert.throws(() => decodeRequest('acquire', 'application/json', json), /too many fields/)
+  })
+})
+
 describe('the parts of a frame', () => {
   it('are not decoded if they are larger than any valid request or hello', () => {
-    assert.deepEqual(kindsIn(manyNames(API_LIMITS.requestBytesMax - 100)), ['request', 'end'])
-    assert.deepEqual(kindsIn(manyNames(API_LIMITS.requestBytesMax + 100)), ['unreadable'])
-    assert.deepEqual(kindsIn(field(1, field(2, Buffer.alloc(API_LIMITS.requestBytesMax, 'x')))), [
-      'unreadable',
-    ])
+    assert.deepEqual(kindsIn(frameWith(names(1, REQUEST_LIMITS.bytesMax - 100))), ['request', 'end'])
+    assert.deepEqual(kindsIn(frameWith(names(1, REQUEST_LIMITS.bytesMax + 100))), ['unreadable'])
+    assert.deepEqual(kindsIn(field(1, field(2, Buffer.alloc(REQUEST_LIMITS.bytesMax, 'x')))), ['unreadable'])
   })
 
   it('are skipped if they are unknown, but not a million of them', () => {

@@ -30,6 +30,15 @@ describe('the client at a real node', () => {
     await other.close()
   })
 
+  it('keeps its session when it is given a request that no node would decode', async () => {
+    await using keeper = await connect(node.address)
+    const held = await keeper.lock('kept')
+    const names = Array.from({ length: 1_000 }, (_, k) => `name/${k}`)
+    await assert.rejects(keeper.lock('large', { data: 'x'.repeat(100_000) }), { code: 'LIMIT' })
+    await assert.rejects(keeper.lock(names), { code: 'LIMIT' })
+    assert.equal(await held.release(), 'released')
+  })
+
   it('leaves no claim behind if it is closed while it waits', async () => {
     await using other = await connect(node.address)
     const keeper = await connect(node.address)

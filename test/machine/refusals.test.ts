@@ -6,6 +6,7 @@ import { utf8Bytes } from '../../src/machine/commands/fields.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { permissionDenied } from '../../src/machine/commands/refusals.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
+import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
 import {
   acquire,
   cancel,
@@ -95,8 +96,8 @@ describe('unusual names (fault 58)', () => {
 describe('limits', () => {
   it('are consistent with each other', () => {
     const largestRequest = LIMITS.namesPerClaimMax * LIMITS.nameBytesMax + LIMITS.labelBytesMax
-    assert.ok(largestRequest < API_LIMITS.requestBytesMax)
-    assert.ok(API_LIMITS.requestBytesMax < API_LIMITS.frameBytesMax)
+    assert.ok(largestRequest < REQUEST_LIMITS.bytesMax)
+    assert.ok(REQUEST_LIMITS.bytesMax < API_LIMITS.frameBytesMax)
     assert.ok(API_LIMITS.frameBytesMax < API_LIMITS.streamBufferBytesMax)
     assert.ok(LIMITS.slotsPerSessionMax <= LIMITS.claimsPerSessionMax)
     assert.ok(LIMITS.claimsPerNameMax <= LIMITS.claimsMax)

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { API_LIMITS } from '../../src/api/limits.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
+import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
 
 const FOLDER = fileURLToPath(new URL('../../../src/protocol', import.meta.url))
 const BUF = join(FOLDER, '../../node_modules/.bin/buf')
@@ -49,7 +49,7 @@ describe('the contract', () => {
       `A name has 1 to ${LIMITS.nameBytesMax} bytes`,
       `a note up to ${LIMITS.labelBytesMax}`,
       `data and results up to ${grouped(LIMITS.dataBytesMax)}`,
-      `One request has at most ${grouped(API_LIMITS.requestBytesMax)} bytes`,
+      `One request has at most ${grouped(REQUEST_LIMITS.bytesMax)} bytes`,
       `From ${LIMITS.ttlMsMin} to ${grouped(LIMITS.ttlMsMax)} (24 hours)`,
       `1 to ${LIMITS.namesPerClaimMax} different names`,
       `up to ${grouped(LIMITS.waitMsMax)} (24 hours)`,

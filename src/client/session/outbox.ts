@@ -1,9 +1,10 @@
 import type { Clock } from '../../platform/clock.js'
-import type { AttachRequest, NumberedRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type AttachRequest, NumberedRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import { RefusedError } from '../errors.js'
 
-/** The server takes frames of 4 MiB; sizes here are upper bounds, so this leaves no doubt. */
-const FRAME_BYTES_MAX = 3.5 * 1024 * 1024
+/** Leaves room for the other fields of a request. The cluster has a lower limit, and refuses with that. */
+const NAMES_MAX = REQUEST_LIMITS.fieldsMax / 2
 /**
  * A frame of this size gets no further request. The sessions of a process share connections, and a node limits the bytes that it
  * buffers for each connection: unfinished frames of all these sessions must fit.
@@ -45,14 +46,17 @@ export class Outbox {
   }
 }
 
-/** @throws RefusedError `LIMIT` if this request alone does not fit into a frame: it would break the stream. */
+/** @throws RefusedError `LIMIT` if nodes would not decode this request: they would end the stream, and the session with it. */
 export function assertFits(operation: NumberedRequest['operation']): void {
-  const bytes = bytesMax(operation)
-  if (bytes <= FRAME_BYTES_MAX) return
-  throw new RefusedError(
-    'LIMIT',
-    `a request of ${bytes} bytes is too large (${FRAME_BYTES_MAX}); use fewer names, or shorter texts`,
-  )
+  const names = operation?.$case === 'acquire' ? operation.value.names.length : 0
+  if (names > NAMES_MAX) throw tooLarge(`${names} names`)
+  if (bytesMax(operation) <= REQUEST_LIMITS.bytesMax) return
+  const bytes = REST_BYTES + NumberedRequest.encode({ slot: 0, seq: 0, operation }).finish().length
+  if (bytes > REQUEST_LIMITS.bytesMax) throw tooLarge(`${bytes} bytes`)
+}
+
+function tooLarge(size: string): RefusedError {
+  return new RefusedError('LIMIT', `a request of ${size} is too large; use fewer names, or shorter texts`)
 }
 
 function split(requests: NumberedRequest[]): NumberedRequest[][] {
