@@ -1,12 +1,20 @@
 import { writeFile } from 'node:fs/promises'
-import { Command } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { checkpointTables, startWatched } from './checkpoints.js'
 import { countOption } from './count-option.js'
 import { holdLocks } from './held-locks.js'
 import { figuresOf, ownLocks, runLoad, withKeepers } from './load.js'
+import { compare, SERVICES } from './peers/compare.js'
+import { WORKLOADS } from './peers/workloads.js'
+import { traceStages } from './stages/trace.js'
 
 interface BenchOptions {
+  readonly stages?: boolean
+  readonly peers?: readonly string[]
+  readonly workloads?: readonly string[]
+  readonly rounds: number
+  readonly chart?: string
   readonly workers: number
   readonly connections: number
   readonly seconds: number
@@ -38,15 +46,66 @@ const program = new Command('npm run bench --')
     ),
   )
   .option('--secure', 'with TLS')
-  .option('--json <file>', 'also write the row to this file, as JSON')
+  .addOption(
+    new Option('--stages', 'show where the time of an acquire goes').conflicts(['nodes', 'held', 'secure']),
+  )
+  .addOption(
+    listOption('--peers <names>', 'compare with other lock services', SERVICES).conflicts([
+      'workers',
+      'connections',
+      'nodes',
+      'held',
+      'secure',
+      'stages',
+    ]),
+  )
+  .addOption(
+    listOption('--workloads <names>', 'of the comparison; all by default', WORKLOADS).implies({ peers: [] }),
+  )
+  .addOption(countOption('--rounds <n>', 'of the comparison', 3).implies({ peers: [] }))
+  .addOption(new Option('--chart <file>', 'draw the comparison, as SVG').implies({ peers: [] }))
+  .option('--json <file>', 'also write the figures to this file, as JSON')
   .action(bench)
 
-await program.parseAsync()
+await program.parseAsync().catch((error: Error) => program.error(`error: ${error.message}`))
+
+function listOption(flags: string, description: string, choices: object): Option {
+  const known = Object.keys(choices)
+  return new Option(flags, `${description}: ${known.join(',')}`).argParser((text) => {
+    const names = [...new Set(text.split(','))]
+    if (names.every((name) => known.includes(name))) return names
+    throw new InvalidArgumentError(`Choose from ${known.join(',')}.`)
+  })
+}
 
 async function bench(options: BenchOptions): Promise<void> {
-  const { held, json } = options
-  const row = held === undefined ? await benchCycles(options) : await benchCheckpoints(options, held)
-  if (json !== undefined) await writeFile(json, `${JSON.stringify([row], undefined, 2)}\n`)
+  const rows = await benchRows(options)
+  if (options.json !== undefined) await writeFile(options.json, `${JSON.stringify(rows, undefined, 2)}\n`)
+}
+
+async function benchRows(options: BenchOptions): Promise<readonly object[]> {
+  const { peers, stages, held } = options
+  if (peers !== undefined) return await benchPeers(options, peers)
+  if (stages) return await benchStages(options)
+  return [held === undefined ? await benchCycles(options) : await benchCheckpoints(options, held)]
+}
+
+async function benchPeers(options: BenchOptions, peers: readonly string[]) {
+  const { workloads = Object.keys(WORKLOADS), rounds, seconds, chart } = options
+  const services = [...new Set(['lockkeeper', ...peers])]
+  const times = { warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
+  const rows = await compare({ services, workloads, rounds, ...times, onProgress: console.error })
+  // The library for charts is large, and in other benchmarks this process is the client.
+  const { comparisonChart, comparisonTable, LEGEND } = await import('./peers/report.js')
+  console.log(`${comparisonTable(rows)}\n\n${LEGEND}`)
+  if (chart !== undefined) await writeFile(chart, comparisonChart(rows))
+  return rows
+}
+
+async function benchStages({ workers, connections, seconds }: BenchOptions) {
+  const rows = await traceStages({ workers, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }, connections)
+  console.table(rows)
+  return rows
 }
 
 async function benchCycles({ workers, connections, seconds, nodes, secure: isSecure = false }: BenchOptions) {

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict'
+import { Redis } from 'ioredis'
+import { ARGUMENTS, drive } from './drive.js'
+
+const RELEASE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])"
+let grants = 0
+
+await drive(
+  async () => {
+    const redis = new Redis(`redis://${ARGUMENTS.addresses}`, { enableAutoPipelining: true })
+    return { redis, release: (await redis.script('LOAD', RELEASE)) as string }
+  },
+  async ({ redis, release }, name) => {
+    const value = ++grants
+    assert.equal(await redis.set(name, value, 'PX', 10_000, 'NX'), 'OK')
+    assert.equal(await redis.evalsha(release, 1, name, value), 1)
+  },
+  ({ redis }) => redis.quit(),
+)

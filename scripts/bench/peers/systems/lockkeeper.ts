@@ -1,0 +1,23 @@
+import { LocalCluster } from '../../../../src/cli/local-cluster/local-cluster.js'
+import { nodeDriver } from '../server-processes.js'
+import type { LockService } from '../system.js'
+
+export const lockkeeper: LockService = {
+  packages: [],
+  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
+  isReplicated: true,
+  async start() {
+    const cluster = await LocalCluster.start()
+    return {
+      driver: nodeDriver('lockkeeper'),
+      async servers() {
+        const leader = await cluster.settled()
+        return [leader, ...cluster.others(leader.id)].map(({ id, pid }) => ({
+          address: cluster.clientAddress(id),
+          pid: pid!,
+        }))
+      },
+      [Symbol.asyncDispose]: () => cluster.stop(),
+    }
+  },
+}
