@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { srvNameOf } from '../dns/names.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import { parseAddress } from '../platform/address.js'
 import { LOG_LEVELS, type LogLevel } from '../platform/debugging.js'
@@ -13,7 +14,7 @@ const TTL_MS_MIN = 1_000
 
 function addresses(text: string): string[] {
   const all = text.split(',').map((part) => part.trim())
-  const wrong = all.find((each) => parseAddress(each) === undefined)
+  const wrong = all.find((each) => (parseAddress(each) ?? srvNameOf(each)) === undefined)
   if (wrong === undefined) return all
   throw new InvalidArgumentError(
     `"${wrong}" is not host:port. Separate addresses by commas, for example ${DEFAULT_ADDRESSES.join(',')}.`,

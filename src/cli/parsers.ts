@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import { InvalidArgumentError } from 'commander'
 import { durationText, parseDuration } from '../client/durations.js'
 import { checkData, checkText } from '../machine/commands/fields.js'
@@ -32,6 +33,11 @@ export function member(text: string): number {
 export function address(text: string): string {
   if (parseAddress(text) !== undefined) return text
   throw new InvalidArgumentError('It must be host:port, for example 10.0.0.4:7204.')
+}
+
+export function hostName(text: string): string {
+  if (isIP(text) !== 0 || /^[\w.-]{1,253}$/.test(text)) return text
+  throw new InvalidArgumentError('It must be a host name or an IP address, without a port.')
 }
 
 /** In ms. */

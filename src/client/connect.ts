@@ -10,7 +10,8 @@ import { warnIfNeverClosed } from './unclosed.js'
 /**
  * Connects to a cluster and opens a session.
  *
- * @param addresses `host:port` of some of its nodes, in a list or separated by commas; the others are learned
+ * @param addresses `host:port` of some of its nodes, in a list or separated by commas; the others are learned. A name may
+ * stand for several nodes or a load balancer, and `srv:_service._tcp.domain` for the nodes in these SRV records
  *
  * Rejects with a `ConnectError` that says what was tried when no node could be used within `connectTimeoutMs`; with a `RefusedError` when
  * the cluster refuses the session; with the reason of `signal`.

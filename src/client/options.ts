@@ -1,3 +1,4 @@
+import { srvNameOf } from '../dns/names.js'
 import { type Duration, parseDuration } from './durations.js'
 import { RefusedError } from './errors.js'
 import type { KeeperLogger } from './events.js'
@@ -101,11 +102,11 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
 /** As far as it can be checked without the network. A URL is not an address. */
 const HOST_PORT = /^[^\s/]+:\d{1,5}$/
 
-/** `host:port` each, in a list or separated by commas. @throws RefusedError `INVALID` if there is none */
+/** `host:port` or `srv:_service._tcp.domain` each, in a list or separated by commas. @throws RefusedError `INVALID` if there is none */
 export function toAddresses(addresses: string | readonly string[]): string[] {
   const parts = typeof addresses === 'string' ? addresses.split(',') : addresses
   const trimmed = parts.map((address) => address.trim()).filter((address) => address !== '')
-  const wrong = trimmed.find((address) => !HOST_PORT.test(address))
+  const wrong = trimmed.find((address) => !HOST_PORT.test(address) && srvNameOf(address) === undefined)
   if (wrong !== undefined)
     throw new RefusedError('INVALID', `'${wrong}' is not a host:port address; for example 10.0.0.4:7101`)
   if (trimmed.length === 0)

@@ -6,6 +6,7 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js'
+import { grpcTarget } from '../dns/grpc-target.js'
 import type { Clock, Timer } from '../platform/clock.js'
 import type { FenceReason } from '../replica/ports/identity-store.js'
 import type { PeerItem } from '../replica/ports/transport.js'
@@ -50,7 +51,7 @@ export class Connection {
   constructor({ address, credentials, hello }: Dial, clock: Clock, handlers: ConnectionHandlers) {
     this.#clock = clock
     this.#handlers = handlers
-    this.#client = new Client(address, credentials, CHANNEL_OPTIONS)
+    this.#client = new Client(grpcTarget(address), credentials, CHANNEL_OPTIONS)
     const { path, requestSerialize, responseDeserialize } = STREAM
     this.#stream = this.#client.makeBidiStreamRequest(
       path,

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { Client, type ClientDuplexStream, Metadata } from '@grpc/grpc-js'
 import type { LogStart, NodeId } from '../../raft/index.js'
+import { grpcTarget } from '../dns/grpc-target.js'
 import type { LogPosition } from '../replica/ports/log-store.js'
 import type { IntactParts } from '../replica/ports/node-disk.js'
 import type { SnapshotChunk, SnapshotSource } from '../replica/ports/snapshot.js'
@@ -42,7 +43,7 @@ export class RecoveryPeer implements IntactParts {
   #isClosed = false
 
   private constructor({ address, identity, to }: RecoveryCall) {
-    this.#client = new Client(address, identity.credentialsFor(to), CHANNEL_OPTIONS)
+    this.#client = new Client(grpcTarget(address), identity.credentialsFor(to), CHANNEL_OPTIONS)
     const { path, requestSerialize, responseDeserialize } = RECOVERY
     this.#stream = this.#client.makeBidiStreamRequest(
       path,

@@ -10,13 +10,14 @@ const LAYERS = `
   src/schema/
   src/machine/          raft/assert.ts src/schema/
   src/tls/
-  src/platform/         src/tls/
+  src/dns/
+  src/platform/         src/tls/ src/dns/names.ts
   src/protocol/
   src/audit/            src/platform/fifo.ts | src/platform/
   src/replica/          raft/index.ts src/machine/ src/platform/fair-queue.ts src/platform/work-queue.ts
                         | src/platform/clock.ts
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts | src/platform/clock.ts
-  src/transport/        raft/index.ts src/schema/ src/tls/ src/platform/ src/replica/ports/
+  src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
   src/proposals/        raft/index.ts src/replica/ src/platform/fair-queue.ts src/platform/work-queue.ts
                         | src/machine/ src/platform/clock.ts
   src/membership/       raft/index.ts src/machine/ src/platform/ | src/proposals/ src/replica/ src/transport/
@@ -30,7 +31,7 @@ const LAYERS = `
   src/node.ts           raft/index.ts src/platform/ src/replica/ src/proposals/ src/membership/ src/reserves/ src/attachments/
                         src/api/ src/metrics/ | src/storage/ src/transport/
   src/main.ts           raft/index.ts src/
-  src/client/           src/protocol/ src/tls/ | src/platform/clock.ts
+  src/client/           src/protocol/ src/tls/ src/dns/ | src/platform/clock.ts
   src/simulated/        raft/index.ts src/node.ts src/machine/ src/platform/ src/protocol/ src/replica/ports/ src/storage/
                         src/transport/ src/api/ src/client/
   src/testing/          raft/index.ts src/simulated/ src/client/ src/api/client-identity.ts src/proposals/ src/replica/
@@ -38,7 +39,7 @@ const LAYERS = `
   src/recovery/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/
                         src/membership/ src/client/
   src/cli/              src/machine/commands/ src/tls/ src/audit/ src/client/ src/platform/ src/recovery/ src/main.ts
-                        src/admin/page-files.ts | src/admin/
+                        src/dns/names.ts src/admin/page-files.ts | src/admin/
   src/page/             src/protocol/ src/client/reading/info.ts src/cli/printing/ src/cli/sale/sale-limits.ts
                         | src/admin/ src/cli/sale/
   examples/

@@ -1,11 +1,13 @@
 import { isIP } from 'node:net'
 import { join, resolve } from 'node:path'
 import { Option } from 'commander'
+import { hostOf } from '../../dns/names.js'
 import { ADMIN_ROLE, NODE_ROLE } from '../../machine/commands/policy.js'
 import { isWildcard, parseAddress } from '../../platform/address.js'
 import { type ConfiguredNode, loadCluster, loadNodeConfig } from '../../platform/config.js'
 import { nodeName } from '../../tls/certificate-names.js'
 import { CliError, EXIT } from '../exit-codes.js'
+import { hostName, repeated } from '../parsers.js'
 import type { Authority, Names } from './authority.js'
 
 /** Subdirectories of the directory that has everything but the certificates of nodes. */
@@ -22,11 +24,22 @@ export function directoryOption(): Option {
     .argParser((text) => resolve(text))
 }
 
+export function hostOption(): Option {
+  const description =
+    'another name or IP address that clients connect to, as that of a load balancer; can be repeated'
+  return new Option('--host <name>', description).argParser(repeated(hostName))
+}
+
 /**
  * Makes the authorities, and the certificates of all nodes in a configuration file and of one client. Resolves with the
- * directory of the client's. Rejects with a `ConfigError`, or with a `CliError` if a file exists.
+ * directory of the client's. Rejects with a `ConfigError`, or with a `CliError` if a file exists. The certificates of
+ * nodes are valid for their addresses, and for `hosts`.
  */
-export async function initCertificates(file: string, directory: string): Promise<string> {
+export async function initCertificates(
+  file: string,
+  directory: string,
+  hosts: readonly string[] = [],
+): Promise<string> {
   const { cluster, nodes } = loadCluster(file)
   const { Authority } = await import('./authority.js')
   return await withoutOverwriting(async () => {
@@ -34,7 +47,7 @@ export async function initCertificates(file: string, directory: string): Promise
       nodes: await Authority.create(join(directory, AUTHORITY_OF.nodes), `${cluster.id} nodes`),
       clients: await Authority.create(join(directory, AUTHORITY_OF.clients), `${cluster.id} clients`),
     }
-    for (const node of nodes) await issueToNode(authorities, cluster.id, node, directory)
+    for (const node of nodes) await issueToNode(authorities, cluster.id, node, directory, hosts)
     return await issueToClient(authorities.clients, directory, ADMIN, [ADMIN_ROLE])
   })
 }
@@ -43,7 +56,12 @@ export async function initCertificates(file: string, directory: string): Promise
  * For a node that is added later. Resolves with the directory of its certificates. Rejects as `initCertificates`, or with
  * a `CliError` if there is no authority.
  */
-export async function addNodeCertificates(file: string, id: number, directory: string): Promise<string> {
+export async function addNodeCertificates(
+  file: string,
+  id: number,
+  directory: string,
+  hosts: readonly string[] = [],
+): Promise<string> {
   const node = loadNodeConfig(file, id, true)
   const { Authority } = await import('./authority.js')
   return await withoutOverwriting(async () => {
@@ -51,7 +69,7 @@ export async function addNodeCertificates(file: string, id: number, directory: s
       nodes: await Authority.open(join(directory, AUTHORITY_OF.nodes)),
       clients: await Authority.open(join(directory, AUTHORITY_OF.clients)),
     }
-    return await issueToNode(authorities, node.clusterId, node, directory)
+    return await issueToNode(authorities, node.clusterId, node, directory, hosts)
   })
 }
 
@@ -73,13 +91,14 @@ async function issueToNode(
   clusterId: string,
   { id, client, admin }: Pick<ConfiguredNode, 'id' | 'client' | 'admin'>,
   directory: string,
+  hosts: readonly string[],
 ): Promise<string> {
   const own = join(directory, 'nodes', `${id}`)
   const name = `node ${id} of ${clusterId}`
   const node = { type: 'url', value: nodeName(clusterId, id) } as const
   await authorities.nodes.issue(join(own, 'peer'), { name, names: [node], isServer: true })
   // For clients and operators, which know the node by its address.
-  const names = [node, ...hostNames(client, admin)]
+  const names = [node, ...hostNames([client, admin ?? client], hosts)]
   await authorities.clients.issue(join(own, 'client'), { name, roles: [NODE_ROLE], names, isServer: true })
   return own
 }
@@ -108,12 +127,9 @@ async function issueToClient(
   return own
 }
 
-function hostNames(client: string, admin = client): Names {
-  const addresses = [client, admin].map((address) => parseAddress(address)!)
-  const hosts = addresses
-    .filter((address) => !isWildcard(address))
-    .map(({ host }) => host.replace(/^\[(.*)\]$/, '$1'))
-  const all = [...new Set([...hosts, 'localhost', '127.0.0.1', '::1'])]
+function hostNames(addresses: readonly string[], hosts: readonly string[]): Names {
+  const own = addresses.filter((address) => !isWildcard(parseAddress(address)!)).map(hostOf)
+  const all = [...new Set([...own, ...hosts, 'localhost', '127.0.0.1', '::1'])]
   return all.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }))
 }
 

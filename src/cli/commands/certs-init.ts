@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { directoryOption, initCertificates } from '../certificates/certificates.js'
+import { directoryOption, hostOption, initCertificates } from '../certificates/certificates.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
 
@@ -20,6 +20,7 @@ ${exitCodes({
 interface InitFlags {
   readonly config: string
   readonly directory: string
+  readonly host?: readonly string[]
 }
 
 export function addCertsInit(certs: Command): void {
@@ -28,10 +29,11 @@ export function addCertsInit(certs: Command): void {
     .summary('for all nodes of a configuration, and the client "admin"')
     .description('Makes all certificates that a cluster needs.')
     .requiredOption('--config <file>', 'configuration file; see cluster-configs/secure.yaml')
+    .addOption(hostOption())
     .addOption(directoryOption())
     .addHelpText('after', HELP)
-    .action(async ({ config, directory }: InitFlags) => {
-      const admin = await initCertificates(config, directory)
+    .action(async ({ config, directory, host }: InitFlags) => {
+      const admin = await initCertificates(config, directory, host)
       print(`The certificates are written. Start the nodes, and then:
 
   export LOCKKEEPER_TLS=${admin}

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { addNodeCertificates, directoryOption } from '../certificates/certificates.js'
+import { addNodeCertificates, directoryOption, hostOption } from '../certificates/certificates.js'
 import { nodeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
@@ -18,6 +18,7 @@ ${exitCodes({
 interface NodeFlags {
   readonly config: string
   readonly directory: string
+  readonly host?: readonly string[]
 }
 
 export function addCertsNode(certs: Command): void {
@@ -27,9 +28,10 @@ export function addCertsNode(certs: Command): void {
     .description('Makes the certificates of one node, and prints their directory.')
     .argument('<id>', 'number of the node in the configuration', nodeNumber)
     .requiredOption('--config <file>', 'configuration file')
+    .addOption(hostOption())
     .addOption(directoryOption())
     .addHelpText('after', HELP)
-    .action(async (id: number, { config, directory }: NodeFlags) => {
-      print(await addNodeCertificates(config, id, directory))
+    .action(async (id: number, { config, directory, host }: NodeFlags) => {
+      print(await addNodeCertificates(config, id, directory, host))
     })
 }

@@ -1,5 +1,7 @@
 import { checkServerIdentity } from 'node:tls'
 import { type ChannelCredentials, credentials as grpcCredentials } from '@grpc/grpc-js'
+import { grpcTarget } from '../../dns/grpc-target.js'
+import { hostOf } from '../../dns/names.js'
 import { LockkeeperClient } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type ClientCredentials, type Credentials, clientCredentials } from '../../tls/credential-files.js'
 
@@ -21,7 +23,7 @@ const CHANNEL_OPTIONS = {
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.min_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 500,
-  // Finds connections whose packets are lost silently.
+  // Finds connections whose packets are lost silently, and keeps proxies from closing them as idle.
   'grpc.keepalive_time_ms': 5_000,
   'grpc.keepalive_timeout_ms': 2_000,
   // Closed with its last user, so that the process can end.
@@ -37,8 +39,8 @@ export interface SharedChannel {
   readonly credentials: Pick<Credentials, 'context'> | undefined
   readonly client: LockkeeperClient
   users: number
-  /** The node has refused a call. It may accept one on a new connection. */
-  isRefused: boolean
+  /** It gets no new users. A new connection may be accepted, or lead to another node behind the same address. */
+  isRetired: boolean
 }
 
 /**
@@ -66,11 +68,15 @@ class Channels {
       this.#byAddress.set(address, channels)
     }
     let channel = [...channels].find(
-      (each) => each.credentials === credentials && each.users < USERS_MAX && !each.isRefused,
+      (each) => each.credentials === credentials && each.users < USERS_MAX && !each.isRetired,
     )
     if (channel === undefined) {
-      const client = new LockkeeperClient(address, channelCredentials(address, credentials), CHANNEL_OPTIONS)
-      channel = { address, credentials, client, users: 0, isRefused: false }
+      const client = new LockkeeperClient(
+        grpcTarget(address),
+        channelCredentials(address, credentials),
+        CHANNEL_OPTIONS,
+      )
+      channel = { address, credentials, client, users: 0, isRetired: false }
       channels.add(channel)
     }
     channel.users++
@@ -92,9 +98,8 @@ function channelCredentials(
   credentials: Pick<Credentials, 'context'> | undefined,
 ): ChannelCredentials {
   if (credentials === undefined) return grpcCredentials.createInsecure()
-  const host = address.slice(0, address.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1')
   return grpcCredentials.createFromSecureContext(credentials.context, {
-    checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+    checkServerIdentity: (_, certificate) => checkServerIdentity(hostOf(address), certificate),
   })
 }
 

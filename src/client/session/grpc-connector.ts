@@ -7,6 +7,7 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js'
+import { KnownName } from '../../dns/known-names.js'
 import {
   type AttachRequest,
   type AttachResponse,
@@ -29,6 +30,8 @@ const BACKUP_PART_MS_MAX = 15_000
 const EMPTY_NOTE = /\.? Resolution note: *$/
 
 const NOT_FOR_CLIENTS = "; use the node's address for clients, not that for peers"
+
+const REFUSALS_OF_ONE_NODE = ['BUSY', 'NO_LEADER', 'STOPPING']
 
 interface MethodDefinition<Request, Response> {
   readonly path: string
@@ -61,6 +64,9 @@ export class GrpcConnector implements Connector {
   }
 
   attach(address: string, handlers: LinkHandlers): Link {
+    // A session that is attached at this address looks for another node there.
+    for (const [call, channel] of this.#open)
+      channel.isRetired ||= call instanceof GrpcLink && channel.address === address
     const link: GrpcLink = this.#begin(
       address,
       (client) =>
@@ -138,6 +144,7 @@ export class GrpcConnector implements Connector {
       call.cancel()
       this.#end(call)
     }
+    KnownName.cancelUnusedLookups()
   }
 
   #begin<Call extends Cancellable>(address: string, begin: (client: LockkeeperClient) => Call): Call {
@@ -151,7 +158,7 @@ export class GrpcConnector implements Connector {
     const channel = this.#open.get(call)
     this.#open.delete(call)
     if (channel === undefined) return
-    channel.isRefused ||= problem instanceof RefusedError && problem.code === 'BUSY'
+    channel.isRetired ||= problem instanceof RefusedError && REFUSALS_OF_ONE_NODE.includes(problem.code)
     channels.unuse(channel)
   }
 }

@@ -5,7 +5,8 @@ import type { Problem } from '../ports.js'
 /**
  * Which node to try next: the leader while it is known and has not just failed, otherwise the one that was tried longest ago. The
  * addresses that the user gave stay in use next to those from the cluster: behind address translation they may be the only ones that
- * work.
+ * work. So if the cluster was last reached at an address that no member has, as that of a tunnel or a load balancer, every other
+ * attempt goes to such an address.
  */
 export class Route {
   readonly seeds: readonly string[]
@@ -16,13 +17,17 @@ export class Route {
   /** The leader has failed since it was named. */
   #leaderFailed = false
   readonly #tried = new Map<string, Tried>()
+  /** The address that has replied last. */
+  #via = ''
+  #isProxyNext = true
 
   constructor(seeds: readonly string[]) {
     this.seeds = seeds
   }
 
-  /** A node has sent its view of the cluster. */
-  learn(topology: Topology): void {
+  /** A node has sent its view of the cluster, from the address `via`. */
+  learn(topology: Topology, via = this.#via): void {
+    this.#via = via
     if (topology.leaderId !== this.#topology.leaderId) this.#leaderFailed = false
     this.#topology = topology
   }
@@ -37,15 +42,24 @@ export class Route {
     return members.find(({ id }) => id === leaderId)?.clientAddress || undefined
   }
 
-  /** The address to try next; not `except`, if there is any other. */
+  /** The address to try next; not `except`, if there is any other, unless it may lead to another node this time. */
   next(except?: string): string {
     const leader = this.leaderAddress
+    const members = this.#topology.members
+      .map(({ clientAddress }) => clientAddress)
+      .filter((address) => address !== '')
+    const proxies = this.seeds.filter((address) => !members.includes(address))
+    if (members.length > 0 && proxies.includes(this.#via)) {
+      const isProxyNext = this.#isProxyNext
+      this.#isProxyNext = !isProxyNext
+      // The leader comes last: either it is the node that has just failed, or the session could not move to it.
+      return this.#leastRecent(
+        isProxyNext ? proxies : members.sort((a, b) => Number(a === leader) - Number(b === leader)),
+      )
+    }
     if (leader !== undefined && leader !== except && !this.#leaderFailed) return leader
-    const others = this.#addresses().filter((address) => address !== except)
-    if (others.length === 0) return except ?? this.seeds[0]!
-    return others.reduce((best, address) =>
-      this.#lastTried(address) < this.#lastTried(best) ? address : best,
-    )
+    const others = [...members, ...proxies].filter((address) => address !== except)
+    return others.length === 0 ? (except ?? this.seeds[0]!) : this.#leastRecent(others)
   }
 
   /** An attempt at this address begins. */
@@ -55,6 +69,8 @@ export class Route {
 
   onReached(address: string): void {
     if (address === this.leaderAddress) this.#leaderFailed = false
+    this.#via = address
+    this.#isProxyNext = true
     this.#tried.clear()
   }
 
@@ -69,11 +85,10 @@ export class Route {
     return [...this.#tried.values()]
   }
 
-  #addresses(): string[] {
-    const members = this.#topology.members
-      .map(({ clientAddress }) => clientAddress)
-      .filter((address) => address !== '')
-    return [...new Set([...members, ...this.seeds])]
+  #leastRecent(addresses: readonly string[]): string {
+    return addresses.reduce((best, address) =>
+      this.#lastTried(address) < this.#lastTried(best) ? address : best,
+    )
   }
 
   #lastTried(address: string): number {

@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, isIP, type Server, type Socket } from 'node:net'
+import { hostOf, portOf } from '../../dns/names.js'
 
 /** The node can't listen at an address. */
 export class ListenError extends Error {
@@ -21,7 +22,7 @@ export async function listenAt(
 ): Promise<readonly Server[]> {
   const servers: Server[] = []
   const failures: NodeJS.ErrnoException[] = []
-  const [host, port] = split(address)
+  const [host, port] = [hostOf(address), portOf(address)]
   for (const ip of await addressesOf(host, address, listensFor)) {
     const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_KEEPALIVE_MS })
     server.on('connection', onConnection)
@@ -43,11 +44,6 @@ export async function listenAt(
 export async function tryListening(address: string, listensFor: string): Promise<void> {
   const servers = await listenAt(address, listensFor, (socket) => socket.destroy())
   await Promise.all(servers.map((server) => once(server.close(), 'close')))
-}
-
-function split(address: string): readonly [host: string, port: number] {
-  const colon = address.lastIndexOf(':')
-  return [address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), Number(address.slice(colon + 1))]
 }
 
 async function addressesOf(host: string, address: string, listensFor: string): Promise<readonly string[]> {

@@ -1,0 +1,95 @@
+import { CANCELLED, lookup, Resolver, TIMEOUT } from 'node:dns/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { hostOf, portOf, srvNameOf } from './names.js'
+import { listedAddresses, searchNames } from './system-files.js'
+
+export interface IpEndpoint {
+  /** An IP address. */
+  readonly host: string
+  readonly port: number
+}
+
+/** The timeout, in ms, doubles with each try. */
+const QUERY = { timeout: 1_000, tries: 3 }
+/** When one query has found addresses, the others get this long: some servers never reply to those for IPv6 (RFC 8305). */
+const OTHER_QUERIES_MS = 50
+const SRV_TARGETS_MAX = 32
+
+/**
+ * Finds the IP addresses of `host:port` or of an SRV address, once.
+ *
+ * `dns.lookup()` waits for libuv's thread pool, which the application may keep busy for longer than a session lasts. It also can't be
+ * cancelled, and delays even `process.exit()`. So on Linux this reads /etc/hosts and asks DNS itself, as Go does, and leaves only the
+ * names that neither knows to the system. Other systems do not keep their rules in files.
+ */
+export class Lookup {
+  readonly #resolver = new Resolver(QUERY)
+
+  /** Resolves with at least one. Rejects with an error of `node:dns`. */
+  async find(address: string): Promise<IpEndpoint[]> {
+    const service = srvNameOf(address)
+    try {
+      if (service === undefined) return await this.#ofHost(hostOf(address), portOf(address))
+      const records = await search(service, (name) => this.#resolver.resolveSrv(name))
+      const targets = records.slice(0, SRV_TARGETS_MAX)
+      return await gather(targets.map(({ name, port }) => this.#ofHost(`${name}.`, port)))
+    } finally {
+      this.cancel()
+    }
+  }
+
+  /** Ends the queries in progress, which keep the process alive. */
+  cancel(): void {
+    this.#resolver.cancel()
+  }
+
+  async #ofHost(name: string, port: number): Promise<IpEndpoint[]> {
+    const ips = process.platform === 'linux' ? await this.#withoutThreadPool(name) : []
+    if (ips.length > 0) return ips.map((host) => ({ host, port }))
+    const found = await lookup(name, { all: true })
+    return found.map(({ address: host }) => ({ host, port }))
+  }
+
+  async #withoutThreadPool(host: string): Promise<string[]> {
+    const listed = listedAddresses(host)
+    if (listed.length > 0) return listed
+    try {
+      return await search(host, (name) =>
+        gather([this.#resolver.resolve4(name), this.#resolver.resolve6(name)]),
+      )
+    } catch (error) {
+      if (isUnanswered(error)) throw error
+      return []
+    }
+  }
+}
+
+/** Tries the search domains until one has the name, or the server is silent. */
+async function search<T>(name: string, query: (name: string) => Promise<T[]>): Promise<T[]> {
+  let failure: unknown
+  for (const candidate of searchNames(name)) {
+    try {
+      return await query(candidate)
+    } catch (error) {
+      if (isUnanswered(error)) throw error
+      failure = error
+    }
+  }
+  throw failure
+}
+
+/** What queries in parallel have found. Rejects if all of them fail. */
+async function gather<T>(queries: readonly Promise<T[]>[]): Promise<T[]> {
+  const found: T[] = []
+  const pending = queries.map(async (query) => found.push(...(await query)))
+  await Promise.any(pending).catch((all: AggregateError) => {
+    throw all.errors.find(isUnanswered) ?? all.errors[0] ?? all
+  })
+  await Promise.race([Promise.allSettled(pending), sleep(OTHER_QUERIES_MS, undefined, { ref: false })])
+  return [...found]
+}
+
+function isUnanswered(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === TIMEOUT || code === CANCELLED
+}
