@@ -94,10 +94,8 @@ export function refusal(
     )
   }
   // This comes before all checks of what the sender can't know if its disk is empty.
-  if (isOnAnotherDisk(hello, peerDirectory)) {
-    const reason = `node ${from} was on another disk before: what it acknowledged there is lost, and it can't continue as the same member`
-    return { reason, fenceReason: 'other_disk' }
-  }
+  const loss = lostDisk(hello, peerDirectory)
+  if (loss !== undefined) return loss
   if (hello.to !== self)
     return refused(`you look for member ${to}, and that node is now member ${own}: the leader will tell you`)
   if (hello.level < level) {
@@ -160,10 +158,20 @@ function refused(reason: string): HelloRefusal {
 
 /**
  * The disk of the sender is known, and this is another: its data directory was emptied, or replaced by another (fault
- * 17). The same is true of a node that has had a later incarnation.
+ * 17). Or its node has rejoined as a later incarnation. If the sender has a log then, it is a copy from before (fault 26).
+ * That log confirms the disk, so the sender would not believe a report of another one.
  */
-function isOnAnotherDisk({ from, disk }: Hello, { addresses, disks }: PeerDirectory): boolean {
+function lostDisk(
+  { from, disk, lastIndex }: Hello,
+  { addresses, disks }: PeerDirectory,
+): HelloRefusal | undefined {
+  const later = [...addresses.keys()].find((id) => numberOf(id) === numberOf(from) && id > from)
+  if (later !== undefined && !addresses.has(from) && lastIndex > 0) {
+    const reason = `node ${memberName(from)} has rejoined as ${memberName(later)}, and this disk is a copy from before that: it can't continue as either member`
+    return { reason, fenceReason: 'earlier_copy' }
+  }
   const known = disks.get(from)
-  if (known !== undefined) return known !== disk
-  return [...addresses.keys()].some((id) => numberOf(id) === numberOf(from) && id > from)
+  if (known === undefined ? later === undefined : known === disk) return undefined
+  const reason = `node ${memberName(from)} was on another disk before: what it acknowledged there is lost, and it can't continue as the same member`
+  return { reason, fenceReason: 'other_disk' }
 }

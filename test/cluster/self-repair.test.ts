@@ -112,6 +112,30 @@ test('a node whose disk is replaced by an earlier copy is rebuilt, follower or l
   await keeper.withLock('after all', () => {})
 })
 
+test('a node is rebuilt each time that the same earlier copy of its disk comes back (fault 26)', {
+  timeout: 180_000,
+}, async () => {
+  await using cluster = await LocalCluster.start()
+  await using keeper = await connect(cluster.addresses)
+  const node = cluster.node(3)
+  const directory = cluster.dataDirectory(3)
+  const copy = join(cluster.directory, 'earlier')
+  await keeper.withLock('before', () => {})
+  await cluster.settled()
+  await node.stop()
+  await rename(directory, copy)
+  await node.start()
+  await areVoters(cluster, [1_003])
+  for (const member of [2_003, 3_003]) {
+    await node.stop()
+    await empty(directory)
+    await cp(copy, directory, { recursive: true })
+    await node.start()
+    await areVoters(cluster, [member])
+  }
+  assert.match(node.output(), /node 3 has rejoined as 3#2, and this disk is a copy from before that/)
+})
+
 /** Works until no checkpoint is caused by the registration of disks any more: later entries are in the log only. */
 async function passEarlyCheckpoints(cluster: LocalCluster, keeper: Keeper): Promise<void> {
   const written = (): number[] =>

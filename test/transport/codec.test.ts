@@ -207,7 +207,7 @@ describe('a hello', () => {
     ['oneself', { from: 2 }, /both ends are node 2/],
     ['an unknown node', { from: 9 }, /node 9 is not a member/],
     ['one on another disk (fault 17)', { disk: 78 }, /node 1 was on another disk before/],
-    ['an earlier incarnation (fault 17)', { from: 5 }, /node 5 was on another disk before/],
+    ['an earlier incarnation (fault 17)', { from: 5 }, /node 5 has rejoined as 5#1/],
     ['an earlier version (fault 18)', { level: 0 }, /feature level 1.*knows level 0: upgrade it/],
     [
       'another founding id',

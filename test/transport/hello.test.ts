@@ -80,7 +80,8 @@ describe('a hello', () => {
 
   it('of an earlier incarnation of a member is refused with a report of a lost disk (fault 17)', () => {
     const peerDirectory = { addresses: members(1, 1_002, 3), disks: new Map([[1_002, 22]]) }
-    assertRefused(refusalOf({}, peerDirectory), /on another disk/, 'other_disk')
+    assertRefused(refusalOf({ lastIndex: 0 }, peerDirectory), /on another disk/, 'other_disk')
+    assertRefused(refusalOf({}, peerDirectory), /has rejoined as 2#1/, 'earlier_copy')
     assert.equal(refusalOf({ from: 1_002 }, peerDirectory), undefined)
     // It may be the next incarnation, which is not a member yet.
     assertRefused(refusalOf({ from: 2_002 }, peerDirectory), /not a member/)
@@ -92,7 +93,11 @@ describe('a hello', () => {
 
   it('of an emptied node that knows only the first incarnations of its peers is refused with a report of a lost disk (fault 17)', () => {
     const peerDirectory = { addresses: members(1_001, 1_002, 1_003), disks: new Map([[1_002, 22]]) }
-    assertRefused(refusalOf({ from: 2, to: 1 }, peerDirectory, 1_001), /on another disk/, 'other_disk')
+    assertRefused(
+      refusalOf({ from: 2, to: 1, lastIndex: 0 }, peerDirectory, 1_001),
+      /on another disk/,
+      'other_disk',
+    )
     const here = { addresses: members(1_001, 2, 1_003), disks: new Map([[2, 22]]) }
     assertRefused(refusalOf({ from: 2, to: 1, disk: 9 }, here, 1_001), /on another disk/, 'other_disk')
   })
