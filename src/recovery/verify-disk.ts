@@ -1,9 +1,10 @@
-import type { LogIndex, Term } from '../../raft/index.js'
+import { type LogIndex, type LogStart, NO_MEMBERS, type Term } from '../../raft/index.js'
 import { checkMachine } from '../machine/inspection/invariants.js'
 import type { Machine } from '../machine/machine.js'
 import { commandsOf, decodePayload, PayloadError } from '../replica/payload.js'
 import { DamagedDiskError, FailedDiskError } from '../replica/ports/disk-errors.js'
 import type { RecoveredDisk } from '../replica/ports/node-disk.js'
+import type { RecordStore } from '../replica/ports/record-store.js'
 import { MachineRestorer } from '../replica/record-codec.js'
 import { LockedDirectoryError, UnusableDirectoryError } from '../storage/leveldb/errors.js'
 import { openNodeDisk, openReadOnlyCopy, ownerOf } from '../storage/node-disk/index.js'
@@ -33,15 +34,27 @@ export type Finding =
   /** The directory could not be verified: it is in use, can't be read, is not a node's, or was written by a later version. */
   | { readonly kind: 'unchecked'; readonly reason: string }
 
+/** The temporary copy of a sound data directory. */
+export interface ReplayedDisk {
+  readonly verified: VerifiedDisk
+  /** After the entry `last`, with which the log ends. */
+  readonly machine: Machine
+  readonly last: LogStart
+  readonly records: RecordStore
+}
+
+type UseDisk = (replayed: ReplayedDisk) => Promise<void>
+
 /**
  * Reads everything in the data directory of a stopped node, verifies every checksum, replays the log and verifies the resulting
- * machine. Changes nothing there. A node that is started meanwhile reports that the directory is in use.
+ * machine. Changes nothing there. A node that is started meanwhile reports that the directory is in use. If it is sound, `use` gets
+ * the copy before that is deleted.
  */
-export async function verifyDisk(directory: string): Promise<Finding> {
+export async function verifyDisk(directory: string, use?: UseDisk): Promise<Finding> {
   try {
     const copy = await openReadOnlyCopy(directory)
     try {
-      return await verifyCopy(copy.directory)
+      return await verifyCopy(copy.directory, use)
     } finally {
       await copy.close()
     }
@@ -68,7 +81,7 @@ const DAMAGE = [DamagedDiskError, BrokenMachineError]
 /** There may be no room for the copy. The last two are thrown for data of a later version. */
 const OBSTACLES = [LockedDirectoryError, UnusableDirectoryError, FailedDiskError, PayloadError, RangeError]
 
-async function verifyCopy(directory: string): Promise<Finding> {
+async function verifyCopy(directory: string, use: UseDisk | undefined): Promise<Finding> {
   const owner = await ownerOf(directory)
   if (owner === undefined) {
     return { kind: 'unchecked', reason: 'this is not the data directory of a node: check the path' }
@@ -83,7 +96,14 @@ async function verifyCopy(directory: string): Promise<Finding> {
     })
     const machine = restorer.finish()
     replay(machine, recovered)
-    return { kind: 'sound', ...owner, ...diskFigures(recovered, records), ...machineFigures(machine) }
+    const verified: VerifiedDisk = {
+      kind: 'sound',
+      ...owner,
+      ...diskFigures(recovered, records),
+      ...machineFigures(machine),
+    }
+    await use?.({ verified, machine, last: lastOf(recovered), records: disk.records })
+    return verified
   } finally {
     await disk.close()
   }
@@ -103,6 +123,13 @@ function replay(machine: Machine, { entries, checkpoint }: RecoveredDisk): void 
   } catch (error) {
     throw new BrokenMachineError(error)
   }
+}
+
+function lastOf({ start, entries }: RecoveredDisk): LogStart {
+  return entries.reduce<LogStart>(
+    (before, { index, term, config = before.config }) => ({ index, term, config }),
+    start ?? { index: 0, term: 0, config: NO_MEMBERS },
+  )
 }
 
 function diskFigures({ hardState, entries, checkpoint }: RecoveredDisk, records: number) {

@@ -200,3 +200,38 @@ test('if a node is frozen, the backup comes from another one', { timeout: 60_000
   const file = join(cluster.directory, 'backup')
   assert.match(await cli('backup', file, '--connect', cluster.addresses), /^Saved cluster local to /)
 })
+
+test('a cluster that has lost its majority is restored from a survivor that lagged, and grants no token twice', {
+  timeout: 180_000,
+}, async () => {
+  await using old = await LocalCluster.start({ clusterId: 'old' })
+  const file = join(old.directory, 'survivor')
+  const backup = ['backup', '--data', old.dataDirectory(3), '--json', file]
+  assert.equal((await runCli(backup)).code, EXIT.noInput, 'the node is running')
+  await using keeper = await connect(old.addresses, { ttlMs: LONG_TTL_MS })
+  // From now on nothing is committed without the disk of node 3.
+  await old.node(2).stop()
+  const known = await keeper.withLock('a', ({ token }) => token)
+  await old.node(3).kill()
+  await old.node(2).start()
+  await keeper.withLock('a', () => {})
+  const missed = await keeper.withLock('a', ({ token }) => token)
+  await keeper.close()
+  await Promise.all(old.nodes.map((node) => node.kill()))
+
+  const verifyDisk = () => cli('verify', '--data', old.dataDirectory(3))
+  const before = await verifyDisk()
+  const { code, stdout, stderr } = await runCli(backup)
+  assert.equal(code, 0, stderr)
+  const { nextToken, index } = JSON.parse(stdout)
+  assert.equal(nextToken, known + 1, 'it has the log after the checkpoint')
+  assert.match(stderr, new RegExp(`Changes after log entry ${index} .* are lost`))
+  assert.equal(await verifyDisk(), before)
+
+  await using next = await LocalCluster.create({ clusterId: 'next', nodes: 1 })
+  await cli('restore', file, '--config', join(next.directory, 'node-1.yaml'), '--node', '1')
+  await next.node(1).start()
+  await next.leader()
+  await using successor = await connect(next.addresses)
+  assert.ok((await successor.lock('a')).token > missed)
+})

@@ -1,10 +1,10 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { ReadBackup } from '../../recovery/backup/read.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { duration, wholeNumber } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
-import { saveBackup } from '../running/backup-file.js'
+import { print, printError } from '../printing/print.js'
+import { saveBackup, saveDiskBackup } from '../running/backup-file.js'
 import { saveRegularly } from '../running/backup-schedule.js'
 import { onEndSignal } from '../running/signals.js'
 
@@ -13,14 +13,19 @@ Examples:
   lockkeeper backup /var/backups/lockkeeper
   lockkeeper backup nightly --json | jq -r .checksum
   lockkeeper backup --every 1h --keep 24 /var/backups/lockkeeper
+  lockkeeper backup --data /var/lib/lockkeeper survivor
 
 The backup has the state of the whole cluster at the time of the request or
 later. It is written to FILE.partial, read again and verified, and then renamed
 to FILE: an earlier backup in FILE is replaced only by a complete one.
 
+With --data, it has only what that stopped node had received. Use this when a
+majority is lost for good, and continue with "lockkeeper restore".
+
 ${exitCodesOfConnecting({
   0: 'written and verified',
-  65: 'the received data is damaged',
+  65: 'the data is damaged',
+  66: 'with --data: in use, unreadable, or not the data of a node',
   70: 'the file cannot be written, or unexpected error',
 })}`
 
@@ -31,6 +36,7 @@ interface BackupFlags extends JsonFlag {
   /** In ms. */
   readonly every?: number
   readonly keep: number
+  readonly data?: string
 }
 
 export function addBackup(program: Command): void {
@@ -45,12 +51,23 @@ export function addBackup(program: Command): void {
       duration(1_000, EVERY_MS_MAX),
     )
     .option('--keep <number>', 'with --every: delete older ones than these', wholeNumber(1, 10_000), 24)
+    .addOption(
+      new Option('--data <directory>', 'read the data directory of a stopped node instead').conflicts([
+        'every',
+        'connect',
+      ]),
+    )
     .addOption(jsonOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (file: string, { json = false, every, keep }: BackupFlags, self: Command) => {
+    .action(async (file: string, { json = false, every, keep, data }: BackupFlags, self: Command) => {
       const report = (written: string, backup: ReadBackup): void =>
         print(json ? JSON.stringify(backupJson(written, backup)) : backupText(written, backup))
+      if (data !== undefined) {
+        const backup = await saveDiskBackup(data, file)
+        report(file, backup)
+        return printError(lossWarning(backup))
+      }
       const addresses = addressesOf(self)
       if (every === undefined) return report(file, await saveBackup(addresses, file))
       const end = new AbortController()
@@ -58,6 +75,17 @@ export function addBackup(program: Command): void {
       await saveRegularly({ addresses, directory: file, everyMs: every, keep }, report, end.signal)
       stopListening()
     })
+}
+
+function lossWarning({ header: { index, term } }: ReadBackup): string {
+  return `warning: no majority has confirmed this backup.
+  - Changes after log entry ${index} (term ${term}) are lost, even if they were
+    acknowledged, and the last ones before it may never have been committed.
+    Revoked roles, users and tokens may be valid again: check "lockkeeper auth".
+  - A restore drops all sessions, locks, suspensions, cooldowns and stored
+    results: work that "once" has done may run again.
+  - Fencing tokens keep increasing, if the old cluster never runs again.
+If several nodes are left, use the backup with the highest term, then entry.`
 }
 
 function backupJson(file: string, { header, bytes, checksum }: ReadBackup): object {

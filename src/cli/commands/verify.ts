@@ -1,11 +1,11 @@
 import type { Command } from 'commander'
 import { memberName } from '../../platform/member-id.js'
 import { type VerifiedDisk, verifyDisk } from '../../recovery/verify-disk.js'
-import { CliError, EXIT } from '../exit-codes.js'
 import { type JsonFlag, jsonOption } from '../options.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
+import { assertSound } from '../running/sound-disk.js'
 
 const HELP = `
 Examples:
@@ -36,12 +36,8 @@ export function addVerify(program: Command): void {
     .addHelpText('after', HELP)
     .action(async ({ data, json = false }: VerifyFlags) => {
       const finding = await verifyDisk(data)
-      if (finding.kind === 'unchecked')
-        throw new CliError(EXIT.noInput, `${data} was not checked: ${finding.reason}`)
-      if (finding.kind === 'damaged') {
-        if (json) print(JSON.stringify({ sound: false, fault: finding.fault }))
-        throw new CliError(EXIT.damaged, `${data} is damaged: ${finding.fault}`)
-      }
+      if (json && finding.kind === 'damaged') print(JSON.stringify({ sound: false, fault: finding.fault }))
+      assertSound(data, finding)
       print(json ? JSON.stringify(verifiedJson(finding)) : verifiedText(finding))
     })
 }
