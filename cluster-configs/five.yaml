@@ -1,5 +1,5 @@
 # Five nodes: survives the loss of any two of them, or of one while another is being replaced.
-# three.yaml explains the keys.
+# three.yaml explains the keys. On five machines, give all nodes the ports of node 1.
 #
 #   lockkeeper serve --config cluster-configs/five.yaml --node 1      (… and 2, 3, 4, 5)
 

@@ -4,7 +4,7 @@
 #   lockkeeper serve --config cluster-configs/secure.yaml --node 1     (and 2, and 3)
 #   lockkeeper --tls certs/clients/admin status
 #
-# On three machines: copy to each one only the `tls` directory of its own node.
+# On three machines: give all three the ports of node 1, and copy to each one only the `tls` directory of its own node.
 
 cluster:
   id: secure

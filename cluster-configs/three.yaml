@@ -7,7 +7,7 @@
 #   lockkeeper serve --config cluster-configs/three.yaml --node 3
 #
 # As it stands, all three run on this machine. On three machines: replace 127.0.0.1 by the name or address under which
-# each one is reached from the others, and make `data` an absolute path.
+# each one is reached from the others, give all three the ports of node 1, and make `data` an absolute path.
 
 cluster:
   # The cluster's name: letters, digits, ".", "_", "-". Nodes and clients of another cluster are refused.

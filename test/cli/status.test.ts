@@ -97,6 +97,20 @@ describe('lockkeeper status', () => {
     assert.doesNotMatch(statusText([local]), /TLS/)
   })
 
+  it('shows a node once that replies at two addresses', () => {
+    const direct = [replied(1, 'leader', 2), replied(2, 'follower', 2), replied(3, 'follower', 2)]
+    assert.equal(
+      statusText([{ ...replied(2, 'follower', 2), address: 'tunnel:1' }, ...direct]),
+      statusText(direct),
+    )
+  })
+
+  it('warns of an address that is wrong, although the cluster can be reached at another', () => {
+    const text = statusText([replied(1, 'leader', 2), silent(2), silent(9)])
+    assert.match(text, /^h:7109 does not reply, and is not the address of a member/m)
+    assert.doesNotMatch(text, /h:7102 does not reply/)
+  })
+
   it('says why new locks are refused', () => {
     const shortage =
       'low disk space on node 1 (3 MiB free, its reserve is 96 MiB): remove other files from the disk, or enlarge it'

@@ -7,12 +7,14 @@ import { exitCodeOf } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { duration } from '../parsers.js'
-import { hasLeader, type Report, statusJson } from '../printing/cluster.js'
+import { hasLeader, type Report, rowsOf, statusJson } from '../printing/cluster.js'
 import { statusText } from '../printing/cluster-text.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
 
 const REPLY_MS_MAX = 2_000
+/** Enough for a load balancer that takes turns among seven nodes. */
+const REPEATS_MAX = 7
 const POLL_MS = 200
 const DAY_MS = 86_400_000
 
@@ -60,8 +62,26 @@ export function addStatus(program: Command): void {
     })
 }
 
-/** Asks the nodes at these addresses, and then all members that they know. */
+/**
+ * Asks the nodes at these addresses, and then all members that they know. While members are missing, it asks again at an address that
+ * none of them has: a load balancer may choose another node.
+ */
 export async function askAll(
+  connector: Pick<Connector, 'call'>,
+  addresses: readonly string[],
+): Promise<Report[]> {
+  const reports = await askEach(connector, addresses)
+  const members = reports.flatMap(membersKnownTo)
+  const shared = reports.find((report) => 'status' in report && !members.includes(report.address))
+  for (let k = 0; shared !== undefined && k < REPEATS_MAX; k++) {
+    if (rowsOf(reports).every(({ status }) => status !== undefined)) break
+    const report = await ask(connector, shared.address)
+    if ('status' in report) reports.push(report)
+  }
+  return reports
+}
+
+async function askEach(
   connector: Pick<Connector, 'call'>,
   addresses: readonly string[],
   asked: Set<string> = new Set(),
@@ -70,7 +90,7 @@ export async function askAll(
   if (fresh.length === 0) return []
   for (const address of fresh) asked.add(address)
   const reports = await Promise.all(fresh.map((address) => ask(connector, address)))
-  return [...reports, ...(await askAll(connector, reports.flatMap(membersKnownTo), asked))]
+  return [...reports, ...(await askEach(connector, reports.flatMap(membersKnownTo), asked))]
 }
 
 async function ask(connector: Pick<Connector, 'call'>, address: string): Promise<Report> {

@@ -19,7 +19,19 @@ const WARNING_DAYS = 30
 
 export function statusText(reports: readonly Report[]): string {
   const rows = rowsOf(reports)
-  return [summaryOf(reports, rows), ...warningsOf(reports, rows), '', renderTable(NODES, rows)].join('\n')
+  const warnings = [...warningsOf(reports, rows), ...addressWarnings(reports, rows)]
+  return [summaryOf(reports, rows), ...warnings, '', renderTable(NODES, rows)].join('\n')
+}
+
+/** A client with a wrong address works until the nodes at its right ones are down. A single node has no others to list. */
+function addressWarnings(reports: readonly Report[], rows: readonly NodeRow[]): string[] {
+  if (rows.length === 1) return []
+  return reports
+    .filter((report) => 'problem' in report && !rows.some(({ address }) => address === report.address))
+    .map(
+      ({ address }) =>
+        `${address} does not reply, and is not the address of a member: check the addresses that clients use.`,
+    )
 }
 
 /** What needs attention although the cluster works. */

@@ -20,15 +20,15 @@ export const FENCED_OFF = 'fenced off'
 export const UNREACHABLE = 'unreachable'
 
 export function statusJson(reports: readonly Report[]): object {
-  const leader = leaderOf(reports)
+  const known = leaderOf(reports) ?? followerOf(reports)
   const nodes = rowsOf(reports).map(({ id, address, status, role }) => {
     const { topology: _, clusterId: __, nodeId: ___, ...figures } = status ?? {}
     return { id: id ?? null, address, reachable: status !== undefined, ...figures, role }
   })
   return {
-    cluster: leader?.clusterId ?? null,
-    leader: leader?.nodeId ?? null,
-    term: leader?.term ?? null,
+    cluster: known?.clusterId ?? null,
+    leader: leaderOf(reports)?.nodeId ?? known?.topology?.leaderId ?? null,
+    term: known?.term ?? null,
     nodes,
   }
 }
@@ -76,13 +76,19 @@ export function rowsOf(reports: readonly Report[]): NodeRow[] {
     const status = replyOf(id, address)?.status
     return { id, address, status, role: roleOf(status, leader, true) }
   })
-  const shown = new Set(ofMembers.map(({ status }) => status))
-  const ofOthers = replies
-    .filter(({ status }) => !shown.has(status))
+  const shown = new Set(ofMembers.flatMap(({ status }) => (status === undefined ? [] : [identityOf(status)])))
+  const distinct = new Map(replies.map((reply) => [identityOf(reply.status), reply]))
+  const ofOthers = [...distinct.values()]
+    .filter(({ status }) => !shown.has(identityOf(status)))
     .map(({ address, status }) => {
       return { id: status.nodeId, address, status, role: roleOf(status, leader, false) }
     })
   return [...ofMembers, ...ofOthers].sort((one, other) => one.id - other.id)
+}
+
+/** A node may reply at several addresses: at its own, and through a tunnel or a load balancer. */
+function identityOf({ clusterId, nodeId }: NodeInfo): string {
+  return `${clusterId}/${nodeId}`
 }
 
 /** The role that the node reports, unless the leader contradicts it: it may have been removed, or never have been a member. */
