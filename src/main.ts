@@ -201,6 +201,7 @@ async function openPorts(
     clusterId,
     address: peer,
     listen: listenAddresses(config).peer,
+    nodes: config.nodes,
     level: FEATURE_LEVEL,
     disk: disk.identity.disk,
     parts: disk,

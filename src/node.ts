@@ -10,6 +10,7 @@ import { DurableIndexGossip } from './membership/durable-index-gossip.js'
 import { FeatureLevel } from './membership/feature-level.js'
 import { Fencing } from './membership/fencing.js'
 import { KnownDisks } from './membership/known-disks.js'
+import { LeaderRequests } from './membership/leader-requests.js'
 import { MembershipService } from './membership/membership.js'
 import { MembershipReconciler } from './membership/reconciler.js'
 import { AppliedLog } from './metrics/applied-log.js'
@@ -101,7 +102,7 @@ export async function createNode(settings: NodeSettings, ports: NodePorts): Prom
   const firstNumber = randomKey(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
   const attachments = new Attachments()
-  const members = createMembership(settings, ports, consensus, proposals)
+  const members = createMembership(settings, ports, consensus, proposals, firstNumber)
   const reserves = createReserves(settings, ports, replica)
   const served = { replica, proposals, attachments, reserves }
   const frontEnd = createFrontEnd(settings, ports, served, members)
@@ -257,6 +258,8 @@ export class Node {
   #peerHandlers(): PeerHandlers {
     const { raft, replica, proposals, reserves, reconciler, fencing, knownDisks, durableIndexGossip } =
       this.parts
+    const { leaderRequests } = this.parts
+    const onFailed = (error: unknown): void => fail(this.#ports, error)
     return {
       onItem: (from, item) => {
         if (item.kind === 'raft') replica.onRaftMessage(from, item.message)
@@ -264,18 +267,23 @@ export class Node {
         else if (item.kind === 'digest') replica.onDigest(from, item)
         else if (item.kind === 'durable_index') durableIndexGossip.onReceived(from, item)
         else if (item.kind === 'low') reserves.onReceived(from, item)
+        else if (item.kind === 'member_request') leaderRequests.onRequest(from, item).catch(onFailed)
+        else if (item.kind === 'member_reply') leaderRequests.onReply(from, item)
         else replica.onSnapshotItem(from, item)
       },
       onConnected: (peer) => {
         durableIndexGossip.onConnected(peer)
         proposals.onConnected(peer)
       },
-      onDisconnected: (peer) => replica.onDisconnected(peer),
+      onDisconnected: (peer) => {
+        replica.onDisconnected(peer)
+        leaderRequests.onDisconnected(peer)
+      },
       onGreeted: () => reconciler.announce(),
       onFencedOff: (peer, reason, fenceReason) => fencing.onReported(peer, reason, fenceReason),
       remember: (peer, disk) => {
         const remembered = knownDisks.meet(peer, disk)
-        remembered?.catch((error: unknown) => fail(this.#ports, error))
+        remembered?.catch(onFailed)
         return remembered
       },
       lastIndex: () => raft.view().lastIndex,
@@ -312,6 +320,7 @@ async function createConsensus(settings: NodeSettings, ports: NodePorts): Promis
 interface MemberParts {
   readonly directory: Directory
   readonly membership: MembershipService
+  readonly leaderRequests: LeaderRequests
   readonly featureLevel: FeatureLevel
   readonly diskRegistration: DiskRegistration
   readonly fencing: Fencing
@@ -325,6 +334,7 @@ function createMembership(
   ports: NodePorts,
   { raft, replica, loggedAddresses }: Consensus,
   proposals: Proposals,
+  firstNumber: number,
 ): MemberParts {
   const { identity, transport, clock, wallMs, logger } = ports
   const { disk } = identity.facts
@@ -333,9 +343,11 @@ function createMembership(
   const directory = new Directory(self, [...nodes, ...loggedAddresses], replica)
   const clusterStart = new ClusterStart({ foundingId: randomKey(ports), wallMs, onClockBehind: onFatal })
   const shared = { self, replica, proposals, directory }
+  const membership = new MembershipService({ ...shared, connected: () => transport.connected() })
   return {
     directory,
-    membership: new MembershipService({ ...shared, connected: () => transport.connected() }),
+    membership,
+    leaderRequests: new LeaderRequests({ membership, replica, transport, clock, firstNumber }),
     featureLevel: new FeatureLevel({ ...shared, clusterStart, levels: () => transport.levels() }),
     diskRegistration: new DiskRegistration({ ...shared, disk }),
     fencing: new Fencing({
@@ -407,12 +419,12 @@ function createFrontEnd(
   { clusterId, self, workBudgetMs }: NodeSettings,
   { clock, transport, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
-  { directory, membership, fencing }: MemberParts,
+  { directory, leaderRequests, fencing }: MemberParts,
 ): FrontEnd {
   return new FrontEnd({
     ...served,
     directory,
-    membership,
+    leaderRequests,
     clusterId,
     nodeId: self,
     version,

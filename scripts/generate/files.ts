@@ -80,6 +80,7 @@ function peerMessages(): string {
   const declared = {
     '../../raft/index.js': ['Configuration', 'Entry', 'LogStart', 'Message'],
     '../replica/ports/log-store.js': ['LogPosition'],
+    '../replica/ports/member-requests.js': ['MemberProgress', 'MemberReply', 'MemberRequest'],
     '../replica/ports/proposal-batch.js': ['ProposalBatch'],
     '../replica/ports/transport.js': ['NodeItem'],
   }

@@ -52,6 +52,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   getStatus: 'if refused',
   backup: 'backup',
   addMember: 'members',
+  updateMember: 'members',
   promoteMember: 'members',
   removeMember: 'members',
   transferLeadership: 'members',

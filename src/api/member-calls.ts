@@ -1,5 +1,6 @@
 import { ChangeRefused } from '../membership/change-refused.js'
-import type { MembershipService } from '../membership/membership.js'
+import { checkAddresses } from '../membership/check-addresses.js'
+import type { LeaderRequests } from '../membership/leader-requests.js'
 import type {
   AddMemberRequest,
   AddMemberResponse,
@@ -11,6 +12,8 @@ import type {
   RemoveMemberResponse,
   TransferLeadershipRequest,
   TransferLeadershipResponse,
+  UpdateMemberRequest,
+  UpdateMemberResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
@@ -24,18 +27,25 @@ const CHANGE_TIMEOUT_MS = 60_000
 /** The calls about the members of the cluster, by name. Each rejects with a `RefusalError`. */
 export class MemberCalls {
   readonly #frontEnd: FrontEnd
-  readonly #membership: MembershipService
+  readonly #leader: LeaderRequests
   readonly #reads: StateReads
 
   constructor(frontEnd: FrontEnd, reads: StateReads) {
     this.#frontEnd = frontEnd
-    this.#membership = frontEnd.context.membership
+    this.#leader = frontEnd.context.leaderRequests
     this.#reads = reads
   }
 
   readonly addMember = async (request: AddMemberRequest, caller: Caller): Promise<AddMemberResponse> => {
-    const { id, peerAddress: peer, clientAddress: client } = request
-    await this.#change(caller, () => this.#membership.add(id, { peer, client }))
+    await this.#change(caller, () => this.#setAddresses('add', request))
+    return {}
+  }
+
+  readonly updateMember = async (
+    request: UpdateMemberRequest,
+    caller: Caller,
+  ): Promise<UpdateMemberResponse> => {
+    await this.#change(caller, () => this.#setAddresses('update', request))
     return {}
   }
 
@@ -43,7 +53,7 @@ export class MemberCalls {
     { id }: PromoteMemberRequest,
     caller: Caller,
   ): Promise<PromoteMemberResponse> => {
-    await this.#change(caller, () => this.#membership.promote(id))
+    await this.#change(caller, () => this.#leader.ask({ op: 'promote', id }, 'changed'))
     return {}
   }
 
@@ -51,7 +61,7 @@ export class MemberCalls {
     { id }: RemoveMemberRequest,
     caller: Caller,
   ): Promise<RemoveMemberResponse> => {
-    await this.#change(caller, () => this.#membership.remove(id))
+    await this.#change(caller, () => this.#leader.ask({ op: 'remove', id }, 'changed'))
     return {}
   }
 
@@ -59,12 +69,17 @@ export class MemberCalls {
     { id }: TransferLeadershipRequest,
     caller: Caller,
   ): Promise<TransferLeadershipResponse> => {
-    return { leaderId: await this.#change(caller, () => this.#membership.transfer(id)) }
+    const { leader } = await this.#change(caller, () =>
+      this.#leader.ask({ op: 'transfer', id }, 'transferred'),
+    )
+    return { leaderId: leader }
   }
 
   readonly listMembers = async (_: ListMembersRequest, caller: Caller): Promise<ListMembersResponse> => {
     caller.permission.check()
-    const { leader, lastIndex, members, changing } = await this.#within(caller, () => this.#membership.list())
+    const { leader, lastIndex, members, changing } = await this.#within(caller, () =>
+      this.#leader.ask({ op: 'list' }, 'listed'),
+    )
     return {
       clusterId: this.#frontEnd.context.clusterId,
       leaderId: leader,
@@ -81,9 +96,22 @@ export class MemberCalls {
     }
   }
 
-  /** Without access control, the members can be changed before anything else works. */
+  /** Checks the size of the addresses here already, so that they can't fill the connection to the leader. */
+  async #setAddresses(
+    op: 'add' | 'update',
+    { id, peerAddress: peer, clientAddress: client }: AddMemberRequest,
+  ): Promise<void> {
+    checkAddresses(id, { peer, client }, [])
+    await this.#leader.ask({ op, id, peer, client }, 'changed')
+  }
+
+  /**
+   * Without access control, the leader can change the members before anything else works. Another node may not know yet that access
+   * control is on.
+   */
   async #change<T>(caller: Caller, change: () => Promise<T>): Promise<T> {
-    if (this.#frontEnd.context.replica.machine.access.policy.isEnabled) await this.#reads.confirm(caller)
+    const { machine, status } = this.#frontEnd.context.replica
+    if (machine.access.policy.isEnabled || status.role !== 'leader') await this.#reads.confirm(caller)
     else caller.permission.check()
     return await this.#within(caller, change)
   }

@@ -34,6 +34,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   getStatus: () => 'a role',
   listMembers: () => 'a role',
   addMember: () => ['members', ''],
+  updateMember: () => ['members', ''],
   promoteMember: () => ['members', ''],
   removeMember: () => ['members', ''],
   transferLeadership: () => ['members', ''],

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
 import type { Attachments } from '../attachments/attachments.js'
 import type { Directory } from '../membership/directory.js'
-import type { MembershipService } from '../membership/membership.js'
+import type { LeaderRequests } from '../membership/leader-requests.js'
 import type { Clock } from '../platform/clock.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import type { Proposals } from '../proposals/proposals.js'
@@ -15,7 +15,7 @@ export interface ServiceContext {
   readonly nodeId: number
   readonly version: string
   readonly directory: Directory
-  readonly membership: MembershipService
+  readonly leaderRequests: LeaderRequests
   readonly replica: Replica
   readonly proposals: Proposals
   readonly attachments: Attachments

@@ -36,6 +36,8 @@ import type {
   SetLogLevelResponse,
   TransferLeadershipRequest,
   TransferLeadershipResponse,
+  UpdateMemberRequest,
+  UpdateMemberResponse,
   WatchRequest,
   WatchResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
@@ -127,9 +129,10 @@ export interface Reads {
 
 export type ReadMethod = keyof Reads
 
-/** Unary calls that only the leader answers. */
+/** Unary calls that a node forwards to the leader. */
 export interface LeaderCalls {
   addMember: { request: AddMemberRequest; response: AddMemberResponse }
+  updateMember: { request: UpdateMemberRequest; response: UpdateMemberResponse }
   promoteMember: { request: PromoteMemberRequest; response: PromoteMemberResponse }
   removeMember: { request: RemoveMemberRequest; response: RemoveMemberResponse }
   transferLeadership: { request: TransferLeadershipRequest; response: TransferLeadershipResponse }

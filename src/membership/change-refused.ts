@@ -1,5 +1,4 @@
-/** As in `RefusalCode` of lockkeeper.proto. */
-export type ChangeCode = 'NOT_LEADER' | 'NO_LEADER' | 'BUSY' | 'INVALID' | 'LIMIT' | 'NOT_READY'
+import type { ChangeCode } from '../replica/ports/member-requests.js'
 
 /** An operation is refused. `message` says what to do next. */
 export class ChangeRefused extends Error {

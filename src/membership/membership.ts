@@ -8,13 +8,13 @@ import {
   type Status,
 } from '../../raft/index.js'
 import type { Command, CommandReply } from '../machine/commands/command.js'
-import { validateCommand } from '../machine/commands/validate.js'
-import { isWildcard, parseAddress } from '../platform/address.js'
 import { memberName, otherIncarnation } from '../platform/member-id.js'
 import type { Proposals, ReplyListener } from '../proposals/proposals.js'
+import type { MemberList } from '../replica/ports/member-requests.js'
 import type { Replica } from '../replica/replica.js'
-import { type ChangeCode, ChangeRefused } from './change-refused.js'
-import type { Addresses, ClusterMember, Directory } from './directory.js'
+import { ChangeRefused } from './change-refused.js'
+import { checkAddresses } from './check-addresses.js'
+import type { Addresses, Directory } from './directory.js'
 
 export interface MembershipParts {
   readonly self: NodeId
@@ -25,19 +25,6 @@ export interface MembershipParts {
   readonly connected: () => ReadonlySet<NodeId>
 }
 
-export interface MemberList {
-  readonly leader: NodeId
-  readonly lastIndex: number
-  readonly members: readonly MemberProgress[]
-  /** A change is in progress: no other can begin. */
-  readonly changing: boolean
-}
-
-interface MemberProgress extends ClusterMember {
-  readonly match: number
-  readonly connected: boolean
-}
-
 /** A learner this close to the end of the leader's log can get a vote without delaying commits. */
 const BEHIND_MAX = 256
 
@@ -45,7 +32,7 @@ const BEHIND_MAX = 256
 const NO_LISTENER: ReplyListener = { onReply: () => undefined, isGone: false }
 
 /**
- * The operations of operators on the cluster, which its leader performs one at a time: adding, promoting and removing members, and
+ * The operations of operators on the cluster, which its leader performs one at a time: adding, moving, promoting and removing members, and
  * transferring leadership. Each resolves when it is committed, and rejects with a `ChangeRefused`. If the leader changes before,
  * an operation that has begun may still take effect.
  */
@@ -107,6 +94,14 @@ export class MembershipService {
       const { voters, learners } = this.#status.config
       await this.#reconfigure({ voters, learners: [...learners, id] })
     })
+  }
+
+  /** Changes the addresses of a member. */
+  async update(id: NodeId, addresses: Addresses): Promise<void> {
+    this.#mustLead()
+    this.#mustBeMember(id)
+    checkAddresses(id, addresses, this.#parts.directory.members())
+    await this.#exclusively(() => this.#propose({ op: 'setMemberAddresses', node: id, ...addresses }))
   }
 
   /** Gives a vote to a learner that has caught up. Does nothing if it has one. */
@@ -295,41 +290,14 @@ export class MembershipService {
 
   #checkNew(id: NodeId, addresses: Addresses): void {
     this.#mustLead()
-    const problem = validateCommand({ op: 'setMemberAddresses', node: id, ...addresses })
-    if (problem !== undefined) throw new ChangeRefused(problem.code as ChangeCode, problem.message)
-    for (const address of [addresses.peer, addresses.client]) {
-      const parsed = parseAddress(address)
-      if (parsed === undefined || isWildcard(parsed)) {
-        throw new ChangeRefused(
-          'INVALID',
-          `"${address}" is not a host:port address that others can reach; for example 10.0.0.4:7204`,
-        )
-      }
-    }
-    for (const member of this.#parts.directory.members()) {
-      if (member.id === id) {
-        const what = member.isVoter ? 'voter' : 'learner; give it a vote with "lockkeeper members promote"'
-        throw new ChangeRefused(
-          'INVALID',
-          `node ${memberName(id)} is already a ${what}; a new node needs a number that was never used`,
-        )
-      }
-      const taken = [member.peer, member.client].find(
-        (own) => own === addresses.peer || own === addresses.client,
-      )
-      if (taken !== undefined) {
-        throw new ChangeRefused(
-          'INVALID',
-          `${taken} is an address of node ${memberName(member.id)}; give each node its own`,
-        )
-      }
-    }
-    if (addresses.peer === addresses.client) {
-      throw new ChangeRefused(
-        'INVALID',
-        `${addresses.peer} can't be used for both nodes and clients; use two ports`,
-      )
-    }
+    const members = this.#parts.directory.members()
+    const member = members.find((each) => each.id === id)
+    if (member === undefined) return checkAddresses(id, addresses, members)
+    const what = member.isVoter ? 'voter' : 'learner; give it a vote with "lockkeeper members promote"'
+    throw new ChangeRefused(
+      'INVALID',
+      `node ${memberName(id)} is already a ${what}; a new node needs a number that was never used, and "lockkeeper members update" changes addresses`,
+    )
   }
 
   #mustBeMember(id: NodeId): void {

@@ -5,6 +5,7 @@
  * After the first release, what is new belongs to the next feature level, as in commands. It is not sent below that.
  */
 
+import { CHANGE_CODES } from '../replica/ports/member-requests.js'
 import { BATCH_COMMANDS_MAX } from '../replica/ports/proposal-batch.js'
 import {
   bytes,
@@ -79,6 +80,31 @@ const PROPOSAL_BATCH = struct('ProposalBatch', {
   common: { origin: [COUNT], first: [POSITIVE], count: [integer(1, BATCH_COMMANDS_MAX)], commands: [bytes] },
 })
 
+const ADDRESSED = { id: [COUNT], peer: [text()], client: [text()] } as const
+
+const MEMBER_REQUEST = union('MemberRequest', 'MemberRequest', 'op', '', {
+  list: { number: 1 },
+  add: { number: 2, common: ADDRESSED },
+  update: { number: 3, common: ADDRESSED },
+  promote: { number: 4, common: { id: [COUNT] } },
+  remove: { number: 5, common: { id: [COUNT] } },
+  transfer: { number: 6, common: { id: [COUNT] } },
+})
+
+const MEMBER_PROGRESS = struct('MemberProgress', {
+  common: { ...ADDRESSED, isVoter: [flag], match: [COUNT], connected: [flag] },
+})
+
+const MEMBER_REPLY = union('MemberReply', 'MemberReply', 'kind', '', {
+  listed: {
+    number: 1,
+    common: { leader: [COUNT], lastIndex: [COUNT], members: [list(MEMBER_PROGRESS)], changing: [flag] },
+  },
+  changed: { number: 2 },
+  transferred: { number: 3, common: { leader: [COUNT] } },
+  refused: { number: 4, common: { code: [choice(...CHANGE_CODES)], message: [text()] } },
+})
+
 export const NODE_ITEM = union('NodeItem', 'Item', 'kind', '', {
   forward: { number: 16, common: { batch: [PROPOSAL_BATCH] } },
   digest: { number: 17, common: { index: [COUNT], digest: [COUNT] } },
@@ -90,6 +116,8 @@ export const NODE_ITEM = union('NodeItem', 'Item', 'kind', '', {
   snapshot_offer: { number: 20, common: { start: [LOG_START] } },
   snapshot_want: { number: 21, common: { index: [COUNT], sequence: [optional(COUNT)] } },
   snapshot_chunk: { number: 22, common: { index: [COUNT], data: [bytes] } },
+  member_request: { number: 23, common: { number: [COUNT], request: [MEMBER_REQUEST] } },
+  member_reply: { number: 24, common: { number: [COUNT], reply: [MEMBER_REPLY] } },
 })
 
 export const HELLO = struct('Hello', {

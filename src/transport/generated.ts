@@ -2,6 +2,7 @@
 
 import type { Configuration, Entry, LogStart, Message } from '../../raft/index.js'
 import type { LogPosition } from '../replica/ports/log-store.js'
+import type { MemberProgress, MemberReply, MemberRequest } from '../replica/ports/member-requests.js'
 import type { ProposalBatch } from '../replica/ports/proposal-batch.js'
 import type { NodeItem } from '../replica/ports/transport.js'
 import { isInteger, isIntegers, readBytes, readList } from '../schema/readers.js'
@@ -107,6 +108,40 @@ export function writeLogStart(value: LogStart): unknown[] {
   return [value.index, value.term, writeConfiguration(value.config)]
 }
 
+export function writeMemberRequest(value: MemberRequest): unknown[] {
+  switch (value.op) {
+    case 'list':
+      return [1]
+    case 'add':
+      return [2, value.id, value.peer, value.client]
+    case 'update':
+      return [3, value.id, value.peer, value.client]
+    case 'promote':
+      return [4, value.id]
+    case 'remove':
+      return [5, value.id]
+    case 'transfer':
+      return [6, value.id]
+  }
+}
+
+export function writeMemberProgress(value: MemberProgress): unknown[] {
+  return [value.id, value.peer, value.client, value.isVoter, value.match, value.connected]
+}
+
+export function writeMemberReply(value: MemberReply): unknown[] {
+  switch (value.kind) {
+    case 'listed':
+      return [1, value.leader, value.lastIndex, value.members.map(writeMemberProgress), value.changing]
+    case 'changed':
+      return [2]
+    case 'transferred':
+      return [3, value.leader]
+    case 'refused':
+      return [4, value.code, value.message]
+  }
+}
+
 export function writeNodeItem(value: NodeItem): unknown[] {
   switch (value.kind) {
     case 'forward':
@@ -123,6 +158,10 @@ export function writeNodeItem(value: NodeItem): unknown[] {
       return [21, value.index, value.sequence ?? null]
     case 'snapshot_chunk':
       return [22, value.index, value.data]
+    case 'member_request':
+      return [23, value.number, writeMemberRequest(value.request)]
+    case 'member_reply':
+      return [24, value.number, writeMemberReply(value.reply)]
   }
 }
 
@@ -380,6 +419,176 @@ export function readLogStart(tuple: unknown): LogStart | undefined {
   return { index, term, config }
 }
 
+export function readMemberRequest(tuple: unknown): MemberRequest | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  switch (tuple[0]) {
+    case 1:
+      return readListMemberRequest(tuple)
+    case 2:
+      return readAddMemberRequest(tuple)
+    case 3:
+      return readUpdateMemberRequest(tuple)
+    case 4:
+      return readPromoteMemberRequest(tuple)
+    case 5:
+      return readRemoveMemberRequest(tuple)
+    case 6:
+      return readTransferMemberRequest(tuple)
+    default:
+      return undefined
+  }
+}
+
+function readListMemberRequest(
+  tuple: readonly unknown[],
+): Extract<MemberRequest, { op: 'list' }> | undefined {
+  if (tuple.length !== 1) return undefined
+  return { op: 'list' }
+}
+
+function readAddMemberRequest(tuple: readonly unknown[]): Extract<MemberRequest, { op: 'add' }> | undefined {
+  const id = tuple[1]
+  const peer = tuple[2]
+  const client = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    !isInteger(id, 0, Number.MAX_SAFE_INTEGER) ||
+    typeof peer !== 'string' ||
+    typeof client !== 'string'
+  )
+    return undefined
+  return { op: 'add', id, peer, client }
+}
+
+function readUpdateMemberRequest(
+  tuple: readonly unknown[],
+): Extract<MemberRequest, { op: 'update' }> | undefined {
+  const id = tuple[1]
+  const peer = tuple[2]
+  const client = tuple[3]
+  if (
+    tuple.length !== 4 ||
+    !isInteger(id, 0, Number.MAX_SAFE_INTEGER) ||
+    typeof peer !== 'string' ||
+    typeof client !== 'string'
+  )
+    return undefined
+  return { op: 'update', id, peer, client }
+}
+
+function readPromoteMemberRequest(
+  tuple: readonly unknown[],
+): Extract<MemberRequest, { op: 'promote' }> | undefined {
+  const id = tuple[1]
+  if (tuple.length !== 2 || !isInteger(id, 0, Number.MAX_SAFE_INTEGER)) return undefined
+  return { op: 'promote', id }
+}
+
+function readRemoveMemberRequest(
+  tuple: readonly unknown[],
+): Extract<MemberRequest, { op: 'remove' }> | undefined {
+  const id = tuple[1]
+  if (tuple.length !== 2 || !isInteger(id, 0, Number.MAX_SAFE_INTEGER)) return undefined
+  return { op: 'remove', id }
+}
+
+function readTransferMemberRequest(
+  tuple: readonly unknown[],
+): Extract<MemberRequest, { op: 'transfer' }> | undefined {
+  const id = tuple[1]
+  if (tuple.length !== 2 || !isInteger(id, 0, Number.MAX_SAFE_INTEGER)) return undefined
+  return { op: 'transfer', id }
+}
+
+export function readMemberProgress(tuple: unknown): MemberProgress | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const id = tuple[0]
+  const peer = tuple[1]
+  const client = tuple[2]
+  const isVoter = tuple[3]
+  const match = tuple[4]
+  const connected = tuple[5]
+  if (
+    tuple.length !== 6 ||
+    !isInteger(id, 0, Number.MAX_SAFE_INTEGER) ||
+    typeof peer !== 'string' ||
+    typeof client !== 'string' ||
+    typeof isVoter !== 'boolean' ||
+    !isInteger(match, 0, Number.MAX_SAFE_INTEGER) ||
+    typeof connected !== 'boolean'
+  )
+    return undefined
+  return { id, peer, client, isVoter, match, connected }
+}
+
+export function readMemberReply(tuple: unknown): MemberReply | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  switch (tuple[0]) {
+    case 1:
+      return readListedMemberReply(tuple)
+    case 2:
+      return readChangedMemberReply(tuple)
+    case 3:
+      return readTransferredMemberReply(tuple)
+    case 4:
+      return readRefusedMemberReply(tuple)
+    default:
+      return undefined
+  }
+}
+
+function readListedMemberReply(
+  tuple: readonly unknown[],
+): Extract<MemberReply, { kind: 'listed' }> | undefined {
+  const leader = tuple[1]
+  const lastIndex = tuple[2]
+  const members = readList(tuple[3], readMemberProgress)
+  const changing = tuple[4]
+  if (
+    tuple.length !== 5 ||
+    !isInteger(leader, 0, Number.MAX_SAFE_INTEGER) ||
+    !isInteger(lastIndex, 0, Number.MAX_SAFE_INTEGER) ||
+    members === undefined ||
+    typeof changing !== 'boolean'
+  )
+    return undefined
+  return { kind: 'listed', leader, lastIndex, members, changing }
+}
+
+function readChangedMemberReply(
+  tuple: readonly unknown[],
+): Extract<MemberReply, { kind: 'changed' }> | undefined {
+  if (tuple.length !== 1) return undefined
+  return { kind: 'changed' }
+}
+
+function readTransferredMemberReply(
+  tuple: readonly unknown[],
+): Extract<MemberReply, { kind: 'transferred' }> | undefined {
+  const leader = tuple[1]
+  if (tuple.length !== 2 || !isInteger(leader, 0, Number.MAX_SAFE_INTEGER)) return undefined
+  return { kind: 'transferred', leader }
+}
+
+function readRefusedMemberReply(
+  tuple: readonly unknown[],
+): Extract<MemberReply, { kind: 'refused' }> | undefined {
+  const code = tuple[1]
+  const message = tuple[2]
+  if (
+    tuple.length !== 3 ||
+    (code !== 'NOT_LEADER' &&
+      code !== 'NO_LEADER' &&
+      code !== 'BUSY' &&
+      code !== 'INVALID' &&
+      code !== 'LIMIT' &&
+      code !== 'NOT_READY') ||
+    typeof message !== 'string'
+  )
+    return undefined
+  return { kind: 'refused', code, message }
+}
+
 export function readNodeItem(tuple: unknown): NodeItem | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -397,6 +606,10 @@ export function readNodeItem(tuple: unknown): NodeItem | undefined {
       return readSnapshotWantItem(tuple)
     case 22:
       return readSnapshotChunkItem(tuple)
+    case 23:
+      return readMemberRequestItem(tuple)
+    case 24:
+      return readMemberReplyItem(tuple)
     default:
       return undefined
   }
@@ -472,6 +685,26 @@ function readSnapshotChunkItem(
   if (tuple.length !== 3 || !isInteger(index, 0, Number.MAX_SAFE_INTEGER) || data === undefined)
     return undefined
   return { kind: 'snapshot_chunk', index, data }
+}
+
+function readMemberRequestItem(
+  tuple: readonly unknown[],
+): Extract<NodeItem, { kind: 'member_request' }> | undefined {
+  const number = tuple[1]
+  const request = readMemberRequest(tuple[2])
+  if (tuple.length !== 3 || !isInteger(number, 0, Number.MAX_SAFE_INTEGER) || request === undefined)
+    return undefined
+  return { kind: 'member_request', number, request }
+}
+
+function readMemberReplyItem(
+  tuple: readonly unknown[],
+): Extract<NodeItem, { kind: 'member_reply' }> | undefined {
+  const number = tuple[1]
+  const reply = readMemberReply(tuple[2])
+  if (tuple.length !== 3 || !isInteger(number, 0, Number.MAX_SAFE_INTEGER) || reply === undefined)
+    return undefined
+  return { kind: 'member_reply', number, reply }
 }
 
 export function readHello(tuple: unknown): Hello | undefined {
@@ -586,4 +819,6 @@ export const LEVELS: Readonly<Record<Message['kind'] | NodeItem['kind'], number>
   snapshot_offer: 1,
   snapshot_want: 1,
   snapshot_chunk: 1,
+  member_request: 1,
+  member_reply: 1,
 }

@@ -10,6 +10,11 @@ import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS } from './limits.js'
 export interface PeerLinkOptions {
   readonly peer: NodeId
   readonly address: string
+  /**
+   * Its address in the configuration file, which is tried in turn with `address`. When most nodes have moved, they must find each
+   * other before a new address can be committed.
+   */
+  readonly configured: string | undefined
   /** Made again for each attempt. */
   readonly dial: () => Omit<Dial, 'address'>
   readonly clock: Clock
@@ -21,6 +26,9 @@ export interface PeerLinkOptions {
   readonly onFencedOff: (peer: NodeId, reason: string, fenceReason: FenceReason) => void
 }
 
+const MOVED =
+  'this peer is at the address in the configuration file, but the cluster has another: if it has moved, run "lockkeeper members update"'
+
 /** Keeps a connection to one peer, and reconnects until it is stopped. */
 export class PeerLink {
   readonly #options: PeerLinkOptions
@@ -28,15 +36,23 @@ export class PeerLink {
   #welcomedAt: number | undefined
   #attempts = 0
   #retry: Timer | undefined
-  #reported = ''
+  #address: string
+  /** The address of the present attempt, or of the next. */
+  #dialed: string
+  /** The last failure of each address. */
+  readonly #reported = new Map<string, string>()
   #dropping = false
 
   constructor(options: PeerLinkOptions) {
     this.#options = options
+    this.#address = options.address
+    this.#dialed = options.address
   }
 
-  get address(): string {
-    return this.#options.address
+  /** Takes this as the address of the peer, if that needs no new connection. Returns whether it has. */
+  adopt(address: string): boolean {
+    if (address === this.#dialed) this.#address = address
+    return address === this.#address
   }
 
   get connected(): boolean {
@@ -44,8 +60,8 @@ export class PeerLink {
   }
 
   dial(): void {
-    const { address, dial, clock } = this.#options
-    this.#connection = new Connection({ address, ...dial() }, clock, {
+    const { dial, clock } = this.#options
+    this.#connection = new Connection({ address: this.#dialed, ...dial() }, clock, {
       onWelcome: () => this.#welcomed(),
       onEnd: (reason, fenceReason) => this.#ended(reason, fenceReason),
     })
@@ -81,20 +97,22 @@ export class PeerLink {
 
   #welcomed(): void {
     this.#welcomedAt = this.#options.clock.nowMs()
-    this.#reported = ''
+    this.#reported.clear()
     this.#log().info('connected to this peer')
+    if (this.#dialed !== this.#address) this.#log().warn({ registered: this.#address }, MOVED)
     this.#options.onConnected(this.#options.peer)
   }
 
   #ended(reason: string, fenceReason: FenceReason | undefined): void {
-    const { clock, peer, onDisconnected, onFencedOff } = this.#options
+    const { configured = this.#address, clock, peer, onDisconnected, onFencedOff } = this.#options
     const welcomedAt = this.#welcomedAt
     this.#connection = undefined
     this.#welcomedAt = undefined
     if (welcomedAt !== undefined && clock.nowMs() - welcomedAt > BACKOFF_MAX_MS) this.#attempts = 0
     this.#retry = clock.after(this.#backoffMs(), () => this.dial())
     this.#report(reason)
-    if (welcomedAt !== undefined) onDisconnected(peer)
+    if (welcomedAt === undefined) this.#dialed = this.#dialed === this.#address ? configured : this.#address
+    else onDisconnected(peer)
     if (fenceReason !== undefined) onFencedOff(peer, reason, fenceReason)
   }
 
@@ -106,13 +124,13 @@ export class PeerLink {
 
   /** Once for each reason, not for each attempt. */
   #report(reason: string): void {
-    if (reason === this.#reported) return
-    this.#reported = reason
+    if (reason === this.#reported.get(this.#dialed)) return
+    this.#reported.set(this.#dialed, reason)
     this.#log().warn({ reason }, "can't connect to this peer; retrying")
   }
 
   #log(): Logger {
-    const { logger, peer, address } = this.#options
-    return logger.child({ peer: memberName(peer), address })
+    const { logger, peer } = this.#options
+    return logger.child({ peer: memberName(peer), address: this.#dialed })
   }
 }

@@ -1,6 +1,7 @@
 import type { Logger } from 'pino'
 import { assert, type LogIndex, type NodeId } from '../../raft/index.js'
 import type { Clock, Timer } from '../platform/clock.js'
+import { numberOf } from '../platform/member-id.js'
 import type { PortFigures } from '../platform/port/index.js'
 import type { FenceReason } from '../replica/ports/identity-store.js'
 import type { IntactParts } from '../replica/ports/node-disk.js'
@@ -30,6 +31,8 @@ export interface TransportOptions {
   readonly address: string
   /** 'host:port' where it listens for them. */
   readonly listen: string
+  /** The nodes in the configuration file, by their numbers: see `PeerLinkOptions.configured`. */
+  readonly nodes?: readonly { readonly id: number; readonly peer: string }[]
   /** Of other nodes, and of anybody else. */
   readonly connectionsMax: number
   /** The highest feature level that this version knows. */
@@ -221,7 +224,7 @@ export class PeerTransport implements Transport {
     for (const peer of new Set([...this.#peerDirectory.addresses.keys(), ...this.#inboundPeers.keys()])) {
       const address = this.#addressOf(peer)
       const known = this.#links.get(peer)
-      if (peer === this.#options.self || address === '' || known?.address === address) continue
+      if (peer === this.#options.self || address === '' || known?.adopt(address)) continue
       known?.stop()
       const link = this.#link(peer, address, handlers)
       this.#links.set(peer, link)
@@ -273,6 +276,7 @@ export class PeerTransport implements Transport {
     return new PeerLink({
       peer,
       address,
+      configured: this.#options.nodes?.find(({ id }) => id === numberOf(peer))?.peer,
       dial,
       clock,
       random,

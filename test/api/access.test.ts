@@ -56,6 +56,7 @@ const CALLS: { readonly [M in AnyMethod]: readonly [request: RequestTo<M>, verb:
   getStatus: [{}, undefined],
   backup: [{}, 'backup'],
   addMember: [{ id: 2, peerAddress: 'b:1', clientAddress: 'b:2' }, 'members'],
+  updateMember: [{ id: 2, peerAddress: 'b:1', clientAddress: 'b:2' }, 'members'],
   promoteMember: [{ id: 2 }, 'members'],
   removeMember: [{ id: 2 }, 'members'],
   transferLeadership: [{ id: 2 }, 'members'],

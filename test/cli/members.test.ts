@@ -11,7 +11,6 @@ const member = (id: number, matchIndex: number, voter = true, connected = true) 
 const SEEN = {
   clusterId: 'three',
   leaderId: 1,
-  leaderAddress: '10.0.0.1:7101',
   lastIndex: 90,
   members: [member(1, 90), member(2_002, 88), member(4, 0, false, false)],
   changing: false,

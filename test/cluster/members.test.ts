@@ -141,20 +141,20 @@ test('an invalid change is refused, and the error says what to do', TIMEOUT, asy
   )
   await refused(EXIT.usage, /must be host:port/, 'members', 'add', '4', 'nowhere', '10.0.0.4:2')
   await refused(EXIT.usage, /node 9 is not a member/, 'members', 'promote', '9')
+  await refused(EXIT.usage, /node 9 is not a member/, 'members', 'update', '9', '127.0.0.1:1', '127.0.0.1:2')
+  await refused(EXIT.usage, /is an address of node 2/, 'members', 'update', '3', '127.0.0.1:1', taken)
   await refused(EXIT.usage, /node 9 is not a voter/, 'transfer', '9')
 
   const foreign = await cluster.newcomer(4, { clusterId: 'green' })
   await cluster.operate('members', 'add', '4', foreign.peer, foreign.client, '--learner')
   await refused(EXIT.tempFail, /node 4 does not respond/, 'members', 'promote', '4')
+  const again = ['members', 'add', '4', foreign.peer, foreign.client, '--timeout', '1s']
+  await refused(EXIT.tempFail, /node 4 does not respond.*stays a learner/, ...again)
   assert.match(foreign.node.output(), /you are of cluster 'local', and node 4 is of cluster 'green'/)
   await cluster.operate('members', 'remove', '4')
 
   const connector = new GrpcConnector()
   t.after(() => connector.close())
-  await assert.rejects(connector.call(cluster.original.clientAddress(first!.id), 'listMembers', {}, 5_000), {
-    code: 'NOT_LEADER',
-    message: new RegExp(`ask node ${leader.id} at ${cluster.original.clientAddress(leader.id)}`),
-  })
 
   const address = cluster.original.clientAddress(leader.id)
   const add = (id: number) => ({ id, peerAddress: `127.0.0.1:${id}`, clientAddress: `127.0.0.1:1${id}` })

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { RefusedError } from '../../client/errors.js'
 import { Operator } from '../../client/reading/operator.js'
+import { CliError, EXIT } from '../exit-codes.js'
 import { findMember, promoteMember } from '../members.js'
 import { addressesOf, connectOption } from '../options.js'
 import { address, duration, nodeNumber } from '../parsers.js'
@@ -79,7 +80,11 @@ async function promoteWhenCaughtUp(operator: Operator, id: number, timeoutMs: nu
       return await promoteMember(operator, id)
     } catch (error) {
       const isBehind = error instanceof RefusedError && error.code === 'NOT_READY'
-      if (!isBehind || performance.now() - progressAtMs > timeoutMs) throw error
+      if (!isBehind) throw error
+      if (performance.now() - progressAtMs > timeoutMs) {
+        const remedy = `It stays a learner: repeat this command, or undo it with "lockkeeper members remove ${id}"`
+        throw new CliError(EXIT.tempFail, `${error.message}. ${remedy}`, { cause: error })
+      }
       if (!isReported && performance.now() - beganMs > QUIET_MS) {
         printError(`waiting: ${error.message}`)
         isReported = true

@@ -8,6 +8,7 @@ import { type Column, renderTable } from '../printing/table.js'
 import { addMembersAdd } from './members-add.js'
 import { addMembersPromote } from './members-promote.js'
 import { addMembersRemove } from './members-remove.js'
+import { addMembersUpdate } from './members-update.js'
 
 const HELP = `
 Examples:
@@ -22,7 +23,7 @@ ${exitCodesOfConnecting({ 0: 'listed' })}`
 export function addMembers(program: Command): void {
   const members = program
     .command('members')
-    .summary('list, add, promote and remove nodes')
+    .summary('list, add, promote, move and remove nodes')
     .description('Lists the members of the cluster. The commands below change them.')
     .addOption(jsonOption())
     .addOption(connectOption())
@@ -30,11 +31,12 @@ export function addMembers(program: Command): void {
     .addHelpText('after', HELP)
     .action(async ({ json = false }: JsonFlag, self: Command) => {
       using operator = new Operator(addressesOf(self))
-      const { leaderAddress: _, ...seen } = await operator.members()
+      const seen = await operator.members()
       print(json ? JSON.stringify(seen) : membersText(seen))
     })
   addMembersAdd(members)
   addMembersPromote(members)
+  addMembersUpdate(members)
   addMembersRemove(members)
 }
 
@@ -53,12 +55,7 @@ const COLUMNS: readonly Column<MemberRow>[] = [
   { title: 'CONNECTED', cell: ({ member }) => (member.connected ? 'yes' : 'no') },
 ]
 
-export function membersText({
-  leaderId,
-  lastIndex,
-  members,
-  changing,
-}: Omit<LeaderView, 'leaderAddress'>): string {
+export function membersText({ leaderId, lastIndex, members, changing }: LeaderView): string {
   const rows = members.map((member) => ({
     member,
     role: member.id === leaderId ? 'leader' : member.voter ? 'voter' : 'learner',

@@ -12,17 +12,20 @@ const CHANGE_MS_MAX = 60_000
 const PAUSE_MS = 200
 
 /** The members as the leader knows them. */
-export type LeaderView = LeaderCalls['listMembers']['response'] & { readonly leaderAddress: string }
+export type LeaderView = LeaderCalls['listMembers']['response']
 
-/** Calls the leader about the members of the cluster, and follows when another node leads. */
+/** Lists and changes the members of the cluster, through any node that reaches the leader. */
 export class Operator implements Disposable {
   readonly #connector: GrpcConnector
   readonly #route: Route
+  /** In use until it fails. */
+  #address: string
 
   /** `tls`: as for `connect()`. */
   constructor(addresses: readonly string[], tls?: string) {
     this.#connector = new GrpcConnector(tls)
     this.#route = new Route(addresses)
+    this.#address = this.#route.next()
   }
 
   /** Rejects with a `ConnectError` if no leader is found in that time. */
@@ -51,7 +54,7 @@ export class Operator implements Disposable {
       if (isRepeated && !view.changing && isDone(view)) return
       if (!isRepeated || !view.changing) {
         try {
-          await this.#connector.call(view.leaderAddress, method, request, CHANGE_MS_MAX)
+          await this.#connector.call(this.#address, method, request, CHANGE_MS_MAX)
           return
         } catch (error) {
           if (!isTransient(error)) throw error
@@ -66,20 +69,15 @@ export class Operator implements Disposable {
   }
 
   async #readMembers(): Promise<LeaderView | undefined> {
-    const address = this.#route.next()
+    const address = this.#address
     this.#route.trying(address)
-    const call = this.#connector.call(address, 'getStatus', {}, READ_MS_MAX)
-    const status = await this.#resultOf(address, call)
-    if (status?.topology === undefined) return undefined
-    this.#route.learn(status.topology)
-    const { leaderAddress } = this.#route
-    if (leaderAddress === undefined) {
-      this.#route.onFailed(address, new RefusedError('NO_LEADER', 'it knows no leader'))
-      return undefined
-    }
-    const list = this.#connector.call(leaderAddress, 'listMembers', {}, READ_MS_MAX)
-    const members = await this.#resultOf(leaderAddress, list)
-    return members && { ...members, leaderAddress }
+    // Also a node that can't serve knows others.
+    const status = await this.#resultOf(address, this.#connector.call(address, 'getStatus', {}, READ_MS_MAX))
+    if (status?.topology !== undefined) this.#route.learn(status.topology, address)
+    const view =
+      status && (await this.#resultOf(address, this.#connector.call(address, 'listMembers', {}, READ_MS_MAX)))
+    if (view === undefined) this.#address = this.#route.next(address)
+    return view
   }
 
   /** Undefined if another attempt, perhaps elsewhere, may do better. */

@@ -1,4 +1,5 @@
 import type { LogIndex, LogStart, Message, NodeId } from '../../../raft/index.js'
+import type { MemberReplyItem, MemberRequestItem } from './member-requests.js'
 import type { ProposalBatch } from './proposal-batch.js'
 
 export type PeerItem = { readonly kind: 'raft'; readonly message: Message } | NodeItem
@@ -10,6 +11,8 @@ export type NodeItem =
   | DigestItem
   | DurableIndexItem
   | LowItem
+  | MemberRequestItem
+  | MemberReplyItem
   | SnapshotItem
 
 /** The digest of everything that the sender's machine has returned up to this entry: see `divergence.ts`. May be lost. */

@@ -90,7 +90,7 @@ export enum RefusalCode {
   STOPPING = 14,
   /** BUSY - Not now. The message says why: load, low disk space or memory, or another change in progress. */
   BUSY = 15,
-  /** NOT_LEADER - Only the leader answers this call. */
+  /** NOT_LEADER - This call needs the leader, and did not reach it. */
   NOT_LEADER = 16,
   /** NOT_READY - A node that the change needs is not running, or has not caught up. */
   NOT_READY = 17,
@@ -190,7 +190,7 @@ export enum AccessVerb {
   ADMIN = 6,
   /** BACKUP - Backup. It has everything, session keys included. */
   BACKUP = 7,
-  /** MEMBERS - AddMember, PromoteMember, RemoveMember and TransferLeadership. */
+  /** MEMBERS - AddMember, UpdateMember, PromoteMember, RemoveMember and TransferLeadership. */
   MEMBERS = 8,
 }
 
@@ -813,6 +813,18 @@ export interface AddMemberRequest {
 }
 
 export interface AddMemberResponse {
+}
+
+export interface UpdateMemberRequest {
+  /** As in ListMembers. */
+  id: number;
+  /** host:port for the other nodes. */
+  peerAddress: string;
+  /** host:port for clients. */
+  clientAddress: string;
+}
+
+export interface UpdateMemberResponse {
 }
 
 export interface PromoteMemberRequest {
@@ -6187,6 +6199,109 @@ export const AddMemberResponse: MessageFns<AddMemberResponse> = {
   },
 };
 
+function createBaseUpdateMemberRequest(): UpdateMemberRequest {
+  return { id: 0, peerAddress: "", clientAddress: "" };
+}
+
+export const UpdateMemberRequest: MessageFns<UpdateMemberRequest> = {
+  encode(message: UpdateMemberRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.peerAddress !== "") {
+      writer.uint32(18).string(message.peerAddress);
+    }
+    if (message.clientAddress !== "") {
+      writer.uint32(26).string(message.clientAddress);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateMemberRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateMemberRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.peerAddress = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.clientAddress = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseUpdateMemberResponse(): UpdateMemberResponse {
+  return {};
+}
+
+export const UpdateMemberResponse: MessageFns<UpdateMemberResponse> = {
+  encode(_: UpdateMemberResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateMemberResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateMemberResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBasePromoteMemberRequest(): PromoteMemberRequest {
   return { id: 0 };
 }
@@ -7914,6 +8029,17 @@ export const LockkeeperService = {
     responseSerialize: (value: AddMemberResponse): Buffer => Buffer.from(AddMemberResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AddMemberResponse => AddMemberResponse.decode(value),
   },
+  /** Changes the addresses of a member, which may be running or not. */
+  updateMember: {
+    path: "/lockkeeper.v1.Lockkeeper/UpdateMember" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UpdateMemberRequest): Buffer => Buffer.from(UpdateMemberRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UpdateMemberRequest => UpdateMemberRequest.decode(value),
+    responseSerialize: (value: UpdateMemberResponse): Buffer =>
+      Buffer.from(UpdateMemberResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UpdateMemberResponse => UpdateMemberResponse.decode(value),
+  },
   /** Gives a learner a vote. Refused with NOT_READY until it has caught up. */
   promoteMember: {
     path: "/lockkeeper.v1.Lockkeeper/PromoteMember" as const,
@@ -8072,6 +8198,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   backup: handleServerStreamingCall<BackupRequest, BackupResponse>;
   /** Adds a node as a learner, which receives the log and has no vote. Start the node with --join first. */
   addMember: handleUnaryCall<AddMemberRequest, AddMemberResponse>;
+  /** Changes the addresses of a member, which may be running or not. */
+  updateMember: handleUnaryCall<UpdateMemberRequest, UpdateMemberResponse>;
   /** Gives a learner a vote. Refused with NOT_READY until it has caught up. */
   promoteMember: handleUnaryCall<PromoteMemberRequest, PromoteMemberResponse>;
   /** Removes a node, which may be the leader. Stop it afterwards, and never use its id again. */
@@ -8425,6 +8553,22 @@ export interface LockkeeperClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AddMemberResponse) => void,
+  ): ClientUnaryCall;
+  /** Changes the addresses of a member, which may be running or not. */
+  updateMember(
+    request: UpdateMemberRequest,
+    callback: (error: ServiceError | null, response: UpdateMemberResponse) => void,
+  ): ClientUnaryCall;
+  updateMember(
+    request: UpdateMemberRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UpdateMemberResponse) => void,
+  ): ClientUnaryCall;
+  updateMember(
+    request: UpdateMemberRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UpdateMemberResponse) => void,
   ): ClientUnaryCall;
   /** Gives a learner a vote. Refused with NOT_READY until it has caught up. */
   promoteMember(
