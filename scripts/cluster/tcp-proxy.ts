@@ -21,6 +21,12 @@ export class TcpProxy implements AsyncDisposable {
   target = ''
   /** The latency of the link, in ms. */
   readonly delayMs: Record<Direction, number> = { forward: 0, back: 0 }
+  /** As a load balancer: if there are any, new connections go to these in turn, and not to `target`. */
+  targets: readonly string[] = []
+  /** New connections are reset when they have carried nothing for this long; 0: never. */
+  idleMsMax = 0
+  /** Connections so far. */
+  accepted = 0
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
   readonly #gates = { forward: new Gate(), back: new Gate() }
@@ -67,9 +73,11 @@ export class TcpProxy implements AsyncDisposable {
 
   async #accept(client: Socket): Promise<void> {
     this.#track(client)
+    const target = this.targets[this.accepted++ % this.targets.length]
+    client.setTimeout(this.idleMsMax, () => client.resetAndDestroy())
     if (this.#refusing) client.resetAndDestroy()
     await this.#gates.forward.opened
-    const { host, port } = parseAddress(this.target)!
+    const { host, port } = parseAddress(target ?? this.target)!
     const server = this.#track(connect({ host, port, allowHalfOpen: true, noDelay: true }))
     this.#forward('forward', client, server)
     this.#forward('back', server, client)

@@ -126,15 +126,16 @@ describe('the gRPC connector', () => {
     connector.close()
   })
 
-  it('uses another connection after a node has refused a call with BUSY', async () => {
+  it('uses another connection after a node has refused a call with BUSY', async (t) => {
     const peers: string[] = []
     onStream = (stream) => {
       peers.push(stream.getPeer())
       if (peers.length === 2) stream.emit('error', refusal(status.UNAVAILABLE, 'too many calls', 'BUSY'))
     }
-    const connector = new GrpcConnector()
     const attach = () =>
       new Promise<Problem | undefined>((resolve) => {
+        const connector = new GrpcConnector()
+        t.after(() => connector.close())
         const count = peers.length
         connector.attach(address, { onFrame: () => undefined, onClosed: resolve }).send(HELLO)
         void until(() => peers.length > count).then(() => peers.length !== 2 && resolve(undefined))
@@ -144,7 +145,6 @@ describe('the gRPC connector', () => {
     assert.equal(await attach(), undefined)
     assert.equal(peers[1], peers[0])
     assert.notEqual(peers[2], peers[0])
-    connector.close()
   })
 
   it('shares connections between the clients of one process', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import { addNodeCertificates } from '../../src/cli/certificates/certificates.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster, type LocalClusterOptions } from '../../src/cli/local-cluster/local-cluster.js'
 import { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
@@ -44,8 +45,11 @@ export class ChangingCluster implements AsyncDisposable {
     this.addresses = original.addresses
   }
 
-  static async start(options: Pick<LocalClusterOptions, 'checkpointMiB'> = {}): Promise<ChangingCluster> {
-    return new ChangingCluster(await LocalCluster.start(options), options)
+  static async start(
+    options: Pick<LocalClusterOptions, 'checkpointMiB' | 'isSecure'> = {},
+  ): Promise<ChangingCluster> {
+    const { isSecure: _, ...storage } = options
+    return new ChangingCluster(await LocalCluster.start(options), storage)
   }
 
   node(id: number): NodeProcess {
@@ -69,11 +73,13 @@ export class ChangingCluster implements AsyncDisposable {
     const { directory } = this.original
     const [peer, client] = (await freeAddresses(2)) as [string, string]
     const configFile = join(directory, `node-${id}.yaml`)
-    const entry = { id, peer, client, data: join(directory, `data-${id}`) }
+    const tls = this.original.tls === '' ? undefined : join(directory, `certs/nodes/${id}`)
+    const entry = { id, peer, client, tls, data: join(directory, `data-${id}`) }
     await writeFile(
       configFile,
       stringify({ cluster: { id: clusterId }, nodes: [entry], storage: this.#storage }),
     )
+    if (tls !== undefined) await addNodeCertificates(configFile, id, join(directory, 'certs'))
     const node = new NodeProcess({ id, configFile, logFile: join(directory, `node-${id}.log`), joins })
     const newcomer = { node, peer, client }
     this.#newcomers.set(id, newcomer)
@@ -89,7 +95,7 @@ export class ChangingCluster implements AsyncDisposable {
   }
 
   attempt(...args: string[]): Promise<Ended> {
-    return runCli([...args, '--connect', this.addresses])
+    return runCli(['--tls', this.original.tls, ...args, '--connect', this.addresses])
   }
 
   /** Starts a node, and makes it a voter. */

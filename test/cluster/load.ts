@@ -41,10 +41,11 @@ export class Load implements AsyncDisposable {
 
   /** `stayAt`: the nodes that have a session of their own, which never moves. */
   static async start(cluster: LocalCluster, stayAt = cluster.nodes, ttlMs = TTL_MS): Promise<Load> {
+    const { tls } = cluster
     const [watcher, ...keepers] = await Promise.all([
-      connect(cluster.addresses, { label: 'watcher', ttlMs, connectTimeoutMs: ttlMs }),
-      connect(cluster.addresses, { label: 'free 1', ttlMs }),
-      connect(cluster.addresses, { label: 'free 2', ttlMs }),
+      connect(cluster.addresses, { label: 'watcher', tls, ttlMs, connectTimeoutMs: ttlMs }),
+      connect(cluster.addresses, { label: 'free 1', tls, ttlMs }),
+      connect(cluster.addresses, { label: 'free 2', tls, ttlMs }),
       ...stayAt.map(({ id }) => connectOnlyTo(cluster, id, { label: `only ${id}`, ttlMs })),
     ])
     return new Load(new History(), keepers, watcher!)
