@@ -66,6 +66,7 @@ export type {
 } from './primitives/group.js'
 export type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './primitives/held.js'
 export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/interventions.js'
+export type { Jsonified } from './primitives/jsonified.js'
 export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/lock.js'
 export type { Mutex, MutexKey } from './primitives/mutex.js'
 export type { OnceOptions } from './primitives/once.js'

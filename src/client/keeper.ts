@@ -21,6 +21,7 @@ import {
   type SuspendOptions,
   suspend,
 } from './primitives/interventions.js'
+import type { Jsonified } from './primitives/jsonified.js'
 import {
   HeldLock,
   type Lock,
@@ -234,7 +235,7 @@ export class Keeper implements AsyncDisposable {
   }
 
   /** Runs `work` unless it has been done, and resolves with its result: see `once()`. */
-  once<T>(key: string, work: (claim: Held) => T | Promise<T>, options: OnceOptions): Promise<T> {
+  once<T>(key: string, work: (claim: Held) => T | Promise<T>, options: OnceOptions): Promise<Jsonified<T>> {
     return once(this.#context, key, work, options)
   }
 

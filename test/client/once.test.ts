@@ -38,6 +38,22 @@ describe('once()', () => {
     assert.deepEqual(await countsOf(ann, 'pay/1'), [0, 0, 0])
   })
 
+  it('gives the first caller the same JSON value as later ones, and says so in the type', async () => {
+    const work = () => ({ at: new Date(0), list: [1, undefined], method: () => 1 })
+    for (const keeper of [ann, bob]) {
+      const result: { at: string; list: (number | null)[] } = await keeper.once('json', work, MINUTE)
+      assert.deepEqual(result, { at: '1970-01-01T00:00:00.000Z', list: [1, null] })
+    }
+  })
+
+  it('reports that the result was not stored if the keeper is closed during the work', async () => {
+    const keeper = await served.connect()
+    await assert.rejects(
+      keeper.once('closed', () => keeper.close(), MINUTE),
+      /before the result was stored/,
+    )
+  })
+
   it('stores undefined and null as results', async () => {
     assert.equal(await ann.once('void', () => undefined, MINUTE), undefined)
     assert.equal(await bob.once('void', () => assert.fail('done before'), MINUTE), undefined)

@@ -8,6 +8,7 @@ import type { ClientContext } from '../session/context.js'
 import type { AcquireOutcome } from './acquire.js'
 import { toAcquireRequest } from './claim-options.js'
 import { type Held, HeldClaim, releaseQuietly } from './held.js'
+import type { Jsonified } from './jsonified.js'
 import type { WaitOptions } from './wait-options.js'
 
 export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
@@ -24,7 +25,8 @@ export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
 
 /**
  * Idempotent execution: runs `work` unless it has been done. The first caller runs it; callers that come meanwhile wait for the result,
- * and later ones get it until `ttl` has passed. The result must be JSON, at most 16 KiB.
+ * and later ones get it until `ttl` has passed. The result is stored as JSON, at most 16 KiB. Every caller gets it as it was stored, the
+ * first one too: a `Date` is a string for all of them.
  *
  * If `work` fails, its caller gets the error, and the next in the queue runs it. If the caller that runs it is lost, the next takes over
  * with a greater token: send it along with every write. So `work` may run several times, but not while its result is stored.
@@ -38,7 +40,7 @@ export async function once<T>(
   key: string,
   work: (claim: Held) => T | Promise<T>,
   options: OnceOptions,
-): Promise<T> {
+): Promise<Jsonified<T>> {
   assertKnown(options, { ttl: true, fingerprint: true, label: true, waitMs: true, signal: true })
   // The cluster would refuse it only when the work has been done.
   const resultTtlMs = toKeptMs('ttl', options.ttl)
@@ -52,8 +54,10 @@ export async function once<T>(
     throw new RefusedError('INTERNAL', 'refused as unavailable, although it was to wait')
   const { held } = outcome
   try {
-    const result = await runInLockContext(held, work)
-    if ((await held.releaseWith({ result: toData(result), resultTtlMs })) === 'released') return result
+    const result = toData(await runInLockContext(held, work))
+    // A keeper that was closed meanwhile has released the claim without the result.
+    if (!held.signal.aborted && (await held.releaseWith({ result, resultTtlMs })) === 'released')
+      return fromData<T>(result)
   } catch (error) {
     await releaseQuietly(held)
     throw error
@@ -81,6 +85,6 @@ function toData(result: unknown): string {
   return JSON.stringify(result)?.replaceAll('\ufffd', '\\ufffd') ?? ''
 }
 
-function fromData<T>(data: string): T {
-  return data === '' ? (undefined as T) : (JSON.parse(data) as T)
+function fromData<T>(data: string): Jsonified<T> {
+  return (data === '' ? undefined : JSON.parse(data)) as Jsonified<T>
 }
