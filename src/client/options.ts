@@ -136,3 +136,19 @@ export function toKeptMs(option: string, duration: Duration): number {
     `${option} is ${duration}; give from 1 to ${KEPT_MS_MAX} milliseconds (31 days)`,
   )
 }
+
+/** Timers and databases take 32 bits: about 24 days. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+/** For a timeout. Rounds up. @throws RefusedError `INVALID` unless it is from 1 ms to 24 days */
+export function toTimerMs(option: string, duration: Duration): number {
+  const whole = toWholeMs(option, duration)
+  if (whole > 0 && whole <= TIMER_MS_MAX) return whole
+  throw new RefusedError('INVALID', `${option} is ${duration}; give from 1 to ${TIMER_MS_MAX} milliseconds`)
+}
+
+/** For a required callback. @throws RefusedError `INVALID` */
+export function assertFunction(option: string, value: unknown, example: string): void {
+  if (typeof value !== 'function')
+    throw new RefusedError('INVALID', `${option} is not a function; give one such as ${example}`)
+}

@@ -1,44 +1,31 @@
-import pg from 'pg'
 import { serve } from '../../src/cli/local-cluster/remote-process.js'
-import { postgresGuard } from '../../src/client/guards/index.js'
-import { connect, type Lock } from '../../src/client/index.js'
+import { connect } from '../../src/client/index.js'
+import { eventually } from '../cluster/eventually.js'
+import { type AccountKind, openAccount } from './accounts.js'
+import { PausePoint } from './pause-point.js'
 
-/** A process that reads a balance under a lock, and writes it in the same transaction when it is asked to. It may be frozen in between. */
+/** A process that reads a balance under a lock, and writes it when it is asked to. It is frozen in between. */
 
-const [address, port, ttlMs] = process.argv.slice(2) as [string, string, string]
-const pool = new pg.Pool({ host: '127.0.0.1', port: Number(port), user: 'postgres' })
-const guard = postgresGuard<pg.PoolClient>(pool, { idleMsMax: 60_000 })
-const keeper = await connect(address, { ttlMs: Number(ttlMs), label: 'frozen' })
-let lock: Lock
-let write: () => void
-let outcome: Promise<string>
+const pause = new PausePoint()
+let outcome: Promise<number>
 
 const methods = {
-  /** Resolves with the balance, while the transaction is open. */
-  async read(): Promise<number> {
-    lock = await keeper.lock('account')
-    return await new Promise((resolve, reject) => {
-      outcome = guard
-        .transaction(lock, async (client) => {
-          const { rows } = await client.query('select balance from account')
-          resolve(rows[0].balance)
-          await new Promise<void>((asked) => {
-            write = asked
-          })
-          await client.query('update account set balance = $1', [rows[0].balance - 10])
-        })
-        .then(
-          () => 'written',
-          (error: Error) => error.name,
-        )
-      outcome.then((name) => reject(new Error(name)), reject)
-    })
+  async read(address: string, kind: AccountKind, url: string): Promise<void> {
+    const { withdraw } = await openAccount(kind, url)
+    // A slow machine can lose so short a session before the lock is granted.
+    const { names, token } = await eventually('the lock is granted', 60_000, () =>
+      connect(address, { ttlMs: 1_000 })
+        .then((keeper) => keeper.lock('account'))
+        .catch(() => undefined),
+    )
+    // Without assertHeld(), as if it were frozen right after that: only the resource can stop the write.
+    outcome = withdraw({ names, token }, 10, pause.wait)
+    await Promise.race([pause.reached, outcome])
   },
 
-  /** Resolves with how the transaction has ended. */
-  async write(): Promise<string> {
-    write()
-    return await outcome
+  write(): Promise<string> {
+    pause.resume()
+    return outcome.then(() => 'written', String)
   },
 }
 export type AccountHolderMethods = typeof methods

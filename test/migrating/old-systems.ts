@@ -21,7 +21,7 @@ export interface OldSystem {
   readonly server: AsyncDisposable
   /** Where the programs of the guide find it. */
   readonly env: NodeJS.ProcessEnv
-  /** A command that succeeds once it grants locks. None if its clients wait for that. */
+  /** A command that succeeds once it grants locks. None if it does already, or its clients wait for that. */
   readonly probe?: readonly string[]
 }
 
@@ -35,17 +35,12 @@ export async function untilReady(project: PageProject, { env, probe }: OldSystem
 
 export async function redis(): Promise<OldSystem> {
   const server = await DatabaseServer.redis()
-  return {
-    server,
-    env: { REDIS_ADDRESS: `127.0.0.1:${server.port}` },
-    probe: ['redis-cli', '-p', `${server.port}`, 'ping'],
-  }
+  return { server, env: { REDIS_ADDRESS: new URL(server.url).host } }
 }
 
 export async function postgres(): Promise<OldSystem> {
   const server = await DatabaseServer.postgres()
-  const url = `postgres://postgres@127.0.0.1:${server.port}`
-  return { server, env: { DATABASE_URL: url }, probe: ['pg_isready', '-d', url] }
+  return { server, env: { DATABASE_URL: server.url } }
 }
 
 export async function etcd(project: PageProject): Promise<OldSystem> {

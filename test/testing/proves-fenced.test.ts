@@ -3,7 +3,6 @@ import { describe, it } from 'node:test'
 import pg from 'pg'
 import { postgresGuard } from '../../src/client/guards/index.js'
 import { type FencedWork, NotFencedError, provesFenced } from '../../src/testing/index.js'
-import { eventually } from '../cluster/eventually.js'
 import { DatabaseServer, NO_POSTGRES } from '../guards/database-server.js'
 
 /** The resource is the list of the tokens that have written to it. */
@@ -68,14 +67,10 @@ describe('provesFenced', () => {
 
   it('finds a query that bypasses the transaction of a guard', { skip: NO_POSTGRES }, async () => {
     await using server = await DatabaseServer.postgres()
-    const pool = new pg.Pool({ host: '127.0.0.1', port: server.port, user: 'postgres' }).on(
-      'error',
-      () => undefined,
-    )
+    const pool = new pg.Pool({ connectionString: server.url }).on('error', () => undefined)
     await using _ = { [Symbol.asyncDispose]: () => pool.end() }
-    await eventually('PostgreSQL starts', 60_000, () => pool.query('select').catch(() => undefined))
     await pool.query('create table payments (token bigint)')
-    const guard = postgresGuard<pg.PoolClient>(pool)
+    const guard = postgresGuard(pool)
     await guard.install()
     const read = async () => (await pool.query('select count(*) from payments')).rows
     const pay =

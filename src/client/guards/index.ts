@@ -1,9 +1,28 @@
-/** Resources that check fencing tokens: only the newest holder of a lock can write to them. */
+/** Guards make a resource refuse the late write of an earlier holder, or a duplicate request. See docs/fencing.md. */
 export {
+  type BullmqJob,
+  type BullmqOptions,
+  bullmqProcessor,
+  type ConsumeOptions,
+  consumeOnce,
+} from './consumers.js'
+export { type FencedClaim, type FenceStore, StaleTokenError } from './fence.js'
+export { RedisGuard, type SendToRedis } from './redis.js'
+export { claimOf, type FencingOptions, fencingHeaders } from './services/fence-check.js'
+export { type FencedMessage, fencingInterceptor, type GrpcFencingOptions } from './services/grpc-fencing.js'
+export type { HandlerLimits } from './services/handler-run.js'
+export { fencedFetch, fencingMiddleware } from './services/http-fencing.js'
+export { type IdempotencyOptions, idempotencyMiddleware } from './services/idempotency.js'
+export { fastifyHook, type Middleware, type MiddlewareRequest } from './services/middleware.js'
+export type { DialectName } from './sql/dialects.js'
+export {
+  type MysqlConnection,
+  mysqlGuard,
   type PostgresClient,
-  type PostgresGuardOptions,
   type PostgresPool,
   postgresGuard,
-} from './postgres.js'
-export { RedisGuard, type SendToRedis } from './redis.js'
-export { type FencedClaim, SqlGuard, StaleTokenError } from './sql-guard.js'
+  type SqliteDatabase,
+  sqliteGuard,
+} from './sql/drivers.js'
+export { drizzleGuard, knexGuard, type OrmGuardOptions, prismaGuard, typeormGuard } from './sql/orms.js'
+export { type IsolationLevel, type SqlDriver, SqlGuard, type SqlGuardOptions } from './sql/sql-guard.js'

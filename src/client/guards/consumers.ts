@@ -1,0 +1,70 @@
+import type { Keeper } from '../keeper.js'
+import { assertKnown } from '../known-options.js'
+import { runInLockContext } from '../lock-context.js'
+import { assertFunction, toKeptMs, toTimerMs } from '../options.js'
+import { type Held, releaseQuietly } from '../primitives/held.js'
+import type { Jsonified } from '../primitives/jsonified.js'
+import type { Lock } from '../primitives/lock.js'
+import type { OnceOptions } from '../primitives/once.js'
+
+export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'> {
+  /** The same for all deliveries of a message, and unique in the cluster: `invoices/31`. */
+  readonly key: (message: Message) => string
+}
+
+/**
+ * Wraps the handler of a queue that delivers at least once, such as a processor of BullMQ. A duplicate waits for the first delivery and gets
+ * its result; if that fails, the duplicate is handled. Rejects as `keeper.once()` does: do not acknowledge the message then.
+ */
+export function consumeOnce<Message, T>(
+  keeper: Pick<Keeper, 'once'>,
+  options: ConsumeOptions<Message>,
+  handler: (message: Message, claim: Held) => T | Promise<T>,
+): (message: Message) => Promise<Jsonified<T>> {
+  assertKnown(options, { key: true, ttl: true, label: true, waitMs: true, signal: true })
+  assertFunction('key', options.key, "(message) => 'invoices/' + message.id")
+  const { key, ...rest } = { ...options, ttl: toKeptMs('ttl', options.ttl) }
+  return async (message) => await keeper.once(key(message), (claim) => handler(message, claim), rest)
+}
+
+/** What is used of a `Job` of BullMQ. */
+export interface BullmqJob {
+  moveToDelayed(timestamp: number, token?: string): Promise<void>
+}
+
+export interface BullmqOptions<Job> {
+  /** The name, or the names, that the job needs. */
+  readonly name: (job: Job) => string | readonly string[]
+  /** A job whose lock is taken is tried again after half to all of this time, in ms; 1,000 by default. */
+  readonly delayMs?: number
+}
+
+/**
+ * A processor for a `Worker` of BullMQ that runs each job under a lock. If the lock is taken, the job is delayed: it does not occupy the
+ * worker or use up an attempt, and later jobs may pass it. A job that completes is not failed because its lock was lost: that would run it
+ * again. Write through a guard.
+ */
+export function bullmqProcessor<Job extends BullmqJob, T>(
+  keeper: Pick<Keeper, 'lock'>,
+  options: BullmqOptions<Job>,
+  handler: (job: Job, lock: Lock, signal?: AbortSignal) => T | Promise<T>,
+): (job: Job, workerToken?: string, signal?: AbortSignal) => Promise<T> {
+  assertKnown(options, { name: true, delayMs: true })
+  assertFunction('name', options.name, "(job) => 'accounts/' + job.data.account")
+  const delayMs = toTimerMs('delayMs', options.delayMs ?? 1_000)
+  return async (job, workerToken, signal) => {
+    const lock = await keeper.lock(options.name(job), { ifAvailable: true })
+    if (lock === null) {
+      await job.moveToDelayed(Date.now() + Math.ceil((delayMs * (1 + Math.random())) / 2), workerToken)
+      // BullMQ recognizes its DelayedError by name, and leaves the job where it is.
+      throw Object.assign(new Error('the job was delayed because its lock is taken'), {
+        name: 'DelayedError',
+      })
+    }
+    try {
+      return await runInLockContext(lock, () => handler(job, lock, signal))
+    } finally {
+      await releaseQuietly(lock)
+    }
+  }
+}

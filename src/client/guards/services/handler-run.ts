@@ -1,0 +1,47 @@
+import { toTimerMs } from '../../options.js'
+
+export interface HandlerLimits {
+  /** How long a request waits for the handlers of other requests before it is refused, in ms; 30,000 by default. */
+  readonly waitMs?: number
+  /** A handler that has not replied this long after its client disconnected is assumed to have ended, in ms; 60,000 by default. */
+  readonly abandonMs?: number
+}
+
+/** @throws RefusedError `INVALID` */
+export function toHandlerLimits({
+  waitMs = 30_000,
+  abandonMs = 60_000,
+}: HandlerLimits): Required<HandlerLimits> {
+  return { waitMs: toTimerMs('waitMs', waitMs), abandonMs: toTimerMs('abandonMs', abandonMs) }
+}
+
+/** The time in which the handler of a request may write. It does not end when the client disconnects: the handler continues. */
+export class HandlerRun {
+  readonly ended: Promise<void>
+  readonly #abandonMs: number
+  #resolve!: () => void
+  #isDisconnected = false
+
+  constructor(abandonMs: number) {
+    this.#abandonMs = abandonMs
+    this.ended = new Promise((resolve) => {
+      this.#resolve = resolve
+    })
+  }
+
+  get isDisconnected(): boolean {
+    return this.#isDisconnected
+  }
+
+  /** The handler has replied, or will not be called. */
+  end(): void {
+    this.#resolve()
+  }
+
+  /** Some handlers never reply to a client that is gone. They must not block others for ever. */
+  disconnected(): void {
+    this.#isDisconnected = true
+    const timer = setTimeout(this.#resolve, this.#abandonMs).unref()
+    void this.ended.then(() => clearTimeout(timer))
+  }
+}

@@ -1,0 +1,56 @@
+import { RefusedError } from '../../errors.js'
+import { assertKnown } from '../../known-options.js'
+import { type FencedClaim, StaleTokenError } from '../fence.js'
+import {
+  FENCING_OPTIONS,
+  FenceCheck,
+  type FencingOptions,
+  fencingHeaders,
+  TOKEN_HEADER,
+} from './fence-check.js'
+import { handlerRunOf, type Middleware, type MiddlewareRequest, sendProblem } from './middleware.js'
+
+/** Distinguishes a stale token from the other conflicts of a service. Its value is the name, percent-encoded. */
+const STALE_HEADER = 'stale-fence'
+
+/**
+ * Runs the handler only if the `Fencing-Token` header is at least as great as every earlier one for the name, and only after the handlers
+ * that this middleware has admitted with smaller tokens have replied. Use one instance for all routes of a resource.
+ *
+ * Replies 400 without a valid token, 409 to a stale one, and 503 after `waitMs`. Errors of the store go to `next`.
+ */
+export function fencingMiddleware<Request extends MiddlewareRequest>(
+  options: FencingOptions<Request>,
+): Middleware<Request> {
+  assertKnown(options, FENCING_OPTIONS)
+  const check = new FenceCheck(options)
+  return (request, response, next) => {
+    const run = handlerRunOf(response, check.limits.abandonMs)
+    check.admit(request, request, request.headers[TOKEN_HEADER], run).then(
+      () => (run.isDisconnected ? run.end() : next()),
+      (error: Error) => {
+        run.end()
+        if (error instanceof StaleTokenError)
+          sendProblem(response, 409, error.message, { [STALE_HEADER]: encodeURIComponent(error.fence) })
+        else if (error instanceof RefusedError)
+          sendProblem(response, error.code === 'INVALID' ? 400 : 503, error.message)
+        else next(error)
+      },
+    )
+  }
+}
+
+/** `fetch` with the `Fencing-Token` header. Rejects with a `StaleTokenError` if the token is refused, or a `LockLostError` before it is sent. */
+export async function fencedFetch(
+  claim: FencedClaim,
+  input: string | URL | Request,
+  init?: RequestInit,
+): Promise<Response> {
+  const headers = new Headers(init?.headers ?? (input instanceof Request ? input.headers : {}))
+  headers.set(TOKEN_HEADER, fencingHeaders(claim)[TOKEN_HEADER])
+  const response = await fetch(input, { ...init, headers })
+  const fence = response.headers.get(STALE_HEADER)
+  if (fence === null) return response
+  await response.body?.cancel()
+  throw new StaleTokenError(decodeURIComponent(fence), claim.token)
+}

@@ -1,0 +1,145 @@
+import { RefusedError } from '../../errors.js'
+import { SqlGuard, type SqlGuardOptions } from './sql-guard.js'
+
+/** What the guard uses of a client of `pg`. */
+export interface PostgresClient {
+  query(sql: string): Promise<{ readonly rows: unknown }>
+  release(destroy?: boolean): void
+  on(event: 'error', listener: () => void): unknown
+  off(event: 'error', listener: () => void): unknown
+}
+
+/** What it uses of a `Pool` of `pg`. TypeScript infers `Client` only if both overloads are listed. */
+export interface PostgresPool<Client> {
+  readonly totalCount: number
+  connect(): Promise<Client>
+  connect(callback: never): void
+}
+
+/** What it uses of a connection of `mysql2/promise`. */
+export interface MysqlConnection {
+  query(sql: string): Promise<[rows: unknown, fields: unknown]>
+  release(): void
+  destroy(): void
+}
+
+/** What it uses of a database of `better-sqlite3`, `libsql` or `node:sqlite`. */
+export interface SqliteDatabase {
+  exec(sql: string): unknown
+  prepare(sql: string): { all(): unknown }
+}
+
+const ignore = (): void => undefined
+
+/** A client of `pg` whose connection ends emits an error, which ends the process if nobody listens. Its next query reports it, too. */
+export function tolerateDisconnect(client: Pick<PostgresClient, 'on' | 'off'>): void {
+  client.off('error', ignore)
+  client.on('error', ignore)
+}
+
+/** A guard for a `Pool` of `pg`. Also works through PgBouncer in transaction mode. */
+export function postgresGuard<Client extends PostgresClient>(
+  pool: PostgresPool<Client>,
+  options?: SqlGuardOptions,
+): SqlGuard<Client> {
+  if (pool?.totalCount === undefined)
+    throw new RefusedError('INVALID', 'postgresGuard needs a pool; pass new pg.Pool()')
+  return new SqlGuard<Client>(
+    {
+      dialect: 'postgres',
+      query: async (client, sql) => (await client.query(sql)).rows,
+      async transaction(work, isolation) {
+        const client = await pool.connect()
+        tolerateDisconnect(client)
+        await transact({
+          run: (sql) => client.query(sql),
+          begin: [isolation === undefined ? 'begin' : `begin isolation level ${isolation}`],
+          work: () => work(client),
+          release: (isBroken) => client.release(isBroken),
+        })
+      },
+    },
+    options,
+  )
+}
+
+/** A guard for a pool of `mysql2/promise`, with MySQL or MariaDB. The tables must be transactional (InnoDB). */
+export function mysqlGuard<Connection extends MysqlConnection>(
+  pool: { getConnection(): Promise<Connection> },
+  options?: SqlGuardOptions,
+): SqlGuard<Connection> {
+  if (pool?.getConnection === undefined || 'promise' in pool)
+    throw new RefusedError(
+      'INVALID',
+      "mysqlGuard needs a pool with promises; pass createPool() of 'mysql2/promise'",
+    )
+  return new SqlGuard<Connection>(
+    {
+      dialect: 'mysql',
+      query: async (connection, sql) => (await connection.query(sql))[0],
+      async transaction(work, isolation) {
+        const connection = await pool.getConnection()
+        await transact({
+          run: (sql) => connection.query(sql),
+          begin:
+            isolation === undefined ? ['begin'] : [`set transaction isolation level ${isolation}`, 'begin'],
+          work: () => work(connection),
+          release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
+        })
+      },
+    },
+    options,
+  )
+}
+
+/** The last transaction in the queue of each connection. */
+const sqliteQueues = new WeakMap<SqliteDatabase, Promise<void>>()
+
+/**
+ * A guard for SQLite. Give it a connection of its own: other statements on it would become part of the guard's transactions. These run one
+ * at a time, so one must not wait for another.
+ */
+export function sqliteGuard<Database extends SqliteDatabase>(database: Database): SqlGuard<Database> {
+  const run = async (sql: string) =>
+    sql.startsWith('select') ? database.prepare(sql).all() : database.exec(sql)
+  return new SqlGuard<Database>({
+    dialect: 'sqlite',
+    query: (_database, sql) => run(sql),
+    transaction(work) {
+      // Not "begin immediate": a holder that freezes after a read would block all writers.
+      const done = Promise.resolve(sqliteQueues.get(database)).then(() =>
+        transact({ run, begin: ['begin'], work: () => work(database), release: ignore }),
+      )
+      sqliteQueues.set(database, done.catch(ignore))
+      return done
+    },
+  })
+}
+
+interface TransactionSteps {
+  run(sql: string): Promise<unknown>
+  readonly begin: readonly string[]
+  work(): Promise<unknown>
+  /** A broken connection may still be in the transaction, and must not be used again. */
+  release(isBroken: boolean): void
+}
+
+async function transact({ run, begin, work, release }: TransactionSteps): Promise<void> {
+  let isBroken = true
+  try {
+    for (const sql of begin) await run(sql)
+    try {
+      await work()
+      await run('commit')
+      isBroken = false
+    } catch (error) {
+      isBroken = await run('rollback').then(
+        () => false,
+        () => true,
+      )
+      throw error
+    }
+  } finally {
+    release(isBroken)
+  }
+}
