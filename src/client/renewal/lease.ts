@@ -41,8 +41,8 @@ export class Lease {
 
   /** By the clock, not by a timer that may be late. */
   state(nowMs: number): LeaseState {
-    if (nowMs >= this.deadlineMs) return 'lost'
-    return nowMs < this.unsureAtMs ? 'held' : 'unsure'
+    if (nowMs < this.unsureAtMs) return 'held'
+    return nowMs < this.deadlineMs ? 'unsure' : 'lost'
   }
 
   /**

@@ -52,6 +52,7 @@ export interface Pending {
   readonly onLimit: OnLimit | undefined
   /** Why a node could not serve it when it was last sent. */
   refusal: RefusedError | undefined
+  /** When it was last sent after a refusal. */
   sentMs: number
   isSent: boolean
   isAnswered: boolean
@@ -196,7 +197,7 @@ export class SessionRequests {
 
   #send(pending: Pending): void {
     const { slot, seq, operation } = pending
-    pending.sentMs = this.#clock.nowMs()
+    if (pending.refusal !== undefined) pending.sentMs = this.#clock.nowMs()
     if (!pending.isAnswered) pending.isSent = this.#sender.send({ slot, seq, operation }) || pending.isSent
     if (pending.cancel === 'sent') this.#sender.send({ slot, seq, operation: CANCEL })
   }
