@@ -95,6 +95,16 @@ describe('the identity of clients', { timeout: 60_000 }, () => {
     await assert.rejects(connect(node.address, { token: await issuer.token({ exp: 1 }) }), refused)
   })
 
+  it('lets only the same user adopt an exported lock', async () => {
+    const as = async (sub: string) =>
+      await connect(node.address, { token: await issuer.token({ sub }), connectTimeoutMs: 30_000 })
+    await using ann = await as('ann')
+    await using eve = await as('eve')
+    const secret = (await (await ann.lock('exported')).export()).reveal()
+    await assert.rejects(eve.adopt(secret), { code: 'NOT_HELD' })
+    assert.equal((await ann.adopt(secret)).state, 'held')
+  })
+
   it('never shows a token with invalid characters in an error', async () => {
     const attempt = connect(node.address, { token: 'secret\ntoken', connectTimeoutMs: 2_000 })
     await assert.rejects(
