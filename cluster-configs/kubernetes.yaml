@@ -61,7 +61,7 @@ metadata:
 data:
   lockkeeper.yaml: |
     cluster:
-      id: orders
+      id: "orders"
     nodes:
       - id: 1
         peer: lockkeeper-1.lockkeeper-nodes.default.svc.cluster.local:7201
@@ -147,6 +147,8 @@ spec:
         app.kubernetes.io/instance: lockkeeper
     spec:
       automountServiceAccountToken: false
+      # They would be variables that begin with LOCKKEEPER_.
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -162,6 +164,14 @@ spec:
                 matchLabels:
                   app.kubernetes.io/name: lockkeeper
                   app.kubernetes.io/instance: lockkeeper
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: lockkeeper
+              app.kubernetes.io/instance: lockkeeper
       containers:
         - name: node
           image: lockkeeper:0.1.0
@@ -169,6 +179,10 @@ spec:
           args: [serve]
           env:
             - { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
+            # From the ConfigMap, so that setting it replaces no pod.
+            - name: LOCKKEEPER_JOIN
+              valueFrom:
+                configMapKeyRef: { name: lockkeeper, key: join, optional: true }
             - name: LOCKKEEPER_NODE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }

@@ -8,6 +8,9 @@
 x-node: &node
   image: lockkeeper
   command: [serve, --insecure]
+  read_only: true
+  cap_drop: [ALL]
+  mem_limit: 512m
   restart: on-failure
   volumes:
     - ./lockkeeper.yaml:/etc/lockkeeper.yaml:ro

@@ -16,11 +16,13 @@ image:
 tls:
   # The Secret with the certificates of all nodes. Each pod sees only its own.
   secret: ""
+  # For `serviceMonitor`: a Secret with ca.crt, tls.crt and tls.key of a client.
+  metricsSecret: ""
 
 # Without TLS: only in a network that you trust.
 insecure: false
 
-# After the first start: set it with the next change that you make. If all volumes are empty, the nodes then wait for you to
+# Set it after the first start, which restarts nothing. If all volumes are empty, the nodes then wait for you to
 # restore them, and do not create a new cluster, which would issue token 1 again.
 join: false
 
@@ -32,6 +34,9 @@ storage:
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 1Gi }
+
+# More fields of the pods, such as nodeSelector, tolerations, priorityClassName and imagePullSecrets.
+podSpec: {}
 
 # Of the pods that may use locks. {}: all pods of this namespace.
 clientPodLabels: {}

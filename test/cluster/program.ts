@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
 import { eventually, within } from './eventually.js'
 
@@ -47,6 +47,12 @@ export class Program implements AsyncDisposable {
     this.#ended = new Promise((resolve) => {
       child.once('close', (code) => resolve({ code, stdout: this.#stdout, stderr: this.#stderr }))
     })
+  }
+
+  /** Of the one process that it has started, as `unshare` does; NaN while there is none. */
+  get childPid(): number {
+    const { stdout } = spawnSync('pgrep', ['-P', String(this.#child.pid)], { encoding: 'utf8' })
+    return Number.parseInt(stdout, 10)
   }
 
   /** So far. */

@@ -3,6 +3,8 @@ import { dirname, join } from 'node:path'
 import { it } from 'node:test'
 import { parse } from 'yaml'
 import { loadCluster } from '../../src/platform/config.js'
+import { spawnSync } from 'node:child_process'
+import { needs } from '../needs.js'
 import { readText } from '../tidy/files.js'
 
 const FILE = 'cluster-configs/compose/compose.yaml'
@@ -24,4 +26,9 @@ it('the file for docker compose publishes the ports at which the nodes are reach
   const mounted = Object.values<{ volumes?: string[] }>(services).flatMap(({ volumes = [] }) => volumes)
   for (const volume of mounted.filter((each) => each.startsWith('.')))
     assert.notEqual(readText(join(dirname(FILE), volume.split(':')[0]!)), '')
+})
+
+it('docker compose accepts the file', { skip: needs('docker-compose') }, () => {
+  const { status, stderr } = spawnSync('docker-compose', ['--file', FILE, 'config'], { encoding: 'utf8' })
+  assert.equal(status, 0, stderr)
 })

@@ -6,9 +6,12 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
 data:
+  {{- if .Values.join }}
+  join: "true"
+  {{- end }}
   lockkeeper.yaml: |
     cluster:
-      id: {{ .Values.clusterId }}
+      id: {{ quote .Values.clusterId }}
     nodes:
     {{- range $k := until (int .Values.nodes) }}
     {{- $host := printf "%s-%d.%s-nodes.%s.svc.%s" $.Release.Name (add1 $k) $.Release.Name $.Release.Namespace $.Values.clusterDomain }}

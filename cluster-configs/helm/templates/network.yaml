@@ -56,7 +56,18 @@ metadata:
 spec:
   selector:
     matchLabels: {{- include "lockkeeper.labels" . | nindent 6 }}
+  # The alerts expect the job "lockkeeper".
+  jobLabel: app.kubernetes.io/name
   endpoints:
     - port: admin
       scheme: {{ include "lockkeeper.scheme" . | lower }}
+      {{- if .Values.tls.secret }}
+      {{- $secret := required "set tls.metricsSecret to a Secret with a client certificate for Prometheus" .Values.tls.metricsSecret }}
+      tlsConfig:
+        # Prometheus connects to IP addresses, which the certificates do not have.
+        serverName: {{ .Release.Name }}
+        ca: { secret: { name: {{ $secret }}, key: ca.crt } }
+        cert: { secret: { name: {{ $secret }}, key: tls.crt } }
+        keySecret: { name: {{ $secret }}, key: tls.key }
+      {{- end }}
 {{- end }}

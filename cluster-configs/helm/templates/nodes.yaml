@@ -16,6 +16,8 @@ spec:
       labels: {{- include "lockkeeper.labels" . | nindent 8 }}
     spec:
       automountServiceAccountToken: false
+      # They would be variables that begin with LOCKKEEPER_.
+      enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -29,13 +31,26 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {{- include "lockkeeper.labels" . | nindent 18 }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "lockkeeper.labels" . | nindent 14 }}
+      {{- with .Values.podSpec }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
       containers:
         - name: node
           image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [serve{{ if .Values.join }}, --join{{ end }}{{ if .Values.insecure }}, --insecure{{ end }}]
+          args: [serve{{ if .Values.insecure }}, --insecure{{ end }}]
           env:
             - { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
+            # From the ConfigMap, so that setting it replaces no pod.
+            - name: LOCKKEEPER_JOIN
+              valueFrom:
+                configMapKeyRef: { name: {{ .Release.Name }}, key: join, optional: true }
             - name: LOCKKEEPER_NODE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }

@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { isLoopback, parseAddress } from '../../platform/address.js'
 import { listenAddresses, loadNodeConfig, type NodeConfig } from '../../platform/config.js'
 import type { LogLevel } from '../../platform/logger.js'
@@ -47,7 +47,7 @@ export function addServe(program: Command): void {
     .description('Runs one node of a cluster in the foreground.')
     .addOption(configOption())
     .addOption(nodeOption())
-    .option('--join', 'join an existing cluster')
+    .addOption(new Option('--join', 'join an existing cluster').env('LOCKKEEPER_JOIN'))
     .option('--insecure', 'without TLS, although other machines can connect')
     .addOption(logLevelOption('info'))
     .addHelpText('after', HELP)

@@ -11,6 +11,7 @@ import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { print, printError } from '../printing/print.js'
 import { aborted, onEndSignal } from './signals.js'
+import { reportToSystemd } from './systemd.js'
 import { writesToTerminal } from './terminal.js'
 
 /** How long a node that stops because of an error may take to close its files. */
@@ -31,7 +32,7 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<v
   // `startNode` reports it.
   const opened = admin.catch(() => undefined)
   try {
-    await runRepeatedly(stop, config, logger, admin)
+    await runRepeatedly(stop, config, logger, admin, reportToSystemd(logger))
   } finally {
     const server = await opened
     server?.close()
@@ -43,10 +44,11 @@ async function runRepeatedly(
   config: NodeConfig,
   logger: Logger,
   admin: Promise<AdminServer | undefined>,
+  onReady: () => void,
 ): Promise<void> {
   for (;;) {
     try {
-      return await runUntil(stop, config, logger, admin)
+      return await runUntil(stop, config, logger, admin, onReady)
     } catch (error) {
       const server = await admin.catch(() => undefined)
       server?.observe(undefined)
@@ -82,6 +84,7 @@ async function runUntil(
   config: NodeConfig,
   logger: Logger,
   admin: Promise<AdminServer | undefined>,
+  onReady: () => void,
 ): Promise<void> {
   let onFatal!: (error: Error) => void
   const fatal = new Promise<never>((_, reject) => {
@@ -92,6 +95,7 @@ async function runUntil(
   try {
     const node = await Promise.race([starting, fatal])
     print(readyLine(config, node.clientAddress))
+    onReady()
     const stopped = aborted(stop)
     const ends = [stopped, fatal, watchFencedOff(config, node, logger, over.signal).then(() => stopped)]
     if (incarnationOf(node.member) > 0)

@@ -1,0 +1,28 @@
+import { spawn } from 'node:child_process'
+import type { Logger } from '../../platform/logger.js'
+
+/**
+ * Node.js has no datagram sockets for Unix, so `systemd-notify` sends each line. One shell starts it: a node with a large heap
+ * would pause for every process that it starts itself.
+ */
+const SCRIPT = 'while read -r state; do systemd-notify "$state"; done'
+const HEARTBEATS_PER_TIMEOUT = 4
+
+/**
+ * Under a unit with `Type=notify`, reports to the watchdog of systemd for as long as the event loop runs: see sd_notify(3).
+ * Returns the function that reports that the node is ready. Without systemd, nothing happens.
+ */
+export function reportToSystemd(logger: Logger): () => void {
+  const { NOTIFY_SOCKET, WATCHDOG_USEC } = process.env
+  if (NOTIFY_SOCKET === undefined) return () => {}
+  const shell = spawn('/bin/sh', ['-c', SCRIPT], { stdio: ['pipe', 'ignore', 'inherit'] })
+  const onError = (err: Error): void => logger.error({ err }, "systemd can't be notified")
+  shell.on('error', onError).unref()
+  shell.stdin.on('error', onError)
+  const notify = (state: string): void => {
+    if (!shell.stdin.writableNeedDrain) shell.stdin.write(`${state}\n`)
+  }
+  const timeoutMs = Number(WATCHDOG_USEC) / 1_000
+  if (timeoutMs > 0) setInterval(notify, timeoutMs / HEARTBEATS_PER_TIMEOUT, 'WATCHDOG=1').unref()
+  return () => notify('READY=1')
+}
