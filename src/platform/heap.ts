@@ -6,6 +6,19 @@ interface GarbageCollection {
   readonly detail: { readonly kind: number }
 }
 
+/** That of Node.js 20, for which the reserve was measured. */
+const YOUNG_GENERATION_MIB = 48
+
+/**
+ * The limit of V8 includes the young generation, which can't hold lasting state, does not shrink with `--max-old-space-size`, and
+ * is larger in newer versions. A node with a small heap that counted all of it would run out of memory before it refused anything.
+ */
+function heapLimitBytes(): number {
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
+  const oldMib = Number(/.*--max.old.space.size=(\d+)/.exec(flags)?.[1]) || Number.POSITIVE_INFINITY
+  return Math.min(getHeapStatistics().heap_size_limit, (oldMib + YOUNG_GENERATION_MIB) * 1024 * 1024)
+}
+
 /**
  * Estimates how much of the heap is free. The used heap includes garbage, so it says little. The size of the live
  * objects is known only right after a full collection, and these are rare. So the node counts the bytes of its own
@@ -13,7 +26,7 @@ interface GarbageCollection {
  */
 export class Heap {
   /** The largest heap that V8 allows; beyond it, V8 ends the process. Fixed when the process starts. */
-  readonly limitBytes = getHeapStatistics().heap_size_limit
+  readonly limitBytes = heapLimitBytes()
   readonly #observer: PerformanceObserver
   #heldBytes: () => number = () => 0
   /** Live bytes that `heldBytes` does not count. At first, those of an idle node. */

@@ -14,6 +14,7 @@ import {
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { type AdminRequest, ask } from '../admin/operator.js'
 import { secondsFromNow, TestIssuer } from '../platform/jwt/issuer.js'
+import { AS_LOCALHOST } from '../tls/certificates.js'
 import { CallError, OneNode, until } from './one-node.js'
 
 /** An expired token is accepted for ten seconds, because clocks differ: this one for four or five more. */
@@ -170,7 +171,11 @@ describe('the identity of clients with TLS', { timeout: 60_000 }, () => {
     const { session } = await openSession(node.client)
     assert.equal(await renew(node.client, session), 'OK')
     assert.equal(await renew(node.client, session, await issuer.token()), 'SESSION_FOREIGN')
-    const other = new LockkeeperClient(node.address, secure(await addClientCertificate('other', certs)))
+    const other = new LockkeeperClient(
+      node.address,
+      secure(await addClientCertificate('other', certs)),
+      AS_LOCALHOST,
+    )
     assert.equal(await renew(other, session), 'SESSION_FOREIGN')
     assert.equal(await renew(other, session, await issuer.token({ sub: 'admin' })), 'OK')
     other.close()

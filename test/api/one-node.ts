@@ -8,6 +8,7 @@ import { openAdminServer, type RunningNode, startNode } from '../../src/main.js'
 import { DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../src/platform/config.js'
 import { createLogger } from '../../src/platform/logger.js'
 import * as wire from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { AS_LOCALHOST } from '../tls/certificates.js'
 
 /** The requests of the unary calls, by the names of the calls. */
 export interface CallTypes {
@@ -95,6 +96,7 @@ export class OneNode {
     this.#directory = directory
     this.address = node.clientAddress
     this.client = new wire.LockkeeperClient(this.address, tls, {
+      ...AS_LOCALHOST,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.enable_retries': 0,
       'grpc.max_send_message_length': -1,

@@ -10,6 +10,7 @@ import { stringify } from 'yaml'
 import { initCertificates } from '../../src/cli/certificates/certificates.js'
 import { connect } from '../../src/client/index.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
+import { AS_LOCALHOST } from '../tls/certificates.js'
 import { CallError, OneNode, refusalOf, until } from './one-node.js'
 
 type ServiceClient = InstanceType<ServiceClientConstructor>
@@ -71,7 +72,7 @@ describe('a node with TLS, for clients without a certificate', { timeout: 60_000
     const { Health } = (loaded as { grpc: { health: { v1: { Health: ServiceClientConstructor } } } }).grpc
       .health.v1
     const tlsCredentials = credentials.createSsl(await readFile(join(tls, 'ca.crt')))
-    return new Health(node.address, tlsCredentials, { 'grpc.use_local_subchannel_pool': 1 })
+    return new Health(node.address, tlsCredentials, { ...AS_LOCALHOST, 'grpc.use_local_subchannel_pool': 1 })
   }
 
   const check = (client: ServiceClient) =>

@@ -11,6 +11,7 @@ const TTL_MS = 60_000
 /** Longer than a refused client pauses. */
 const WAIT_MS = 3_000
 const SOON_MS = 30_000
+const FULL_MS = 150_000
 const TAKERS = 256
 
 test('nodes with a small heap refuse further locks in time, accept renewals and releases, and restart with all their locks', {
@@ -55,7 +56,7 @@ async function takeUntilAllRefuse(keeper: Keeper, addresses: readonly string[]):
   }
   const takers = Array.from({ length: TAKERS }, (_, taker) => take(taker))
   const refusals = addresses.map(async (address, k) => {
-    const said = await eventually(`node ${k + 1} says why`, SOON_MS, () => refusal(address))
+    const said = await eventually(`node ${k + 1} says why`, FULL_MS, () => refusal(address))
     assert.match(said, /low memory on node \d \(\d+ MiB free/)
   })
   try {

@@ -20,6 +20,7 @@ import { nodeName } from '../../src/tls/certificate-names.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { encodeHello } from '../../src/transport/hello.js'
 import { CHANNEL_OPTIONS, RECOVERY, STREAM } from '../../src/transport/service.js'
+import { AS_LOCALHOST } from '../tls/certificates.js'
 import { assertNothingLost, Load } from './load.js'
 
 const ELSEWHERE = { address: '', configIndex: 0, level: 1, disk: 1, lastIndex: 0, foundingId: 0 }
@@ -83,7 +84,11 @@ async function assertKeyIsBound(cluster: LocalCluster): Promise<void> {
   const thief = await addClientCertificate('thief', join(cluster.directory, 'certs'))
   const [own, other] = [cluster.tls, thief].map((directory) => {
     const { context } = new CredentialFiles(directory).current()
-    return new LockkeeperClient(cluster.clientAddress(1), credentials.createFromSecureContext(context))
+    return new LockkeeperClient(
+      cluster.clientAddress(1),
+      credentials.createFromSecureContext(context),
+      AS_LOCALHOST,
+    )
   }) as [LockkeeperClient, LockkeeperClient]
   const open = promisify(own.openSession.bind(own)) as Call<OpenSessionRequest, OpenSessionResponse>
   const { session } = await open({ ttlMs: 60_000, label: '', key: 0 })

@@ -32,3 +32,6 @@ export class TestCertificates {
     return Authority.create(join(this.root, `authority-${++this.#count}`), 'other')
   }
 }
+
+/** For a stock gRPC client. It would send an IP address as the name of the server, which newer versions of Node.js refuse. */
+export const AS_LOCALHOST = { 'grpc.ssl_target_name_override': 'localhost' }

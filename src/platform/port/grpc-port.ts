@@ -81,6 +81,7 @@ export class GrpcPort {
   readonly #startCall: StartCall
   /** The call that is being passed to gRPC. */
   #starting: Pick<NewCall, 'stream' | 'connection' | 'headers'> | undefined
+  readonly #sessions = new Set<ServerHttp2Session>()
   #listening: readonly TcpServer[] = []
   /** The connection for which HTTP/2 is about to begin a session. */
   #opening: PortConnection | undefined
@@ -185,9 +186,14 @@ export class GrpcPort {
   }
 
   /** Accepts no more connections and calls. Resolves when all open calls have ended; `close` ends them at once. */
-  drain(): Promise<void> {
+  async drain(): Promise<void> {
     this.#stopListening()
-    return new Promise((resolve) => this.#server.tryShutdown(() => resolve()))
+    // Newer versions of Node.js begin to close the sessions themselves, and gRPC then does not wait for them.
+    const closed = [...this.#sessions].map(
+      (session) => new Promise((resolve) => session.once('close', resolve)),
+    )
+    this.#server.tryShutdown(() => {})
+    await Promise.all(closed)
   }
 
   close(): void {
@@ -219,6 +225,8 @@ export class GrpcPort {
   }
 
   #begin(session: ServerHttp2Session): void {
+    this.#sessions.add(session)
+    session.once('close', () => this.#sessions.delete(session))
     const connection = this.#opening!
     setPeerAddress(session, connection.socket)
     connection.session = session
