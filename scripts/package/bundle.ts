@@ -1,4 +1,5 @@
 import { isBuiltin } from 'node:module'
+import { resolve } from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { entryPoints, own } from './manifest.js'
 
@@ -23,8 +24,8 @@ export async function bundle(target: string): Promise<string[]> {
     bundle: true,
     splitting: true,
     metafile: true,
-    external: Object.keys(own.peerDependencies),
     plugins: [
+      externalPeers,
       importedBuiltins,
       constants(/background-renewer-script\.js$/, { RENEWER_SCRIPT: await renewerSource() }),
       constants(/src.platform.version\.js$/, { version: own.version }),
@@ -60,6 +61,16 @@ function constants(filter: RegExp, exports: Record<string, string>): Plugin {
     name: 'constants',
     setup: ({ onLoad }) => onLoad({ filter }, () => ({ contents: JSON.stringify(exports), loader: 'json' })),
   }
+}
+
+/** Peer dependencies are optional, so a library inside that needs one of them gets its own copy. */
+const externalPeers: Plugin = {
+  name: 'external-peers',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^[^.]/ }, ({ path, importer }) => {
+      const isPeer = Object.keys(own.peerDependencies).some((name) => `${path}/`.startsWith(`${name}/`))
+      return isPeer && importer.startsWith(resolve('dist')) ? { external: true } : undefined
+    }),
 }
 
 /** Turns `require('fs')` in libraries into an import. ES modules have no `require`, and bundlers can't follow `createRequire`. */

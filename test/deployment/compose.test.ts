@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { it } from 'node:test'
 import { parse } from 'yaml'
 import { loadCluster } from '../../src/platform/config.js'
-import { spawnSync } from 'node:child_process'
 import { needs } from '../needs.js'
 import { readText } from '../tidy/files.js'
 

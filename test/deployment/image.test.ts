@@ -33,7 +33,14 @@ describe('the container image', { skip: needs('buildah') || needsNamespaces() },
   let config: { User: string; Entrypoint: string[]; Healthcheck: { Test: string[] } }
 
   async function buildah(...args: readonly string[]): Promise<string> {
-    const storage = ['--storage-driver', 'vfs', '--root', `${directory}/images`, '--runroot', `${directory}/run`]
+    const storage = [
+      '--storage-driver',
+      'vfs',
+      '--root',
+      `${directory}/images`,
+      '--runroot',
+      `${directory}/run`,
+    ]
     return (await run(['unshare', '--mount', '--net', 'buildah', ...storage, ...args])).trim()
   }
 
@@ -56,7 +63,13 @@ describe('the container image', { skip: needs('buildah') || needsNamespaces() },
   after(() => rmSync(directory, { recursive: true }))
 
   function start(...command: readonly string[]): Program {
-    const env = ['env', '-i', 'PATH=/usr/local/bin:/usr/bin', 'LOCKKEEPER_CONFIG=/etc/lockkeeper.yaml', 'LOCKKEEPER_NODE=1']
+    const env = [
+      'env',
+      '-i',
+      'PATH=/usr/local/bin:/usr/bin',
+      'LOCKKEEPER_CONFIG=/etc/lockkeeper.yaml',
+      'LOCKKEEPER_NODE=1',
+    ]
     const script = ['sh', '-c', RUN_IN_ROOT, 'sh', root, config.User]
     return new Program('unshare', ['--mount', '--pid', '--kill-child', ...script, ...env, ...command])
   }
@@ -79,8 +92,23 @@ describe('the container image', { skip: needs('buildah') || needsNamespaces() },
     await using node = start(...config.Entrypoint, 'serve')
     await node.line(/is ready/)
     assert.deepEqual(await health(), { code: 0, stdout: 'ok\n', stderr: '' })
-    const lock = ['lock', 'a', '--connect', client!, '--wait', '1m', '--', 'sh', '-c', 'echo $LOCKKEEPER_TOKEN']
-    assert.deepEqual(await start(...config.Entrypoint, ...lock).ended(), { code: 0, stdout: '1\n', stderr: '' })
+    const lock = [
+      'lock',
+      'a',
+      '--connect',
+      client!,
+      '--wait',
+      '1m',
+      '--',
+      'sh',
+      '-c',
+      'echo $LOCKKEEPER_TOKEN',
+    ]
+    assert.deepEqual(await start(...config.Entrypoint, ...lock).ended(), {
+      code: 0,
+      stdout: '1\n',
+      stderr: '',
+    })
     assert.equal((await fetch(`http://${admin}/`)).status, 200)
     assert.match(await run(['cat', `/proc/${node.childPid}/cmdline`]), /--max-old-space-size=768/)
 

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
+import { ServiceMonitor } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1'
 import { StatefulSet } from 'kubernetes-models/apps/v1'
 import { NetworkPolicy } from 'kubernetes-models/networking.k8s.io/v1'
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1'
 import { ConfigMap, Service } from 'kubernetes-models/v1'
 import { parseAllDocuments } from 'yaml'
 import { loadCluster } from '../../src/platform/config.js'
-import { ServiceMonitor } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1'
 import { needs } from '../needs.js'
 import { readText } from '../tidy/files.js'
 
@@ -71,7 +71,10 @@ describe('the manifests for Kubernetes', () => {
   it('need no second rollout after the first start', { skip: NO_HELM }, () => {
     const joined = objectsIn(render('clusterId=orders', 'tls.secret=lockkeeper-tls', 'join=true').stdout)
     const changed = joined.filter((object, index) => !isDeepStrictEqual(object, objects[index]))
-    assert.deepEqual(changed.map(({ kind, data }) => [kind, data?.join]), [['ConfigMap', 'true']])
+    assert.deepEqual(
+      changed.map(({ kind, data }) => [kind, data?.join]),
+      [['ConfigMap', 'true']],
+    )
   })
 
   it('are refused by the chart without a name for the cluster, and without TLS', { skip: NO_HELM }, () => {

@@ -10,7 +10,9 @@ import { run } from './installing.js'
 
 const SYSTEMD = '/lib/systemd/systemd'
 const SOON_MS = 60_000
-const CGROUPS = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified'].find((path) => existsSync(`${path}/cgroup.controllers`))
+const CGROUPS = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified'].find((path) =>
+  existsSync(`${path}/cgroup.controllers`),
+)
 
 /**
  * Starts systemd as PID 1 of a machine that has no units, and a root, a network and a cgroup of its own. Of this machine it sees
@@ -45,7 +47,8 @@ mkdir lockkeeper@.service.d
 printf '[Service]\\nWatchdogSec=15\\nStandardOutput=append:/var/log/node-%%i\\n' >lockkeeper@.service.d/test.conf
 systemctl daemon-reload`
 
-const skip = needs(SYSTEMD, 'nsenter') || needsNamespaces() || (CGROUPS === undefined && 'needs cgroups of version 2')
+const skip =
+  needs(SYSTEMD, 'nsenter') || needsNamespaces() || (CGROUPS === undefined && 'needs cgroups of version 2')
 
 describe('three nodes with TLS under systemd', { skip }, () => {
   let root: string
@@ -54,7 +57,9 @@ describe('three nodes with TLS under systemd', { skip }, () => {
 
   function shell(script: string): Promise<string> {
     const env = { PATH: '/usr/local/bin:/usr/bin', LOCKKEEPER_TLS: '/etc/certs/clients/admin' }
-    return run(['nsenter', '--target', String(machine.childPid), '-m', '-p', '-n', 'sh', '-ec', script], { env })
+    return run(['nsenter', '--target', String(machine.childPid), '-m', '-p', '-n', 'sh', '-ec', script], {
+      env,
+    })
   }
   const property = async (node: number, name: string): Promise<string> =>
     (await shell(`systemctl show --value --property ${name} lockkeeper@${node}`)).trim()
@@ -64,9 +69,13 @@ describe('three nodes with TLS under systemd', { skip }, () => {
     const [, own = ''] = /^0::(.*)/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))!
     cgroup = mkdtempSync(join(CGROUPS!, own, 'lockkeeper-'))
     const unshare = 'unshare --mount --pid --net --uts --ipc --cgroup --kill-child'
-    machine = new Program('sh', ['-ec', `echo $$ >"$0/cgroup.procs"; exec ${unshare} sh -c "$1"`, cgroup, BOOT], {
-      env: { ROOT: root, REPOSITORY: resolve('.'), NODE: process.execPath },
-    })
+    machine = new Program(
+      'sh',
+      ['-ec', `echo $$ >"$0/cgroup.procs"; exec ${unshare} sh -c "$1"`, cgroup, BOOT],
+      {
+        env: { ROOT: root, REPOSITORY: resolve('.'), NODE: process.execPath },
+      },
+    )
     await eventually('systemd runs', SOON_MS, () => {
       assert.equal(machine.stderr, '')
       // Until then, the root is that of this machine.
@@ -107,6 +116,9 @@ describe('three nodes with TLS under systemd', { skip }, () => {
     await shell('systemctl stop lockkeeper@1')
     assert.equal(await property(1, 'Result'), 'success')
     await shell('! systemctl start lockkeeper@4')
-    assert.deepEqual([await property(4, 'ExecMainStatus'), await property(4, 'ActiveState')], ['78', 'failed'])
+    assert.deepEqual(
+      [await property(4, 'ExecMainStatus'), await property(4, 'ActiveState')],
+      ['78', 'failed'],
+    )
   })
 })
