@@ -15,7 +15,10 @@ export const processClock: Clock = {
     const atMs = bootTimeMs() + delayMs
     let timer: NodeJS.Timeout
     const wait = (leftMs: number): void => {
-      timer = leftMs > TIMER_MS_MAX ? setTimeout(check, TIMER_MS_MAX) : setTimeout(action, Math.ceil(leftMs))
+      timer =
+        leftMs > TIMER_MS_MAX
+          ? setTimeout(check, TIMER_MS_MAX)
+          : setTimeout(action, Math.max(0, Math.ceil(leftMs)))
     }
     const check = (): void => {
       const leftMs = atMs - bootTimeMs()

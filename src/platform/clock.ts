@@ -17,7 +17,8 @@ export const systemClock: Clock = {
   nowMs: () => performance.now(),
 
   after(delayMs, action) {
-    const timeout = setTimeout(action, delayMs)
+    // Newer versions of Node.js print a warning for a negative delay.
+    const timeout = setTimeout(action, Math.max(0, delayMs))
     return { cancel: () => clearTimeout(timeout) }
   },
 

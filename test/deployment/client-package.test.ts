@@ -3,7 +3,9 @@ import { describe, it } from 'node:test'
 import { Application, packageSuite } from './package-suite.js'
 
 describe('the package lockkeeper-client', () => {
-  const app = new Application('lockkeeper-client', 'dist/packages/client', (app) => app.run('npm', 'install', '--offline', '--cache=../cache', '--no-audit', `./${app.tarball}`))
+  const app = new Application('lockkeeper-client', 'dist/packages/client', (app) =>
+    app.run('npm', 'install', '--offline', '--cache=../cache', '--no-audit', `./${app.tarball}`),
+  )
 
   it('is smaller than 10 MB, and installs nothing else', async (t) => {
     assert.equal(await app.run('ls', 'node_modules'), 'lockkeeper-client\n')
