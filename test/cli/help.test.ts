@@ -70,7 +70,7 @@ describe('a mistake on the command line', () => {
     ['an empty name', 'lock a --and  -- b', /'--and <name>' .* must not be empty/],
     ['a name that is too long', `show ${'x'.repeat(513)}`, /for argument 'name'.* at most 512 bytes/],
     ['an address without a port', 'locks --connect a:1,b', /"b" is not host:port/],
-    ['a port that is too high', 'dev --port 70000', /must be a whole number from 1 to 65335/],
+    ['a port that is too high', 'dev --port 70000', /must be a whole number from 0 to 65335/],
     ['an address of a new member', 'members add 4 a b:1', /must be host:port, for example 10\.0\.0\.4:7204/],
     ['an unknown member', 'members remove 3#x', /such as 3 or 3#1/],
     ['a missing command to run', 'lock a', /missing required argument 'command'/],

@@ -40,11 +40,6 @@ describe('the examples of the test kit and of NestJS', () => {
     using project = new PageProject(...PAGES)
     const head = "import { test, vi } from 'vitest'; vi.useFakeTimers()"
     const tests = await compile(project, (text) => text.replace(IMPORT, head))
-    // As for a package in node_modules.
-    project.write(
-      'vitest.config.js',
-      'export default { test: { server: { deps: { external: [/dist.src/] } } } }',
-    )
     assert.match(await project.run('vitest', 'run', '--no-cache', TIMEOUT, ...tests), /4 passed/)
   })
 
