@@ -1,36 +1,35 @@
 import { quantile } from '../bench/quantile.js'
 
-/** Prints what `lockkeeper/testing` costs a test. */
+/** Prints what `lockkeeper/testing` costs a test. On a busy machine, the processor time (of all threads) varies less. */
 
 const STARTS = 50
 
-async function timed<T>(action: () => Promise<T>): Promise<[ms: number, result: T]> {
-  const beganMs = performance.now()
+type ElapsedAndProcessorMs = readonly number[]
+
+async function timed<T>(action: () => Promise<T>): Promise<[ElapsedAndProcessorMs, T]> {
+  const [beganMs, usage] = [performance.now(), process.cpuUsage()]
   const result = await action()
-  return [performance.now() - beganMs, result]
+  const { user, system } = process.cpuUsage(usage)
+  return [[performance.now() - beganMs, (user + system) / 1_000], result]
 }
 
-function show(what: string, ms: number): void {
-  console.log(`${what.padEnd(44)}${ms.toFixed(1).padStart(8)} ms`)
+function show(what: string, times: ElapsedAndProcessorMs): void {
+  const [elapsed, processor] = times.map((ms) => ms.toFixed(1).padStart(8))
+  console.log(`${what.padEnd(40)}${elapsed} ms elapsed${processor} ms of processor time`)
 }
 
 const [importMs, { testCluster }] = await timed(() => import('../../src/testing/index.js'))
 show('import, with the client', importMs)
 
-const startsMs: number[] = []
+const starts: ElapsedAndProcessorMs[] = []
 for (let seed = 1; seed <= STARTS; seed++) {
   const [ms, cluster] = await timed(() => testCluster({ seed }))
-  startsMs.push(ms)
+  starts.push(ms)
   await cluster.close()
 }
-show('testCluster(), the first in a process', startsMs[0]!)
-show(
-  `testCluster(), median of ${STARTS}`,
-  quantile(
-    startsMs.sort((a, b) => a - b),
-    0.5,
-  ),
-)
+const sorted = (column: number): number[] => starts.map((ms) => ms[column]!).sort((a, b) => a - b)
+show('testCluster(), the first in a process', starts[0]!)
+show(`testCluster(), median of ${STARTS}`, [quantile(sorted(0), 0.5), quantile(sorted(1), 0.5)])
 
 for (const nodes of [3, 1] as const) {
   await using cluster = await testCluster({ nodes })

@@ -3,6 +3,9 @@ import { backgroundRenewerIn } from '../simulated/background-renewer.js'
 import type { Process } from '../simulated/process.js'
 import type { TestNodes } from './test-nodes.js'
 
+/** A timer of a client up to this length is a pause within a request, and runs by itself. Renewals are at least 33 ms apart. */
+const PAUSE_MS_MAX = 10
+
 /** The simulated machine of one client, and its faults. Beginning or ending a fault twice has no further effect. */
 export class ClientHost {
   readonly ports: Ports
@@ -16,8 +19,15 @@ export class ClientHost {
     this.#nodes = nodes
     this.#process = process
     this.ports = {
-      // The code of a test cannot be stopped. What it does during a freeze sees the last moment before it.
-      clock: { ...process.clock, nowMs: () => this.#frozenAtMs ?? process.clock.nowMs() },
+      clock: {
+        ...process.clock,
+        // The code of a test cannot be stopped. What it does during a freeze sees the last moment before it.
+        nowMs: () => this.#frozenAtMs ?? process.clock.nowMs(),
+        after: (delayMs, action) => {
+          if (delayMs <= PAUSE_MS_MAX) nodes.time.keepRunning(delayMs)
+          return process.clock.after(delayMs, action)
+        },
+      },
       wallMs: nodes.wallMs,
       connector: nodes.clients.connector(process),
       random: nodes.random.fork().next,

@@ -22,9 +22,9 @@ export class VirtualTime {
   #runsUntilMs = 0
   #end: { readonly reason: unknown } | undefined
 
-  /** What is due within this time runs by itself, too. To be called from an event. */
+  /** What is due within this time runs by itself, too. */
   keepRunning(ms: number): void {
-    this.#runsUntilMs = this.world.nowMs + ms
+    this.#runsUntilMs = Math.max(this.#runsUntilMs, this.world.nowMs + ms + STEP_MS_MAX)
   }
 
   pass(ms: number): Promise<void> {

@@ -79,6 +79,12 @@ describe('a test cluster', () => {
     assert.equal((await holder.lock('a')).token, 2)
   })
 
+  itAlways('hands a lock to another client without advance()', async ({ t, other, lock }) => {
+    const adopted = await other.adopt((await lock.export()).reveal())
+    await t.expire(adopted)
+    assert.equal(adopted.state, 'lost')
+  })
+
   it('lets no time pass while the test waits for something real', async () => {
     await using t = await testCluster()
     const keeper = await t.connect({ ttlMs: 100 })
