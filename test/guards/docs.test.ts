@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { Served } from '../client/served.js'
-import { Program } from '../cluster/program.js'
+import { PageProject } from '../page-project.js'
 import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS, NO_S3 } from './database-server.js'
 import { SQL_LIBRARIES } from './sql-libraries.js'
 
@@ -64,7 +62,7 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
       import { integer, pgTable } from 'drizzle-orm/pg-core'
       import Knex from 'knex'
       import { DataSource, EntitySchema } from 'typeorm'
-      import { prismaClient } from '../prisma-client.js'
+      import { prismaClient } from '../test/guards/prisma-client.js'
       const url = process.env.DATABASE_URL
       const [knex, db, prisma] = [Knex({ client: 'pg', connection: url }), drizzle(url), prismaClient(url)]
       const accounts = pgTable('accounts', { id: integer(), balance: integer() })
@@ -104,7 +102,7 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
   gRPC: {
     code: `
       import { promisify } from 'node:util'
-      import { BANK, callBank } from '../accounts.js'
+      import { BANK, callBank } from '../test/guards/accounts.js'
       import { guard } from './payments.mjs'
       ${block('fencingInterceptor')}
       server.addService(BANK, { access: (call, reply) => reply(null, {}) })
@@ -163,26 +161,25 @@ it('every block of code in docs/fencing.md is part of a test', () => assert.deep
 describe('docs/fencing.md', { skip: NO_POSTGRES }, () => {
   const served = new Served()
   let postgres: DatabaseServer
-  let directory: string
+  let project: PageProject
   before(async () => {
-    // Within the package, so that programs can import it by its name.
-    directory = mkdtempSync(fileURLToPath(new URL('./docs-', import.meta.url)))
+    project = new PageProject()
     postgres = await DatabaseServer.postgres()
   })
   beforeEach(async () => {
     await using database = await SQL_LIBRARIES.pg(postgres.url)
     await database.run(`drop table if exists accounts, lockkeeper_fences; ${ACCOUNTS}`)
-    writeFileSync(join(directory, 'payments.mjs'), PAYMENTS)
+    project.write('payments.mjs', PAYMENTS)
   })
   after(async () => {
     await postgres?.[Symbol.asyncDispose]()
-    rmSync(directory, { recursive: true, force: true })
+    project[Symbol.dispose]()
   })
 
   async function run(code: string, server?: DatabaseServer): Promise<string> {
-    writeFileSync(join(directory, 'main.mjs'), code)
+    project.write('main.mjs', code)
     const env = { DATABASE_URL: postgres.url, LOCKKEEPER_ADDRESSES: served.address, SERVER_URL: server?.url }
-    await using program = new Program(process.execPath, ['main.mjs'], { env, cwd: directory })
+    await using program = project.start([process.execPath, 'main.mjs'], env)
     const ended = await program.ended(120_000)
     assert.equal(ended.code, 0, ended.stderr)
     return ended.stdout
@@ -191,7 +188,7 @@ describe('docs/fencing.md', { skip: NO_POSTGRES }, () => {
   it('makes a payment job safe, with a proof that fails without the guard', async () => {
     assert.match(await run(JOB), /990/)
     assert.equal(await run(PROOF), 'fenced\n')
-    writeFileSync(join(directory, 'payments.mjs'), PAYMENTS.replaceAll('tx.query', 'pool.query'))
+    project.write('payments.mjs', PAYMENTS.replaceAll('tx.query', 'pool.query'))
     await assert.rejects(run(PROOF), /NotFencedError/)
   })
 

@@ -34,6 +34,11 @@ describe('a guard for Redis', { skip: NO_REDIS, timeout: 120_000 }, () => {
     assert.equal(await guard.call(claim(1, ['a']), 'decr', 'left'), 4)
   })
 
+  it('passes binary values on unchanged', async () => {
+    await guard.call(claim(1, ['bytes']), 'set', 'bytes', Buffer.of(255) as never)
+    assert.equal(await client.strLen('bytes'), 1)
+  })
+
   it('runs a script with only its own keys and arguments, and reports its errors', async () => {
     const held = claim(2, ['x', 'y'])
     assert.deepEqual(await guard.script(held, 'return {KEYS, ARGV} -- both', ['k'], ['v', 1]), [

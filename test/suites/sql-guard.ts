@@ -100,8 +100,10 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
   })
 
   it('rolls back if the work throws, and reports that error', async () => {
-    const error = new Error('declined')
+    const error = Object.assign(new Error('declined'), { code: 5 })
+    let runs = 0
     const failing = guard.transaction(claim(1), async (run) => {
+      assert.equal(++runs, 1)
       await run('update accounts set balance = 0')
       throw error
     })

@@ -52,7 +52,10 @@ export class RedisGuard implements FenceStore {
   ): Promise<unknown> {
     const fences = fencesOf(claim)
     const allKeys = [...keys, ...fences.map((fence) => PREFIX + fence)]
-    const values = [allKeys.length, ...allKeys, ...args, fences.length, claim.token].map(String)
+    // Only numbers are converted: String() would corrupt a Buffer.
+    const values = [allKeys.length, ...allKeys, ...args, fences.length, claim.token].map((value) =>
+      typeof value === 'number' ? String(value) : value,
+    )
     const [stale, result = null] = (await this.#send(['eval', guarded(script), ...values])) as unknown[]
     // Some clients return numbers as strings.
     if (Number(stale) !== 0) throw new StaleTokenError(fences[Number(stale) - 1]!, claim.token)

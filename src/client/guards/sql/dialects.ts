@@ -72,12 +72,12 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     // There is one writer at a time, and a transaction that has read an older state can't write.
     lockRows: '',
     limitIdle: (_run, _idleMs, work) => work(),
-    // node:sqlite has numbers for SQLITE_BUSY and SQLITE_BUSY_SNAPSHOT.
-    conflict: /^(SQLITE_BUSY.*|5|517)$/,
+    // node:sqlite has the text of SQLITE_BUSY instead of its name.
+    conflict: /^(SQLITE_BUSY.*|database is locked)$/,
   },
 }
 
-const CODE_FIELDS = ['code', 'errno', 'errcode', 'originalCode']
+const CODE_FIELDS = ['code', 'errno', 'errstr', 'originalCode']
 const CAUSE_FIELDS = ['cause', 'meta', 'driverAdapterError']
 
 /** The codes of an error and of its causes: ORMs wrap the error of the database. */
