@@ -54,6 +54,12 @@ describe('once()', () => {
     )
   })
 
+  it('takes a result of a recursive type', async () => {
+    type Tree = string | Tree[] | { [key: string]: Tree }
+    const tree: Tree = await ann.once('tree', (): Tree => [{ a: 'b' }], MINUTE)
+    assert.deepEqual(tree, [{ a: 'b' }])
+  })
+
   it('stores undefined and null as results', async () => {
     assert.equal(await ann.once('void', () => undefined, MINUTE), undefined)
     assert.equal(await bob.once('void', () => assert.fail('done before'), MINUTE), undefined)

@@ -13,7 +13,7 @@ export type Jsonified<T> = unknown extends T
         : T extends ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
           ? Record<string, never>
           : T extends readonly unknown[]
-            ? { [K in keyof T]: JsonifiedElement<T[K]> }
+            ? JsonifiedArray<T>
             : T extends object
               ? {
                   [K in keyof T as [T[K]] extends [NotJson]
@@ -23,5 +23,10 @@ export type Jsonified<T> = unknown extends T
                     : K]: Jsonified<T[K]>
                 }
               : Exclude<T, bigint>
+
+/** Only tuples are mapped: the compiler expands a mapped array at once, which never ends for a recursive type. */
+type JsonifiedArray<T extends readonly unknown[]> = number extends T['length']
+  ? JsonifiedElement<T[number]>[]
+  : { [K in keyof T]: JsonifiedElement<T[K]> }
 
 type JsonifiedElement<T> = T extends NotJson ? null : Jsonified<T>
