@@ -7,7 +7,7 @@ const members = [1, 2, 3].map((id) => ({ id, clientAddress: `n:${id}`, peerAddre
 function attemptsAfter(reached: string, count: number): string[] {
   const route = new Route(['proxy:1'])
   route.onReached(reached)
-  route.learn({ leaderId: 1, members })
+  route.learn({ leaderId: 1, members }, reached)
   return Array.from({ length: count }, () => {
     const address = route.next(reached)
     route.trying(address)

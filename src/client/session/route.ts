@@ -17,7 +17,7 @@ export class Route {
   /** The leader has failed since it was named. */
   #leaderFailed = false
   readonly #tried = new Map<string, Tried>()
-  /** The address that has replied last. */
+  /** The address from which the topology came; '' if it is not known. */
   #via = ''
   #isProxyNext = true
 
@@ -26,7 +26,7 @@ export class Route {
   }
 
   /** A node has sent its view of the cluster, from the address `via`. */
-  learn(topology: Topology, via = this.#via): void {
+  learn(topology: Topology, via = ''): void {
     this.#via = via
     if (topology.leaderId !== this.#topology.leaderId) this.#leaderFailed = false
     this.#topology = topology
@@ -69,7 +69,6 @@ export class Route {
 
   onReached(address: string): void {
     if (address === this.leaderAddress) this.#leaderFailed = false
-    this.#via = address
     this.#isProxyNext = true
     this.#tried.clear()
   }

@@ -222,7 +222,7 @@ export class SessionStream {
 
   /** Moves to the leader; and leaves a node that knows none for too long, for it may be cut off from its cluster. */
   #learn(topology: Topology): void {
-    this.#route.learn(topology)
+    this.#route.learn(topology, this.address)
     this.#move?.cancel()
     const { leaderId } = topology
     if (leaderId === 0 || leaderId === this.#attached?.nodeId) this.#triedLeader = 0
