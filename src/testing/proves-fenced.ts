@@ -19,7 +19,7 @@ export interface GuardedResource {
 }
 
 /**
- * Checks that a late write is refused. It freezes a holder until its session has expired, lets the next holder do the work, and then lets the
+ * Checks that a late write is refused. It freezes a holder until its session has expired, lets two later holders do the work, and then lets the
  * first one continue, unaware of its loss. It does so before the work, and again at each freeze point. Tokens begin at 1, so the resource must
  * not remember those of another test.
  *
@@ -87,10 +87,12 @@ class FencingTrial {
     )
   }
 
-  /** Resolves with the resource as the next holder leaves it. */
+  /** Resolves with the resource as the next holders leave it. */
   async #takeOver(lock: Lock): Promise<unknown> {
     this.cluster.freeze(lock)
     await this.cluster.expire(lock)
+    // Twice: a late holder that has read the same state as the next one also writes the same value, which would look like no write.
+    await this.writeInTime()
     await this.writeInTime()
     return await this.#read()
   }

@@ -29,7 +29,7 @@ describe('provesFenced', () => {
     })
     await assert.rejects(
       proof,
-      /frozen before its work changed the resource from \[ 1, 3 \] to \[ 1, 3, 2 \]/,
+      /frozen before its work changed the resource from \[ 1, 3, 4 \] to \[ 1, 3, 4, 2 \]/,
     )
   })
 
@@ -42,6 +42,18 @@ describe('provesFenced', () => {
     await assert.rejects(proof, /NotFencedError.*at freeze point 1/)
   })
 
+  it('rejects a lost update, which writes the same value as the next holder', async () => {
+    const account = { balance: 100, fence: 0 }
+    const withdraw: FencedWork = async ({ token }, freezePoint) => {
+      if (token < account.fence) return
+      account.fence = token
+      const { balance } = account
+      await freezePoint()
+      account.balance = balance - 10
+    }
+    await assert.rejects(provesFenced(withdraw, { read: () => account }), NotFencedError)
+  })
+
   it('rejects work that throws after its late write', async () => {
     const proof = prove((tokens, { token }) => {
       tokens.push(token)
@@ -51,7 +63,7 @@ describe('provesFenced', () => {
   })
 
   it('rejects work whose late write could not be seen', async () => {
-    for (const room of [0, 1, 2])
+    for (const room of [0, 1, 2, 3])
       await assert.rejects(
         prove((tokens) => tokens.length < room && tokens.push(0)),
         /could not be seen/,
