@@ -116,6 +116,18 @@ for (const [framework, serve] of Object.entries(WEB_SERVERS))
       assert.equal(await summary(post(server.url, KEY)), '201 €1')
     })
 
+    it('does not run the handler again if it never replies to a client that has given up', async () => {
+      const pause = new PausePoint()
+      using silent = await start({ abandonMs: 1 }, pause)
+      using other = await start()
+      const aborter = new AbortController()
+      post(silent.url, KEY, {}, aborter.signal).catch(() => undefined)
+      await pause.reached
+      aborter.abort()
+      assert.match(await summary(post(other.url, KEY)), /^410 .*outcome is unknown/)
+      assert.equal(runs, 1)
+    })
+
     it('reports a response that it could not store, and runs no handler without the cluster', async () => {
       const pause = new PausePoint()
       const errors: unknown[] = []

@@ -33,8 +33,9 @@ const NOTHING_TO_STORE = Symbol()
  * same response, with `Idempotent-Replayed: true`. Errors are replayed too, except 429 and 503. Requests without a key, and GET, HEAD and
  * OPTIONS, pass through. It must come after the body parser, because it compares `request.body`.
  *
- * Replies 400 to a malformed key, 409 after `waitMs`, 410 if the response was too large to store (about 11 KiB), 415 if the body was not
- * parsed, and 422 if the key was used with another method, URL or body. Errors of the cluster go to `next`.
+ * Replies 400 to a malformed key, 409 after `waitMs`, 410 if the response was too large to store (about 11 KiB) or was not complete
+ * after `abandonMs`, 415 if the body was not parsed, and 422 if the key was used with another method, URL or body.
+ * Errors of the cluster go to `next`.
  */
 export function idempotencyMiddleware<Request extends MiddlewareRequest>(
   keeper: Pick<Keeper, 'once'>,
@@ -69,7 +70,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       // What a handler throws must surface as it would without this middleware.
       queueMicrotask(next)
       const recorded = await recording
-      if (recorded === undefined || RETRY_STATUSES.includes(recorded.status)) throw NOTHING_TO_STORE
+      if (RETRY_STATUSES.some((status) => status === recorded.status)) throw NOTHING_TO_STORE
       return recorded
     }
     const signal = closeSignal(response)

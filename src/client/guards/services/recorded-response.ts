@@ -2,7 +2,8 @@ import type { ServerResponse } from 'node:http'
 import { beforeCall, handlerRunOf, type ResponseHeaders, sendProblem, setHeaders } from './middleware.js'
 
 export interface RecordedResponse {
-  readonly status: number
+  /** Missing if the handler did not complete the response. It may have done its work all the same. */
+  readonly status?: number
   /** The body is in base64. Missing if it is too large to be stored. */
   readonly content?: { readonly headers: ResponseHeaders; readonly body: string }
 }
@@ -19,11 +20,8 @@ const NOT_REPLAYED = new Set([
   'transfer-encoding',
 ])
 
-/** Resolves with what is written to the response from now on, also if its client is gone; with undefined if it is abandoned. */
-export async function record(
-  response: ServerResponse,
-  abandonMs: number,
-): Promise<RecordedResponse | undefined> {
+/** Resolves with what is written to the response from now on, also if its client is gone. */
+export async function record(response: ServerResponse, abandonMs: number): Promise<RecordedResponse> {
   const earlier = response.getHeaders()
   const chunks: Buffer[] = []
   let bytes = 0
@@ -49,7 +47,7 @@ export async function record(
     isComplete = true
   })
   await handlerRunOf(response, abandonMs).ended
-  if (!isComplete) return undefined
+  if (!isComplete) return {}
   const added = Object.entries(head!).filter(
     ([name, value]) => !NOT_REPLAYED.has(name) && value !== earlier[name],
   )
@@ -61,6 +59,12 @@ export async function record(
 export function replay(response: ServerResponse, { status, content }: RecordedResponse): void {
   if (response.headersSent) return
   response.setHeader('idempotent-replayed', 'true')
+  if (status === undefined)
+    return sendProblem(
+      response,
+      410,
+      'this request was started, but its outcome is unknown; check whether it took effect before you use a new key',
+    )
   if (content === undefined)
     return sendProblem(
       response,
