@@ -151,26 +151,31 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
   // SQLite has neither row locks nor a server.
   if (isSqlite) return
 
-  it('repeats a transaction after a deadlock', async () => {
+  it('repeats a transaction after a deadlock, and commits no statement that was queued behind it', async () => {
+    // pg deprecates queued statements. For Knex and Prisma, see docs/fencing.md.
+    const mayQueue = url().startsWith('mysql') && !['Knex', 'Prisma'].includes(name)
     const pauses = [new PausePoint(), new PausePoint()]
+    let id = 2
     const all = pauses.map(({ wait }, k) =>
       guard.transaction(claim(1), async (run) => {
         await run(`update accounts set balance = balance - 1 where id = ${1 + k}`)
         await wait()
-        await run(`update accounts set balance = balance - 1 where id = ${2 - k}`)
+        const crossing = run(`update accounts set balance = balance - 1 where id = ${2 - k}`)
+        if (!mayQueue) await crossing
+        await Promise.all([crossing, run(`insert into accounts values (${++id}, 0)`)])
       }),
     )
     await Promise.all(pauses.map(({ reached }) => reached))
     for (const { resume } of pauses) resume()
     await Promise.all(all)
-    assert.deepEqual(await balances(), [98, 98])
+    assert.deepEqual(await balances(), [98, 98, 0, 0])
   })
 
-  it('leaves no timeout on the connections of the pool', async () => {
+  it('leaves no setting on the connections of the pool', async () => {
     await sqlWithdraw(guard)(claim(2), 1)
     await assert.rejects(guard.raise(claim(1)))
     const sql = url().startsWith('mysql')
-      ? 'select @@wait_timeout = @@global.wait_timeout as same'
+      ? 'select @@wait_timeout = @@global.wait_timeout and @@autocommit as same'
       : "select current_setting('idle_in_transaction_session_timeout') = '0' as same"
     for (const [row] of await Promise.all(Array.from({ length: 10 }, () => library.run(sql))))
       assert.equal(Number(row!.same), 1)

@@ -3,6 +3,14 @@ import { FENCE_BYTES_MAX } from '../fence.js'
 /** `mysql` includes MariaDB. */
 export type DialectName = 'postgres' | 'mysql' | 'sqlite'
 
+interface OpenTransaction {
+  run(sql: string): PromiseLike<unknown>
+  /** The server ends the transaction if it is idle for this long. */
+  readonly idleMs: number
+  /** See `SqlDriver`. */
+  readonly keepsConnection: boolean
+}
+
 /** What differs between databases. */
 export interface Dialect {
   /** The statements that create the table. */
@@ -13,8 +21,8 @@ export interface Dialect {
   keepGreater(token: number): string
   /** Follows a select: the rows are the newest, and nobody can change them until the transaction ends. */
   readonly lockRows: string
-  /** Runs `work`, which is the whole of an open transaction. The server ends the transaction if it is idle for this long. */
-  limitIdle<T>(run: (sql: string) => PromiseLike<unknown>, idleMs: number, work: () => Promise<T>): Promise<T>
+  /** Runs `work`, which is the whole of an open transaction, with the settings that a guard needs. */
+  withSettings<T>(transaction: OpenTransaction, work: () => Promise<T>): Promise<T>
   /** The codes of errors after which a transaction can be repeated. */
   readonly conflict: RegExp
 }
@@ -32,7 +40,7 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     text: (hex) => `convert_from(decode('${hex}', 'hex'), 'UTF8')`,
     keepGreater: onConflict,
     lockRows: 'for share',
-    async limitIdle(run, idleMs, work) {
+    async withSettings({ run, idleMs }, work) {
       await run(`set local idle_in_transaction_session_timeout = ${idleMs}`)
       return await work()
     },
@@ -45,10 +53,17 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     text: (hex) => `x'${hex}'`,
     keepGreater: (token) => `on duplicate key update token = greatest(token, ${token})`,
     lockRows: 'lock in share mode',
-    // The timeout belongs to the connection. It must last until the transaction ends, and be restored before the library returns the
+    // The settings belong to the connection. They must last until the transaction ends, and be restored before the library returns the
     // connection to its pool. So the transaction ends here, and the library's own commit has no effect.
-    async limitIdle(run, idleMs, work) {
-      await run(`set @lockkeeper_timeout = @@wait_timeout, wait_timeout = ${Math.ceil(idleMs / 1000)}`)
+    async withSettings({ run, idleMs, keepsConnection }, work) {
+      const settings = Object.entries({
+        wait_timeout: Math.ceil(idleMs / 1000),
+        // A deadlock ends the transaction, and autocommit would commit the statements queued behind it, unchecked. But a connection that
+        // returned to its pool without autocommit would lose the writes of its next user.
+        ...(keepsConnection && { autocommit: 0 }),
+      })
+      const changes = settings.map(([name, value]) => `@lockkeeper_${name} = @@${name}, ${name} = ${value}`)
+      await run(`set ${changes.join()}`)
       // These fail if the connection is no longer ours, which must not hide the outcome.
       const cleanUp = (sql: string) => run(sql).then(undefined, () => undefined)
       try {
@@ -59,7 +74,7 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
         await cleanUp('rollback')
         throw error
       } finally {
-        await cleanUp('set wait_timeout = @lockkeeper_timeout')
+        await cleanUp(`set ${settings.map(([name]) => `${name} = @lockkeeper_${name}`).join()}`)
       }
     },
     // ER_LOCK_DEADLOCK, ER_CHECKREAD, and Prisma's code
@@ -71,7 +86,7 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     keepGreater: onConflict,
     // There is one writer at a time, and a transaction that has read an older state can't write.
     lockRows: '',
-    limitIdle: (_run, _idleMs, work) => work(),
+    withSettings: (_transaction, work) => work(),
     // node:sqlite has the text of SQLITE_BUSY instead of its name.
     conflict: /^(SQLITE_BUSY.*|database is locked)$/,
   },

@@ -76,6 +76,7 @@ export function mysqlGuard<Connection extends MysqlConnection>(
   return new SqlGuard<Connection>(
     {
       dialect: 'mysql',
+      keepsConnection: true,
       query: async (connection, sql) => (await connection.query(sql))[0],
       async transaction(work, isolation) {
         const connection = await pool.getConnection()

@@ -52,6 +52,7 @@ export function drizzleGuard<Transaction extends { execute(sql: string): Promise
     )
   if ('totalCount' in pool) pool.off?.('acquire', tolerateDisconnect).on('acquire', tolerateDisconnect)
   return ormGuard(options, {
+    keepsConnection: true,
     transaction: (work, isolationLevel) => database.transaction(work, isolationLevel && { isolationLevel }),
     query: async (transaction, sql) => rowsOf(await transaction.execute(sql), options),
   })
@@ -78,6 +79,7 @@ export function typeormGuard<Manager extends { query(sql: string): Promise<unkno
   options: OrmGuardOptions,
 ): SqlGuard<Manager> {
   return ormGuard(options, {
+    keepsConnection: true,
     transaction: (work, isolation) =>
       isolation === undefined
         ? source.transaction(work)

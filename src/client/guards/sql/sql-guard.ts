@@ -21,6 +21,11 @@ export interface SqlGuardOptions {
 /** What a guard needs from a database library. */
 export interface SqlDriver<Transaction> {
   readonly dialect: DialectName
+  /**
+   * True if the connection never returns to its pool before `work` has ended, not even after a timeout or a rollback. With MySQL, the guard
+   * then turns autocommit off meanwhile.
+   */
+  readonly keepsConnection?: boolean
   /** Commits if `work` resolves, and rolls back if it rejects. */
   transaction(
     work: (transaction: Transaction) => Promise<unknown>,
@@ -144,10 +149,11 @@ export class SqlGuard<Transaction> implements FenceStore {
   }
 
   async #inTransaction<T>(work: (transaction: Transaction) => Promise<T>): Promise<T> {
+    const settings = { idleMs: this.#idleMsMax, keepsConnection: this.#driver.keepsConnection ?? false }
     let outcome!: Promise<T>
     await this.#driver.transaction((transaction) => {
       const run = (sql: string) => this.#driver.query(transaction, sql)
-      outcome = this.#dialect.limitIdle(run, this.#idleMsMax, () => work(transaction))
+      outcome = this.#dialect.withSettings({ run, ...settings }, () => work(transaction))
       return outcome
     }, this.#isolation)
     // Not the result of the library: Knex resolves if `work` has rolled back.
