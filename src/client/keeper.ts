@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events'
 import type { SessionState } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import { KeeperClosedError, type LockkeeperError } from './errors.js'
+import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.js'
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
-import type { ConnectSettings } from './options.js'
+import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { type AcquireOutcome, acquire, heldOf } from './primitives/acquire.js'
 import { Barrier } from './primitives/barrier.js'
@@ -188,8 +188,11 @@ export class Keeper implements AsyncDisposable {
     optionsOrWork: WaitingLockOptions | ((lock: Lock) => T | Promise<T>),
     maybeWork?: (lock: Lock) => T | Promise<T>,
   ): Promise<T> {
+    if (typeof optionsOrWork === 'function' && maybeWork !== undefined)
+      throw new RefusedError('INVALID', 'the options are after the work; call withLock(names, options, work)')
     const [options, work] =
       typeof optionsOrWork === 'function' ? [{}, optionsOrWork] : [optionsOrWork, maybeWork!]
+    assertFunction('work', work, 'async (lock) => …')
     return await runAndRelease(await waitForLock(this.#context, names, options), work)
   }
 

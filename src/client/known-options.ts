@@ -14,7 +14,7 @@ export function assertKnown<Options extends object>(
 ): void {
   if (typeof options !== 'object' || options === null)
     throw invalid(
-      `the options must be an object, not ${options === null ? null : `a ${typeof options}`}`,
+      `the options must be an object, not ${options === null || options === undefined ? options : `a ${typeof options}`}`,
       known,
     )
   for (const key in options) if (known[key] !== true) throw invalid(`unknown option '${key}'`, known)

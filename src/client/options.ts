@@ -105,6 +105,8 @@ const HOST_PORT = /^[^\s/]+:\d{1,5}$/
 /** `host:port` or `srv:_service._tcp.domain` each, in a list or separated by commas. @throws RefusedError `INVALID` if there is none */
 export function toAddresses(addresses: string | readonly string[]): string[] {
   const parts = typeof addresses === 'string' ? addresses.split(',') : addresses
+  if (!Array.isArray(parts) || parts.some((part) => typeof part !== 'string'))
+    throw new RefusedError('INVALID', `the addresses are ${addresses}; give text such as '10.0.0.4:7101'`)
   const trimmed = parts.map((address) => address.trim()).filter((address) => address !== '')
   const wrong = trimmed.find((address) => !HOST_PORT.test(address) && srvNameOf(address) === undefined)
   if (wrong !== undefined)

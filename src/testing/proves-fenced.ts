@@ -104,6 +104,14 @@ class FencingTrial {
 
   /** A copy: a resource in memory changes in place. */
   async #read(): Promise<unknown> {
-    return structuredClone(await this.guarded.read())
+    const value = await this.guarded.read()
+    try {
+      return structuredClone(value)
+    } catch (cause) {
+      throw new TestClusterError(
+        "the result of read() can't be copied; return plain data, such as the rows of a query",
+        { cause },
+      )
+    }
   }
 }

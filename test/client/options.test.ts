@@ -46,5 +46,15 @@ describe('options from plain JavaScript', () => {
   it('are refused if withLock would have to ignore them', async () => {
     const keeper = await served.connect()
     await assert.rejects(keeper.withLock('x', { ifAvailable: true } as never, never), /use tryLock/)
+    await assert.rejects(keeper.withLock('x', never as never, { waitMs: 1 } as never), /after the work/)
+  })
+
+  it('are refused if the addresses, the names or the work have the wrong type', async () => {
+    const keeper = await served.connect()
+    for (const wrong of [undefined, null, 42, {}, [42]] as never[]) {
+      await assert.rejects(connect(wrong), { code: 'INVALID' })
+      await assert.rejects(keeper.lock(wrong), { code: 'INVALID' })
+      await assert.rejects(keeper.withLock('x', {}, wrong), { code: 'INVALID' })
+    }
   })
 })

@@ -70,6 +70,13 @@ describe('provesFenced', () => {
       )
   })
 
+  it('asks for plain data if the resource cannot be copied', async () => {
+    await assert.rejects(
+      provesFenced(() => 0, { read: () => ({ rows: [], parse: Number }) }),
+      /return plain data/,
+    )
+  })
+
   it('rejects with the error of a rightful holder', async () => {
     await assert.rejects(
       prove((tokens, { token }) => (token === 3 ? assert.fail('a typo') : tokens.push(token))),

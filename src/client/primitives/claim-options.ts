@@ -47,6 +47,11 @@ export type ClaimKind = Partial<
   >
 >
 
+/** Anything else from plain JavaScript, such as a numeric id, is checked as one name. */
+function isList(names: string | readonly string[]): names is readonly string[] {
+  return typeof names === 'object' && names !== null && Symbol.iterator in names
+}
+
 /** Without the numbers, which the session gives it. @throws RefusedError `INVALID` or `LIMIT` for what could not be sent */
 export function toAcquireRequest(
   names: string | readonly string[],
@@ -58,7 +63,7 @@ export function toAcquireRequest(
     session: undefined,
     slot: 0,
     seq: 0,
-    names: typeof names === 'string' ? [names] : [...names],
+    names: isList(names) ? [...names] : [names],
     mode: kind.mode ?? ClaimMode.EXCLUSIVE,
     waitMs: waitMs === undefined || ifAvailable ? 0 : toWholeMs('waitMs', waitMs),
     ifAvailable: ifAvailable || waitMs === 0,
