@@ -31,7 +31,7 @@ export const PIECE_BYTES = 128
 /** Approximate memory for a complete message until the service reads it, in addition to its bytes. */
 export const MESSAGE_BYTES = 512
 /**
- * Approximate memory of a call in gRPC and HTTP/2. It counts as received data until the first message is complete: a client
+ * Approximate memory of a call in gRPC and HTTP/2. It counts as received data until its first request is complete: a client
  * can start a call with 20 bytes, without a credential or a session.
  */
 export const CALL_BYTES = 24 * 1024

@@ -76,7 +76,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   #messages = 0
   /** Since when the rest of a message or of the request is awaited; undefined if none is. */
   #awaitedSinceMs: number | undefined
-  /** 0 once the first message has been delivered. */
+  /** 0 once the request, or the first message of a stream, is complete. */
   #silentCallBytes = CALL_BYTES
   #untakenBytes = 0
   #hasSentMetadata = false
@@ -130,6 +130,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
         listener.onReceiveMessage(message)
       },
       onReceiveHalfClose: () => {
+        this.#endSilence()
         this.#awaitedSinceMs = undefined
         // One read of the socket may end hundreds of calls, and the service handles the request or ends the stream.
         this.#meter.schedule(this.#connection, this.#stream, () => this.#deliverEnd(listener))
@@ -196,7 +197,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   onClosed(): void {
     this.#keepPart(0)
     const messageBytes = this.#messages * MESSAGE_BYTES
-    this.#meter.countReceived(this.#connection, -this.#headers.bytes - messageBytes - this.#silentCallBytes)
+    this.#meter.countReceived(this.#connection, -this.#headers.bytes - messageBytes)
+    this.#endSilence()
     this.#countReply(-this.#untakenBytes)
     this.#deadline?.cancel()
     this.#isClosed = true
@@ -255,11 +257,16 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#nextMessageBytesMax = this.#messageBytesMax
     const isBytes = message instanceof Uint8Array
     this.#messages--
-    this.#meter.countReceived(this.#connection, -MESSAGE_BYTES - this.#silentCallBytes)
-    this.#silentCallBytes = 0
+    this.#meter.countReceived(this.#connection, -MESSAGE_BYTES)
     if (!this.#isStreaming) return
+    this.#endSilence()
     this.#keepPart(isBytes ? Math.max(0, this.#partBytes - message.length - MESSAGE_HEAD_BYTES) : 0)
     this.#awaitedSinceMs = undefined
+  }
+
+  #endSilence(): void {
+    this.#meter.countReceived(this.#connection, -this.#silentCallBytes)
+    this.#silentCallBytes = 0
   }
 
   /** Of the data that has arrived, `partBytes` are left: the beginning of the next message, in one piece. */

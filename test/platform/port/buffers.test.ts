@@ -16,11 +16,20 @@ describe('calls without a request', TIMEOUT, () => {
   it('count as buffered data, unlike calls that wait for their reply', async () => {
     const port = await portWith({ bufferedBytesMax: 500_000, callsMax: 1_000 })
     const [silent, waiting] = [await port.client(), await port.client()]
-    for (let k = 0; k < 40; k++) waiting.call('Wait').send(Buffer.from('1')).end()
-    await until(() => port.figures.calls === 40)
+    // One by one, because each counts until its end has arrived.
+    for (let k = 1; k <= 40; k++) {
+      waiting.call('Wait').send(Buffer.from('1')).end()
+      await until(() => port.figures.calls === k)
+    }
     for (let k = 0; k < 40; k++) silent.call('Listen')
     await silent.closed
     await isServed(waiting)
+  })
+
+  it('include those that have sent their only message, and do not end', async () => {
+    const client = await (await portWith({ bufferedBytesMax: 500_000, callsMax: 1_000 })).client()
+    for (let k = 0; k < 40; k++) client.call('Wait').send(Buffer.from('1'))
+    await client.closed
   })
 })
 
