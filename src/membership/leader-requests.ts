@@ -26,10 +26,11 @@ const PENDING_MAX = 64
 /** Then the request or its reply is considered lost. */
 const REPLY_MS = 10_000
 
+/** Not `BUSY`: any client can fill these places with lists, and operators and rejoining nodes must still reach the leader. */
 const TOO_MANY: MemberReply = {
   kind: 'refused',
-  code: 'BUSY',
-  message: `${PENDING_MAX} requests about the members are in progress; retry in a moment`,
+  code: 'NOT_LEADER',
+  message: `${PENDING_MAX} requests about the members are being forwarded; ask the leader directly`,
 }
 
 type Success = Exclude<MemberReply, { kind: 'refused' }>

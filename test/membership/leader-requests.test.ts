@@ -25,7 +25,7 @@ test('forwarded requests whose replies are lost are limited in number and in tim
   cluster.copies = ({ kind }) => (kind === 'member_reply' ? 0 : 1)
   const list = () => requests.ask({ op: 'list' }, 'listed')
   const lost = Array.from({ length: 64 }, () => assert.rejects(list(), { code: 'NO_LEADER' }))
-  await assert.rejects(list(), { code: 'BUSY' })
+  await assert.rejects(list(), { code: 'NOT_LEADER' })
   await cluster.clock.pass(10_001)
   await Promise.all(lost)
 })
