@@ -1,4 +1,4 @@
-import { CANCELLED, lookup, Resolver, TIMEOUT } from 'node:dns/promises'
+import { CANCELLED, lookup, NOTFOUND, Resolver, TIMEOUT } from 'node:dns/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { hostOf, portOf, srvNameOf } from './names.js'
 import { listedAddresses, searchNames } from './system-files.js'
@@ -66,13 +66,14 @@ export class Lookup {
 
 /** Tries the search domains until one has the name, or the server is silent. */
 async function search<T>(name: string, query: (name: string) => Promise<T[]>): Promise<T[]> {
-  let failure: unknown
+  let failure: NodeJS.ErrnoException | undefined
   for (const candidate of searchNames(name)) {
     try {
       return await query(candidate)
     } catch (error) {
       if (isUnanswered(error)) throw error
-      failure = error
+      // The name is missing only if it is missing in every domain.
+      if (failure === undefined || failure.code === NOTFOUND) failure = error as NodeJS.ErrnoException
     }
   }
   throw failure

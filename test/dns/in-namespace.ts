@@ -9,6 +9,7 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../src/client/index.js'
 import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
 import { FRESH_MS, KnownName } from '../../src/dns/known-names.js'
+import { Lookup } from '../../src/dns/lookup.js'
 import { runCli } from '../cluster/cli.js'
 import { configure } from '../cluster/configure.js'
 import { eventually, within } from '../cluster/eventually.js'
@@ -69,6 +70,7 @@ async function startNodes(): Promise<void> {
 
 afterEach(() => {
   dns.ignored = []
+  dns.failing = []
 })
 
 await test('a client connects, and outlasts each node, while the thread pool is busy', async () => {
@@ -131,6 +133,11 @@ await test('the last known addresses are used while the DNS server is silent', a
   await keeper.close()
   await using later = await connectTo('n1:7101')
   await isServed(later)
+})
+
+await test('a failure of the DNS server is not reported as a missing name, whose addresses would be forgotten', async () => {
+  dns.failing = [SERVICE]
+  await assert.rejects(new Lookup().find(`srv:${SERVICE}`), { code: 'ESERVFAIL' })
 })
 
 await test('a silent DNS server keeps neither a command nor a closed client alive', async () => {
