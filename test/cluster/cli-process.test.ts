@@ -49,6 +49,17 @@ describe('lockkeeper as a process', { skip: process.platform !== 'linux' && 'nee
       await returnsTerminal(terminal, 7)
     })
 
+    it('keeps a terminal that it could not write to from the background', async () => {
+      using terminal = new Terminal(
+        `stty tostop; set -m; ${lock('tostop', 'echo runs; exec sleep 100')}; echo "code $?"`,
+      )
+      await terminal.shows(/runs/)
+      await runCli(['request-release', 'tostop'])
+      await terminal.shows(/asked to release/)
+      await runCli(['force-release', 'tostop'])
+      await terminal.shows(/code 74/)
+    })
+
     it('ends the command on Ctrl-C', async () => {
       const waits = `'${process.execPath}' -e 'console.log("waits"); process.stdin.resume()'`
       using terminal = new Terminal(`${LOCKKEEPER} lock interrupted -- ${waits}; ${ASK_AFTERWARDS}`)

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { fstatSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { processStat } from './process-table.js'
@@ -16,7 +17,13 @@ export const outlivesTerminal = !writesToTerminal && (processStat('self')?.hasTe
 /** Whether a command may get the terminal. Not in a pipeline, whose other programs would lose it, such as a pager. */
 export function canLendTerminal(): boolean {
   const isAlone = isatty(STDIN) && isatty(STDERR) && !fstatSync(STDOUT).isFIFO()
-  return isAlone && processStat('self')?.isInForeground === true
+  return isAlone && processStat('self')?.isInForeground === true && !blocksBackgroundOutput()
+}
+
+/** After `stty tostop`, a message would block this process: it could neither renew the lock nor end the command. */
+function blocksBackgroundOutput(): boolean {
+  const { stdout } = spawnSync('stty', ['-a'], { stdio: ['inherit', 'pipe', 'ignore'], encoding: 'utf8' })
+  return /\stostop\b/.test(stdout ?? '')
 }
 
 /**
