@@ -39,6 +39,15 @@ describe('the client at a real node', () => {
     assert.equal(await held.release(), 'released')
   })
 
+  it('reports that it was closed in the middle of withLock, unless the work had released the lock', async () => {
+    const keeper = await connect(node.address)
+    assert.equal(await keeper.withLock('early', (lock) => lock.release()), 'released')
+    await assert.rejects(
+      keeper.withLock('closed', () => keeper.close()),
+      { name: 'LockLostError' },
+    )
+  })
+
   it('leaves no claim behind if it is closed while it waits', async () => {
     await using other = await connect(node.address)
     const keeper = await connect(node.address)

@@ -144,8 +144,10 @@ export async function runAndRelease<T>(
     await Promise.all([releaseQuietly(lock), onReleasing?.()])
     throw error
   }
+  // The work may have released the lock itself. Closing the keeper releases it, too, but aborts the signal.
+  const wasTaken = lock.state === 'released' && lock.signal.aborted
   const releasing = lock.release()
   onReleasing?.()
-  if ((await releasing) === 'released') return result
+  if ((await releasing) === 'released' && !wasTaken) return result
   throw LockLostError.of(lock, 'before its release was confirmed, though the work had ended')
 }
