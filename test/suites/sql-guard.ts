@@ -59,6 +59,19 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
   it('refuses the late write of a holder that was frozen past its TTL', () =>
     assertRefusesFrozenHolder(served, name, url()))
 
+  it('refuses a statement of a task that outlives the work', async () => {
+    const { wait, resume } = new PausePoint()
+    let late!: Promise<unknown>
+    const failed = guard.transaction(claim(1), (run) => {
+      late = wait().then(() => run('update accounts set balance = 0'))
+      return Promise.all([late, Promise.reject(new Error('declined'))])
+    })
+    await assert.rejects(failed, /declined/)
+    resume()
+    await assert.rejects(late)
+    assert.deepEqual(await balances(), [100, 100])
+  })
+
   it('creates its table when several processes start at once', async () => {
     await library.run('drop table lockkeeper_fences')
     await Promise.all([library, other, library, other].map((each) => each.guard().install()))
@@ -152,8 +165,8 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
   if (isSqlite) return
 
   it('repeats a transaction after a deadlock, and commits no statement that was queued behind it', async () => {
-    // pg deprecates queued statements. For Knex and Prisma, see docs/fencing.md.
-    const mayQueue = url().startsWith('mysql') && !['Knex', 'Prisma'].includes(name)
+    // pg deprecates queued statements. For Prisma, see docs/fencing.md.
+    const mayQueue = url().startsWith('mysql') && name !== 'Prisma'
     const pauses = [new PausePoint(), new PausePoint()]
     let id = 2
     const all = pauses.map(({ wait }, k) =>

@@ -15,7 +15,7 @@ export interface OrmGuardOptions extends SqlGuardOptions {
 
 type TransactionWork<Transaction> = (transaction: Transaction) => Promise<unknown>
 
-/** The method of Knex, Drizzle and Prisma that runs a transaction. */
+/** The method of Drizzle and Prisma that runs a transaction. */
 type RunTransaction<Transaction, Level> = (
   work: TransactionWork<Transaction>,
   config?: { isolationLevel: Level },
@@ -27,13 +27,42 @@ const PRISMA_LEVELS = {
   serializable: 'Serializable',
 } as const
 
+/** What the guard uses of an instance of Knex. */
+interface KnexInstance<Transaction> {
+  transaction(
+    work: TransactionWork<Transaction>,
+    config?: { isolationLevel?: IsolationLevel; connection?: unknown },
+  ): Promise<unknown>
+  readonly client: {
+    acquireConnection(): PromiseLike<unknown>
+    destroyRawConnection(connection: unknown): PromiseLike<unknown>
+    releaseConnection(connection: unknown): unknown
+  }
+}
+
 /** A guard for an instance of Knex. The work gets a Knex transaction. */
-export function knexGuard<Transaction extends { raw(sql: string): PromiseLike<unknown> }>(
-  knex: { transaction: RunTransaction<Transaction, IsolationLevel> },
-  options: OrmGuardOptions,
-): SqlGuard<Transaction> {
+export function knexGuard<
+  Transaction extends { raw(sql: string): PromiseLike<unknown>; isCompleted(): boolean },
+>(knex: KnexInstance<Transaction>, options: OrmGuardOptions): SqlGuard<Transaction> {
   return ormGuard(options, {
-    transaction: (work, isolationLevel) => knex.transaction(work, isolationLevel && { isolationLevel }),
+    keepsConnection: true,
+    async transaction(work, isolationLevel) {
+      const connection = await knex.client.acquireConnection()
+      // If the work ends the transaction itself, Knex refuses the statements that restore the settings of the connection.
+      let isReusable = true
+      const watched = (transaction: Transaction): Promise<unknown> => {
+        isReusable = false
+        return work(transaction).finally(() => {
+          isReusable = !transaction.isCompleted()
+        })
+      }
+      try {
+        await knex.transaction(watched, { connection, ...(isolationLevel && { isolationLevel }) })
+      } finally {
+        if (!isReusable) await knex.client.destroyRawConnection(connection).then(undefined, () => undefined)
+        knex.client.releaseConnection(connection)
+      }
+    },
     query: async (transaction, sql) => rowsOf(await transaction.raw(sql), options),
   })
 }

@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quote, RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
-import { toTimerMs } from '../../options.js'
+import { assertFunction, toTimerMs } from '../../options.js'
 import { type FencedClaim, type FenceStore, fencesOf, StaleTokenError } from '../fence.js'
 import { codesOf, DIALECTS, type Dialect, type DialectName } from './dialects.js'
+import { runScoped } from './run-scoped.js'
 
 const ISOLATION_LEVELS = ['read committed', 'repeatable read', 'serializable'] as const
 export type IsolationLevel = (typeof ISOLATION_LEVELS)[number]
@@ -105,12 +106,13 @@ export class SqlGuard<Transaction> implements FenceStore {
     work: (transaction: Transaction) => T | PromiseLike<T>,
   ): Promise<T> {
     const fences = fencesOf(claim)
+    assertFunction('work', work, '(transaction) => transaction.query(…)')
     let mayHaveCommitted = false
     try {
       return await this.#retry(async (attempt) => {
         if (attempt > 1 || !this.#raised.has(claim)) await this.#raise(claim, fences)
         return await this.#inTransaction(async (transaction) => {
-          const result = await work(transaction)
+          const result = await runScoped(transaction, work)
           await this.#check(transaction, fences, claim.token)
           mayHaveCommitted = true
           return result
