@@ -69,7 +69,8 @@ describe('a cron schedule', () => {
     second.wallMs = DUE_MS
     await waiting(second.keeper, `crash@${DUE}`, 1)
     await first.keeper.close()
-    await until(() => runs === 2)
+    await until(async () => (await second.keeper.get(`crash@${DUE}`)).storedResult !== undefined)
+    assert.equal(runs, 2)
   })
 
   it('is not repeated by its own host if the cluster has not recorded the run', async () => {
@@ -91,7 +92,7 @@ describe('a cron schedule', () => {
     queues.wallMs = DUE_MS
     await waiting(skips.keeper, 'queues', 1)
     await lock.release()
-    await until(() => runs.length > 0)
+    await until(async () => (await skips.keeper.get(`queues@${DUE}`)).storedResult !== undefined)
     assert.deepEqual(runs, ['queues'])
   })
 
