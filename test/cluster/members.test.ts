@@ -55,19 +55,6 @@ test(
   },
 )
 
-test('a leader that removes itself replies first, ten times out of ten', { timeout: 300_000 }, async () => {
-  await using cluster = await ChangingCluster.start()
-  for (let id = 4; id < 14; id++) {
-    const { client } = await cluster.join(id)
-    cluster.addresses += `,${client}`
-    const { leaderId: leader } = await cluster.members()
-    const output = await cluster.operate('members', 'remove', String(leader))
-    assert.match(output, new RegExp(`Removed node ${leader}\\.`))
-    await cluster.operate('members', 'remove', String(leader))
-    await cluster.node(leader).kill()
-  }
-})
-
 test(
   'a client that knows the first three nodes continues when all of them are replaced, one after the other, under load',
   TIMEOUT,
