@@ -18,6 +18,7 @@ without failed requests, send SIGTERM or SIGINT.
 
 With --join, the node does not create a new cluster. Add it with "lockkeeper
 members add". The option has no effect on a node that has data.
+LOCKKEEPER_JOIN turns it on with any value, including "false".
 
 A node whose data is damaged or missing rejoins by itself: it moves what is left
 to "quarantine" in its data directory, and receives the data from other nodes.
