@@ -47,12 +47,19 @@ export async function compare(options: ComparisonOptions): Promise<ComparisonRow
     }
     for (let round = 1; round <= options.rounds; round++) {
       for (const { workload, service, rounds } of rows) {
+        if (rounds.length < round - 1) continue
         options.onProgress(`round ${round}: ${service}, ${workload.title}`)
         await using expendable = workload.killsLeader ? await start(service) : undefined
-        rounds.push(await measure(expendable ?? running.get(service)!, workload, options))
+        try {
+          rounds.push(await measure(expendable ?? running.get(service)!, workload, options))
+        } catch (error) {
+          // Ratios need the first service. A workload that overwhelms another one must not cost all results.
+          if (service === options.services[0]) throw error
+          options.onProgress(`left out of the results: ${(error as Error).message}`)
+        }
       }
     }
-    return rows
+    return rows.filter(({ rounds }) => rounds.length === options.rounds)
   } finally {
     for (const deployment of running.values()) await deployment[Symbol.asyncDispose]()
   }
