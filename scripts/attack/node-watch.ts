@@ -71,11 +71,11 @@ export class NodeWatch {
 }
 
 /** The longest turn of its own work, since its output had this length. */
-export function longestTurn(
+function longestTurn(
   node: NodeProcess,
   from: number,
 ): Pick<NodeFigures, 'longestTurnMs' | 'ofWhichCollectorMs'> {
-  const lines = [...linesOf(node, from)]
+  const lines = [...linesOnceReady(node.output(from))]
   let turn = { atMs: 0, ms: 0, ownMs: 0 }
   for (const { stall } of lines) if (stall?.ownMs > turn.ownMs) turn = stall
   let collectorMs = 0
@@ -85,6 +85,17 @@ export function longestTurn(
     collectorMs += Math.max(0, endMs - Math.max(pause.atMs, turn.atMs))
   }
   return { longestTurnMs: Math.round(turn.ownMs), ofWhichCollectorMs: Math.round(collectorMs) }
+}
+
+/** Without the lines from each start of the process until it is ready: it loads its code and state, and serves no client. */
+function* linesOnceReady(output: string) {
+  let isReady = true
+  for (const line of output.split('\n')) {
+    const logged = line.startsWith('{') ? JSON.parse(line) : {}
+    if (logged.isStarting) isReady = false
+    else if (line.includes(' is ready: ')) isReady = true
+    else if (isReady) yield logged
+  }
 }
 
 /** What a node has logged since its output had this length. Lines that are not JSON are skipped. */

@@ -31,6 +31,7 @@ const watch = (): void => {
   setTimeout(watch, PERIOD_MS).unref()
 }
 
+log({ isStarting: true })
 watch()
 
 /** The types of Node.js lack `detail`. */

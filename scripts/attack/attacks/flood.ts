@@ -27,7 +27,7 @@ export const attack: Attack = {
         }
       }),
     )
-    await Promise.race([Promise.all(all), sleep(TIMEOUT_MS)])
+    await Promise.race([Promise.all(all), sleep(TIMEOUT_MS, undefined, { ref: false })])
     const figures = {
       granted,
       failed,

@@ -1,25 +1,23 @@
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { ownLocks, runLoad, withKeepers } from '../../bench/load.js'
 import type { Attack } from '../attack.js'
-import { longestTurn } from '../node-watch.js'
 
 const ROUNDS = 5
 const LOAD = { workers: 256, warmUpMs: 0, measuredMs: 15_000 }
 
-/** Kills a follower, and the leader as soon as the follower runs again: the next leader depends on it. Returns its longest turn. */
-async function round(cluster: LocalCluster): Promise<{ turnMs: number; leaderMs: number }> {
+/** Kills a follower, and the leader as soon as the follower runs again: the next leader depends on it. Returns the time without a leader, in ms. */
+async function round(cluster: LocalCluster): Promise<number> {
   const leader = await cluster.settled()
   const follower = cluster.others(leader.id)[0]!
   await follower.kill()
   await follower.restart()
-  const from = Buffer.byteLength(follower.output())
   await leader.kill()
   const killedMs = performance.now()
   await cluster.leader(cluster.others(leader.id))
   const leaderMs = performance.now() - killedMs
   await leader.restart()
   await cluster.settled()
-  return { turnMs: longestTurn(follower, from).longestTurnMs, leaderMs }
+  return leaderMs
 }
 
 export const attack: Attack = {
@@ -35,8 +33,7 @@ export const attack: Attack = {
     return {
       entries: commitIndex,
       leadersKilled: ROUNDS,
-      longestTurnOnceReadyMs: Math.max(...rounds.map(({ turnMs }) => turnMs)),
-      slowestLeaderMs: Math.round(Math.max(...rounds.map(({ leaderMs }) => leaderMs))),
+      slowestLeaderMs: Math.round(Math.max(...rounds)),
     }
   },
 }
