@@ -27,15 +27,19 @@ const SWEEP_MS = 1_000
 /** All clients together can send some 50 MB in this time, which does no harm. */
 const MEASURE_MS = 50
 const MEASURE_BYTES = 64 * 1024
-/**
- * When a stream starts to be read, the data that has arrived is handled right after that step. It takes up to a
- * millisecond.
- */
-export const STEPS_PER_PIECE = 64
+/** What gRPC and the service do with the first message of a piece takes up to a millisecond. */
+const STEPS_PER_PIECE = 64
+/** These may be several messages, for each of which gRPC creates objects. */
+const UNREAD_BYTES_PER_STEP = 32
 /** What gRPC and HTTP/2 do right after other steps, such as ending a stream, takes some 100 µs. */
 const STEPS_PER_ACTION = 4
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
+
+/** What a step that starts to read a stream counts as: the data that has arrived is handled right after it. */
+export function stepsToRead({ readableLength }: Pick<ServerHttp2Stream, 'readableLength'>): number {
+  return Math.max(STEPS_PER_PIECE, readableLength / UNREAD_BYTES_PER_STEP)
+}
 
 /** The connections of a port. Enforces the limits: refuses and closes connections, and refuses calls. */
 export class Connections implements CallMeter {
@@ -184,7 +188,7 @@ export class Connections implements CallMeter {
       const isRead = (): boolean => stream.readableFlowing === true
       const wasRead = isRead()
       action()
-      this.work.spend(!wasRead && isRead() ? STEPS_PER_PIECE : STEPS_PER_ACTION)
+      this.work.spend(!wasRead && isRead() ? stepsToRead(stream) : STEPS_PER_ACTION)
       return false
     })
   }

@@ -23,16 +23,17 @@ import type { CredentialFiles } from '../../tls/credential-files.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { readHeaders } from './call-headers.js'
 import type { PortConnection } from './connection.js'
-import { Connections, type ConnectionsOptions, STEPS_PER_PIECE } from './connections.js'
+import { Connections, type ConnectionsOptions, stepsToRead } from './connections.js'
 import { Handshakes } from './handshakes.js'
 import {
   endWithoutErrors,
   interceptSessions,
+  limitReads,
   readInPieces,
   type StartCall,
   setPeerAddress,
 } from './internals.js'
-import { METADATA_BYTES_MAX, type PortFigures } from './limits.js'
+import { METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { listenAt } from './listen.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 
@@ -212,6 +213,7 @@ export class GrpcPort {
     socket.on('error', () => undefined)
     const connection = this.connections.accept(socket)
     if (connection === undefined) return void socket.destroy()
+    limitReads(socket)
     if (this.#handshakes !== undefined) return this.#handshakes.expect(connection, socket)
     readInPieces(socket)
     this.#open(connection, socket)
@@ -238,10 +240,11 @@ export class GrpcPort {
   #enqueue(connection: PortConnection, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     // gRPC listens for errors once it has the call. Until then, an error is followed by 'close', which is handled.
     stream.on('error', () => undefined)
+    if (stream.closed) return this.connections.cancelledEarly(connection)
     const callHeaders = readHeaders(headers)
     if (callHeaders.bytes > HEADERS_BYTES_MAX)
       return this.connections.closeAbusive(connection, `headers of more than ${HEADERS_BYTES_MAX} bytes`)
-    this.connections.countReceived(connection, callHeaders.bytes)
+    this.connections.countReceived(connection, callHeaders.bytes + WAITING_CALL_BYTES)
     const { waitingCalls } = connection
     const isFirst = waitingCalls.first === undefined
     waitingCalls.push({ stream, headers: callHeaders })
@@ -256,14 +259,14 @@ export class GrpcPort {
     const { waitingCalls } = connection
     for (let next = waitingCalls.shift(); next !== undefined; next = waitingCalls.shift()) {
       const { stream, headers } = next
-      this.connections.countReceived(connection, -headers.bytes)
+      this.connections.countReceived(connection, -headers.bytes - WAITING_CALL_BYTES)
       if (stream.closed || stream.destroyed) {
         this.connections.cancelledEarly(connection)
         continue
       }
       this.#starting = { stream, connection, headers }
       this.#startCall(stream, headers.forGrpc)
-      this.connections.work.spend(STEPS_PER_PIECE)
+      this.connections.work.spend(stepsToRead(stream))
       // If the method doesn't exist, gRPC has refused the call, and does not wait for the client to end it.
       if (this.#starting !== undefined) stream.resume().close(constants.NGHTTP2_NO_ERROR)
       this.#starting = undefined

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import type { Server } from '@grpc/grpc-js'
+import { READ_BYTES_MAX } from './limits.js'
 
 /**
  * The only file that depends on undocumented internals, of @grpc/grpc-js and of Node.js.
@@ -38,14 +39,34 @@ export function endWithoutErrors(session: ServerHttp2Session): void {
   session.destroy = () => destroy()
 }
 
+/** All sockets share it: what is read is copied at once. */
+const readBuffer = new Uint8Array(READ_BYTES_MAX)
+
 /**
- * Makes HTTP/2 read this socket as a stream, in pieces of at most 64 KiB, and `setReading` can stop it after each. Otherwise
+ * Makes each read of this socket take at most `READ_BYTES_MAX`, instead of 64 KiB. The rest stays in the kernel. Node.js
+ * offers this as the option `onread`, but not for the sockets that a server accepts.
+ */
+export function limitReads(socket: Socket): void {
+  const handle = handleOf(socket)
+  if (handle === undefined) return
+  const { onread } = handle
+  let { bytesRead } = handle
+  handle.useUserBuffer(readBuffer)
+  handle.onread = () => {
+    const before = bytesRead
+    bytesRead = handle.bytesRead
+    onread.call(handle, readBuffer.buffer.slice(0, bytesRead - before))
+  }
+}
+
+/**
+ * Makes HTTP/2 read this socket as a stream, one read at a time, and `setReading` can stop it after each. Otherwise
  * HTTP/2 takes the handle of the socket and reads up to 2 MiB in one turn of the event loop. To be called before
  * HTTP/2 gets the socket.
  */
 export function readInPieces(socket: Socket): void {
-  const { _handle: handle } = socket as unknown as { _handle?: SocketHandle | null }
-  if (handle !== undefined && handle !== null) Object.defineProperty(handle, 'isStreamBase', { value: false })
+  const handle = handleOf(socket)
+  if (handle !== undefined) Object.defineProperty(handle, 'isStreamBase', { value: false })
 }
 
 /** The socket of a session that reads in pieces does not know the address of its client, by which gRPC names a call. */
@@ -62,15 +83,24 @@ export function streamUnder(socket: TLSSocket): Duplex {
 
 /** Starts or stops reading a socket at once. If its reader has stopped reading, it stays so. */
 export function setReading(socket: Socket, isReading: boolean): void {
-  const { _handle: handle } = socket as unknown as { _handle?: SocketHandle | null }
+  const handle = handleOf(socket)
   if (handle?.reading !== true) return
   if (isReading) handle.readStart()
   else handle.readStop()
 }
 
+/** Undefined if the socket is closed. */
+function handleOf(socket: Socket): SocketHandle | undefined {
+  return (socket as unknown as { _handle?: SocketHandle | null })._handle ?? undefined
+}
+
 interface SocketHandle {
   /** Whether the stream of the socket wants data. */
   readonly reading: boolean
+  readonly bytesRead: number
+  /** Called after each read, also at the end of the data and after an error. */
+  onread: (data: ArrayBuffer) => void
+  useUserBuffer(buffer: Uint8Array): void
   readStart(): void
   readStop(): void
 }

@@ -35,6 +35,13 @@ export const MESSAGE_BYTES = 512
  * can start a call with 20 bytes, without a credential or a session.
  */
 export const CALL_BYTES = 24 * 1024
+/** Approximate memory of a call that has not been passed to gRPC: its HTTP/2 stream. */
+export const WAITING_CALL_BYTES = 3 * 1024
+/**
+ * One read of a socket. HTTP/2 handles all of it without a pause, and a client can start and reset a call with 28 bytes,
+ * which takes some 40 µs. With TLS, HTTP/2 gets a whole record of up to 16 KiB.
+ */
+export const READ_BYTES_MAX = 4 * 1024
 /** Replies of up to this size may wait forever. */
 export const UNTAKEN_BYTES_FREE = 64 * 1024
 

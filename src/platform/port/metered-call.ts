@@ -44,11 +44,10 @@ export interface NewCall {
 
 /** A message may arrive in this many pieces of any size. */
 const PIECES_FREE = 1_024
-/**
- * gRPC creates objects for all messages of a piece at once. A piece has at most 16 KiB, so this allows messages of 16
- * bytes.
- */
-const MESSAGES_PER_PIECE_MAX = 1_024
+/** gRPC creates objects for all messages of a piece at once. A piece may have this many of any size. */
+const MESSAGES_FREE = 512
+/** On average, in a piece with more messages. */
+const MESSAGE_BYTES_MIN = 16
 /**
  * Messages of a piece that are read at once. A piece may have thousands, and so may those of a thousand other calls.
  */
@@ -236,7 +235,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#awaitedSinceMs ??= this.#meter.nowMs
     this.#meter.countReceived(this.#connection, piece.length + PIECE_BYTES + messages * MESSAGE_BYTES)
     const max = this.#nextMessageBytesMax
-    if (messages > MESSAGES_PER_PIECE_MAX)
+    if (messages > MESSAGES_FREE && piece.length < messages * MESSAGE_BYTES_MIN)
       this.#meter.closeAbusive(this.#connection, `${messages} messages in ${piece.length} bytes`)
     else if (this.#pieces > PIECES_FREE && this.#partBytes < this.#pieces * PIECE_BYTES)
       this.#meter.closeAbusive(

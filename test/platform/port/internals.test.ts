@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect as connectHttp2, createServer as createHttp2, type ServerHttp2Session } from 'node:http2'
 import { type AddressInfo, connect, createServer, type Socket, type Server as TcpServer } from 'node:net'
@@ -6,10 +7,12 @@ import { afterEach, beforeEach, describe, it } from 'node:test'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
 import {
   interceptSessions,
+  limitReads,
   readInPieces,
   setPeerAddress,
   setReading,
 } from '../../../src/platform/port/internals.js'
+import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
 
 describe('the internals of gRPC and Node.js', () => {
   it('still have an HTTP/2 server with one listener for streams', () => {
@@ -66,6 +69,17 @@ describe('the internals of gRPC and Node.js', () => {
       assert.ok(accepted.readableLength <= 64 * 1024, `${accepted.readableLength} bytes`)
       accepted.destroy()
       setReading(accepted, true)
+    })
+
+    it('still let it be read in small pieces, to its end', async () => {
+      const sent = randomBytes(1_000_000)
+      const pieces: Buffer[] = []
+      limitReads(accepted)
+      accepted.on('data', (piece: Buffer) => pieces.push(piece))
+      client.end(sent)
+      await once(accepted, 'end')
+      assert.ok(pieces.every(({ length }) => length <= READ_BYTES_MAX))
+      assert.ok(Buffer.concat(pieces).equals(sent))
     })
 
     it('still let HTTP/2 read it as a stream, and name its client', async () => {

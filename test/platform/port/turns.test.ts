@@ -3,9 +3,12 @@ import { afterEach, describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
+import { stepsToRead } from '../../../src/platform/port/connections.js'
+import { WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { ReadingTurn } from '../../../src/platform/port/reading-turn.js'
+import { STEPS_PER_TURN_MAX } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
-import { LIMITS, roomFor, TestPort } from './test-port.js'
+import { LIMITS, portsForTests, roomFor, TestPort } from './test-port.js'
 
 const CONNECTIONS = 20
 const CALLS = 500
@@ -172,9 +175,9 @@ describe('work of many connections at once', { timeout: 60_000 }, () => {
 })
 
 describe('small messages', { timeout: 60_000 }, () => {
-  const STREAMS = 4
   const MESSAGE = whole(Buffer.alloc(11))
-  const MESSAGES = 1_000
+  /** They fit in one read of a socket. */
+  const MESSAGES = 200
   let port: TestPort
   let raws: RawHttp2[]
 
@@ -206,9 +209,9 @@ describe('small messages', { timeout: 60_000 }, () => {
   it('are counted with their overhead, and not read while a reply waits', async () => {
     await connections(1, 0)
     send(raws[0]!, MESSAGE, MESSAGES)
-    await until(() => port.figures.bufferedBytes > 400_000)
+    await until(() => port.figures.bufferedBytes > 80_000)
     for (let k = 0; k < 3_000; k++) await turn()
-    assert.ok(port.figures.bufferedBytes > 400_000, `${port.figures.bufferedBytes} bytes wait`)
+    assert.ok(port.figures.bufferedBytes > 80_000, `${port.figures.bufferedBytes} bytes wait`)
   })
 
   it('are not read while a reply waits, even if they arrive in many pieces', async () => {
@@ -237,13 +240,13 @@ describe('small messages', { timeout: 60_000 }, () => {
     send(raws[0]!, whole(Buffer.alloc(1)), 2_000)
     assert.equal(await raws[0]!.closed(10_000), true)
     await port.clock.pass(1_000)
-    assert.match(port.logged.join(), /2000 messages in 12000 bytes/)
+    assert.match(port.logged.join(), /\d+ messages in \d+ bytes/)
   })
 
   it('of many streams are read in many turns', async () => {
     await connections(CONNECTIONS, 0)
-    for (const raw of raws) for (let k = 0; k < STREAMS; k++) send(raw, MESSAGE, MESSAGES)
-    const all = CONNECTIONS * STREAMS * (MESSAGES - 50) * 512
+    for (const raw of raws) send(raw, MESSAGE, MESSAGES)
+    const all = CONNECTIONS * (MESSAGES - 50) * 512
     let largest = 0
     while (port.figures.bufferedBytes < all) {
       const before = port.figures.bufferedBytes
@@ -282,6 +285,48 @@ describe('requests that one read of a socket completes', { timeout: 60_000 }, ()
     raw.close()
     await until(() => port.figures.connections === 0)
     await port.stop()
+  })
+})
+
+describe('calls that wait to be passed to gRPC', { timeout: 60_000 }, () => {
+  const portWith = portsForTests()
+
+  it('are read in many turns, and counted with their streams', async () => {
+    const calls = 4_000
+    const port = await portWith({ callsPerConnectionMax: calls, ...roomFor(calls) })
+    const raw = await RawHttp2.open(port.address)
+    await until(() => raw.receivedBytes > 0)
+    port.crowd()
+    raw.write(...Array.from({ length: calls }, () => raw.call(LISTEN)))
+    let largest = 0
+    while (port.figures.bufferedBytes < calls * WAITING_CALL_BYTES) {
+      const before = port.figures.bufferedBytes
+      await turn()
+      largest = Math.max(largest, port.figures.bufferedBytes - before)
+    }
+    assert.ok(largest < (calls * WAITING_CALL_BYTES) / 2, `${largest} bytes in one turn`)
+    assert.ok(port.figures.calls < 100, `${port.figures.calls} calls were passed`)
+  })
+
+  it('are passed one in a turn if much data waits for each', () => {
+    assert.ok(stepsToRead({ readableLength: 16 * 1024 }) >= STEPS_PER_TURN_MAX)
+    assert.ok(stepsToRead({ readableLength: 100 }) < STEPS_PER_TURN_MAX)
+  })
+
+  it('close their connection without waiting for its turn if many are reset at once', async () => {
+    const port = await portWith(roomFor(CALLS))
+    const raw = await RawHttp2.open(port.address)
+    port.crowd()
+    const waiting = Array.from({ length: 40 }, () => raw.call(LISTEN))
+    const reset = Array.from({ length: CALLS }, () => [
+      raw.call(LISTEN),
+      frame(FRAME.reset, 0, raw.stream, RESET),
+    ])
+    let started = 0
+    port.onStart = () => started++
+    raw.write(...waiting, ...reset.flat())
+    while (port.figures.connectionsClosed === 0) await turn()
+    assert.ok(started < waiting.length, `after ${started} calls`)
   })
 })
 
