@@ -61,6 +61,8 @@ const WELCOME_MS = 10_000
 const UNREAD_MS = 10_000
 /** Requests of one stream that are in the log, or on their way to it; those that wait in a queue do not count. */
 const IN_PROGRESS_MAX = 2_048
+/** Of those, renewals. They overtake the requests of all other clients, and a session needs only one at a time. */
+const RENEWALS_IN_PROGRESS_MAX = 8
 const REQUESTS_PER_STEP = 4
 const LEAVES_PER_STEP = 64
 const CLUSTER_ID = /^[\w.-]{1,64}$/
@@ -84,6 +86,8 @@ export class AttachedStream implements PendingRequestOwner {
   readonly #incomingBuffer: StreamBuffer
   readonly #outgoing: Outgoing
   readonly #outgoingBuffer: StreamBuffer
+  /** The number of renewals in `#pending`. */
+  #renewals = 0
   #hasHello = false
   /** Set with the welcome. */
   #session: SessionCredentials | undefined
@@ -123,7 +127,8 @@ export class AttachedStream implements PendingRequestOwner {
   /** A frame of the client. A renewal in it does not wait for the requests before it. */
   receive(frame: Uint8Array): void {
     if (this.#isClosing) return
-    const renewal = this.#frames.push(frame, this.#context.workQueue.isBehind)
+    const mustWait = !this.#frames.isEmpty || this.#context.workQueue.isBehind
+    const renewal = this.#frames.push(frame, mustWait && this.#mayRenew())
     if (renewal !== undefined && this.#session !== undefined) this.#submit(renewal, this.#session)
     this.#readIfRoom()
     this.#processSoon()
@@ -162,6 +167,7 @@ export class AttachedStream implements PendingRequestOwner {
 
   onReply(request: PendingRequest, reply: FinalReply): void {
     this.#pending.delete(request)
+    if (request.operation === 'keepAlive') this.#renewals--
     if (request.claim !== undefined) this.#queued.delete(request.claim)
     this.#reply(request, this.#resultOf(request, reply))
     if (reply.kind === 'granted') this.#repeatLosses(reply.token)
@@ -177,7 +183,13 @@ export class AttachedStream implements PendingRequestOwner {
   /** A client that does not read its replies gets no more of them. */
   #mayProcess(): boolean {
     const inProgress = this.#pending.size - this.#queued.size
-    return !this.#isClosing && inProgress < IN_PROGRESS_MAX && !this.#outgoingBuffer.isFull
+    return (
+      !this.#isClosing && inProgress < IN_PROGRESS_MAX && this.#mayRenew() && !this.#outgoingBuffer.isFull
+    )
+  }
+
+  #mayRenew(): boolean {
+    return this.#renewals < RENEWALS_IN_PROGRESS_MAX
   }
 
   #processSome(): boolean {
@@ -294,8 +306,9 @@ export class AttachedStream implements PendingRequestOwner {
     const refusal = isFull
       ? tooManyInProgress()
       : (this.#rates.refusalOf(operation.$case, this.principal) ?? submit(this.#context, command, request))
-    if (refusal === undefined) this.#pending.add(request)
-    else this.#refuse(request, refusal)
+    if (refusal !== undefined) return this.#refuse(request, refusal)
+    this.#pending.add(request)
+    if (request.operation === 'keepAlive') this.#renewals++
   }
 
   #refuse(request: PendingRequest, refusal: RefusalError | Refused): void {

@@ -44,12 +44,9 @@ export class ClientFrames {
     return this.#frames.first === undefined
   }
 
-  /**
-   * Adds a frame. If it has to wait, behind other frames or because the node is behind (`isWaiting`), its last renewal is returned, to be
-   * processed at once; `next()` then skips it.
-   */
-  push(bytes: Uint8Array, isWaiting: boolean): NumberedRequest | undefined {
-    const renewal = this.isEmpty && !isWaiting ? undefined : lastRenewalIn(bytes)
+  /** Adds a frame. With `takesRenewal`, its last renewal is returned, to be processed at once; `next()` then skips it. */
+  push(bytes: Uint8Array, takesRenewal: boolean): NumberedRequest | undefined {
+    const renewal = takesRenewal ? lastRenewalIn(bytes) : undefined
     this.#frames.push({ reader: new RequestReader(bytes), renewalAt: renewal?.at })
     this.#bytes += bytes.length + FRAME_COST_BYTES
     return renewal?.request

@@ -3,7 +3,8 @@ import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 
 /** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
 const COMMAND_BYTES = 512
-const NAME_BYTES = 128
+/** A name takes about as much time and memory in the state machine as a small command. */
+const NAME_BYTES = COMMAND_BYTES
 /** This many permits take as long as one name. */
 const PERMITS_PER_NAME = 16
 /** For requests without a session that this node knows: opening a session, and guessed session ids. */

@@ -78,9 +78,8 @@ describe('the parts of a frame', () => {
     const renewal = field(2, Buffer.from([0x32, 0]))
     const found = (before: number): boolean => {
       const frames = new ClientFrames()
-      frames.push(renewal, false)
       const frame = Buffer.concat([Buffer.alloc(2 * before, Buffer.from([0x12, 0])), renewal])
-      return frames.push(frame, false) !== undefined
+      return frames.push(frame, true) !== undefined
     }
     assert.deepEqual([found(100), found(1_000_000)], [true, false])
   })

@@ -222,6 +222,21 @@ describe('a stream whose client reads nothing', () => {
   })
 })
 
+describe('a stream with many renewals', () => {
+  for (const frames of [1, 200])
+    it(`has few of them in progress at a time, and gets every reply, if they come in ${frames} frames`, async () => {
+      const node = await HandDrivenNode.leading()
+      const { send, take, answers } = await streamByHand(node)
+      const renewal = { slot: 0, seq: 1, operation: KEEP_ALIVE }
+      const before = node.replica.status.commitIndex
+      for (let k = 0; k < frames; k++) send(frameOf(Array<NumberedRequest>(200 / frames).fill(renewal)))
+      for (let k = 0; k < 10_000 && answers() < 200; k++) await take()
+      assert.equal(answers(), 200)
+      const entries = node.replica.status.commitIndex - before
+      assert.ok(entries >= 200 / 8, `in ${entries} entries`)
+    })
+})
+
 describe('many streams', () => {
   it('get the newest topology only, in slices', async () => {
     const node = await HandDrivenNode.leading({ workBudgetMs: 0 })

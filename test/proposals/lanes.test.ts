@@ -6,7 +6,7 @@ import { COMMAND } from '../../src/machine/commands/definitions.js'
 import { isUrgent, weightOf } from '../../src/proposals/lanes.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { anyOf } from '../machine/any-value.js'
-import { machineWith } from '../machine/commands.js'
+import { acquire, machineWith } from '../machine/commands.js'
 
 const anyCommand = anyOf(COMMAND) as fc.Arbitrary<Command>
 
@@ -17,6 +17,11 @@ describe('the weight of a command', () => {
       assert.ok(weightOf(command, machine) >= encodeCommands([command]).length)
     })
     fc.assert(property, { numRuns: 1_000 })
+  })
+
+  it('is as much for a claim on many names as for a claim on each of them', () => {
+    const weight = (names: string[]): number => weightOf(acquire(1, { names }), machineWith(1))
+    assert.equal(weight(['a', 'b', 'c']), 3 * weight(['a']))
   })
 
   it('counts all of an access policy, which does not overtake other requests', () => {
