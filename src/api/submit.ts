@@ -20,11 +20,16 @@ export function submit(
   listener: ReplyListener,
 ): RefusalError | undefined {
   if (command.op === 'keepAlive') lateRenewals.onRenewal(command.session)
-  const { shortage } = reserves
+  const { shortage, nearShortage } = reserves
   if (shortage !== undefined && growsState(command, replica.machine))
     return new RefusalError(
       'BUSY',
       `nothing new is accepted because of ${shortage}. Releases and renewals are accepted; send the same request again later`,
+    )
+  if (nearShortage !== undefined && growsLargeSession(command, replica.machine))
+    return new RefusalError(
+      'BUSY',
+      `sessions with ${LARGE_SESSION_CLAIMS} claims or more get no new ones because of ${nearShortage}. Send the same request again later`,
     )
   return proposals.submit(command, listener) ? undefined : tooManyInProgress()
 }
@@ -34,6 +39,15 @@ export function tooManyInProgress(): RefusalError {
     'BUSY',
     'too many requests are in progress at this node; send the same request again later',
   )
+}
+
+/** When memory runs low, sessions with this many claims are refused first: a client that leaks locks does not stop the others. */
+const LARGE_SESSION_CLAIMS = 100
+
+function growsLargeSession(command: Command, machine: ReadonlyMachine): boolean {
+  if (command.op !== 'acquire') return false
+  const claims = machine.sessions.get(command.session)?.claims.size ?? 0
+  return claims >= LARGE_SESSION_CLAIMS && growsState(command, machine)
 }
 
 /** Slots that a session may use during a shortage beyond two for each of its claims: enough to release all of them. */

@@ -35,6 +35,10 @@ const REPORT_VALID_MS = 3_000
 /** While a leader transfers its leadership it accepts no proposals, and the transfer may fail. */
 const TRANSFER_EVERY_MS = 30_000
 
+/** The last memory above the reserve is kept for sessions with few claims: this part of the reserve, within a limit. */
+const MARGIN_SHARE = 1 / 8
+const MARGIN_BYTES_MAX = 32 * BYTES_PER_MIB
+
 const RESOURCES: Readonly<Record<Resource, { shortage: string; remedy: string }>> = {
   disk: {
     shortage: 'low disk space',
@@ -57,10 +61,12 @@ interface ShortageReport {
  * others. All nodes refuse requests that add to the state while no majority is available without a node that is low. So
  * one such node stops nobody, and releases and renewals still have the reserve. A leader that is low on disk space
  * transfers its leadership if another node is not.
+ *
+ * Memory is reported a little earlier, so that the sessions which use it up can be refused before all others are.
  */
 export class Reserves {
   readonly #parts: ReservesParts
-  /** The nodes that are low, by their last report. Includes this node. */
+  /** The nodes that are low or nearly so, by their last report. Includes this node. */
   readonly #low = { disk: new Map<NodeId, ShortageReport>(), memory: new Map<NodeId, ShortageReport>() }
   readonly #readings = new Map<Resource, Reading>()
   readonly #timers = new Map<Gauge, Timer>()
@@ -81,7 +87,7 @@ export class Reserves {
     for (const timer of this.#timers.values()) timer.cancel()
   }
 
-  /** A peer has reported that it is low. */
+  /** A peer has reported that it is low, or nearly so. */
   onReceived(from: NodeId, item: LowItem): void {
     this.#low[item.resource].set(from, { item, receivedMs: this.#parts.clock.nowMs() })
   }
@@ -100,6 +106,13 @@ export class Reserves {
     return shortages.join('; and ')
   }
 
+  /** Like `shortage`, but of memory alone, and defined already when it comes near the reserve. */
+  get nearShortage(): string | undefined {
+    if (this.#low.memory.size === 0) return undefined
+    const reports = this.#reports('memory')
+    return this.#hasMajorityWithout((id) => reports.has(id)) ? undefined : describe('memory', reports)
+  }
+
   /** Also true if there is no majority at all: then the missing majority is the problem to report. */
   #hasMajorityWithout(isLow: (id: NodeId) => boolean): boolean {
     const { self, replica, transport } = this.#parts
@@ -112,6 +125,10 @@ export class Reserves {
   }
 
   #lowNodes(resource: Resource): ReadonlyMap<NodeId, ShortageReport> {
+    return new Map([...this.#reports(resource)].filter(([, { item }]) => item.freeBytes < item.reserveBytes))
+  }
+
+  #reports(resource: Resource): ReadonlyMap<NodeId, ShortageReport> {
     const low = this.#low[resource]
     const since = this.#parts.clock.nowMs() - REPORT_VALID_MS
     for (const [id, { receivedMs }] of low) if (receivedMs < since) low.delete(id)
@@ -138,7 +155,7 @@ export class Reserves {
     const { shortage, remedy } = RESOURCES[resource]
     const wasLow = this.#low[resource].has(self)
     this.#readings.set(resource, { resource, freeBytes, reserveBytes })
-    if (freeBytes >= reserveBytes) {
+    if (freeBytes >= reserveBytes + marginBytes(resource, reserveBytes)) {
       this.#low[resource].delete(self)
       if (wasLow) logger.info({ resource, freeBytes, reserveBytes }, `no more ${shortage}`)
       return
@@ -159,6 +176,10 @@ export class Reserves {
     const low = this.#lowNodes('disk')
     void replica.transferLeadership((peer) => !low.has(peer))
   }
+}
+
+function marginBytes(resource: Resource, reserveBytes: number): number {
+  return resource === 'memory' ? Math.min(MARGIN_BYTES_MAX, reserveBytes * MARGIN_SHARE) : 0
 }
 
 function describe(resource: Resource, low: ReadonlyMap<NodeId, ShortageReport>): string {

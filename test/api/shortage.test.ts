@@ -105,3 +105,20 @@ describe('while the disks are low on space (fault 29)', () => {
     assert.deepEqual(replies.flat(), Array(4).fill('released'))
   })
 })
+
+describe('while memory is near its reserve', () => {
+  it('only sessions with many claims get no new ones, and all others once the reserve is reached', async () => {
+    const node = await HandDrivenNode.leading()
+    const lock = (session: number, slot: number): Command =>
+      claim(session, { key: session, slot, names: [`${session}/${slot}`] })
+    node.submit(open(1), open(2), ...Array.from({ length: 100 }, (_, slot) => lock(1, slot)))
+    node.freeHeapBytes = RESERVE_BYTES + 1
+    await node.clock.pass(NOTICED_MS)
+    const replies = [lock(1, 100), lock(1, 99), lock(2, 0), open(3)].map((command) => ask(node, command))
+    await node.clock.pass(100)
+    assert.deepEqual(replies.flat(), ['BUSY', 'granted', 'granted', 'opened'])
+    node.freeHeapBytes = RESERVE_BYTES - 1
+    await node.clock.pass(NOTICED_MS)
+    assert.deepEqual(ask(node, lock(2, 1)), ['BUSY'])
+  })
+})

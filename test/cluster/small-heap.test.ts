@@ -13,6 +13,9 @@ const WAIT_MS = 3_000
 const SOON_MS = 30_000
 const FULL_MS = 150_000
 const TAKERS = 256
+/** With 100 locks each, and this data, they alone could use up the memory. */
+const SMALL_SESSIONS = 64
+const DATA = 'x'.repeat(8_000)
 
 test('nodes with a small heap refuse further locks in time, accept renewals and releases, and restart with all their locks', {
   timeout: 240_000,
@@ -21,7 +24,12 @@ test('nodes with a small heap refuse further locks in time, accept renewals and 
   await Promise.all(cluster.nodes.map((node) => node.start(SMALL_HEAP)))
   await cluster.leader()
   await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
-  const locks = await takeUntilAllRefuse(keeper, cluster.clientAddresses)
+  const small: Keeper[] = []
+  await using _ = {
+    [Symbol.asyncDispose]: async () => void (await Promise.all(small.map((each) => each.close()))),
+  }
+  while (small.length < SMALL_SESSIONS) small.push(await connect(cluster.addresses, { ttlMs: TTL_MS }))
+  const locks = await takeUntilAllRefuse(keeper, small, cluster.clientAddresses)
   t.diagnostic(`${locks.length} locks in a heap of 96 MiB`)
   assert(locks.length > 5_000)
   for (const node of cluster.nodes) assert(node.isRunning, `node ${node.id} runs`)
@@ -40,17 +48,25 @@ test('nodes with a small heap refuse further locks in time, accept renewals and 
 
 /**
  * Until each node has refused, with the reason. A node at its limit has some free memory again whenever V8 has collected all garbage,
- * so locks are acquired until the last node has refused.
+ * so locks are acquired until the last node has refused. A large session is refused first, so the small ones take the rest.
  */
-async function takeUntilAllRefuse(keeper: Keeper, addresses: readonly string[]): Promise<Lock[]> {
+async function takeUntilAllRefuse(
+  keeper: Keeper,
+  small: readonly Keeper[],
+  addresses: readonly string[],
+): Promise<Lock[]> {
   const locks: Lock[] = []
   let allRefused = false
   const take = async (taker: number): Promise<void> => {
+    let own: Keeper | undefined
     for (let k = 0; !allRefused; k++) {
       try {
-        locks.push(await keeper.lock(`taken/${taker}/${k}`, { waitMs: WAIT_MS }))
+        locks.push(
+          await (own ?? keeper).lock(`taken/${taker}/${k}`, { waitMs: WAIT_MS, data: own ? DATA : '' }),
+        )
       } catch (error) {
         assert.match((error as { code?: string }).code ?? '', /^(BUSY|TIMEOUT)$/)
+        own = small[taker]
       }
     }
   }

@@ -47,6 +47,17 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     assert.deepEqual(shortages(cluster), [false, false, false])
   })
 
+  it('are nearly reached only if no majority has more memory', async () => {
+    const cluster = await start()
+    cluster.node(1).freeHeapBytes = RESERVE_BYTES
+    await cluster.clock.pass(NOTICED_MS)
+    assert.equal(cluster.node(1).reserves.nearShortage, undefined)
+    cluster.node(2).freeHeapBytes = RESERVE_BYTES
+    await cluster.clock.pass(NOTICED_MS)
+    assert.match(cluster.node(3).reserves.nearShortage ?? '', /^low memory on node 1 .*node 2/)
+    assert.deepEqual(shortages(cluster), [false, false, false])
+  })
+
   it('count together: one node can be low on memory and another on disk space, and the message says which', async () => {
     const cluster = await start()
     const [one, two] = cluster.nodes
