@@ -21,7 +21,10 @@ export const attack: Attack = {
     const takers = Array.from({ length: TAKERS }, (_, k) => take(keepers[k % SESSIONS]!, k, taken))
     await Promise.race([Promise.all(takers), sleep(TIMEOUT_MS, undefined, { ref: false })])
     const nodesRunning = cluster.nodes.filter(({ isRunning }) => isRunning).length
-    await Promise.race([Promise.all(keepers.map((keeper) => keeper.close())), sleep(WAIT_MS, undefined, { ref: false })])
+    await Promise.race([
+      Promise.all(keepers.map((keeper) => keeper.close())),
+      sleep(WAIT_MS, undefined, { ref: false }),
+    ])
     return { locks: taken.locks, nodesRunning }
   },
 }
