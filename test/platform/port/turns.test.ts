@@ -293,7 +293,7 @@ describe('calls that wait to be passed to gRPC', { timeout: 60_000 }, () => {
 
   it('are read in many turns, and counted with their streams', async () => {
     const calls = 4_000
-    const port = await portWith({ callsPerConnectionMax: calls, ...roomFor(calls) })
+    const port = await portWith({ callsMax: 2 * calls, callsPerConnectionMax: calls, ...roomFor(calls) })
     const raw = await RawHttp2.open(port.address)
     await until(() => raw.receivedBytes > 0)
     port.crowd()
