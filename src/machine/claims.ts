@@ -365,6 +365,6 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'waitLimit'>): Claim {
     nextOfSession: undefined,
     isRecorded: false,
     isGone: false,
-    page: undefined,
+    dirty: undefined,
   }
 }

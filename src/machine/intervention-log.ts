@@ -1,5 +1,5 @@
 import { LIMITS } from './commands/limits.js'
-import type { Bookkeeping, ChangeTracker, DirtyPage } from './records/dirty-records.js'
+import type { Bookkeeping, ChangeTracker, DirtyLink } from './records/dirty-records.js'
 import type { Intervention } from './records/generated.js'
 
 /** The newest interventions, in order. */
@@ -7,7 +7,7 @@ export class InterventionLog implements Bookkeeping {
   readonly kind = 'interventions'
   isRecorded = false
   isGone = false
-  page: DirtyPage | undefined = undefined
+  dirty: DirtyLink | undefined = undefined
   readonly #dirtyRecords: ChangeTracker<InterventionLog>
   #all: readonly Intervention[] = []
 

@@ -95,11 +95,11 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
   switch (record.kind) {
     case 'cooldown': {
       const { kind, untilAt } = record
-      return { kind, id, name, untilAt, deadline, isRecorded: false, isGone: false, page: undefined }
+      return { kind, id, name, untilAt, deadline, isRecorded: false, isGone: false, dirty: undefined }
     }
     case 'suspension': {
       const { kind, untilAt, note } = record
-      return { kind, id, name, untilAt, note, deadline, isRecorded: false, isGone: false, page: undefined }
+      return { kind, id, name, untilAt, note, deadline, isRecorded: false, isGone: false, dirty: undefined }
     }
     case 'storedResult': {
       const { kind, untilAt, token, fingerprint, data } = record
@@ -114,7 +114,7 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
         deadline,
         isRecorded: false,
         isGone: false,
-        page: undefined,
+        dirty: undefined,
       }
     }
   }

@@ -283,7 +283,7 @@ export class Sessions {
       usage: this.usages.join(principal.name),
       isRecorded: false,
       isGone: false,
-      page: undefined,
+      dirty: undefined,
     }
     this.#byId.set(id, session)
     this.ids.onChanged(id)
@@ -342,6 +342,6 @@ function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord):
     refusedSeq,
     isRecorded: false,
     isGone: false,
-    page: undefined,
+    dirty: undefined,
   }
 }

@@ -6,7 +6,11 @@
  * A client could choose its names so that all belong to one shard. A shard that grows too large is therefore sharded
  * again, by another hash. To find one name that stays with another at all levels takes days.
  */
+import { ListMap } from './list-map.js'
+
 const SHARDS = 256
+/** A shard is a list until it has had more entries than this. */
+const LIST_MAX = 12
 /** Usual names fill a shard when there are a million of them. To shard it again takes up to 10 ms. */
 const SHARD_MAX = 4_096
 const LEVELS = 5
@@ -14,7 +18,9 @@ const LEVELS = 5
 export class ShardedMap<K extends number | string, V> {
   readonly #level: number
   /** Created when they get their first entry. */
-  readonly #shards = new Array<Map<K, V> | ShardedMap<K, V> | undefined>(SHARDS).fill(undefined)
+  readonly #shards = new Array<ListMap<K, V> | Map<K, V> | ShardedMap<K, V> | undefined>(SHARDS).fill(
+    undefined,
+  )
   #size = 0
 
   /** `level`: how often the entries have been sharded before. */
@@ -32,12 +38,13 @@ export class ShardedMap<K extends number | string, V> {
 
   set(key: K, value: V): void {
     const place = placeOf(key, this.#level)
-    const shard = this.#shards[place] ?? new Map<K, V>()
+    const shard = this.#shards[place] ?? new ListMap<K, V>()
     this.#shards[place] = shard
     const before = shard.size
     shard.set(key, value)
     this.#size += shard.size - before
-    if (shard.size > SHARD_MAX && shard instanceof Map && this.#level + 1 < LEVELS)
+    if (shard.size > LIST_MAX && shard instanceof ListMap) this.#shards[place] = shard.toMap()
+    else if (shard.size > SHARD_MAX && shard instanceof Map && this.#level + 1 < LEVELS)
       this.#shards[place] = this.#split(shard)
   }
 

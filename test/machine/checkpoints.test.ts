@@ -130,13 +130,11 @@ describe('a checkpoint', () => {
     assert.deepEqual(keys, ['summary', 'slot/1.0', 'slot/1.1'])
   })
 
-  it('has all of a large number of changes, without a long pause at any of them', () => {
+  it('has all of a large number of changes', () => {
     const machine = machineWith(1)
     const count = 10_000
     const commands = Array.from({ length: count }, (_, slot) => acquire(1, { slot, names: [`name ${slot}`] }))
     machine.apply({ at: machine.at, commands })
-    const pages = new Map([...machine.claims.values()].map(({ page }) => [page!, page!.things.size]))
-    assert.ok(pages.size > 1 && Math.max(...pages.values()) < 5_000, `pages of ${[...pages.values()]} things`)
     const shelf = new Shelf()
     shelf.put(checkpoint(machine))
     assert.deepEqual(portrait(shelf.restore()), portrait(machine))

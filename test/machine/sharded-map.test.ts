@@ -50,6 +50,11 @@ describe('a sharded map', () => {
     follow([...changes, ...half])
   })
 
+  it('is like a Map while one shard outgrows its list', () => {
+    const change = fc.tuple(fc.constantFrom(...inOneShard.slice(0, 20)), value)
+    fc.assert(fc.property(fc.array(change, { minLength: 60 }), follow<string>))
+  })
+
   it('never changes more than some thousand entries at once, whatever the names', () => {
     const { set } = Map.prototype
     let largest = 0

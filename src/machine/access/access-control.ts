@@ -5,7 +5,7 @@
 import type { CommandReply, Policy, SetAccessPolicy } from '../commands/command.js'
 import { ADMIN_ROLE } from '../commands/policy.js'
 import { nameOfUser, refuse } from '../commands/refusals.js'
-import type { Bookkeeping, ChangeTracker, DirtyPage } from '../records/dirty-records.js'
+import type { Bookkeeping, ChangeTracker, DirtyLink } from '../records/dirty-records.js'
 import type { AccessRecord } from '../records/generated.js'
 import { AccessRules } from './access-rules.js'
 
@@ -14,7 +14,7 @@ export class AccessControl implements Bookkeeping {
   readonly kind = 'access'
   isRecorded = false
   isGone = false
-  page: DirtyPage | undefined = undefined
+  dirty: DirtyLink | undefined = undefined
   /** Counts the changes. */
   revision = 0
   rules = new AccessRules({ isEnabled: false, roles: [], users: [], tokens: [] })

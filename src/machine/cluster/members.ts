@@ -5,7 +5,7 @@
 import type { CommandReply, ForgetMember, Refused, SetMemberAddresses } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { limitReached } from '../commands/refusals.js'
-import type { Bookkeeping, ChangeTracker, DirtyPage } from '../records/dirty-records.js'
+import type { Bookkeeping, ChangeTracker, DirtyLink } from '../records/dirty-records.js'
 import type { MemberAddresses } from '../records/generated.js'
 
 const ACCEPTED: CommandReply = { kind: 'accepted' }
@@ -15,7 +15,7 @@ export class Members implements Bookkeeping {
   readonly kind = 'members'
   isRecorded = false
   isGone = false
-  page: DirtyPage | undefined = undefined
+  dirty: DirtyLink | undefined = undefined
   /** Counts the changes. */
   revision = 0
   readonly #dirtyRecords: ChangeTracker<Members>

@@ -18,7 +18,7 @@ export interface Bookkeeping {
   /** Nothing of it is left in the machine. */
   isGone: boolean
   /** Where it is noted, while the newest checkpoint does not have it as it is. */
-  page: DirtyPage | undefined
+  dirty: DirtyLink | undefined
 }
 
 /** For the owners of things that have records. */
@@ -30,31 +30,27 @@ export interface ChangeTracker<Thing> {
 }
 
 /**
- * Things on one page. A Set that grows is rehashed at once: a single Set for everything blocked the event loop for 40
- * ms at 250,000 things, and for twice as long at each doubling.
+ * A place in a circular list. Unlike a Set, a list never blocks the event loop to rehash, and costs little when things come and go.
  */
-const PAGE_MAX = 4_096
+export class DirtyLink<Thing = unknown> {
+  previous: DirtyLink<Thing> = this
+  next: DirtyLink<Thing> = this
 
-/** Some of what changed between the same two checkpoints. */
-export class DirtyPage<Thing = unknown> {
-  readonly things = new Set<Thing>()
-
-  /** Numbered from 0, by the checkpoint that is to have them. */
-  constructor(readonly checkpoint: number) {}
+  /** `checkpoint`: the one that is to have the thing, numbered from 0. The head of the list has no thing. */
+  constructor(
+    readonly thing: Thing | undefined,
+    readonly checkpoint: number,
+  ) {}
 }
 
 export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Thing> {
   readonly #changeOf: (thing: Thing) => RecordChange
-  /** The next to begin: what is on a page of an earlier one is frozen. */
+  /** The next to begin: what is noted for an earlier one is frozen. */
   #checkpoint = 0
-  #pages: DirtyPage<Thing>[] = []
+  /** In the order of their first changes, so the frozen things come first. */
+  readonly #head = new DirtyLink<Thing>(undefined, 0)
   #size = 0
   #frozen = 0
-  /**
-   * Iterates over the frozen things. It is kept from slice to slice: a new iterator would have to skip everything that
-   * earlier slices have taken.
-   */
-  #next = thingsOf<Thing>([])
   /** Changed since they were frozen, or taken. */
   #written: RecordChange[] = []
 
@@ -79,64 +75,58 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
   }
 
   touch(thing: Thing): void {
-    if (thing.page?.checkpoint === this.#checkpoint) return
-    if (thing.page !== undefined) this.#record(thing)
-    this.#addToPage(thing)
+    if (thing.dirty?.checkpoint === this.#checkpoint) return
+    if (thing.dirty !== undefined) this.#record(thing)
+    this.#append(thing)
   }
 
   remove(thing: Thing): void {
     this.touch(thing)
     thing.isGone = true
     if (thing.isRecorded) return
-    removeFromPage(thing)
+    unlink(thing)
     this.#size--
   }
 
   /** All that is dirty now belongs to the next checkpoint, as it is now. */
   freeze(): void {
     assert(this.untaken === 0, 'one checkpoint at a time')
-    this.#next = thingsOf(this.#pages)
     this.#frozen = this.#size
-    this.#pages = []
     this.#size = 0
     this.#checkpoint++
   }
 
   /** Up to `max` changes of the frozen moment; none: that was all. */
   take(max: number): readonly RecordChange[] {
-    while (this.#written.length < max) {
-      const { value: thing } = this.#next.next()
-      if (thing === undefined) break
-      this.#record(thing)
-    }
+    while (this.#written.length < max && this.#frozen > 0) this.#record(this.#head.next.thing!)
     return this.#written.splice(0, max)
   }
 
-  #addToPage(thing: Thing): void {
-    let page = this.#pages.at(-1)
-    if (page === undefined || page.things.size >= PAGE_MAX) {
-      page = new DirtyPage<Thing>(this.#checkpoint)
-      this.#pages.push(page)
-    }
-    page.things.add(thing)
-    thing.page = page
+  #append(thing: Thing): void {
+    const link = new DirtyLink(thing, this.#checkpoint)
+    link.previous = this.#head.previous
+    link.next = this.#head
+    link.previous.next = link
+    link.next.previous = link
+    thing.dirty = link
     this.#size++
   }
 
   /** It is frozen. */
   #record(thing: Thing): void {
-    removeFromPage(thing)
+    unlink(thing)
     this.#frozen--
     this.#written.push(this.#changeOf(thing))
     thing.isRecorded = !thing.isGone
   }
 }
 
-function removeFromPage(thing: Bookkeeping): void {
-  thing.page!.things.delete(thing)
-  thing.page = undefined
-}
-
-function* thingsOf<Thing>(pages: readonly DirtyPage<Thing>[]): Generator<Thing, undefined> {
-  for (const { things } of pages) yield* things
+function unlink(thing: Bookkeeping): void {
+  const link = thing.dirty!
+  link.previous.next = link.next
+  link.next.previous = link.previous
+  // As garbage in the old generation, it would keep its neighbours alive, and they theirs.
+  link.previous = link
+  link.next = link
+  thing.dirty = undefined
 }
