@@ -22,6 +22,7 @@ import type { Clock } from '../platform/clock.js'
 import { WorkQueue } from '../platform/work-queue.js'
 import { Applier, type ApplyBudget } from './applier.js'
 import { Checkpointer } from './checkpointer.js'
+import { CommitNotices } from './commit-notices.js'
 import { ConfirmedReads } from './confirmed-reads.js'
 import { DiskQueue } from './disk-queue.js'
 import { DivergenceDetector } from './divergence.js'
@@ -68,6 +69,7 @@ export class Replica {
   readonly #checkpoints: Checkpointer
   readonly #sender: SnapshotSender
   readonly #receiver: SnapshotReceiver
+  readonly #commitNotices: CommitNotices
   readonly #reads: ConfirmedReads
   readonly #divergence: DivergenceDetector
   readonly #applier: Applier
@@ -123,6 +125,7 @@ export class Replica {
       install: (staging) => this.#install(staging),
       onFailed,
     })
+    this.#commitNotices = new CommitNotices(transport, clock)
     this.#reads = new ConfirmedReads(new WorkQueue(clock))
     this.#divergence = new DivergenceDetector({
       self: raft.view().id,
@@ -271,6 +274,7 @@ export class Replica {
    * replies must be proposed again, here or at the next leader.
    */
   propose(batch: ProposalBatch): void {
+    this.#commitNotices.onRequest(batch.origin)
     if (this.#status.role === 'leader' && this.#proposer.add(batch)) this.#turnSoon()
   }
 
@@ -380,7 +384,7 @@ export class Replica {
   }
 
   #send(messages: readonly OutgoingMessage[]): void {
-    for (const { to, message } of messages) this.#parts.transport.send(to, { kind: 'raft', message })
+    for (const { to, message } of messages) this.#commitNotices.send(to, message)
   }
 
   #updateStatus(raftStatus: Status): void {
