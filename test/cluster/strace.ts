@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
 import { within } from './eventually.js'
 
@@ -10,13 +10,8 @@ const FOR_EVER_US = 3_600 * 1_000_000
 
 /** Simulates disk faults for a process with strace, which changes the results of its system calls. */
 export class Disk implements AsyncDisposable {
-  readonly #strace: ChildProcess
-  readonly #ended: Promise<void>
-
-  private constructor(strace: ChildProcess) {
-    this.#strace = strace
-    this.#ended = new Promise((resolve) => strace.once('close', () => resolve()))
-  }
+  /** `recover` resolves when the process continues normally. */
+  private constructor(readonly recover: () => Promise<unknown>) {}
 
   /** Every sync of the process blocks until `recover`. */
   static stall(pid: number): Promise<Disk> {
@@ -28,37 +23,41 @@ export class Disk implements AsyncDisposable {
     return Disk.#hold(pid, 'error=EIO')
   }
 
-  /** Resolves when the process continues normally. */
-  async recover(): Promise<void> {
-    this.#strace.kill('SIGTERM')
-    await this.#ended
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.recover()
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.recover()
   }
 
   static async #hold(pid: number, fault: string): Promise<Disk> {
-    const options = ['-f', '-e', `trace=${SYNCS}`, '-e', `inject=${SYNCS}:${fault}`, '-p', String(pid)]
-    const strace = spawn('strace', options, { stdio: ['ignore', 'ignore', 'pipe'] })
-    reaper.watch(strace)
-    const disk = new Disk(strace)
-    let said = ''
-    const attached = new Promise<void>((resolve, reject) => {
-      strace.stderr.setEncoding('utf8').on('data', (text: string) => {
-        said += text
-        if (/ attached/.test(said)) resolve()
-      })
-      strace.once('error', reject)
-      strace.once('close', () => reject(new Error(said.trim().split('\n').at(-1))))
+    return new Disk(await attachStrace(pid, ['-e', `trace=${SYNCS}`, '-e', `inject=${SYNCS}:${fault}`]))
+  }
+}
+
+/** Traces all threads of the process. Resolves with a function that detaches, and resolves with the output. */
+export async function attachStrace(pid: number, options: readonly string[]): Promise<() => Promise<string>> {
+  const strace = spawn('strace', ['-f', ...options, '-p', String(pid)], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+  })
+  reaper.watch(strace)
+  const ended = new Promise((resolve) => strace.once('close', resolve))
+  let said = ''
+  const attached = new Promise<void>((resolve, reject) => {
+    strace.stderr.setEncoding('utf8').on('data', (text: string) => {
+      said += text
+      if (/ attached/.test(said)) resolve()
     })
-    try {
-      await within('strace attaches to the process', ATTACH_MS_MAX, attached)
-    } catch (error) {
-      strace.kill('SIGKILL')
-      throw error
-    }
-    return disk
+    strace.once('error', reject)
+    strace.once('close', () => reject(new Error(said.trim().split('\n').at(-1))))
+  })
+  try {
+    await within('strace attaches to the process', ATTACH_MS_MAX, attached)
+  } catch (error) {
+    strace.kill('SIGKILL')
+    throw error
+  }
+  return async () => {
+    strace.kill('SIGTERM')
+    await ended
+    return said
   }
 }
 
