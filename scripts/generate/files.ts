@@ -7,6 +7,7 @@ import * as readers from '../../src/schema/readers.js'
 import {
   CHECKPOINT_RESPONSE,
   CHUNK_RESPONSE,
+  CLOSE_REASON,
   HELLO,
   LOG_RESPONSE,
   MESSAGE,
@@ -72,6 +73,7 @@ function peerMessages(): string {
     MESSAGE,
     NODE_ITEM,
     HELLO,
+    CLOSE_REASON,
     RECOVERY_REQUEST,
     LOG_RESPONSE,
     CHECKPOINT_RESPONSE,

@@ -11,7 +11,7 @@ export function clientPortLimits(connectionsMax: number): PortLimits {
     callsPerConnectionMax: API_LIMITS.callsPerConnectionMax,
     bufferedBytesMax: API_LIMITS.bufferedBytesMax,
     bufferedBytesPerConnectionMax: API_LIMITS.bufferedBytesPerConnectionMax,
-    messageBytesMax: (path) => MESSAGES.get(path) ?? OTHERS,
+    messageBytesMax: (path) => MESSAGE_BYTES_MAX.get(path) ?? OTHER_BYTES_MAX,
     silentMsMax: API_LIMITS.silentMsMax,
     idleMsMax: API_LIMITS.idleMsMax,
     messageMsMax: API_LIMITS.messageMsMax,
@@ -19,15 +19,10 @@ export function clientPortLimits(connectionsMax: number): PortLimits {
   }
 }
 
-const REQUESTS = { first: API_LIMITS.unaryRequestBytesMax, later: API_LIMITS.unaryRequestBytesMax }
-const MESSAGES = new Map<string, typeof REQUESTS>(
-  Object.values(LockkeeperService).map(({ path }) => [path, REQUESTS]),
-)
-const POLICIES = { first: API_LIMITS.policyBytesMax, later: API_LIMITS.policyBytesMax }
-MESSAGES.set(LockkeeperService.setAccessPolicy.path, POLICIES)
-MESSAGES.set(LockkeeperService.attach.path, {
-  first: API_LIMITS.frameBytesMax,
-  later: API_LIMITS.frameBytesMax,
-})
+const MESSAGE_BYTES_MAX = new Map<string, number>([
+  ...Object.values(LockkeeperService).map(({ path }) => [path, API_LIMITS.unaryRequestBytesMax] as const),
+  [LockkeeperService.setAccessPolicy.path, API_LIMITS.policyBytesMax],
+  [LockkeeperService.attach.path, API_LIMITS.frameBytesMax],
+])
 /** For health and reflection, which decode a message as it comes: it only has a name. */
-const OTHERS = { first: 4 * 1024, later: 4 * 1024 }
+const OTHER_BYTES_MAX = 4 * 1024

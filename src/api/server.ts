@@ -7,7 +7,7 @@ import type {
 } from '@grpc/grpc-js'
 import type { AuditLog } from '../audit/audit-log.js'
 import type { JwtVerifier } from '../platform/jwt/verifier.js'
-import { GrpcPort, type PortFigures } from '../platform/port/index.js'
+import { type ConnectionFigures, GrpcPort } from '../platform/port/index.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
 import { Audit, type AuditedMethod, type AuditedOperations } from './audit.js'
@@ -63,7 +63,7 @@ interface Sockets {
   /** Of this node, the first; 0 without TLS. */
   readonly certificateExpiresMs: () => number
   /** Of the port for peers. */
-  readonly peerFigures: () => PortFigures | undefined
+  readonly peerFigures: () => ConnectionFigures | undefined
 }
 
 export interface ApiServerParts {
@@ -124,9 +124,11 @@ export class ApiServer {
 
   get portsStatus(): PortsStatus {
     const { peerFigures, descriptorsMax, certificateExpiresMs } = this.#sockets
+    const peers = peerFigures()
     return {
       clientPort: this.#port.figures,
-      peerPort: peerFigures(),
+      // Peers make no calls.
+      peerPort: peers && { ...peers, calls: 0, callsMax: 0, callsPerConnectionMax: 0, callsRefused: 0 },
       descriptorsMax,
       certificateExpiresMs: certificateExpiresMs(),
     }

@@ -16,14 +16,12 @@ export function grpcTarget(address: string): string {
 
 /** gRPC asks it before a channel connects, and whenever a connection has failed or ended. */
 class ChannelResolver implements experimental.Resolver {
-  readonly #address: string
   readonly #name: KnownName
   readonly #listener: experimental.ResolverListener
   #timer: NodeJS.Timeout | undefined
   #nextMs = 0
 
   constructor({ path }: experimental.GrpcUri, listener: experimental.ResolverListener) {
-    this.#address = path
     this.#name = KnownName.of(path)
     this.#listener = listener
   }
@@ -58,7 +56,7 @@ class ChannelResolver implements experimental.Resolver {
       const endpoints = await this.#name.endpoints()
       return { ok: true, value: endpoints.map((endpoint) => ({ addresses: [endpoint] })) }
     } catch (error) {
-      const details = `can't resolve ${this.#address} (${(error as Error).message}); check the name and the DNS server`
+      const details = this.#name.describeFailure(error as Error)
       return { ok: false, error: { code: status.UNAVAILABLE, details, metadata: new Metadata() } }
     }
   }

@@ -11,7 +11,7 @@ const NAMES_MAX = 1_024
 /** An address with a name in it, and what it last resolved to. All connections of the process share one lookup at a time. */
 export class KnownName {
   static readonly #all = new Map<string, KnownName>()
-  /** The channels that are open to it. */
+  /** The channels and sockets that are open to it. */
   readonly users = new Set<object>()
   readonly #address: string
   #endpoints: readonly IpEndpoint[] = []
@@ -51,6 +51,11 @@ export class KnownName {
     if (this.#endpoints.length === 0) throw this.#failure
     const first = this.#turn++ % this.#endpoints.length
     return [...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)]
+  }
+
+  /** For what `endpoints` has rejected with. */
+  describeFailure({ message }: Error): string {
+    return `can't resolve ${this.#address} (${message}); check the name and the DNS server`
   }
 
   #refresh(): Promise<void> {

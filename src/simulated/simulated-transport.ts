@@ -39,13 +39,13 @@ export const CLUSTER_ID = 'simulated'
 
 const SAVING_DISK: HelloRefusal = { reason: 'the disk of this node is being saved', fenceReason: undefined }
 
-type PeerPort = NodePorts['transport']
+type NodeTransport = NodePorts['transport']
 
 /**
  * The transport of one process. It dials all members, and the nodes that it has accepted. The product
  * decides which nodes are accepted. Nodes that are no longer members are disconnected after a moment, as by `PeerTransport`.
  */
-export class SimulatedTransport implements PeerPort, PeerEndpoint {
+export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   readonly #parts: SimulatedTransportParts
   readonly #links = new Map<NodeId, SimulatedPeerLink>()
   readonly #inboundPeers = new Map<NodeId, Hello>()

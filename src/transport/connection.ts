@@ -1,23 +1,14 @@
-import {
-  type ChannelCredentials,
-  Client,
-  type ClientDuplexStream,
-  Metadata,
-  type StatusObject,
-  status,
-} from '@grpc/grpc-js'
-import { grpcTarget } from '../dns/grpc-target.js'
+import type { Socket } from 'node:net'
 import type { Clock, Timer } from '../platform/clock.js'
 import type { FenceReason } from '../replica/ports/identity-store.js'
 import type { PeerItem } from '../replica/ports/transport.js'
 import { encodeItems, itemBytes } from './codec.js'
-import { BUFFER_BYTES_MAX, DIAL_MS, DRAIN_MS, FRAME_BYTES } from './limits.js'
-import { CHANNEL_OPTIONS, fenceReasonOf, STREAM } from './service.js'
+import { FrameSocket } from './frame-socket.js'
+import { BUFFER_BYTES_MAX, DIAL_MS, FRAME_BYTES } from './limits.js'
 
 export interface Dial {
-  /** 'host:port' of the peer. */
-  readonly address: string
-  readonly credentials: ChannelCredentials
+  /** It has begun to connect. */
+  readonly socket: Socket
   readonly hello: Buffer
 }
 
@@ -27,47 +18,32 @@ export interface ConnectionHandlers {
   readonly onEnd: (reason: string, fenceReason: FenceReason | undefined) => void
 }
 
-/** How gRPC ends a message that has no note. */
-const EMPTY_NOTE = /\.? Resolution note: *$/
-
 /**
  * One attempt to connect to a peer and, if that accepts it, one stream of items to it. One frame is in progress at a
- * time. Items that are sent meanwhile gather in the next, so that at most `BUFFER_BYTES_MAX` wait here and next to
- * nothing in gRPC.
+ * time. Items that are sent meanwhile gather in the next, so that at most `BUFFER_BYTES_MAX` wait here.
  */
 export class Connection {
   readonly #clock: Clock
   readonly #handlers: ConnectionHandlers
-  readonly #client: Client
-  readonly #stream: ClientDuplexStream<Buffer, Buffer>
+  readonly #socket: FrameSocket
   #welcomed = false
   #ended = false
-  #deadline: Timer
+  readonly #deadline: Timer
   #items: PeerItem[] = []
   #itemBytes = 0
   #frameBytes = 0
   #flushDue = false
 
-  constructor({ address, credentials, hello }: Dial, clock: Clock, handlers: ConnectionHandlers) {
+  constructor({ socket, hello }: Dial, clock: Clock, handlers: ConnectionHandlers) {
     this.#clock = clock
     this.#handlers = handlers
-    this.#client = new Client(grpcTarget(address), credentials, CHANNEL_OPTIONS)
-    const { path, requestSerialize, responseDeserialize } = STREAM
-    this.#stream = this.#client.makeBidiStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      new Metadata(),
-    )
-    this.#stream.once('data', () => this.#welcome())
-    this.#stream.on('status', ({ code, details }: StatusObject) => {
-      const fenceReason = fenceReasonOf(code)
-      const reason = details.replace(EMPTY_NOTE, '')
-      this.#end(fenceReason === undefined ? `${status[code]}: ${reason}` : reason, fenceReason)
+    this.#socket = new FrameSocket(socket, clock, {
+      onFrame: () => this.#welcome(),
+      onEnd: (reason, fenceReason) => this.#end(reason, fenceReason),
     })
-    this.#stream.on('error', () => {}) // The status has the same reason, and is also emitted without an error.
+    this.#socket.allowFrames(FRAME_BYTES)
     this.#deadline = clock.after(DIAL_MS, () => this.#end(`no response within ${DIAL_MS} ms`))
-    this.#stream.write(hello)
+    this.#socket.send(hello)
   }
 
   get welcomed(): boolean {
@@ -97,14 +73,13 @@ export class Connection {
     this.#welcomed = false
     this.#deadline.cancel()
     this.#items = []
-    this.#stream.cancel()
-    this.#client.close()
+    this.#socket.destroy()
   }
 
   #welcome(): void {
+    if (this.#welcomed) return
     this.#deadline.cancel()
     this.#welcomed = true
-    this.#stream.resume()
     this.#handlers.onWelcome()
   }
 
@@ -117,12 +92,7 @@ export class Connection {
   #flush(): void {
     this.#flushDue = false
     if (this.#ended || this.#frameBytes > 0 || this.#items.length === 0) return
-    const frame = encodeItems(this.#takeFrame())
-    this.#deadline = this.#clock.after(DRAIN_MS, () =>
-      this.#end(`the peer did not read a frame within ${DRAIN_MS} ms`),
-    )
-    this.#stream.write(frame, () => {
-      this.#deadline.cancel()
+    this.#socket.send(encodeItems(this.#takeFrame()), () => {
       this.#frameBytes = 0
       this.#flush()
     })

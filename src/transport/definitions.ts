@@ -121,7 +121,7 @@ export const NODE_ITEM = union('NodeItem', 'Item', 'kind', '', {
 })
 
 export const HELLO = struct('Hello', {
-  doc: 'The first frame of a stream.',
+  doc: 'The first frame of a connection.',
   isOpen: true,
   common: {
     version: [COUNT],
@@ -130,13 +130,26 @@ export const HELLO = struct('Hello', {
     to: [COUNT],
     address: [
       text(),
-      "'host:port' of the sender, for a node that does not know it yet; '' if the sender expects no stream in return.",
+      "'host:port' of the sender, for a node that does not know it yet; '' if the sender expects no connection in return.",
     ],
     configIndex: [COUNT, 'Of the newest configuration that the sender knows: see `PeerDirectory`.'],
     level: [COUNT, "The highest feature level that the sender's version knows."],
     disk: [COUNT, 'The disk that the sender is on.'],
     lastIndex: [COUNT, "The last entry of the sender's log."],
     foundingId: [COUNT, "The founding id of the sender's cluster; 0 if the sender does not know it yet."],
+    purpose: [
+      choice('replication', 'recovery'),
+      'Whether items follow, or the requests of a peer whose disk is damaged.',
+    ],
+  },
+})
+
+export const CLOSE_REASON = struct('CloseReason', {
+  doc: 'The last frame of a connection.',
+  isOpen: true,
+  common: {
+    reason: [text()],
+    fenceReason: [optional(choice('other_disk', 'earlier_copy')), 'The receiver has lost acknowledged data.'],
   },
 })
 
@@ -146,7 +159,7 @@ export const RECOVERY_REQUEST = union(
   'RecoveryRequest',
   'RecoveryRequest',
   'kind',
-  'After hello and welcome, a recovery stream consists of requests and responses, a frame each, one at a time.',
+  'After hello and welcome, a connection for recovery consists of requests and responses, a frame each, one at a time.',
   {
     log: {
       number: 1,

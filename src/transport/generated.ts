@@ -7,13 +7,16 @@ import type { ProposalBatch } from '../replica/ports/proposal-batch.js'
 import type { NodeItem } from '../replica/ports/transport.js'
 import { isInteger, isIntegers, readBytes, readList } from '../schema/readers.js'
 
-/** The first frame of a stream. */
+/** The first frame of a connection. */
 export interface Hello {
   readonly version: number
   readonly clusterId: string
   readonly from: number
   readonly to: number
-  /** 'host:port' of the sender, for a node that does not know it yet; '' if the sender expects no stream in return. */
+  /**
+   * 'host:port' of the sender, for a node that does not know it yet; '' if the sender expects no connection in
+   * return.
+   */
   readonly address: string
   /** Of the newest configuration that the sender knows: see `PeerDirectory`. */
   readonly configIndex: number
@@ -25,6 +28,15 @@ export interface Hello {
   readonly lastIndex: number
   /** The founding id of the sender's cluster; 0 if the sender does not know it yet. */
   readonly foundingId: number
+  /** Whether items follow, or the requests of a peer whose disk is damaged. */
+  readonly purpose: 'replication' | 'recovery'
+}
+
+/** The last frame of a connection. */
+export interface CloseReason {
+  readonly reason: string
+  /** The receiver has lost acknowledged data. */
+  readonly fenceReason: 'other_disk' | 'earlier_copy' | undefined
 }
 
 /** For the log that ends there. The response is a `LogResponse`. */
@@ -44,7 +56,10 @@ export interface ChunkRecoveryRequest {
   readonly sequence: number
 }
 
-/** After hello and welcome, a recovery stream consists of requests and responses, a frame each, one at a time. */
+/**
+ * After hello and welcome, a connection for recovery consists of requests and responses, a frame each, one at a
+ * time.
+ */
 export type RecoveryRequest = LogRecoveryRequest | CheckpointRecoveryRequest | ChunkRecoveryRequest
 
 export interface LogResponse {
@@ -177,7 +192,12 @@ export function writeHello(value: Hello): unknown[] {
     value.disk,
     value.lastIndex,
     value.foundingId,
+    value.purpose,
   ]
+}
+
+export function writeCloseReason(value: CloseReason): unknown[] {
+  return [value.reason, value.fenceReason ?? null]
 }
 
 export function writeLogPosition(value: LogPosition): unknown[] {
@@ -719,8 +739,9 @@ export function readHello(tuple: unknown): Hello | undefined {
   const disk = tuple[7]
   const lastIndex = tuple[8]
   const foundingId = tuple[9]
+  const purpose = tuple[10]
   if (
-    tuple.length < 10 ||
+    tuple.length < 11 ||
     !isInteger(version, 0, Number.MAX_SAFE_INTEGER) ||
     typeof clusterId !== 'string' ||
     !isInteger(from, 0, Number.MAX_SAFE_INTEGER) ||
@@ -730,10 +751,24 @@ export function readHello(tuple: unknown): Hello | undefined {
     !isInteger(level, 0, Number.MAX_SAFE_INTEGER) ||
     !isInteger(disk, 0, Number.MAX_SAFE_INTEGER) ||
     !isInteger(lastIndex, 0, Number.MAX_SAFE_INTEGER) ||
-    !isInteger(foundingId, 0, Number.MAX_SAFE_INTEGER)
+    !isInteger(foundingId, 0, Number.MAX_SAFE_INTEGER) ||
+    (purpose !== 'replication' && purpose !== 'recovery')
   )
     return undefined
-  return { version, clusterId, from, to, address, configIndex, level, disk, lastIndex, foundingId }
+  return { version, clusterId, from, to, address, configIndex, level, disk, lastIndex, foundingId, purpose }
+}
+
+export function readCloseReason(tuple: unknown): CloseReason | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const reason = tuple[0]
+  const fenceReason = tuple[1]
+  if (
+    tuple.length < 2 ||
+    typeof reason !== 'string' ||
+    (fenceReason !== null && fenceReason !== 'other_disk' && fenceReason !== 'earlier_copy')
+  )
+    return undefined
+  return { reason, fenceReason: fenceReason ?? undefined }
 }
 
 export function readLogPosition(tuple: unknown): LogPosition | undefined {

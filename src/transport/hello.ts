@@ -12,11 +12,14 @@ export type { Hello }
 /** To be raised when the version before can no longer decode a frame. */
 const PROTOCOL_VERSION = 1
 
-export function encodeHello(hello: Omit<Hello, 'version'>): Buffer {
-  return pack(writeHello({ ...hello, version: PROTOCOL_VERSION }))
+export function encodeHello(
+  hello: Omit<Hello, 'version' | 'purpose'>,
+  purpose: Hello['purpose'] = 'replication',
+): Buffer {
+  return pack(writeHello({ ...hello, version: PROTOCOL_VERSION, purpose }))
 }
 
-/** The only frame that the receiver sends. From then on it accepts items. */
+/** The response to a hello. From then on the receiver accepts items. */
 export function encodeWelcome(): Buffer {
   return pack([PROTOCOL_VERSION])
 }

@@ -15,29 +15,19 @@ export const FRAME_VALUES_MAX = 256 * 1024
 export const FRAME_DEPTH_MAX = 6
 export const HELLO_BYTES_MAX = 1024
 
-/** A peer that does not read one frame in this time is disconnected. */
-export const DRAIN_MS = 5_000
+/** Between two pings. A connection on which no complete frame arrives between two of them is closed. */
+export const PING_MS = 5_000
+/** For the other end to read why its connection is closed. */
+export const LINGER_MS = 1_000
 /** From dialling to the welcome. */
 export const DIAL_MS = 2_000
-/** From accepting a stream to its hello. */
+/** From accepting a connection to its hello. */
 export const HELLO_MS = 5_000
 
 /** Of a node that only responds to recovery requests. */
 export const RECOVERY_CONNECTIONS_MAX = 64
-/** A peer has one stream on a connection, and at most one for recovery. */
-export const CALLS_PER_CONNECTION_MAX = 4
-export const CALLS_MAX = 1_024
-/** Incomplete frames, of all peers together. */
+/** Incomplete frames and unread responses, of all peers together. */
 export const PARTS_BYTES_MAX = 8 * FRAME_BYTES_MAX
-/**
- * From a connection to its first frame. Until then it is closed if a new connection needs its place: peers say hello at
- * once.
- */
-export const SILENT_MS = 5_000
-/** From the first byte of a frame to its last. */
-export const FRAME_MS = 10_000
-/** A peer that does not read a recovery response for this long is disconnected. */
-export const UNTAKEN_MS = 30_000
 
 /** Until a peer has responded to a recovery request, which it reads from its disk. */
 export const RECOVERY_RESPONSE_MS = 10_000

@@ -1,12 +1,16 @@
 import type { X509Certificate } from 'node:crypto'
-import { type ChannelCredentials, credentials } from '@grpc/grpc-js'
+import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import type { NodeId } from '../../raft/index.js'
+import { connectTo } from '../dns/socket-target.js'
 import { numberOf } from '../platform/member-id.js'
 import { otherNodeProblem } from '../tls/certificate-names.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
 
 /** Any valid host name: peers are recognized by the node in their certificates, not by their addresses. */
-export const SERVER_NAME = 'node.lockkeeper'
+const SERVER_NAME = 'node.lockkeeper'
+/** For ALPN. */
+export const PEER_PROTOCOL = 'lockkeeper-peer'
 
 /**
  * How peers prove who they are: each certificate names a node and its cluster. Without files of this node's own, peers
@@ -21,16 +25,24 @@ export class PeerIdentity {
     this.#clusterId = clusterId
   }
 
-  /** For one connection to `peer`. */
-  credentialsFor(peer: NodeId): ChannelCredentials {
-    if (this.files === undefined) return credentials.createInsecure()
-    const problemOf = (names: string | undefined) => otherNodeProblem(names, this.#clusterId, numberOf(peer))
-    return credentials.createFromSecureContext(this.files.current().context, {
-      checkServerIdentity: (_, { subjectaltname }) => {
-        const problem = problemOf(subjectaltname)
-        return problem === undefined ? undefined : new Error(problem)
-      },
-    })
+  /** With TLS, the socket fails unless the node at 'host:port' proves that it is `peer`. */
+  connect(address: string, peer: NodeId): Socket {
+    const { files } = this
+    if (files === undefined) return connectTo(address, connect)
+    return connectTo(address, (target) =>
+      connectTls({
+        ...target,
+        secureContext: files.current().context,
+        servername: SERVER_NAME,
+        ALPNProtocols: [PEER_PROTOCOL],
+        // The default depends on an environment variable.
+        rejectUnauthorized: true,
+        checkServerIdentity: (_, { subjectaltname }) => {
+          const problem = otherNodeProblem(subjectaltname, this.#clusterId, numberOf(peer))
+          return problem === undefined ? undefined : new Error(problem)
+        },
+      }),
+    )
   }
 
   /** Why a client with this certificate is not `peer`; undefined if it is. */

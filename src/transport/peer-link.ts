@@ -15,8 +15,8 @@ export interface PeerLinkOptions {
    * other before a new address can be committed.
    */
   readonly configured: string | undefined
-  /** Made again for each attempt. */
-  readonly dial: () => Omit<Dial, 'address'>
+  /** Called for each attempt. */
+  readonly dial: (address: string) => Dial
   readonly clock: Clock
   /** Uniform in [0, 1). */
   readonly random: () => number
@@ -61,7 +61,7 @@ export class PeerLink {
 
   dial(): void {
     const { dial, clock } = this.#options
-    this.#connection = new Connection({ address: this.#dialed, ...dial() }, clock, {
+    this.#connection = new Connection(dial(this.#dialed), clock, {
       onWelcome: () => this.#welcomed(),
       onEnd: (reason, fenceReason) => this.#ended(reason, fenceReason),
     })

@@ -1,12 +1,11 @@
-import { once } from 'node:events'
-import { Client, type ClientDuplexStream, Metadata } from '@grpc/grpc-js'
 import type { LogStart, NodeId } from '../../raft/index.js'
-import { grpcTarget } from '../dns/grpc-target.js'
+import { systemClock } from '../platform/clock.js'
 import type { LogPosition } from '../replica/ports/log-store.js'
 import type { IntactParts } from '../replica/ports/node-disk.js'
 import type { SnapshotChunk, SnapshotSource } from '../replica/ports/snapshot.js'
 import { decode, pack, unpack } from './frame.js'
 import { FrameError } from './frame-error.js'
+import { FrameSocket } from './frame-socket.js'
 import {
   type RecoveryRequest,
   readCheckpointResponse,
@@ -15,9 +14,8 @@ import {
   writeRecoveryRequest,
 } from './generated.js'
 import { encodeHello } from './hello.js'
-import { RECOVERY_RESPONSE_MS } from './limits.js'
+import { FRAME_BYTES_MAX, RECOVERY_RESPONSE_MS } from './limits.js'
 import type { PeerIdentity } from './peer-identity.js'
-import { CHANNEL_OPTIONS, RECOVERY } from './service.js'
 
 /** A damaged disk may not contain any of this. */
 const UNKNOWN = { configIndex: 0, level: 0, disk: 0, lastIndex: 0, foundingId: 0 }
@@ -38,25 +36,16 @@ export class RecoveryPeerError extends Error {
 
 /** What a peer has on its disk. Every request rejects with a `RecoveryPeerError` if the peer fails. */
 export class RecoveryPeer implements IntactParts {
-  readonly #client: Client
-  readonly #stream: ClientDuplexStream<Buffer, Buffer>
-  #isClosed = false
+  readonly #socket: FrameSocket
+  /** The request in progress. */
+  #awaited: { resolve(response: Buffer): void; reject(error: Error): void } | undefined
 
   private constructor({ address, identity, to }: RecoveryCall) {
-    this.#client = new Client(grpcTarget(address), identity.credentialsFor(to), CHANNEL_OPTIONS)
-    const { path, requestSerialize, responseDeserialize } = RECOVERY
-    this.#stream = this.#client.makeBidiStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      new Metadata(),
-    )
-    // The request in progress rejects with the reason, and later ones because the stream is closed.
-    const close = (): void => {
-      this.#isClosed = true
-    }
-    this.#stream.on('error', close)
-    this.#stream.on('end', close)
+    this.#socket = new FrameSocket(identity.connect(address, to), systemClock, {
+      onFrame: (response) => this.#awaited?.resolve(response),
+      onEnd: (reason) => this.#end(reason),
+    })
+    this.#socket.allowFrames(FRAME_BYTES_MAX)
   }
 
   /** Rejects with a `RecoveryPeerError`. */
@@ -64,7 +53,7 @@ export class RecoveryPeer implements IntactParts {
     const { clusterId, from, to } = call
     const peer = new RecoveryPeer(call)
     try {
-      await peer.#exchange(encodeHello({ clusterId, from, to, address: '', ...UNKNOWN }))
+      await peer.#exchange(encodeHello({ clusterId, from, to, address: '', ...UNKNOWN }, 'recovery'))
       return peer
     } catch (error) {
       peer.close()
@@ -84,8 +73,7 @@ export class RecoveryPeer implements IntactParts {
   }
 
   close(): void {
-    this.#stream.cancel()
-    this.#client.close()
+    this.#end('the connection was closed')
   }
 
   #checkpoint(start: LogStart): SnapshotSource {
@@ -110,33 +98,19 @@ export class RecoveryPeer implements IntactParts {
   }
 
   async #exchange(frame: Buffer): Promise<Buffer> {
-    if (this.#isClosed) throw closedByPeer()
-    const over = new AbortController()
-    const { signal } = over
+    if (!this.#socket.isOpen) throw new RecoveryPeerError('the peer closed the connection')
     const timeout = setTimeout(
-      () => over.abort(new RecoveryPeerError(`the peer did not respond within ${RECOVERY_RESPONSE_MS} ms`)),
+      () => this.#end(`the peer did not respond within ${RECOVERY_RESPONSE_MS} ms`),
       RECOVERY_RESPONSE_MS,
     )
-    const ended = once(this.#stream, 'end', { signal }).then(() => Promise.reject(closedByPeer()))
-    const responded = once(this.#stream, 'data', { signal })
-    this.#stream.write(frame)
-    try {
-      const [response] = await Promise.race([responded, ended])
-      return response as Buffer
-    } catch (error) {
-      throw asPeerError(signal.aborted ? signal.reason : error)
-    } finally {
-      clearTimeout(timeout)
-      over.abort()
-    }
+    this.#socket.send(frame)
+    return await new Promise<Buffer>((resolve, reject) => {
+      this.#awaited = { resolve, reject }
+    }).finally(() => clearTimeout(timeout))
   }
-}
 
-function closedByPeer(): RecoveryPeerError {
-  return new RecoveryPeerError('the peer closed the connection')
-}
-
-/** What else the stream emits is a status of gRPC. */
-function asPeerError(error: Error): RecoveryPeerError {
-  return error instanceof RecoveryPeerError ? error : new RecoveryPeerError(error.message, { cause: error })
+  #end(reason: string): void {
+    this.#socket.destroy()
+    this.#awaited?.reject(new RecoveryPeerError(reason))
+  }
 }

@@ -1,14 +1,12 @@
-import type { X509Certificate } from 'node:crypto'
-import { type ServerDuplexStream, status } from '@grpc/grpc-js'
 import type { Logger } from 'pino'
 import type { NodeId } from '../../raft/index.js'
 import { systemClock } from '../platform/clock.js'
-import type { GrpcPort } from '../platform/port/index.js'
 import { DamagedDiskError, FailedDiskError } from '../replica/ports/disk-errors.js'
 import type { IntactParts } from '../replica/ports/node-disk.js'
 import { ClosedSnapshotError, NoSuchChunkError, type SnapshotSource } from '../replica/ports/snapshot.js'
 import { decode, pack, unpack } from './frame.js'
 import { FrameError } from './frame-error.js'
+import type { FrameSocket } from './frame-socket.js'
 import {
   type RecoveryRequest,
   readRecoveryRequest,
@@ -16,10 +14,10 @@ import {
   writeChunkResponse,
   writeLogResponse,
 } from './generated.js'
-import { decodeHello, encodeWelcome, recoveryRefusal } from './hello.js'
+import { encodeWelcome, type Hello, recoveryRefusal } from './hello.js'
 import { RECOVERY_CONNECTIONS_MAX, RECOVERY_IDLE_MS } from './limits.js'
 import type { PeerIdentity } from './peer-identity.js'
-import { peerPort, RECOVERY } from './service.js'
+import { PeerPort } from './peer-port.js'
 
 export interface RecoveryServerOptions {
   readonly clusterId: string
@@ -30,8 +28,6 @@ export interface RecoveryServerOptions {
   readonly logger: Logger
 }
 
-type RecoveryStream = ServerDuplexStream<Buffer, Buffer>
-
 /** Gives peers whose disks are damaged what is intact on the disk of this node. */
 export class RecoveryServer {
   readonly #options: RecoveryServerOptions
@@ -41,73 +37,57 @@ export class RecoveryServer {
   }
 
   /** For a node that does nothing else at its peer port. Rejects with a `ListenError`. */
-  async listen(address: string): Promise<GrpcPort> {
-    const port = peerPort(RECOVERY_CONNECTIONS_MAX, this.#options.identity, systemClock, this.#options.logger)
-    port.addService({ recover: RECOVERY }, { recover: (stream: RecoveryStream) => this.accept(stream, port) })
+  async listen(address: string): Promise<PeerPort> {
+    const port = new PeerPort({
+      ...this.#options,
+      connectionsMax: RECOVERY_CONNECTIONS_MAX,
+      clock: systemClock,
+      onHello: (socket, hello) =>
+        hello.purpose === 'recovery'
+          ? this.accept(socket, hello)
+          : socket.close('this node is restoring its disk'),
+    })
     await port.listen(address)
     return port
   }
 
-  /** `port` has received the stream. */
-  accept(stream: RecoveryStream, port: GrpcPort): void {
-    new RecoverySession(stream, port.certificateOf(stream.getPeer()), this.#options)
+  accept(socket: FrameSocket, hello: Hello): void {
+    const refused = recoveryRefusal(hello, this.#options.clusterId, this.#options.self)
+    if (refused !== undefined) return socket.close(refused.reason)
+    socket.handlers = new RecoverySession(socket, this.#options)
+    socket.send(encodeWelcome())
   }
 }
 
 /** The requests of one peer, one at a time. */
 class RecoverySession {
-  readonly #stream: RecoveryStream
-  readonly #certificate: X509Certificate | undefined
+  readonly #socket: FrameSocket
   readonly #options: RecoveryServerOptions
-  #isWelcome = false
+  readonly #idle: NodeJS.Timeout
   #checkpoint: SnapshotSource | undefined
-  #work: Promise<void> = Promise.resolve()
+  #responding: Promise<void> | undefined
 
-  constructor(
-    stream: RecoveryStream,
-    certificate: X509Certificate | undefined,
-    options: RecoveryServerOptions,
-  ) {
-    this.#stream = stream
-    this.#certificate = certificate
+  constructor(socket: FrameSocket, options: RecoveryServerOptions) {
+    this.#socket = socket
     this.#options = options
-    const idle = setTimeout(
-      () => this.#refuse(new FrameError(`no request within ${RECOVERY_IDLE_MS} ms`)),
-      RECOVERY_IDLE_MS,
+    this.#idle = setTimeout(() => socket.close(`no request within ${RECOVERY_IDLE_MS} ms`), RECOVERY_IDLE_MS)
+  }
+
+  onFrame(frame: Buffer): void {
+    if (this.#responding !== undefined) throw new FrameError('a request before the response to the last one')
+    this.#idle.refresh()
+    this.#responding = this.#respond(decode('request', unpack(frame), readRecoveryRequest)).then(
+      (response) => {
+        this.#responding = undefined
+        this.#socket.send(response)
+      },
+      (error) => this.#refuse(error),
     )
-    stream.on('data', (frame: Buffer) => {
-      idle.refresh()
-      stream.pause()
-      this.#work = this.#work.then(() => this.#receive(frame))
-    })
-    stream.on('error', () => {})
-    stream.on('end', () => stream.end())
-    stream.on('close', () => {
-      clearTimeout(idle)
-      this.#work = this.#work.then(() => this.#checkpoint?.close())
-    })
   }
 
-  async #receive(frame: Buffer): Promise<void> {
-    try {
-      const response = this.#isWelcome
-        ? await this.#respond(decode('request', unpack(frame), readRecoveryRequest))
-        : this.#greet(frame)
-      this.#stream.write(response)
-      this.#stream.resume()
-    } catch (error) {
-      this.#refuse(error)
-    }
-  }
-
-  #greet(frame: Buffer): Buffer {
-    const { clusterId, self, identity } = this.#options
-    const hello = decodeHello(frame)
-    const problem = identity.problemOf(this.#certificate, hello.from)
-    const reason = problem ?? recoveryRefusal(hello, clusterId, self)?.reason
-    if (reason !== undefined) throw new FrameError(reason)
-    this.#isWelcome = true
-    return encodeWelcome()
+  onEnd(): void {
+    clearTimeout(this.#idle)
+    void Promise.resolve(this.#responding).then(() => this.#checkpoint?.close())
   }
 
   async #respond(request: RecoveryRequest): Promise<Buffer> {
@@ -127,20 +107,11 @@ class RecoverySession {
   }
 
   #refuse(error: unknown): void {
-    const { logger } = this.#options
-    const code = statusOf(error)
-    const details = error instanceof Error ? error.message : String(error)
-    const remote = this.#stream.getPeer()
-    if (code === status.INTERNAL) logger.error({ err: error, remote }, 'a recovery request failed')
-    else logger.warn({ reason: details, remote }, 'a recovery request was refused')
-    this.#stream.emit('error', { code, details })
+    if (!EXPECTED_ERRORS.some((kind) => error instanceof kind))
+      this.#options.logger.error({ err: error }, 'a recovery request failed')
+    this.#socket.close(error instanceof Error ? error.message : String(error))
   }
 }
 
-function statusOf(error: unknown): status {
-  if (error instanceof FrameError || error instanceof NoSuchChunkError) return status.FAILED_PRECONDITION
-  return DISK_ERRORS.some((kind) => error instanceof kind) ? status.UNAVAILABLE : status.INTERNAL
-}
-
-/** What this node has can't be read, or was replaced meanwhile. */
-const DISK_ERRORS = [DamagedDiskError, FailedDiskError, ClosedSnapshotError]
+/** The request is invalid, or what this node has can't be read, or was replaced meanwhile. */
+const EXPECTED_ERRORS = [FrameError, NoSuchChunkError, DamagedDiskError, FailedDiskError, ClosedSnapshotError]

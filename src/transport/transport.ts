@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import { assert, type LogIndex, type NodeId } from '../../raft/index.js'
 import type { Clock, Timer } from '../platform/clock.js'
 import { numberOf } from '../platform/member-id.js'
-import type { PortFigures } from '../platform/port/index.js'
+import type { ConnectionFigures } from '../platform/port/index.js'
 import type { FenceReason } from '../replica/ports/identity-store.js'
 import type { IntactParts } from '../replica/ports/node-disk.js'
 import type { PeerItem, Transport } from '../replica/ports/transport.js'
@@ -67,7 +67,7 @@ export interface PeerHandlers {
 }
 
 /**
- * The connections to peers, over gRPC. Every node connects to every other, and sends items on the stream that it has
+ * The connections to peers. Every node connects to every other, and sends items on the connection that it has
  * opened itself. `update` sets the members, before `start` and whenever they change. If this node accepts a peer that
  * is not a member as far as it knows, it connects to the address in the peer's hello, as long as the peer is connected.
  */
@@ -89,14 +89,7 @@ export class PeerTransport implements Transport {
     this.#options = options
     this.#identity = new PeerIdentity(options.credentials, options.clusterId)
     this.#levels = levels
-    const { clock, logger, roundTripMsMax: slowMs } = options
-    this.#roundTrips = new RoundTrips({
-      clock,
-      logger,
-      slowMs,
-      peers: () => this.#listener?.peers ?? [],
-      ping: (peer, onReply) => this.#listener?.ping(peer, onReply),
-    })
+    this.#roundTrips = new RoundTrips(options.roundTripMsMax, options.logger)
   }
 
   /** Called once, before anything is delivered. Rejects with a `ListenError`; then nothing was started. */
@@ -116,11 +109,11 @@ export class PeerTransport implements Transport {
       },
       remember: (hello) => this.#remember(hello, handlers),
       onGreeted: (hello) => this.#greeted(hello),
+      onRoundTrip: (peer, tookMs) => this.#roundTrips.record(peer, tookMs),
       onGone: (peer) => this.#gone(peer),
     })
     await this.#listener.listen(listen)
     this.#handlers = handlers
-    this.#roundTrips.start()
     this.#dialNew()
   }
 
@@ -167,7 +160,7 @@ export class PeerTransport implements Transport {
   }
 
   /** Of the peer port; undefined before it listens. */
-  get figures(): PortFigures | undefined {
+  get figures(): ConnectionFigures | undefined {
     return this.#listener?.figures
   }
 
@@ -184,7 +177,6 @@ export class PeerTransport implements Transport {
   async stop(): Promise<void> {
     this.#handlers = undefined
     this.#removal?.cancel()
-    this.#roundTrips.stop()
     for (const link of this.#links.values()) link.stop()
     this.#links.clear()
     this.#listener?.stop()
@@ -210,6 +202,7 @@ export class PeerTransport implements Transport {
 
   #gone(peer: NodeId): void {
     this.#inboundPeers.delete(peer)
+    this.#roundTrips.forget(peer)
     this.#removeLater()
   }
 
@@ -272,7 +265,7 @@ export class PeerTransport implements Transport {
         lastIndex: handlers.lastIndex(),
         foundingId: this.#peerDirectory.foundingId,
       })
-    const dial = () => ({ hello: hello(), credentials: this.#identity.credentialsFor(peer) })
+    const dial = (at: string) => ({ hello: hello(), socket: this.#identity.connect(at, peer) })
     return new PeerLink({
       peer,
       address,

@@ -1,21 +1,12 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { test } from 'node:test'
-import {
-  Client,
-  type ClientDuplexStream,
-  credentials,
-  Metadata,
-  type StatusObject,
-  status,
-} from '@grpc/grpc-js'
+import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { IdentityFile, openNodeDisk } from '../../src/storage/node-disk/index.js'
 import { encodeItems } from '../../src/transport/codec.js'
 import { encodeHello } from '../../src/transport/hello.js'
-import { STREAM } from '../../src/transport/service.js'
 
 const FIRST = 1_000_000_000
 const AHEAD = 100
@@ -28,11 +19,9 @@ test('a command that only the leader may send is reported to the operator, and e
   const from = (leader.id % cluster.nodes.length) + 1
   await cluster.node(from).stop()
   const { featureLevel: level, appliedIndex = 0 } = (await cluster.status(leader.id))!
-  const client = new Client(cluster.peerAddresses[leader.id - 1]!, credentials.createInsecure())
+  const { socket, welcomed, ended } = rawPeer(cluster.peerAddresses[leader.id - 1]!, [])
   try {
-    const stream = open(client)
-    const ended = new Promise<StatusObject>((resolve) => stream.once('status', resolve))
-    stream.write(
+    socket.send(
       encodeHello({
         clusterId: 'local',
         from,
@@ -44,16 +33,12 @@ test('a command that only the leader may send is reported to the operator, and e
         lastIndex: appliedIndex + AHEAD,
       }),
     )
-    await once(stream, 'data')
+    await welcomed
     const commands = encodeCommands([{ op: 'raiseFeatureLevel', level: FEATURE_LEVEL + 1 }])
-    stream.write(
-      encodeItems([{ kind: 'forward', batch: { origin: from, first: FIRST, count: 1, commands } }]),
-    )
-    const { code, details } = await ended
-    assert.equal(code, status.INVALID_ARGUMENT)
-    assert.match(details, /breaks the protocol: it sent 'raiseFeatureLevel'/)
+    socket.send(encodeItems([{ kind: 'forward', batch: { origin: from, first: FIRST, count: 1, commands } }]))
+    assert.match(await ended, /breaks the protocol: it sent 'raiseFeatureLevel'/)
   } finally {
-    client.close()
+    socket.destroy()
   }
   assert.match(leader.output(), /ignored a command that this sender may not propose/)
   assert.equal((await cluster.status(leader.id))?.featureLevel, level)
@@ -68,16 +53,4 @@ async function identityOf(directory: string, nodeId: number) {
   await disk.close()
   const { facts } = await IdentityFile.open(directory, number)
   return { disk: number, foundingId: facts.foundingId }
-}
-
-function open(client: Client): ClientDuplexStream<Buffer, Buffer> {
-  const { path, requestSerialize, responseDeserialize } = STREAM
-  const stream: ClientDuplexStream<Buffer, Buffer> = client.makeBidiStreamRequest(
-    path,
-    requestSerialize,
-    responseDeserialize,
-    new Metadata(),
-  )
-  stream.on('error', () => undefined)
-  return stream
 }

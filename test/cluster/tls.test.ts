@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { Client, credentials, Metadata, type StatusObject } from '@grpc/grpc-js'
+import { credentials } from '@grpc/grpc-js'
+import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { Authority } from '../../src/cli/certificates/authority.js'
 import { addClientCertificate } from '../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
@@ -18,8 +19,8 @@ import {
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { nodeName } from '../../src/tls/certificate-names.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
-import { encodeHello } from '../../src/transport/hello.js'
-import { CHANNEL_OPTIONS, RECOVERY, STREAM } from '../../src/transport/service.js'
+import { encodeHello, type Hello } from '../../src/transport/hello.js'
+import { PeerIdentity } from '../../src/transport/index.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
 import { assertNothingLost, Load } from './load.js'
 
@@ -47,36 +48,32 @@ test('with TLS, a cluster serves only clients with a certificate for clients, an
 
   await assertKeyIsBound(cluster)
 
-  const hello = (from: number) => encodeHello({ clusterId: 'local', from, to: 1, ...ELSEWHERE })
-  const greet = (directory: string | undefined, from: number, method = STREAM): Promise<StatusObject> => {
-    const secure =
-      directory === undefined
-        ? credentials.createInsecure()
-        : credentials.createFromSecureContext(new CredentialFiles(directory).current().context, {
-            checkServerIdentity: () => undefined,
-          })
-    const client = new Client(cluster.peerAddresses[0]!, secure, CHANNEL_OPTIONS)
-    const { path, requestSerialize, responseDeserialize } = method
-    const stream = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, new Metadata())
-    stream.on('error', () => undefined)
-    stream.resume()
-    stream.write(hello(from))
-    return new Promise((resolve) =>
-      stream.once('status', (status: StatusObject) => {
-        client.close()
-        resolve(status)
-      }),
+  const greet = (
+    directory: string | undefined,
+    from: number,
+    purpose?: Hello['purpose'],
+    node = 1,
+  ): Promise<string> => {
+    const identity = new PeerIdentity(
+      directory === undefined ? undefined : new CredentialFiles(directory),
+      'local',
     )
+    const hello = encodeHello({ clusterId: 'local', from, to: 1, ...ELSEWHERE }, purpose)
+    return rawPeer(cluster.peerAddresses[node - 1]!, [hello], identity).ended
   }
-  assert.match((await greet(peer(3), 2)).details, /its certificate is for .*node\/3, and not for .*node\/2/)
-  // With the second method, nodes read each other's disks.
-  for (const method of [STREAM, RECOVERY]) {
-    const plain = await greet(undefined, 2, method)
-    assert.match(plain.details, /No connection established|Connection dropped/)
-    const withCertificateOfClient = await greet(cluster.tls, 2, method)
-    assert.match(withCertificateOfClient.details, /certificate|No connection established|Connection dropped/)
+  // It trusts the node, so that the node is the one that refuses.
+  const client = await addClientCertificate('intruder', join(cluster.directory, 'certs'))
+  await copyFile(join(peer(1), 'ca.crt'), join(client, 'ca.crt'))
+  for (const purpose of ['replication', 'recovery'] as const) {
+    assert.match(await greet(peer(3), 2, purpose), /its certificate is for .*node\/3, and not for .*node\/2/)
+    assert.match(
+      await greet(peer(2), 2, purpose, 3),
+      /its certificate is for .*node\/3, and not for .*node\/1/,
+    )
+    for (const directory of [undefined, client])
+      assert.match(await greet(directory, 2, purpose), /TLS|closed the connection|ECONNRESET|EPIPE/)
   }
-  assert.match((await greet(peer(2), 2)).details, /node 2/, 'the right certificate, but another disk')
+  assert.match(await greet(peer(2), 2), /node 2/, 'the right certificate, but another disk')
 })
 
 /** Knowing the key of a session is not enough for another client. */

@@ -194,7 +194,15 @@ describe('a hello', () => {
   }
   const receiver = { clusterId: 'blue', self: 2, peerDirectory }
   const who = { version: 1, clusterId: 'blue', from: 1, to: 2, address: '127.0.0.1:7201' }
-  const hello = { ...who, configIndex: 5, level: 1, disk: 77, lastIndex: 1_200, foundingId: 50 }
+  const hello = {
+    ...who,
+    configIndex: 5,
+    level: 1,
+    disk: 77,
+    lastIndex: 1_200,
+    foundingId: 50,
+    purpose: 'replication' as const,
+  }
 
   it('of a peer is welcome', () => {
     assert.equal(refusal(decodeHello(encodeHello(hello)), receiver), undefined)

@@ -9,6 +9,7 @@ import {
 } from '../../src/transport/hello.js'
 
 const HELLO: Hello = {
+  purpose: 'replication',
   version: 1,
   clusterId: 'blue',
   from: 2,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
-import { Client, type ClientDuplexStream, credentials, Metadata, type StatusObject } from '@grpc/grpc-js'
 import { pino } from 'pino'
+import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
 import type { LogPosition } from '../../src/replica/ports/log-store.js'
 import type { IntactParts } from '../../src/replica/ports/node-disk.js'
@@ -11,7 +11,6 @@ import { pack } from '../../src/transport/frame.js'
 import { writeRecoveryRequest } from '../../src/transport/generated.js'
 import { encodeHello } from '../../src/transport/hello.js'
 import { PeerIdentity, RecoveryPeer, RecoveryPeerError, RecoveryServer } from '../../src/transport/index.js'
-import { RECOVERY } from '../../src/transport/service.js'
 import { addressesFor, Station, stopStations } from './station.js'
 
 const PLAIN = new PeerIdentity(undefined, 'blue')
@@ -102,26 +101,34 @@ describe('a recovery request', { timeout: 20_000 }, () => {
     await assert.rejects(connect(address, { from: 2 }), /both ends are node 2/)
   })
 
-  it('is refused if it is malformed, or for a chunk without an open checkpoint', async () => {
-    const address = await listen(new Parts())
-    const hello = encodeHello({
-      clusterId: 'blue',
-      from: 1,
-      to: 2,
-      address: '',
-      configIndex: 0,
-      level: 0,
-      disk: 0,
-      lastIndex: 0,
-      foundingId: 0,
-    })
+  it('is refused if it is malformed, too large or too early, or for a chunk without an open checkpoint', async () => {
+    const parts = new Parts()
+    parts.logUpTo = () => new Promise(() => undefined)
+    const address = await listen(parts)
+    const slow = pack(writeRecoveryRequest({ kind: 'log', last: START }))
+    const hello = encodeHello(
+      {
+        clusterId: 'blue',
+        from: 1,
+        to: 2,
+        address: '',
+        configIndex: 0,
+        level: 0,
+        disk: 0,
+        lastIndex: 0,
+        foundingId: 0,
+      },
+      'recovery',
+    )
     const frames: [Buffer[], RegExp][] = [
       [[Buffer.from('nonsense')], /7 extra bytes/],
+      [[hello, slow, slow], /a request before the response/],
+      [[hello, Buffer.alloc(2_000)], /the limit is 1024 bytes/],
       [[hello, Buffer.from([0x91, 0x09])], /unknown request 9/],
       [[hello, Buffer.from([0x92, 0x02, 0x01])], /malformed or unknown request 2/],
       [[hello, pack(writeRecoveryRequest({ kind: 'chunk', sequence: 0 }))], /no checkpoint is open/],
     ]
-    for (const [sent, details] of frames) assert.match(await endOf(address, sent), details)
+    for (const [sent, details] of frames) assert.match(await rawPeer(address, sent).ended, details)
   })
 
   it('fails for a damaged disk with the reason, and for a bug with an error in the log', async () => {
@@ -142,6 +149,7 @@ describe('a recovery request', { timeout: 20_000 }, () => {
       [
         ['warn', 'entry 9 is damaged'],
         ['error', 'TypeError'],
+        ['warn', 'x is not a function'],
       ],
     )
   })
@@ -175,23 +183,4 @@ describe('a recovery request', { timeout: 20_000 }, () => {
     await assert.rejects(peer.logUpTo({ index: 9, term: 3 }), RecoveryPeerError)
     await assert.rejects(peer.logUpTo({ index: 9, term: 3 }), /the peer closed the connection/)
   })
-
-  /** The details of the status with which the peer ends a stream of these frames. */
-  async function endOf(address: string, frames: readonly Buffer[]): Promise<string> {
-    const client = new Client(address, credentials.createInsecure())
-    closing.push(() => client.close())
-    const { path, requestSerialize, responseDeserialize } = RECOVERY
-    const stream: ClientDuplexStream<Buffer, Buffer> = client.makeBidiStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      new Metadata(),
-    )
-    stream.on('error', () => {})
-    stream.resume()
-    for (const frame of frames) stream.write(frame)
-    return await new Promise((resolve) => {
-      stream.on('status', ({ details }: StatusObject) => resolve(details))
-    })
-  }
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { afterEach, it } from 'node:test'
-import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
+import { PING_MS } from '../../src/transport/limits.js'
 import { FakeClock } from '../fake-clock.js'
 import { addressesFor, Station, stopStations } from './station.js'
 
@@ -10,25 +10,19 @@ it('measures how long a message takes to a peer and back, and warns if that is a
   timeout: 20_000,
 }, async () => {
   const addresses = await addressesFor(2)
-  await using proxy = await TcpProxy.listen(addresses.get(1)!)
   const clock = new FakeClock()
   const one = new Station(1, addresses, 'blue', clock)
-  const two = new Station(2, new Map([...addresses, [1, proxy.address]]))
+  const two = new Station(2, addresses)
   await Promise.all([one.start(), two.start()])
   await one.until(() => one.transport.levels().has(2))
 
-  const measure = async (): Promise<number> => {
-    const latest = (): number | undefined => one.transport.roundTripsMs().get(2)
-    const before = latest()
-    await clock.pass(10_000)
-    while (latest() === before) await new Promise(setImmediate)
-    return latest()!
-  }
-  assert.ok((await measure()) < 20)
-  proxy.delayMs.forward = 40
-  for (let k = 0; k < 3; k++) {
+  for (const tookMs of [5, 40, 41, 42]) {
     assert.doesNotMatch(one.logged.join(), /raise timing\.tickMs/)
-    assert.ok((await measure()) >= 40)
+    clock.stall(PING_MS)
+    // The ping is sent at once, and the time passes before any socket is read.
+    void clock.nextTurn()
+    clock.stall(tookMs)
+    while (one.transport.roundTripsMs().get(2) !== tookMs) await new Promise(setImmediate)
   }
   assert.match(one.logged.join(), /"peer":"2","roundTripMs":\d+,"maxMs":20,.*raise timing\.tickMs/)
 })

@@ -1,29 +1,20 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { connect } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
-import { promisify } from 'node:util'
-import {
-  Client,
-  credentials,
-  Metadata,
-  Server,
-  ServerCredentials,
-  type ServerDuplexStream,
-  type StatusObject,
-  status,
-} from '@grpc/grpc-js'
 import type { Message, NodeId } from '../../raft/index.js'
+import { rawPeer } from '../../scripts/attack/raw-peer.js'
+import { portOf } from '../../src/dns/names.js'
 import type { Clock } from '../../src/platform/clock.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { ListenError } from '../../src/platform/port/index.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { encodeItems } from '../../src/transport/codec.js'
 import { pack } from '../../src/transport/frame.js'
+import { FRAME_TYPE, FrameReader, withHeader } from '../../src/transport/frame-reader.js'
 import { encodeHello, encodeWelcome } from '../../src/transport/hello.js'
-import { BUFFER_BYTES_MAX, DRAIN_MS, FRAME_BYTES, HELLO_MS } from '../../src/transport/limits.js'
-import { CHANNEL_OPTIONS, STREAM } from '../../src/transport/service.js'
+import { BUFFER_BYTES_MAX, FRAME_BYTES, FRAME_BYTES_MAX, PING_MS } from '../../src/transport/limits.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'
 
 /** All tests use real loopback sockets, and wait for events only. */
@@ -56,24 +47,6 @@ function forward(bytes: number, first = 1): PeerItem {
 function hello(clusterId: string, from: NodeId, to: NodeId, configIndex = 0, address = ''): Buffer {
   const disk = { level: 1, disk: from, lastIndex: 0, foundingId: 0 }
   return encodeHello({ clusterId, from, to, address, configIndex, ...disk })
-}
-
-/** A client that sends any frames. */
-function rawStream(address: string, ...frames: Buffer[]) {
-  const client = new Client(address, credentials.createInsecure(), CHANNEL_OPTIONS)
-  closing.push(() => client.close())
-  const stream = client.makeBidiStreamRequest(
-    STREAM.path,
-    STREAM.requestSerialize,
-    STREAM.responseDeserialize,
-    new Metadata(),
-  )
-  const ended = new Promise<StatusObject>((resolve) => stream.on('status', resolve))
-  const welcomed = once(stream, 'data')
-  welcomed.catch(() => {})
-  stream.on('error', () => {})
-  for (const frame of frames) stream.write(frame)
-  return { stream, ended, welcomed }
 }
 
 describe('the transport', TIMEOUT, () => {
@@ -164,39 +137,27 @@ describe('the transport', TIMEOUT, () => {
   })
 })
 
-describe('a stream', TIMEOUT, () => {
-  const refused: [string, Buffer, status, RegExp][] = [
-    [
-      'of another cluster',
-      hello('green', 2, 1),
-      status.FAILED_PRECONDITION,
-      /check cluster.id and the peer addresses/,
-    ],
+describe('a connection', TIMEOUT, () => {
+  const refused: [string, Buffer, RegExp][] = [
+    ['of another cluster', hello('green', 2, 1), /check cluster.id and the peer addresses/],
     [
       'of another version',
-      pack([7, 'blue', 2, 1, '', 0, 1, 2, 0, 0, 'more']),
-      status.FAILED_PRECONDITION,
+      pack([7, 'blue', 2, 1, '', 0, 1, 2, 0, 0, 'replication', 'more']),
       /run versions that are compatible/,
     ],
-    [
-      'of an unknown node',
-      hello('blue', 9, 1),
-      status.FAILED_PRECONDITION,
-      /not a member as far as node 1 knows/,
-    ],
-    ['of the same node', hello('blue', 1, 1), status.FAILED_PRECONDITION, /a number of its own/],
-    ['for another node', hello('blue', 2, 3), status.FAILED_PRECONDITION, /this is node 1/],
-    ['without a hello', Buffer.from('hello?'), status.INVALID_ARGUMENT, /the first message is not a hello/],
+    ['of an unknown node', hello('blue', 9, 1), /not a member as far as node 1 knows/],
+    ['of the same node', hello('blue', 1, 1), /a number of its own/],
+    ['for another node', hello('blue', 2, 3), /this is node 1/],
+    ['without a hello', Buffer.from('hello?'), /malformed frame/],
+    ['with a large first frame', Buffer.alloc(2_000), /the limit is 1024 bytes/],
   ]
-  for (const [which, hello, code, details] of refused) {
+  for (const [which, hello, details] of refused) {
     it(`${which} is refused and logged, and nothing of it is delivered`, async () => {
       const addresses = await addressesFor(2)
       const station = new Station(1, addresses)
       await station.start()
-      const { ended } = rawStream(addresses.get(1)!, hello, encodeItems([commit(1)]))
-      const end = await ended
-      assert.equal(end.code, code)
-      assert.match(end.details, details)
+      const { ended } = rawPeer(addresses.get(1)!, [hello, encodeItems([commit(1)])])
+      assert.match(await ended, details)
       assert.deepEqual(station.items, [])
       assert.ok(station.logged.some((line) => details.test(line)))
     })
@@ -204,11 +165,11 @@ describe('a stream', TIMEOUT, () => {
 
   it('that sends nothing is ended', async () => {
     const { clock, fire } = clockByHand()
-    const addresses = await addressesFor(2)
+    const addresses = await addressesFor(1)
     await new Station(1, addresses, 'blue', clock).start()
-    const { ended } = rawStream(addresses.get(1)!)
-    while (!fire(HELLO_MS)) await new Promise(setImmediate)
-    assert.equal((await ended).code, status.DEADLINE_EXCEEDED)
+    const { ended } = rawPeer(addresses.get(1)!, [])
+    while (!fire(PING_MS)) await new Promise(setImmediate)
+    assert.match(await ended, /closed the connection/)
   })
 
   it('that was refused is logged with the reason at its own end, too', async () => {
@@ -223,7 +184,7 @@ describe('a stream', TIMEOUT, () => {
     assert.deepEqual(green.events, [])
   })
 
-  it('of anything but HTTP/2 does not affect the peers', async () => {
+  it('of another protocol does not affect the peers', async () => {
     const [one, two] = (await stations(2)) as [Station, Station]
     const addresses = [...two.logged].map((line) => JSON.parse(line).address as string).filter(Boolean)
     for (const garbage of [
@@ -271,10 +232,10 @@ describe('a peer', TIMEOUT, () => {
     const station = new Station(1, addresses)
     await station.start()
     const half = pack([1, [5, 1, 7], [5, 1, -7]])
-    const { ended } = rawStream(addresses.get(1)!, hello('blue', 2, 1), half, encodeItems([commit(8)]))
-    assert.equal((await ended).code, status.INVALID_ARGUMENT)
+    const { ended } = rawPeer(addresses.get(1)!, [hello('blue', 2, 1), half, encodeItems([commit(8)])])
+    assert.match(await ended, /malformed or unknown item 5/)
     assert.deepEqual(station.items, [])
-    rawStream(addresses.get(1)!, hello('blue', 2, 1), encodeItems([commit(9)]))
+    rawPeer(addresses.get(1)!, [hello('blue', 2, 1), encodeItems([commit(9)])])
     await station.until(() => station.items.length === 1)
     assert.deepEqual(station.items, [{ from: 2, item: commit(9) }])
   })
@@ -292,17 +253,17 @@ describe('a peer', TIMEOUT, () => {
     one.transport.closeInbound(9, 'it is not there')
   })
 
-  it('that opens a second stream is read from that one, and the first is closed', async () => {
+  it('that opens a second connection is read from that one, and the first is closed', async () => {
     const addresses = await addressesFor(2)
     const station = new Station(1, addresses)
     await station.start()
-    const older = rawStream(addresses.get(1)!, hello('blue', 2, 1))
+    const older = rawPeer(addresses.get(1)!, [hello('blue', 2, 1)])
     await older.welcomed
-    const newer = rawStream(addresses.get(1)!, hello('blue', 2, 1))
+    const newer = rawPeer(addresses.get(1)!, [hello('blue', 2, 1)])
     await newer.welcomed
-    older.stream.write(encodeItems([commit(1)]))
-    assert.equal((await older.ended).code, status.ABORTED)
-    newer.stream.write(encodeItems([commit(2)]))
+    older.socket.send(encodeItems([commit(1)]))
+    assert.match(await older.ended, /a newer connection/)
+    newer.socket.send(encodeItems([commit(2)]))
     await station.until(() => station.items.length === 1)
     assert.deepEqual(station.items, [{ from: 2, item: commit(2) }])
   })
@@ -337,23 +298,23 @@ describe('a peer', TIMEOUT, () => {
       await new Promise(setImmediate)
     }
     assert.ok(station.logged.some((line) => /messages are dropped until it drains/.test(line)))
-    const arrivedBytes = deaf.bytes
     deaf.readAgain()
     while (deaf.smallFrames === 0) {
       station.transport.send(2, commit(1))
       await new Promise(setImmediate)
     }
     assert.ok(deaf.largestFrame < FRAME_BYTES + 257 * 1024, `a frame of ${deaf.largestFrame} bytes`)
-    const heldBytes = deaf.bytes - arrivedBytes
+    const heldBytes = deaf.bytes
     assert.ok(heldBytes > BUFFER_BYTES_MAX / 2, `${heldBytes} bytes were held`)
+    // The kernel has held some of them.
     assert.ok(
-      heldBytes < BUFFER_BYTES_MAX + 2 * FRAME_BYTES,
+      heldBytes < 3 * BUFFER_BYTES_MAX,
       `${heldBytes} bytes were held of the ${400 * 256 * 1024} sent`,
     )
     assert.deepEqual(station.events, ['connected 2'])
   })
 
-  it('that does not read for too long is disconnected', async () => {
+  it('that does not respond to a ping is disconnected', async () => {
     const { clock, fire } = clockByHand()
     const addresses = await addressesFor(2)
     await deafServer(addresses.get(2)!)
@@ -361,9 +322,9 @@ describe('a peer', TIMEOUT, () => {
     await station.start()
     await station.connectedTo(2)
     for (let k = 0; k < 4; k++) station.transport.send(2, forward(1024 * 1024))
-    for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate)
+    assert.ok(fire(PING_MS))
     assert.deepEqual(station.events, ['connected 2'])
-    assert.ok(fire(DRAIN_MS))
+    assert.ok(fire(PING_MS))
     assert.deepEqual(station.events, ['connected 2', 'disconnected 2'])
     station.transport.send(2, commit(1))
     assert.deepEqual([...station.transport.connected()], [])
@@ -392,49 +353,37 @@ function clockByHand(): { clock: Clock; fire: (delayMs: number) => boolean } {
   return { clock, fire }
 }
 
-/** Accepts every peer, and then reads nothing until the test lets it, except for the few frames that gRPC reads ahead. */
+/** Accepts a peer, and then reads nothing until the test lets it. */
 class DeafServer {
-  /** What gRPC has read. */
   bytes = 0
   largestFrame = 0
   smallFrames = 0
-  readonly #streams: ServerDuplexStream<Buffer, Buffer>[] = []
+  #socket: Socket | undefined
 
-  accept(stream: ServerDuplexStream<Buffer, Buffer>): void {
-    stream.on('error', () => {})
-    stream.once('data', () => {
-      stream.pause()
-      stream.write(encodeWelcome())
-      this.#streams.push(stream)
-    })
-  }
-
-  read(frame: Buffer): Buffer {
-    this.bytes += frame.length
-    this.largestFrame = Math.max(this.largestFrame, frame.length)
-    return frame
+  accept(socket: Socket): void {
+    this.#socket = socket
+    closing.push(() => socket.destroy())
+    socket.on('error', () => {})
+    socket.once('data', () => socket.pause().write(withHeader(FRAME_TYPE.data, encodeWelcome())))
   }
 
   readAgain(): void {
-    for (const stream of this.#streams) {
-      stream.on('data', (frame: Buffer) => {
-        if (frame.length < 1_000) this.smallFrames++
-      })
-      stream.resume()
-    }
+    const reader = new FrameReader(FRAME_BYTES_MAX)
+    this.#socket!.resume().on('data', (piece) =>
+      reader.read(piece, (type, { length }) => {
+        this.bytes += length
+        this.largestFrame = Math.max(this.largestFrame, length)
+        if (type === FRAME_TYPE.data && length < 1_000) this.smallFrames++
+      }),
+    )
   }
 }
 
 async function deafServer(address: string): Promise<DeafServer> {
   const deaf = new DeafServer()
-  const server = new Server()
-  closing.push(() => server.forceShutdown())
-  const definition = { ...STREAM, requestDeserialize: (frame: Buffer) => deaf.read(frame) }
-  server.addService(
-    { stream: definition },
-    { stream: (stream: ServerDuplexStream<Buffer, Buffer>) => deaf.accept(stream) },
-  )
-  await promisify(server.bindAsync.bind(server))(address, ServerCredentials.createInsecure())
+  const server = createServer((socket) => deaf.accept(socket))
+  closing.push(() => server.close())
+  await once(server.listen(portOf(address), '127.0.0.1'), 'listening')
   return deaf
 }
 

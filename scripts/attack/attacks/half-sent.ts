@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { STREAM } from '../../../src/transport/service.js'
 import type { Attack } from '../attack.js'
 import { FRAME, frame, RawHttp2, whole } from '../raw-http2.js'
 
@@ -12,24 +11,22 @@ const CLIENT_PATH = '/lockkeeper.v1.Lockkeeper/Attach'
 
 /** Each message lacks its last byte, and so is never complete. */
 export const attack: Attack = {
-  summary: `messages of 3 MB on ${STREAMS} streams of ${CONNECTIONS_PER_PORT} connections at each port, without their ends`,
+  summary: `messages of 3 MB on ${STREAMS} streams of ${CONNECTIONS_PER_PORT} connections at each node, without their ends`,
   run: async (cluster: LocalCluster) => {
-    const ports = [
-      ...cluster.clientAddresses.map((address) => ({ address, path: CLIENT_PATH })),
-      ...cluster.peerAddresses.map((address) => ({ address, path: STREAM.path })),
-    ]
-    const targets = ports.flatMap((port) => Array<typeof port>(CONNECTIONS_PER_PORT).fill(port))
-    const sent = await Promise.all(targets.map(({ address, path }) => sendHalf(address, path)))
+    const targets = cluster.clientAddresses.flatMap((address) =>
+      Array<string>(CONNECTIONS_PER_PORT).fill(address),
+    )
+    const sent = await Promise.all(targets.map(sendHalf))
     return { sentMiB: Math.round(sent.reduce((sum, bytes) => sum + bytes, 0) / 2 ** 20) }
   },
 }
 
-async function sendHalf(address: string, path: string): Promise<number> {
+async function sendHalf(address: string): Promise<number> {
   const raw = await RawHttp2.open(address)
   const streams: number[] = []
   for (let k = 0; k < STREAMS; k++) {
     raw.write(
-      raw.call(path),
+      raw.call(CLIENT_PATH),
       frame(FRAME.data, 0, raw.stream, whole(Buffer.alloc(0), PIECE_BYTES * PIECES + 1)),
     )
     streams.push(raw.stream)

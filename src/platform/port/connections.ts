@@ -1,20 +1,13 @@
-import type { ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
 import { systemClock } from '../clock.js'
 import { WorkQueue } from '../work-queue.js'
-import { CallShares } from './call-shares.js'
-import { type ConnectionState, type PortCall, PortConnection } from './connection.js'
-import { type PortFigures, type PortLimits, UNTAKEN_BYTES_FREE } from './limits.js'
-import type { CallMeter, GrpcStatus } from './metered-call.js'
+import { type ConnectionState, PortConnection } from './connection.js'
+import type { ConnectionFigures, ConnectionLimits } from './limits.js'
 import { ReadingTurn } from './reading-turn.js'
 
 export interface ConnectionsOptions {
-  readonly limits: PortLimits
-  /**
-   * The status with which calls are refused: `BUSY` if the port has no room now, `LIMIT` if the client exceeds a limit.
-   */
-  readonly refused: (code: 'BUSY' | 'LIMIT', reason: string) => GrpcStatus
+  readonly limits: ConnectionLimits
   readonly clock: Pick<typeof systemClock, 'nowMs' | 'after'>
   /** Measures the work of each turn of the event loop. The time of the system, except in tests. */
   readonly turnNowMs?: () => number
@@ -24,34 +17,18 @@ export interface ConnectionsOptions {
 }
 
 const SWEEP_MS = 1_000
-/** All clients together can send some 50 MB in this time, which does no harm. */
-const MEASURE_MS = 50
-const MEASURE_BYTES = 64 * 1024
-/** What gRPC and the service do with the first message of a piece takes up to a millisecond. */
-const STEPS_PER_PIECE = 64
-/** These may be several messages, for each of which gRPC creates objects. */
-const UNREAD_BYTES_PER_STEP = 32
-/** What gRPC and HTTP/2 do right after other steps, such as ending a stream, takes some 100 µs. */
-const STEPS_PER_ACTION = 4
-/** For each connection, between two sweeps. */
-const CANCELLED_EARLY_MAX = 256
 
-/** What a step that starts to read a stream counts as: the data that has arrived is handled right after it. */
-export function stepsToRead({ readableLength }: Pick<ServerHttp2Stream, 'readableLength'>): number {
-  return Math.max(STEPS_PER_PIECE, readableLength / UNREAD_BYTES_PER_STEP)
-}
-
-/** The connections of a port. Enforces the limits: refuses and closes connections, and refuses calls. */
-export class Connections implements CallMeter {
+/** The connections of a port. Enforces the limits: refuses and closes connections. */
+export class Connections {
   /** Work that need not be done while a socket is read. Connections take turns. */
   readonly work: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue
   readonly #options: ConnectionsOptions
-  readonly #limits: PortLimits
+  readonly #limits: ConnectionLimits
   readonly #byKey = new Map<string, PortConnection>()
   /** Those that have sent something since the last sweep, in the order in which the next turn reads them. */
-  readonly #active = new Set<PortConnection>()
+  protected readonly active = new Set<PortConnection>()
   readonly #reading: ReadingTurn<PortConnection>
   /** By state. The one that has been in its state for the longest time comes first. */
   readonly #byState: Record<ConnectionState, Set<PortConnection>> = {
@@ -60,14 +37,11 @@ export class Connections implements CallMeter {
     busy: new Set(),
   }
   readonly #countByAddress = new Map<string, number>()
-  readonly #shares: CallShares
   #nextSweep: { cancel(): void }
-  #nextMeasuring: { cancel(): void }
   nowMs: number
   #bufferedBytes = 0
   #refused = 0
   #closed = 0
-  #callsRefused = 0
   #trimDue = false
   /** Why connections were refused or closed since the last sweep. */
   readonly #reasons = new Map<string, number>()
@@ -75,7 +49,6 @@ export class Connections implements CallMeter {
   constructor(options: ConnectionsOptions) {
     this.#options = options
     this.#limits = options.limits
-    this.#shares = new CallShares(options.limits)
     const { turnNowMs = systemClock.nowMs } = options
     const turns = {
       ...systemClock,
@@ -85,29 +58,24 @@ export class Connections implements CallMeter {
     this.work = new WorkQueue(turns)
     this.#cuts = new WorkQueue(turns)
     this.#reading = new ReadingTurn((isReading) => {
-      for (const connection of this.#active) connection.setReading(isReading)
+      for (const connection of this.active) connection.setReading(isReading)
     }, turnNowMs)
     this.nowMs = options.clock.nowMs()
     this.#nextSweep = this.#sweepSoon()
-    this.#nextMeasuring = this.#measureSoon()
   }
 
-  get figures(): PortFigures {
-    const { connectionsMax, connectionsPerAddressMax, callsMax, callsPerConnectionMax } = this.#limits
+  get figures(): ConnectionFigures {
+    const { connectionsMax, connectionsPerAddressMax } = this.#limits
     const { bufferedBytesMax, bufferedBytesPerConnectionMax } = this.#limits
     return {
       connections: this.#byKey.size,
       connectionsMax,
       connectionsPerAddressMax,
-      calls: this.#shares.calls,
-      callsMax,
-      callsPerConnectionMax,
       bufferedBytes: this.#bufferedBytes,
       bufferedBytesMax,
       bufferedBytesPerConnectionMax,
       connectionsRefused: this.#refused,
       connectionsClosed: this.#closed,
-      callsRefused: this.#callsRefused,
     }
   }
 
@@ -143,79 +111,26 @@ export class Connections implements CallMeter {
     return connection
   }
 
-  /** Returns why a new call must be refused, or undefined. */
-  refusalOf(connection: PortConnection): GrpcStatus | undefined {
-    const { callsPerConnectionMax } = this.#limits
-    const { acceptedCalls } = connection
-    if (acceptedCalls >= callsPerConnectionMax) {
-      const remedy = 'try again later, or over another connection'
-      return this.#refuse(`${callsPerConnectionMax} calls are in progress on this connection; ${remedy}`)
-    }
-    if (acceptedCalls >= this.#shares.shareOf(connection.address)) {
-      const remedy = 'try again later, or on another node'
-      return this.#refuse(
-        `${this.#shares.calls} calls are in progress on this node, and ${acceptedCalls} of them on this connection; ${remedy}`,
-      )
-    }
-    return this.replyRefusal(connection)
-  }
-
   /** A piece of data is about to be handled, or calls have ended. */
   hasRead(connection: PortConnection): void {
-    if (!this.#active.has(connection)) this.#activate(connection)
+    if (!this.active.has(connection)) this.#activate(connection)
     // Connections that were read while others had to wait are read after them in the next turn.
-    for (const read of this.#reading.hasRead(connection))
-      if (this.#active.delete(read)) this.#active.add(read)
+    for (const read of this.#reading.hasRead(connection)) if (this.active.delete(read)) this.active.add(read)
   }
 
   /** There may be thousands of quiet connections. Only if one of them wakes up too late in a turn, all have to be stopped. */
   #activate(connection: PortConnection): void {
     if (!this.#has(connection)) return
-    this.#active.add(connection)
+    this.active.add(connection)
     if (!this.#reading.isOver) return
     for (const each of this.#byKey.values()) {
       each.setReading(false)
-      this.#active.add(each)
+      this.active.add(each)
     }
   }
 
-  after(delayMs: number, action: () => void): { cancel(): void } {
-    return this.#options.clock.after(delayMs, action)
-  }
-
-  schedule(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void {
-    this.work.add(connection, () => {
-      const isRead = (): boolean => stream.readableFlowing === true
-      const wasRead = isRead()
-      action()
-      this.work.spend(!wasRead && isRead() ? stepsToRead(stream) : STEPS_PER_ACTION)
-      return false
-    })
-  }
-
-  onCallOpened(connection: PortConnection, call: PortCall): void {
-    connection.calls.add(call)
-    if (!call.isRefused) this.#countAccepted(connection, 1)
-  }
-
   messageReceived(connection: PortConnection): void {
-    this.#enter(connection, 'busy')
-  }
-
-  onCallEnded(connection: PortConnection, call: PortCall): void {
-    call.onClosed()
-    // When a connection ends, all its calls end in one turn.
-    this.hasRead(connection)
-    if (!connection.calls.delete(call)) return
-    if (!call.isRefused) this.#countAccepted(connection, -1)
-    if (connection.calls.size === 0 && connection.state === 'busy') this.#enter(connection, 'idle')
-  }
-
-  /**
-   * Whether the connection has half of the received data that would close it. The service should then stop reading it.
-   */
-  isCrowded({ receivedBytes }: PortConnection): boolean {
-    return receivedBytes >= this.#limits.bufferedBytesPerConnectionMax / 2
+    this.enter(connection, 'busy')
   }
 
   countReceived(connection: PortConnection, bytes: number): void {
@@ -233,47 +148,23 @@ export class Connections implements CallMeter {
     if (bytes > 0) this.#trimIfNeeded(0)
   }
 
-  replyRefusal(connection: PortConnection): GrpcStatus | undefined {
-    const max = this.#limits.bufferedBytesPerConnectionMax
-    if (connection.waitingBytes < max) return undefined
-    return this.#refuse(
-      `${connection.waitingBytes} bytes of replies wait on this connection; read faster, or request less at once`,
-    )
-  }
-
-  /** The client cancelled a call before it was passed to gRPC. */
-  cancelledEarly(connection: PortConnection): void {
-    if (++connection.cancelledEarly > CANCELLED_EARLY_MAX)
-      this.closeAbusive(connection, `more than ${CANCELLED_EARLY_MAX} calls reset within a second`)
-  }
-
   closeAbusive(connection: PortConnection, reason: string): void {
     if (this.#has(connection)) this.#cut(connection, reason)
   }
 
   close(): void {
     this.#nextSweep.cancel()
-    this.#nextMeasuring.cancel()
     for (const connection of this.#byKey.values()) this.#cutSoon(connection)
   }
 
-  tooLarge(what: string, bytes: number, max: number): GrpcStatus {
-    this.#callsRefused++
-    return this.#options.refused('LIMIT', `${what} of ${bytes} bytes or more; the limit is ${max} bytes`)
-  }
+  /** Called once a second for each connection that is within the limits. */
+  protected onSwept(_connection: PortConnection): void {}
 
-  #refuse(reason: string): GrpcStatus {
-    this.#callsRefused++
-    return this.#options.refused('BUSY', reason)
-  }
+  /** The port no longer counts this connection. */
+  protected onRemoved(_connection: PortConnection): void {}
 
   #has(connection: PortConnection): boolean {
     return !connection.isGone
-  }
-
-  #countAccepted(connection: PortConnection, calls: number): void {
-    connection.acceptedCalls += calls
-    this.#shares.count(connection.address, calls)
   }
 
   #makeRoom(address: string): boolean {
@@ -297,7 +188,7 @@ export class Connections implements CallMeter {
     return false
   }
 
-  #enter(connection: PortConnection, state: ConnectionState): void {
+  protected enter(connection: PortConnection, state: ConnectionState): void {
     if (connection.state === state || !this.#has(connection)) return
     this.#byState[connection.state].delete(connection)
     this.#byState[state].add(connection)
@@ -309,11 +200,10 @@ export class Connections implements CallMeter {
     if (!this.#has(connection)) return
     connection.isGone = true
     this.#byKey.delete(connection.key)
-    this.#active.delete(connection)
+    this.active.delete(connection)
     this.#byState[connection.state].delete(connection)
     this.#bufferedBytes -= connection.bufferedBytes
-    this.#countAccepted(connection, -connection.acceptedCalls)
-    connection.calls.clear()
+    this.onRemoved(connection)
     const count = this.#countByAddress.get(connection.address)! - 1
     if (count > 0) this.#countByAddress.set(connection.address, count)
     else this.#countByAddress.delete(connection.address)
@@ -340,17 +230,6 @@ export class Connections implements CallMeter {
     }
   }
 
-  #measureSoon(): { cancel(): void } {
-    return this.#options.clock.after(MEASURE_MS, () => {
-      this.#nextMeasuring = this.#measureSoon()
-      for (const connection of this.#active) this.#measure(connection, MEASURE_BYTES)
-    })
-  }
-
-  #measure(connection: PortConnection, afterBytes: number): void {
-    this.countReceived(connection, connection.measureUnread(afterBytes))
-  }
-
   #sweepSoon(): { cancel(): void } {
     return this.#options.clock.after(SWEEP_MS, () => {
       this.#nextSweep = this.#sweepSoon()
@@ -359,24 +238,16 @@ export class Connections implements CallMeter {
   }
 
   #sweep(): void {
-    const { silentMsMax, idleMsMax, messageMsMax, untakenMsMax } = this.#limits
+    const { silentMsMax } = this.#limits
     this.nowMs = this.#options.clock.nowMs()
     // Otherwise those that are stopped have yet to be resumed.
-    if (!this.#reading.isOver) this.#active.clear()
+    if (!this.#reading.isOver) this.active.clear()
     for (const connection of [...this.#byKey.values()]) {
-      connection.cancelledEarly = 0
-      this.#measure(connection, 0)
       const forMs = this.nowMs - connection.sinceMs
       if (connection.state === 'silent' && forMs > silentMsMax)
         this.#cut(connection, `no request within ${silentMsMax} ms`)
       else if (connection.expiresMs < Date.now()) this.#cut(connection, 'its certificate has expired')
-      else if (connection.state === 'idle' && forMs > idleMsMax) connection.end()
-      else if (
-        connection.waitingBytes > UNTAKEN_BYTES_FREE &&
-        this.nowMs - connection.takenAtMs > untakenMsMax
-      )
-        this.#cut(connection, `it has accepted no replies for ${untakenMsMax} ms`)
-      else for (const call of connection.calls) call.sweep(this.nowMs, messageMsMax)
+      else this.onSwept(connection)
     }
     this.#report()
   }

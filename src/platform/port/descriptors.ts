@@ -13,7 +13,7 @@ const CLIENTS_MAX = 16_384
 const CLIENTS_MIN = 16
 
 /** The number of connections that each port accepts. */
-export interface ConnectionLimits {
+export interface ConnectionsByPort {
   readonly clients: number
   readonly peers: number
 }
@@ -31,7 +31,7 @@ export function descriptorsMax(): number {
 }
 
 /** Divides the descriptors so that connections never use up those that the node needs to write its log. */
-export function connectionLimits(descriptors: number): ConnectionLimits {
+export function connectionLimits(descriptors: number): ConnectionsByPort {
   const peers = Math.min(PEERS_MAX, Math.floor(descriptors * PEERS_SHARE))
   const left = descriptors - OWN - peers - Math.floor(descriptors * OUTBOUND_SHARE)
   return { peers, clients: Math.max(CLIENTS_MIN, Math.min(CLIENTS_MAX, left)) }

@@ -1,11 +1,10 @@
-import type { X509Certificate } from 'node:crypto'
 import {
   constants,
   type IncomingHttpHeaders,
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2'
-import type { Socket, Server as TcpServer } from 'node:net'
+import type { Socket } from 'node:net'
 import {
   type ConnectionInjector,
   Server,
@@ -20,11 +19,11 @@ import {
 } from '@grpc/grpc-js'
 import type { CertificateOwner } from '../../tls/certificate-names.js'
 import type { CredentialFiles } from '../../tls/credential-files.js'
+import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { readHeaders } from './call-headers.js'
 import type { PortConnection } from './connection.js'
-import { Connections, type ConnectionsOptions, stepsToRead } from './connections.js'
-import { Handshakes } from './handshakes.js'
+import { GrpcConnections, type GrpcConnectionsOptions, stepsToRead } from './grpc-connections.js'
 import {
   endWithoutErrors,
   interceptSessions,
@@ -34,10 +33,9 @@ import {
   setPeerAddress,
 } from './internals.js'
 import { METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
-import { listenAt } from './listen.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 
-export interface GrpcPortOptions extends ConnectionsOptions {
+export interface GrpcPortOptions extends GrpcConnectionsOptions {
   readonly server: ServerOptions
   /** Of this node. Without them, anyone can connect, and read along. */
   readonly credentials?: CredentialFiles | undefined
@@ -52,8 +50,6 @@ export interface GrpcPortOptions extends ConnectionsOptions {
 const CLOSED: CertificateOwner = { name: 'a closed connection', roles: [] }
 /** Of all connections, those that clients without a certificate can keep open with streams of public services. */
 const ANONYMOUS_PART = 1 / 8
-/** Most of it follows later in the turn. */
-const STEPS_PER_HANDSHAKE = 64
 /**
  * HTTP/2 streams of a connection beyond its calls, for calls that are refused until the client has read the refusal.
  */
@@ -69,12 +65,11 @@ const HEADERS_BYTES_MAX = 2 * METADATA_BYTES_MAX
  * connection before HTTP/2 handles it. Accepted sockets are passed to gRPC unchanged, without overhead.
  */
 export class GrpcPort {
-  readonly connections: Connections
+  readonly connections: GrpcConnections
   readonly #options: GrpcPortOptions
   readonly #server: Server
   readonly #injector: ConnectionInjector
-  /** Undefined without TLS. */
-  readonly #handshakes: Handshakes | undefined
+  readonly #acceptor: Acceptor
   /** The paths of the streaming calls of public services. */
   readonly #publicStreams = new Set<string>()
   readonly #anonymousStreams: AnonymousStreams
@@ -83,13 +78,12 @@ export class GrpcPort {
   /** The call that is being passed to gRPC. */
   #starting: Pick<NewCall, 'stream' | 'connection' | 'headers'> | undefined
   readonly #sessions = new Set<ServerHttp2Session>()
-  #listening: readonly TcpServer[] = []
   /** The connection for which HTTP/2 is about to begin a session. */
   #opening: PortConnection | undefined
 
   constructor(options: GrpcPortOptions) {
     this.#options = options
-    this.connections = new Connections(options)
+    this.connections = new GrpcConnections(options)
     this.#anonymousStreams = new AnonymousStreams(Math.ceil(options.limits.connectionsMax * ANONYMOUS_PART))
     this.#server = new Server({
       ...options.server,
@@ -98,31 +92,13 @@ export class GrpcPort {
       'grpc.max_concurrent_streams': options.limits.callsPerConnectionMax + REFUSALS_PER_CONNECTION,
       interceptors: [(method, call) => this.#intercept(method, call)],
     })
-    this.#handshakes =
-      options.credentials &&
-      new Handshakes(
-        {
-          files: options.credentials,
-          isCertificateOptional: options.refusalWithoutCertificate !== undefined,
-          protocol: 'h2',
-          clock: options.clock,
-        },
-        {
-          schedule: (connection, action) =>
-            this.connections.work.add(connection, () => {
-              this.connections.work.spend(STEPS_PER_HANDSHAKE)
-              action()
-              return false
-            }),
-          onSecure: (connection, socket) => {
-            connection.identify(socket.getPeerX509Certificate())
-            // A resumed TLS session does not check this.
-            if (connection.expiresMs < Date.now()) socket.destroy()
-            else this.#open(connection, socket)
-          },
-          onFailed: (reason) => this.connections.countReason(reason),
-        },
-      )
+    const { credentials: files, clock } = options
+    const isCertificateOptional = options.refusalWithoutCertificate !== undefined
+    this.#acceptor = new Acceptor(
+      this.connections,
+      files && { files, isCertificateOptional, protocol: 'h2', clock },
+      (connection, socket) => this.#open(connection, socket),
+    )
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure())
     this.#startCall = interceptSessions(this.#server, (session) => this.#begin(session))
   }
@@ -153,24 +129,9 @@ export class GrpcPort {
 
   /** The identity of this client, as its certificate says; undefined if it has none. */
   ownerOf(peer: string): CertificateOwner | undefined {
-    if (this.#handshakes === undefined) return undefined
+    if (this.#options.credentials === undefined) return undefined
     const connection = this.connections.get(peer)
     return connection === undefined ? CLOSED : connection.owner
-  }
-
-  /** Measures how long a message takes to this client and back, in ms. If the connection ends first, there is no reply. */
-  ping(peer: string, onReply: (tookMs: number) => void): void {
-    const session = this.connections.get(peer)?.session
-    // Otherwise it would throw.
-    if (session === undefined || session.destroyed) return
-    session.ping((error, tookMs) => {
-      if (error === null) onReply(tookMs)
-    })
-  }
-
-  /** The certificate of this client; undefined without TLS. */
-  certificateOf(peer: string): X509Certificate | undefined {
-    return this.connections.get(peer)?.certificate
   }
 
   /**
@@ -183,12 +144,12 @@ export class GrpcPort {
 
   /** Rejects with a `ListenError`. */
   async listen(address: string): Promise<void> {
-    this.#listening = await listenAt(address, this.#options.listensFor, (socket) => this.#accept(socket))
+    await this.#acceptor.listen(address, this.#options.listensFor)
   }
 
   /** Accepts no more connections and calls. Resolves when all open calls have ended; `close` ends them at once. */
   async drain(): Promise<void> {
-    this.#stopListening()
+    this.#acceptor.stop()
     // Newer versions of Node.js begin to close the sessions themselves, and gRPC then does not wait for them.
     const closed = [...this.#sessions].map(
       (session) => new Promise((resolve) => session.once('close', resolve)),
@@ -198,29 +159,14 @@ export class GrpcPort {
   }
 
   close(): void {
-    this.#stopListening()
+    this.#acceptor.stop()
     this.#server.forceShutdown()
     this.connections.close()
   }
 
-  #stopListening(): void {
-    for (const server of this.#listening) server.close()
-    this.#listening = []
-  }
-
-  #accept(socket: Socket): void {
-    // An error is followed by 'close', which is handled.
-    socket.on('error', () => undefined)
-    const connection = this.connections.accept(socket)
-    if (connection === undefined) return void socket.destroy()
-    limitReads(socket)
-    if (this.#handshakes !== undefined) return this.#handshakes.expect(connection, socket)
-    readInPieces(socket)
-    this.#open(connection, socket)
-  }
-
-  /** `socket`: that of the connection, or the one that decrypts it. */
   #open(connection: PortConnection, socket: Socket): void {
+    limitReads(connection.socket)
+    if (socket === connection.socket) readInPieces(socket)
     this.#opening = connection
     this.#injector.injectConnection(socket)
     this.#opening = undefined
@@ -302,7 +248,7 @@ export class GrpcPort {
       return this.connections.tooLarge('the headers', headers.bytes, METADATA_BYTES_MAX)
     if (headers.error !== undefined) return { code: status.INTERNAL, details: headers.error }
     const refusal = this.connections.refusalOf(connection)
-    const isAnonymous = this.#handshakes !== undefined && connection.certificate === undefined
+    const isAnonymous = this.#options.credentials !== undefined && connection.certificate === undefined
     if (refusal !== undefined || !isAnonymous) return refusal
     const isLimited = this.#publicStreams.has(path)
     return (

@@ -18,7 +18,7 @@ export interface HandshakesOptions {
   /** Of this node. */
   readonly files: CredentialFiles
   /** What clients speak after the handshake (ALPN). */
-  readonly protocol: 'h2' | 'http/1.1'
+  readonly protocol: string
   /** Whether clients can connect without a certificate. */
   readonly isCertificateOptional: boolean
   readonly clock: Pick<Clock, 'after'>

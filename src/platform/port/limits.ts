@@ -1,18 +1,22 @@
 /** Limits on what the clients of a port may use. Those per client leave room for others. */
-export interface PortLimits {
+export interface ConnectionLimits {
   readonly connectionsMax: number
   /** From one IP address. */
   readonly connectionsPerAddressMax: number
-  /** Open at the same time. */
-  readonly callsMax: number
-  readonly callsPerConnectionMax: number
   /** Incomplete or unread messages, and replies that the clients have not accepted. */
   readonly bufferedBytesMax: number
   readonly bufferedBytesPerConnectionMax: number
-  /** For the method at this path: of the first message of a call, and of later ones. */
-  readonly messageBytesMax: (path: string) => { readonly first: number; readonly later: number }
   /** From the beginning of a connection to its first complete message. */
   readonly silentMsMax: number
+}
+
+/** Of a port for gRPC. */
+export interface PortLimits extends ConnectionLimits {
+  /** Open at the same time. */
+  readonly callsMax: number
+  readonly callsPerConnectionMax: number
+  /** For the method at this path. */
+  readonly messageBytesMax: (path: string) => number
   /** From the end of the last call on a connection to the next call. */
   readonly idleMsMax: number
   /** From the first byte of a message to its last, and from the beginning of a call to its request. */
@@ -46,18 +50,22 @@ export const READ_BYTES_MAX = 4 * 1024
 export const UNTAKEN_BYTES_FREE = 64 * 1024
 
 /** The current use of a port, as `status` shows it. */
-export interface PortFigures {
+export interface ConnectionFigures {
   readonly connections: number
   readonly connectionsMax: number
   readonly connectionsPerAddressMax: number
-  readonly calls: number
-  readonly callsMax: number
-  readonly callsPerConnectionMax: number
   readonly bufferedBytes: number
   readonly bufferedBytesMax: number
   readonly bufferedBytesPerConnectionMax: number
   /** Since the start: connections that were not accepted, and those that were closed because they exceeded a limit. */
   readonly connectionsRefused: number
   readonly connectionsClosed: number
+}
+
+/** Of a port for gRPC. */
+export interface PortFigures extends ConnectionFigures {
+  readonly calls: number
+  readonly callsMax: number
+  readonly callsPerConnectionMax: number
   readonly callsRefused: number
 }

@@ -35,7 +35,7 @@ export interface NewCall {
   readonly stream: ServerHttp2Stream
   readonly connection: PortConnection
   readonly headers: CallHeaders
-  readonly messageBytesMax: { readonly first: number; readonly later: number }
+  readonly messageBytesMax: number
   /** The client sends a stream of messages, and not a single request. */
   readonly isStreaming: boolean
   /** If defined, the call is refused with this status. */
@@ -66,7 +66,6 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   readonly #messageBytesMax: number
   readonly #headers: CallHeaders
   readonly #deadline: { cancel(): void } | undefined
-  #nextMessageBytesMax: number
   /** The part of the next message that has arrived, and the number of its pieces. */
   #partBytes = 0
   #pieces = 0
@@ -98,8 +97,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#connection = connection
     this.#isStreaming = isStreaming
     this.#refusal = refusal
-    this.#nextMessageBytesMax = messageBytesMax.first
-    this.#messageBytesMax = messageBytesMax.later
+    this.#messageBytesMax = messageBytesMax
     this.#awaitedSinceMs = meter.nowMs
     this.#headers = headers
     meter.countReceived(connection, headers.bytes + CALL_BYTES)
@@ -234,7 +232,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#pieces++
     this.#awaitedSinceMs ??= this.#meter.nowMs
     this.#meter.countReceived(this.#connection, piece.length + PIECE_BYTES + messages * MESSAGE_BYTES)
-    const max = this.#nextMessageBytesMax
+    const max = this.#messageBytesMax
     if (messages > MESSAGES_FREE && piece.length < messages * MESSAGE_BYTES_MIN)
       this.#meter.closeAbusive(this.#connection, `${messages} messages in ${piece.length} bytes`)
     else if (this.#pieces > PIECES_FREE && this.#partBytes < this.#pieces * PIECE_BYTES)
@@ -253,7 +251,6 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     // The service may begin to read when the call has ended, and no longer counts.
     if (this.#isClosed) return
     this.#meter.messageReceived(this.#connection)
-    this.#nextMessageBytesMax = this.#messageBytesMax
     const isBytes = message instanceof Uint8Array
     this.#messages--
     this.#meter.countReceived(this.#connection, -MESSAGE_BYTES)

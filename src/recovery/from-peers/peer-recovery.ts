@@ -1,13 +1,19 @@
 import type { NodeConfig } from '../../platform/config.js'
 import { credentialsOf } from '../../platform/credentials.js'
 import type { Logger } from '../../platform/logger.js'
-import { type GrpcPort, ListenError } from '../../platform/port/index.js'
+import { ListenError } from '../../platform/port/index.js'
 import { DamagedDiskError, FailedDiskError } from '../../replica/ports/disk-errors.js'
 import type { IntactParts } from '../../replica/ports/node-disk.js'
 import { DamagedSnapshotError } from '../../replica/ports/snapshot.js'
 import { LockedDirectoryError, UnusableDirectoryError } from '../../storage/leveldb/errors.js'
 import { RecoverableDisk } from '../../storage/node-disk/index.js'
-import { PeerIdentity, RecoveryPeer, RecoveryPeerError, RecoveryServer } from '../../transport/index.js'
+import {
+  PeerIdentity,
+  type PeerPort,
+  RecoveryPeer,
+  RecoveryPeerError,
+  RecoveryServer,
+} from '../../transport/index.js'
 import { UnrestorableError } from './restoration.js'
 import { restoreDisk } from './restore-disk.js'
 
@@ -26,7 +32,7 @@ const TEMPORARY = [
 interface OpenDisk {
   readonly recoverable: RecoverableDisk
   /** Where peers can read it. */
-  readonly port: GrpcPort
+  readonly port: PeerPort
 }
 
 /**

@@ -40,16 +40,6 @@ describe('incomplete messages', TIMEOUT, () => {
     assert.match(await call.status, /^UNAVAILABLE LIMIT: a message of \d+ bytes or more; the limit is 500000/)
   })
 
-  it('can have a smaller limit for the first message of a call', async () => {
-    const port = await portWith({ messageBytesMax: () => ({ first: 100, later: 200_000 }) })
-    const client = await port.client()
-    const early = client.call('Listen').send(Buffer.alloc(100_000)).read()
-    assert.match(await early.status, /LIMIT: a message of \d+ bytes or more; the limit is 100 bytes/)
-    const later = client.call('Listen').send(Buffer.alloc(50)).read()
-    later.stream.once('data', () => later.send(Buffer.alloc(150_000)).end())
-    assert.match(await later.status, /^OK/)
-  })
-
   it('end their call after a timeout, and so do calls without a request', async () => {
     const port = await portWith()
     const client = await port.client()

@@ -24,7 +24,7 @@ export const LIMITS: PortLimits = {
   callsPerConnectionMax: 50,
   bufferedBytesMax: 4_000_000,
   bufferedBytesPerConnectionMax: 1_000_000,
-  messageBytesMax: () => ({ first: 500_000, later: 500_000 }),
+  messageBytesMax: () => 500_000,
   silentMsMax: 10_000,
   idleMsMax: 60_000,
   messageMsMax: 10_000,

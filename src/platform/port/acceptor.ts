@@ -1,0 +1,61 @@
+import type { Server, Socket } from 'node:net'
+import type { PortConnection } from './connection.js'
+import type { Connections } from './connections.js'
+import { Handshakes, type HandshakesOptions } from './handshakes.js'
+import { listenAt } from './listen.js'
+
+/** Most of it follows later in the turn. */
+const STEPS_PER_HANDSHAKE = 64
+
+/** `socket`: that of the connection, or the one that decrypts it. */
+type OpenHandler = (connection: PortConnection, socket: Socket) => void
+
+/** Accepts sockets within the limits of a port, and passes them on when their TLS handshake is done. */
+export class Acceptor {
+  readonly #connections: Connections
+  readonly #handshakes: Handshakes | undefined
+  readonly #onOpen: OpenHandler
+  #listening: readonly Server[] = []
+
+  constructor(connections: Connections, tls: HandshakesOptions | undefined, onOpen: OpenHandler) {
+    this.#connections = connections
+    this.#onOpen = onOpen
+    this.#handshakes =
+      tls &&
+      new Handshakes(tls, {
+        schedule: (connection, action) =>
+          connections.work.add(connection, () => {
+            connections.work.spend(STEPS_PER_HANDSHAKE)
+            action()
+            return false
+          }),
+        onSecure: (connection, socket) => {
+          connection.identify(socket.getPeerX509Certificate())
+          // A resumed TLS session does not check this.
+          if (connection.expiresMs < Date.now()) socket.destroy()
+          else onOpen(connection, socket)
+        },
+        onFailed: (reason) => connections.countReason(reason),
+      })
+  }
+
+  /** Rejects with a `ListenError`. */
+  async listen(address: string, listensFor: string): Promise<void> {
+    this.#listening = await listenAt(address, listensFor, (socket) => this.#accept(socket))
+  }
+
+  /** Open connections continue. */
+  stop(): void {
+    for (const server of this.#listening) server.close()
+    this.#listening = []
+  }
+
+  #accept(socket: Socket): void {
+    // An error is followed by 'close', which is handled.
+    socket.on('error', () => undefined)
+    const connection = this.#connections.accept(socket)
+    if (connection === undefined) socket.destroy()
+    else if (this.#handshakes === undefined) this.#onOpen(connection, socket)
+    else this.#handshakes.expect(connection, socket)
+  }
+}

@@ -1,0 +1,171 @@
+import type { ServerHttp2Stream } from 'node:http2'
+import { CallShares } from './call-shares.js'
+import type { PortCall, PortConnection } from './connection.js'
+import { Connections, type ConnectionsOptions } from './connections.js'
+import { type PortFigures, type PortLimits, UNTAKEN_BYTES_FREE } from './limits.js'
+import type { CallMeter, GrpcStatus } from './metered-call.js'
+
+export interface GrpcConnectionsOptions extends ConnectionsOptions {
+  readonly limits: PortLimits
+  /**
+   * The status with which calls are refused: `BUSY` if the port has no room now, `LIMIT` if the client exceeds a limit.
+   */
+  readonly refused: (code: 'BUSY' | 'LIMIT', reason: string) => GrpcStatus
+}
+
+/** All clients together can send some 50 MB in this time, which does no harm. */
+const MEASURE_MS = 50
+const MEASURE_BYTES = 64 * 1024
+/** What gRPC and the service do with the first message of a piece takes up to a millisecond. */
+const STEPS_PER_PIECE = 64
+/** These may be several messages, for each of which gRPC creates objects. */
+const UNREAD_BYTES_PER_STEP = 32
+/** What gRPC and HTTP/2 do right after other steps, such as ending a stream, takes some 100 µs. */
+const STEPS_PER_ACTION = 4
+/** For each connection, between two sweeps. */
+const CANCELLED_EARLY_MAX = 256
+
+/** What a step that starts to read a stream counts as: the data that has arrived is handled right after it. */
+export function stepsToRead({ readableLength }: Pick<ServerHttp2Stream, 'readableLength'>): number {
+  return Math.max(STEPS_PER_PIECE, readableLength / UNREAD_BYTES_PER_STEP)
+}
+
+/** Connections that carry gRPC calls. Also enforces the limits on calls. */
+export class GrpcConnections extends Connections implements CallMeter {
+  readonly #options: GrpcConnectionsOptions
+  readonly #limits: PortLimits
+  readonly #shares: CallShares
+  #nextMeasuring: { cancel(): void }
+  #callsRefused = 0
+
+  constructor(options: GrpcConnectionsOptions) {
+    super(options)
+    this.#options = options
+    this.#limits = options.limits
+    this.#shares = new CallShares(options.limits)
+    this.#nextMeasuring = this.#measureSoon()
+  }
+
+  override get figures(): PortFigures {
+    const { callsMax, callsPerConnectionMax } = this.#limits
+    return {
+      ...super.figures,
+      calls: this.#shares.calls,
+      callsMax,
+      callsPerConnectionMax,
+      callsRefused: this.#callsRefused,
+    }
+  }
+
+  /** Returns why a new call must be refused, or undefined. */
+  refusalOf(connection: PortConnection): GrpcStatus | undefined {
+    const { callsPerConnectionMax } = this.#limits
+    const { acceptedCalls } = connection
+    if (acceptedCalls >= callsPerConnectionMax) {
+      const remedy = 'try again later, or over another connection'
+      return this.#refuse(`${callsPerConnectionMax} calls are in progress on this connection; ${remedy}`)
+    }
+    if (acceptedCalls >= this.#shares.shareOf(connection.address)) {
+      const remedy = 'try again later, or on another node'
+      return this.#refuse(
+        `${this.#shares.calls} calls are in progress on this node, and ${acceptedCalls} of them on this connection; ${remedy}`,
+      )
+    }
+    return this.replyRefusal(connection)
+  }
+
+  after(delayMs: number, action: () => void): { cancel(): void } {
+    return this.#options.clock.after(delayMs, action)
+  }
+
+  schedule(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void {
+    this.work.add(connection, () => {
+      const isRead = (): boolean => stream.readableFlowing === true
+      const wasRead = isRead()
+      action()
+      this.work.spend(!wasRead && isRead() ? stepsToRead(stream) : STEPS_PER_ACTION)
+      return false
+    })
+  }
+
+  onCallOpened(connection: PortConnection, call: PortCall): void {
+    connection.calls.add(call)
+    if (!call.isRefused) this.#countAccepted(connection, 1)
+  }
+
+  onCallEnded(connection: PortConnection, call: PortCall): void {
+    call.onClosed()
+    // When a connection ends, all its calls end in one turn.
+    this.hasRead(connection)
+    if (!connection.calls.delete(call)) return
+    if (!call.isRefused) this.#countAccepted(connection, -1)
+    if (connection.calls.size === 0 && connection.state === 'busy') this.enter(connection, 'idle')
+  }
+
+  /**
+   * Whether the connection has half of the received data that would close it. The service should then stop reading it.
+   */
+  isCrowded({ receivedBytes }: PortConnection): boolean {
+    return receivedBytes >= this.#limits.bufferedBytesPerConnectionMax / 2
+  }
+
+  replyRefusal(connection: PortConnection): GrpcStatus | undefined {
+    const max = this.#limits.bufferedBytesPerConnectionMax
+    if (connection.waitingBytes < max) return undefined
+    return this.#refuse(
+      `${connection.waitingBytes} bytes of replies wait on this connection; read faster, or request less at once`,
+    )
+  }
+
+  /** The client cancelled a call before it was passed to gRPC. */
+  cancelledEarly(connection: PortConnection): void {
+    if (++connection.cancelledEarly > CANCELLED_EARLY_MAX)
+      this.closeAbusive(connection, `more than ${CANCELLED_EARLY_MAX} calls reset within a second`)
+  }
+
+  tooLarge(what: string, bytes: number, max: number): GrpcStatus {
+    this.#callsRefused++
+    return this.#options.refused('LIMIT', `${what} of ${bytes} bytes or more; the limit is ${max} bytes`)
+  }
+
+  override close(): void {
+    this.#nextMeasuring.cancel()
+    super.close()
+  }
+
+  protected override onSwept(connection: PortConnection): void {
+    const { idleMsMax, messageMsMax, untakenMsMax } = this.#limits
+    connection.cancelledEarly = 0
+    this.#measure(connection, 0)
+    if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax) connection.end()
+    else if (connection.waitingBytes > UNTAKEN_BYTES_FREE && this.nowMs - connection.takenAtMs > untakenMsMax)
+      this.closeAbusive(connection, `it has accepted no replies for ${untakenMsMax} ms`)
+    else for (const call of connection.calls) call.sweep(this.nowMs, messageMsMax)
+  }
+
+  protected override onRemoved(connection: PortConnection): void {
+    this.#countAccepted(connection, -connection.acceptedCalls)
+    connection.calls.clear()
+  }
+
+  #refuse(reason: string): GrpcStatus {
+    this.#callsRefused++
+    return this.#options.refused('BUSY', reason)
+  }
+
+  #countAccepted(connection: PortConnection, calls: number): void {
+    connection.acceptedCalls += calls
+    this.#shares.count(connection.address, calls)
+  }
+
+  #measureSoon(): { cancel(): void } {
+    return this.#options.clock.after(MEASURE_MS, () => {
+      this.#nextMeasuring = this.#measureSoon()
+      for (const connection of this.active) this.#measure(connection, MEASURE_BYTES)
+    })
+  }
+
+  #measure(connection: PortConnection, afterBytes: number): void {
+    this.countReceived(connection, connection.measureUnread(afterBytes))
+  }
+}
