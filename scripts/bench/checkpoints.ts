@@ -1,15 +1,6 @@
 import type { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import type { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
-import type { MeasuredCycle } from './load.js'
-
-/** Makes a node log its stalls: see that file. */
-const STALL_WATCH = new URL('./stall-watch.js', import.meta.url).href
-
-/** A period, in ms of the wall clock. */
-interface Span {
-  readonly fromMs: number
-  readonly toMs: number
-}
+import type { CycleTimeline, Span } from './timeline.js'
 
 /** A period in which the event loop was blocked. */
 interface Stall extends Span {
@@ -34,20 +25,18 @@ interface Collections {
   readonly markings: readonly Span[]
 }
 
-/** Starts the nodes so that they log what `checkpointTables` reads. The log level of the cluster must be 'debug'. */
-export async function startWatched(cluster: LocalCluster): Promise<void> {
-  await Promise.all(cluster.nodes.map((node) => node.start({ NODE_OPTIONS: `--import ${STALL_WATCH}` })))
-}
-
-/** Shows how checkpoints affect the event loops of the nodes and the rate of cycles. */
-export async function checkpointTables(cluster: LocalCluster, done: readonly MeasuredCycle[]) {
+/**
+ * Shows how checkpoints affect the event loops of the nodes and the rate of cycles. The nodes must run with
+ * stall-watch.ts, and with the log level 'debug'.
+ */
+export async function checkpointTables(cluster: LocalCluster, done: CycleTimeline) {
   const leader = await cluster.leader()
-  const span = { fromMs: done[0]!.endMs, toMs: done.at(-1)!.endMs }
+  const { span } = done
   const logs = cluster.nodes.map((node) => readLog(node, span))
   const all = union(logs.flatMap(({ checkpoints }) => checkpoints).map((each) => clipped(each, span)))
   return {
     nodes: logs.map((each) => nodeRow(each, each.node === leader)),
-    cycles: cyclesRow(done, span, all),
+    checkpoints: all.length === 0 ? [] : [cyclesRow(done, all)],
   }
 }
 
@@ -75,16 +64,12 @@ function nodeRow({ node, checkpoints, stalls, collector }: NodeReport, leads: bo
 }
 
 /** `During`: while any of the nodes writes a checkpoint. */
-function cyclesRow(done: readonly MeasuredCycle[], span: Span, checkpoints: readonly Span[]) {
-  if (checkpoints.length === 0)
-    throw new Error('no checkpoint was written while measuring; increase --seconds')
-  const inside = done.filter(({ endMs }) =>
-    checkpoints.some(({ fromMs, toMs }) => fromMs <= endMs && endMs <= toMs),
-  )
+function cyclesRow(done: CycleTimeline, checkpoints: readonly Span[]) {
+  const inside = sum(checkpoints.map((checkpoint) => done.count(checkpoint)))
   const duringMs = sum(checkpoints.map(length))
-  const outsideMs = length(span) - duringMs
-  const during = (inside.length / duringMs) * 1_000
-  const outside = ((done.length - inside.length) / outsideMs) * 1_000
+  const outsideMs = length(done.span) - duringMs
+  const during = (inside / duringMs) * 1_000
+  const outside = ((done.count() - inside) / outsideMs) * 1_000
   return {
     secondsDuring: rounded(duringMs / 1_000),
     secondsOutside: rounded(outsideMs / 1_000),
@@ -147,7 +132,7 @@ function shared(a: Span, b: Span): number {
 }
 
 function greatest(numbers: readonly number[]): number {
-  return rounded(Math.max(0, ...numbers))
+  return rounded(numbers.reduce((max, each) => Math.max(max, each), 0))
 }
 
 function length({ fromMs, toMs }: Span): number {

@@ -4,31 +4,36 @@ import type { RunCycle } from './load.js'
 /** Acquires in progress at the same time while the locks are acquired. */
 const ACQUIRES = 2_048
 
-interface OwnedLock {
-  readonly keeper: Keeper
-  lock: Lock
-}
+/** Locks that stay held, distributed evenly over the sessions. */
+export class HeldLocks {
+  readonly #keepers: readonly Keeper[]
+  readonly #locks: (Lock | undefined)[] = []
 
-/**
- * Acquires `count` locks, distributed over the sessions, and holds them. Each cycle releases one and acquires it again,
- * always the one that was changed longest ago. So every cycle between two checkpoints changes a different lock: the
- * worst case for a checkpoint.
- */
-export async function holdLocks(keepers: readonly Keeper[], count: number): Promise<RunCycle> {
-  const held: OwnedLock[] = []
-  let requested = 0
-  const acquire = async (): Promise<void> => {
-    while (requested < count) {
-      const keeper = keepers[requested % keepers.length]!
-      const lock = await keeper.lock(`held/${requested++}`)
-      held.push({ keeper, lock })
+  constructor(keepers: readonly Keeper[]) {
+    this.#keepers = keepers
+  }
+
+  async growTo(count: number): Promise<void> {
+    const acquire = async (): Promise<void> => {
+      while (this.#locks.length < count) await this.#acquire(this.#locks.push(undefined) - 1)
+    }
+    await Promise.all(Array.from({ length: ACQUIRES }, acquire))
+  }
+
+  /**
+   * Each cycle releases one of the worker's locks and acquires it again, always the one that was changed longest ago: the
+   * worst case for a checkpoint. There must be a lock for each worker.
+   */
+  cycleOf(worker: number, workers: number): RunCycle {
+    let index = worker
+    return async () => {
+      index = index + workers < this.#locks.length ? index + workers : worker
+      await this.#locks[index]!.release()
+      await this.#acquire(index)
     }
   }
-  await Promise.all(Array.from({ length: ACQUIRES }, acquire))
-  let cycles = 0
-  return async () => {
-    const next = held[cycles++ % count]!
-    await next.lock.release()
-    next.lock = await next.keeper.lock(next.lock.name)
+
+  async #acquire(index: number): Promise<void> {
+    this.#locks[index] = await this.#keepers[index % this.#keepers.length]!.lock(`held/${index}`)
   }
 }

@@ -1,5 +1,8 @@
-import { connect, type Keeper } from '../../src/client/index.js'
-import { quantile } from './quantile.js'
+import { createHistogram } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Keeper } from '../../src/client/index.js'
+import { connectAlone } from './own-connection.js'
+import { CycleTimeline } from './timeline.js'
 
 /** Runs one cycle: an acquire and a release, each acknowledged. Rejects if one of them fails. */
 export type RunCycle = () => Promise<void>
@@ -11,49 +14,52 @@ export interface LoadOptions {
   readonly measuredMs: number
 }
 
-/** When a cycle began and ended, in ms of the wall clock, as in the logs of the nodes. */
-export interface MeasuredCycle {
-  readonly beginMs: number
-  readonly endMs: number
-}
-
 export interface Measured {
   readonly cyclesPerSecond: number
   /** Of one cycle. Milliseconds. */
   readonly p50Ms: number
   readonly p99Ms: number
+  readonly maxMs: number
+  /** Including the warm-up. */
+  readonly failed: number
 }
 
-/**
- * Runs the load, and resolves with the cycles that began and ended in the measured time, in the order of their ends.
- * Rejects if any cycle fails.
- */
+const PAUSE_AFTER_FAILURE_MS = 100
+
+/** Runs the load in constant memory. The figures are those of the cycles that end in the measured time. */
 export async function runLoad(
-  load: LoadOptions,
+  { workers, warmUpMs, measuredMs }: LoadOptions,
   cycleOf: (worker: number) => RunCycle,
-): Promise<MeasuredCycle[]> {
-  const beginMs = nowMs() + load.warmUpMs
-  const endMs = beginMs + load.measuredMs
-  const done: MeasuredCycle[] = []
+): Promise<{ figures: Measured; timeline: CycleTimeline }> {
+  const fromMs = nowMs() + warmUpMs
+  const toMs = fromMs + measuredMs
+  const timeline = new CycleTimeline({ fromMs, toMs })
+  const tookUs = createHistogram()
+  let failed = 0
   const work = async (cycle: RunCycle): Promise<void> => {
-    for (let startMs = nowMs(); startMs < endMs; ) {
-      await cycle()
+    for (let startMs = nowMs(); startMs < toMs; startMs = nowMs()) {
+      try {
+        await cycle()
+      } catch (error) {
+        if (failed++ === 0) console.error(`the first cycle that failed: ${error}`)
+        await sleep(PAUSE_AFTER_FAILURE_MS)
+        continue
+      }
       const doneMs = nowMs()
-      if (startMs >= beginMs && doneMs <= endMs) done.push({ beginMs: startMs, endMs: doneMs })
-      startMs = doneMs
+      if (doneMs < fromMs || doneMs >= toMs) continue
+      tookUs.record(Math.max(1, Math.round((doneMs - startMs) * 1_000)))
+      timeline.add(doneMs)
     }
   }
-  await Promise.all(Array.from({ length: load.workers }, (_, worker) => work(cycleOf(worker))))
-  return done
-}
-
-export function figuresOf(done: readonly MeasuredCycle[], { measuredMs }: LoadOptions): Measured {
-  const cyclesMs = done.map(({ beginMs, endMs }) => endMs - beginMs).sort((a, b) => a - b)
-  return {
-    cyclesPerSecond: Math.round(cyclesMs.length / (measuredMs / 1_000)),
-    p50Ms: quantile(cyclesMs, 0.5),
-    p99Ms: quantile(cyclesMs, 0.99),
+  await Promise.all(Array.from({ length: workers }, (_, worker) => work(cycleOf(worker))))
+  const figures = {
+    cyclesPerSecond: Math.round((tookUs.count / measuredMs) * 1_000),
+    p50Ms: tookUs.percentile(50) / 1_000,
+    p99Ms: tookUs.percentile(99) / 1_000,
+    maxMs: tookUs.max / 1_000,
+    failed,
   }
+  return { figures, timeline }
 }
 
 /** Long, so that sessions don't expire on an overloaded machine. */
@@ -65,9 +71,7 @@ export async function withKeepers<T>(
   count: number,
   work: (keepers: readonly Keeper[]) => Promise<T>,
 ): Promise<T> {
-  const keepers = await Promise.all(
-    Array.from({ length: count }, (_, k) => connect(addresses, { ttlMs: TTL_MS, label: `bench ${k + 1}` })),
-  )
+  const keepers = await Promise.all(Array.from({ length: count }, () => connectAlone(addresses, TTL_MS)))
   try {
     return await work(keepers)
   } finally {

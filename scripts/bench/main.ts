@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { checkpointTables, startWatched } from './checkpoints.js'
-import { countOption } from './count-option.js'
-import { holdLocks } from './held-locks.js'
-import { figuresOf, ownLocks, runLoad, withKeepers } from './load.js'
+import { countOption, parseCount } from './count-option.js'
+import { measureFullLoad } from './full-load.js'
+import { measureLargeState } from './large-state.js'
 import { compare, SERVICES } from './peers/compare.js'
+import type { BenchTimes } from './peers/measure.js'
+import { comparisonReport } from './peers/report.js'
 import { WORKLOADS } from './peers/workloads.js'
 import { traceStages } from './stages/trace.js'
 
@@ -13,6 +13,8 @@ interface BenchOptions {
   readonly stages?: boolean
   readonly peers?: readonly string[]
   readonly workloads?: readonly string[]
+  readonly sessions: readonly number[]
+  readonly stalls?: boolean
   readonly rounds: number
   readonly chart?: string
   readonly workers: number
@@ -25,8 +27,7 @@ interface BenchOptions {
 }
 
 const WARM_UP_MS = 3_000
-/** Per session. The limit of the cluster is slightly higher. */
-const CLAIMS_MAX = 125_000
+const SESSION_STEPS = [2_000, 10_000, 20_000, 35_000, 100_000]
 
 const program = new Command('npm run bench --')
   .description(
@@ -34,7 +35,13 @@ const program = new Command('npm run bench --')
       'acquire and release a lock. The nodes and the clients share the processors of this machine.',
   )
   .addOption(countOption('--workers <n>', 'workers, each of which acquires and releases its own lock', 256))
-  .addOption(countOption('--connections <n>', 'client sessions, which the workers share', 1))
+  .addOption(
+    countOption(
+      '--connections <n>',
+      'clients that the workers share, each with a session and a TCP connection',
+      1,
+    ),
+  )
   .addOption(
     countOption('--seconds <n>', `how long to measure, after a warm-up of ${WARM_UP_MS / 1_000} s`, 10),
   )
@@ -42,12 +49,19 @@ const program = new Command('npm run bench --')
   .addOption(
     countOption(
       '--held <n>',
-      'hold this many locks; each cycle then releases one of them and acquires it again. Also shows how checkpoints affect the nodes',
-    ),
+      'hold this many locks, and release and acquire them in turn. Shows the speed relative to 1,000 locks, the memory of a lock, ' +
+        'the effect of checkpoints, and how long a follower takes to restart and to catch up',
+    ).conflicts(['secure', 'stalls']),
   )
+  .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
   .addOption(
-    new Option('--stages', 'show where the time of an acquire goes').conflicts(['nodes', 'held', 'secure']),
+    new Option('--stages', 'show where the time of an acquire goes').conflicts([
+      'nodes',
+      'held',
+      'secure',
+      'stalls',
+    ]),
   )
   .addOption(
     listOption('--peers <names>', 'compare with other lock services', SERVICES).conflicts([
@@ -57,10 +71,20 @@ const program = new Command('npm run bench --')
       'held',
       'secure',
       'stages',
+      'stalls',
     ]),
   )
   .addOption(
     listOption('--workloads <names>', 'of the comparison; all by default', WORKLOADS).implies({ peers: [] }),
+  )
+  .addOption(
+    new Option(
+      '--sessions <counts>',
+      'steps of the workload "sessions"; a service stops at the first that overloads it',
+    )
+      .default(SESSION_STEPS)
+      .argParser((text) => text.split(',').map(parseCount))
+      .implies({ peers: [], workloads: ['sessions'] }),
   )
   .addOption(countOption('--rounds <n>', 'of the comparison', 3).implies({ peers: [] }))
   .addOption(new Option('--chart <file>', 'draw the comparison, as SVG').implies({ peers: [] }))
@@ -79,59 +103,32 @@ function listOption(flags: string, description: string, choices: object): Option
 }
 
 async function bench(options: BenchOptions): Promise<void> {
-  const rows = await benchRows(options)
-  if (options.json !== undefined) await writeFile(options.json, `${JSON.stringify(rows, undefined, 2)}\n`)
+  const { peers, seconds, json } = options
+  const timed = { ...options, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
+  const figures = await (peers === undefined ? benchAlone(timed) : benchPeers(timed, peers))
+  if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, undefined, 2)}\n`)
 }
 
-async function benchRows(options: BenchOptions): Promise<readonly object[]> {
-  const { peers, stages, held } = options
-  if (peers !== undefined) return await benchPeers(options, peers)
-  if (stages) return await benchStages(options)
-  return [held === undefined ? await benchCycles(options) : await benchCheckpoints(options, held)]
-}
-
-async function benchPeers(options: BenchOptions, peers: readonly string[]) {
-  const { workloads = Object.keys(WORKLOADS), rounds, seconds, chart } = options
+async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly string[]) {
+  const { workloads = Object.keys(WORKLOADS), chart } = options
   const services = [...new Set(['lockkeeper', ...peers])]
-  const times = { warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
-  const rows = await compare({ services, workloads, rounds, ...times, onProgress: console.error })
+  const rows = await compare({ ...options, services, workloads, onProgress: console.error })
   // The library for charts is large, and in other benchmarks this process is the client.
-  const { comparisonChart, comparisonTable, LEGEND } = await import('./peers/report.js')
-  console.log(`${comparisonTable(rows)}\n\n${LEGEND}`)
+  const { comparisonChart } = await import('./peers/chart.js')
+  console.log(comparisonReport(rows))
   if (chart !== undefined) await writeFile(chart, comparisonChart(rows))
+  if (rows.some(({ failure }) => failure !== undefined)) process.exitCode = 1
   return rows
 }
 
-async function benchStages({ workers, connections, seconds }: BenchOptions) {
-  const rows = await traceStages({ workers, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }, connections)
-  console.table(rows)
-  return rows
+async function benchAlone(options: BenchOptions & BenchTimes) {
+  const tables = await measureAlone(options)
+  for (const rows of Object.values(tables)) if (rows.length > 0) console.table(rows)
+  return tables
 }
 
-async function benchCycles({ workers, connections, seconds, nodes, secure: isSecure = false }: BenchOptions) {
-  await using cluster = await LocalCluster.start({ nodes, isSecure })
-  process.env.LOCKKEEPER_TLS = cluster.tls
-  const load = { workers, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
-  const done = await withKeepers(cluster.addresses, connections, (keepers) =>
-    runLoad(load, ownLocks(keepers)),
-  )
-  const row = { workers, connections, nodes, isSecure, ...figuresOf(done, load) }
-  console.table([row])
-  return row
-}
-
-async function benchCheckpoints({ workers, connections, seconds, nodes }: BenchOptions, held: number) {
-  await using cluster = await LocalCluster.create({ nodes, logLevel: 'debug' })
-  await startWatched(cluster)
-  const load = { workers, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
-  const sessions = Math.max(connections, Math.ceil(held / CLAIMS_MAX))
-  return await withKeepers(cluster.addresses, sessions, async (keepers) => {
-    const cycle = await holdLocks(keepers, held)
-    const done = await runLoad(load, () => cycle)
-    const tables = await checkpointTables(cluster, done)
-    const row = { held, workers, connections: sessions, nodes, ...figuresOf(done, load), ...tables.cycles }
-    console.table([row])
-    console.table(tables.nodes)
-    return { ...row, nodes: tables.nodes }
-  })
+async function measureAlone(options: BenchOptions & BenchTimes): Promise<object> {
+  const { stages, held, connections } = options
+  if (stages) return { stages: await traceStages(options, connections) }
+  return await (held === undefined ? measureFullLoad(options) : measureLargeState({ ...options, held }))
 }

@@ -8,6 +8,10 @@ export interface LockService {
   readonly cycles: readonly CycleKind[]
   /** It has three nodes, and sessions with a TTL. */
   readonly isReplicated: boolean
+  /** The most that its driver can hold. Greater steps are left out. */
+  readonly idleSessionsMax?: number
+  /** How many warm-ups its servers need after their start. One by default. */
+  readonly warmUps?: number
   /** Starts the servers on this machine, with fsync on. */
   start(): Promise<Deployment>
 }
@@ -22,13 +26,17 @@ export interface Deployment extends AsyncDisposable {
   /** Waits for a leader, which comes first. */
   servers(): Promise<readonly BenchServer[]>
   /**
-   * A program in any language that makes the load. It gets seven more arguments:
+   * A program in any language that makes the load. It gets eight more arguments:
    *
-   *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS WARM_UP_MS MEASURED_MS
+   *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS RATE WARM_UP_MS MEASURED_MS
    *
-   * It prints `begin` after the warm-up, and `end` when it has measured. Once its input is closed, it prints a line for each
-   * cycle that ended in between: the duration in ms, negative if the cycle failed. A worker whose cycle has failed
-   * continues with another name. If an idle session is lost, the program fails.
+   * 1. It connects the clients, and opens as many of the idle sessions as it can in a minute. It need not close those.
+   * 2. It runs the workers. If RATE is 0, a cycle is due when the one before has ended. Otherwise, the workers take turns:
+   *    cycle k is due k / RATE seconds into the warm-up, and is skipped if it can't begin by a second after the measured time.
+   *    A worker whose cycle has failed continues with another name.
+   * 3. It prints `begin` after the warm-up, and `end LIVE_IDLE_SESSIONS` after the measured time.
+   * 4. Once its input is closed, it prints `DUE GRANTED ENDED` for each cycle that ended after the warm-up, in ms since
+   *    then. GRANTED is `NaN` if the cycle failed.
    */
   readonly driver: readonly [program: string, ...args: string[]]
 }

@@ -2,41 +2,60 @@
  * What a worker repeats. Each step is acknowledged before the next one begins.
  *
  * - `own`: acquires and releases a lock of its own.
- * - `hot`: the same with one lock for all workers. The inverse of the rate is the time from a release to the next grant.
+ * - `hot`: the same with one lock for all workers.
  * - `read-write`: one lock, which every eighth worker takes exclusively, and the others shared.
  * - `semaphore`: one of four permits.
  * - `churn`: opens a session, acquires a lock, and closes the session.
+ * - `bare-churn`: the same without a client library, to show the limit of the servers.
+ * - `unary`: like `own`, with unary calls of a stock gRPC client.
  */
-export type CycleKind = 'own' | 'hot' | 'read-write' | 'semaphore' | 'churn'
+export type CycleKind = 'own' | 'hot' | 'read-write' | 'semaphore' | 'churn' | 'bare-churn' | 'unary'
 
 export interface Workload {
   readonly title: string
   readonly cycle: CycleKind
   readonly workers: number
-  /** Client objects that the workers share. */
+  /** Clients that the workers share, each with its own TCP connection. */
   readonly clients: number
+  /** Cycles per second of all workers together. Without it, they run as fast as they can. */
+  readonly rate?: number
+  /** It runs once for each number of idle sessions that the comparison has. */
+  readonly hasSteps?: boolean
   /** Sessions with a TTL of 10 s and one lock each, which are only renewed. */
   readonly idleSessions?: number
   /** The leader is killed when measuring begins. */
   readonly killsLeader?: boolean
 }
 
+/** All services reach this rate. It has enough workers that a slow cycle does not delay the next. */
+const FIXED_RATE = { cycle: 'own', workers: 256, clients: 1, rate: 500 } as const
+
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   '1': { title: '1 worker', cycle: 'own', workers: 1, clients: 1 },
   '16': { title: '16 workers', cycle: 'own', workers: 16, clients: 1 },
   '256': { title: '256 workers', cycle: 'own', workers: 256, clients: 1 },
+  '1024': { title: '1,024 workers', cycle: 'own', workers: 1_024, clients: 1 },
   '256x64': { title: '256 workers, 64 clients', cycle: 'own', workers: 256, clients: 64 },
   '256x256': { title: '256 workers, 256 clients', cycle: 'own', workers: 256, clients: 256 },
   hot: { title: 'one lock, 16 clients', cycle: 'hot', workers: 16, clients: 16 },
   'read-write': { title: '14 readers, 2 writers', cycle: 'read-write', workers: 16, clients: 16 },
   semaphore: { title: '4 permits, 16 clients', cycle: 'semaphore', workers: 16, clients: 16 },
   churn: { title: 'a session per cycle, 64 workers', cycle: 'churn', workers: 64, clients: 1 },
-  sessions: {
-    title: '16 workers, 2,000 sessions',
-    cycle: 'own',
-    workers: 16,
-    clients: 1,
-    idleSessions: 2_000,
-  },
-  failover: { title: '16 workers, leader killed', cycle: 'own', workers: 16, clients: 1, killsLeader: true },
+  'bare-churn': { title: 'a session per cycle, no library', cycle: 'bare-churn', workers: 64, clients: 1 },
+  'unary-1': { title: 'unary calls, 1 caller', cycle: 'unary', workers: 1, clients: 1 },
+  'unary-64': { title: 'unary calls, 64 callers', cycle: 'unary', workers: 64, clients: 1 },
+  idle: { title: 'idle, 50 sessions', cycle: 'own', workers: 0, clients: 0, rate: 0, idleSessions: 50 },
+  sessions: { title: 'sessions', ...FIXED_RATE, hasSteps: true },
+  failover: { title: 'leader killed', ...FIXED_RATE, killsLeader: true },
+}
+
+export function stepsOf(workload: Workload, sessions: readonly number[]): Workload[] {
+  if (!workload.hasSteps) return [workload]
+  return [...sessions]
+    .sort((a, b) => a - b)
+    .map((idleSessions) => ({
+      ...workload,
+      title: `${idleSessions.toLocaleString('en-US')} ${workload.title}`,
+      idleSessions,
+    }))
 }

@@ -47,7 +47,7 @@ export interface SharedChannel {
  * The connections of this process. Sessions share them: when a leader is lost, each of its clients tries one node and then another, and new
  * connections each time took 500 clients of one process longer than the election.
  */
-class Channels {
+export class Channels {
   readonly #byAddress = new Map<string, Set<SharedChannel>>()
   /** By directory. */
   readonly #credentials = new Map<string, ClientCredentials>()
@@ -103,4 +103,4 @@ function channelCredentials(
   })
 }
 
-export const channels = new Channels()
+export const processChannels = new Channels()

@@ -19,7 +19,7 @@ import {
 import type { ClientCredentials } from '../../tls/credential-files.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Connector, LeaderCalls, Link, LinkHandlers, Problem, Reads } from '../ports.js'
-import { channels, type SharedChannel } from './channels.js'
+import { type Channels, processChannels, type SharedChannel } from './channels.js'
 import { toRefusalName } from './refusals.js'
 import { TokenSource, tokenOfEnvironment } from './token-source.js'
 
@@ -51,6 +51,7 @@ interface Cancellable {
 
 /** Connects over gRPC. */
 export class GrpcConnector implements Connector {
+  readonly #channels: Channels
   readonly #credentials: ClientCredentials | undefined
   /** Of every call. */
   readonly #callOptions: Partial<CallOptions>
@@ -58,7 +59,12 @@ export class GrpcConnector implements Connector {
   readonly #open = new Map<Cancellable, SharedChannel>()
 
   /** `tls` and `token`: see `ConnectOptions`. Throws a `CredentialsError`. */
-  constructor(tls = process.env.LOCKKEEPER_TLS ?? '', token = tokenOfEnvironment()) {
+  constructor(
+    tls = process.env.LOCKKEEPER_TLS ?? '',
+    token = tokenOfEnvironment(),
+    channels = processChannels,
+  ) {
+    this.#channels = channels
     this.#credentials = tls === '' ? undefined : channels.credentialsIn(tls)
     this.#callOptions = token === '' ? {} : { interceptors: [new TokenSource(token).interceptor] }
   }
@@ -148,7 +154,7 @@ export class GrpcConnector implements Connector {
   }
 
   #begin<Call extends Cancellable>(address: string, begin: (client: LockkeeperClient) => Call): Call {
-    const channel = channels.use(address, this.#credentials)
+    const channel = this.#channels.use(address, this.#credentials)
     const call = begin(channel.client)
     this.#open.set(call, channel)
     return call
@@ -159,7 +165,7 @@ export class GrpcConnector implements Connector {
     this.#open.delete(call)
     if (channel === undefined) return
     channel.isRetired ||= problem instanceof RefusedError && REFUSALS_OF_ONE_NODE.includes(problem.code)
-    channels.unuse(channel)
+    this.#channels.unuse(channel)
   }
 }
 

@@ -6,6 +6,10 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Watcher;
@@ -15,23 +19,36 @@ import org.apache.zookeeper.ZooKeeper;
 public class ZooKeeperDriver {
   static final int PERMITS = 4;
   static final String PREFIX = "/" + ProcessHandle.current().pid() + "-";
-  static final Queue<Double> tookMs = new ConcurrentLinkedQueue<>();
-  static volatile boolean isMeasuring, isOver;
+  static final Queue<double[]> cycles = new ConcurrentLinkedQueue<>();
+  static final ExecutorService closing = Executors.newCachedThreadPool();
   static String addresses, cycle;
+  static int workers, rate, warmUpMs, measuredMs;
+  static long startedNs;
+
+  static double nowMs() {
+    return (System.nanoTime() - startedNs) / 1e6 - warmUpMs;
+  }
+
+  static void sleepUntil(double atMs) {
+    while (nowMs() < atMs) LockSupport.parkNanos((long) ((atMs - nowMs()) * 1e6));
+  }
+
+  static void finish(ExecutorService tasks, int secondsMax) throws InterruptedException {
+    tasks.shutdown();
+    tasks.awaitTermination(secondsMax, TimeUnit.SECONDS);
+    tasks.shutdownNow();
+  }
 
   static ZooKeeper open() throws Exception {
     return new ZooKeeper(addresses, 10_000, event -> {});
   }
 
-  /** Closes the session. The client then pauses for 100 ms, which is left to another thread. */
+  /** Closes the session. Waiting for the threads of the client is left to another thread. */
   static void close(ZooKeeper client) {
-    new Thread(() -> {
-      try {
-        client.close();
-      } catch (InterruptedException error) {
-        throw new IllegalStateException(error);
-      }
-    }).start();
+    closing.submit(() -> {
+      client.close();
+      return null;
+    });
   }
 
   static String enqueue(ZooKeeper client, String name, String mode) throws Exception {
@@ -60,54 +77,85 @@ public class ZooKeeperDriver {
     }
   }
 
+  /** Returns those that got their lock within a minute. */
+  static List<ZooKeeper> openSessions(String kind, int count) throws InterruptedException {
+    Queue<ZooKeeper> opened = new ConcurrentLinkedQueue<>();
+    ExecutorService opening = Executors.newFixedThreadPool(32);
+    for (int k = 0; k < count; k++) {
+      String name = PREFIX + kind + k;
+      opening.submit(() -> {
+        ZooKeeper client = open();
+        client.create(name, null, OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL);
+        return opened.add(client);
+      });
+    }
+    finish(opening, 60);
+    return new ArrayList<>(opened);
+  }
+
+  /** Returns when the lock was granted. */
+  static double runCycle(ZooKeeper shared, String name, boolean isReader) throws Exception {
+    ZooKeeper client = cycle.equals("churn") ? open() : shared;
+    try {
+      String own = acquire(client, name, isReader);
+      double grantedMs = nowMs();
+      if (client == shared) client.delete(own, -1);
+      return grantedMs;
+    } finally {
+      // The next cycle is granted the lock only when this session is closed.
+      if (client != shared) close(client);
+    }
+  }
+
   static void work(int worker, ZooKeeper client) {
     String name = PREFIX + (cycle.equals("own") || cycle.equals("churn") ? worker : "all");
-    while (!isOver) {
-      long began = System.nanoTime();
-      int sign = 1;
+    for (long turn = worker; ; turn += workers) {
+      double dueMs = rate > 0 ? turn * 1000.0 / rate - warmUpMs : nowMs();
+      if (dueMs >= measuredMs || nowMs() > measuredMs + 1000) return;
+      sleepUntil(dueMs);
+      double grantedMs = Double.NaN;
       try {
-        if (cycle.equals("churn")) {
-          // The next cycle is granted the lock only when this session is closed.
-          ZooKeeper own = open();
-          acquire(own, name, false);
-          close(own);
-        } else client.delete(acquire(client, name, cycle.equals("read-write") && worker % 8 != 0), -1);
+        grantedMs = runCycle(client, name, cycle.equals("read-write") && worker % 8 != 0);
       } catch (Exception failure) {
         name += "+";
-        sign = -1;
       }
-      if (isMeasuring) tookMs.add(sign * (System.nanoTime() - began) / 1e6);
+      cycles.add(new double[] {dueMs, grantedMs, nowMs()});
     }
   }
 
   public static void main(String[] args) throws Exception {
+    // Otherwise, each connection looks up host names and a login configuration.
+    System.setProperty("zookeeper.sasl.client", "false");
     addresses = args[0];
     cycle = args[1];
+    // The default transport sleeps for 100 ms when it closes, under a lock that all clients of the process share.
+    if (cycle.equals("churn"))
+      System.setProperty("zookeeper.clientCnxnSocket", "org.apache.zookeeper.ClientCnxnSocketNetty");
+    workers = Integer.parseInt(args[2]);
+    rate = Integer.parseInt(args[5]);
+    warmUpMs = Integer.parseInt(args[6]);
+    measuredMs = Integer.parseInt(args[7]);
     int count = Integer.parseInt(args[3]);
-    List<ZooKeeper> clients = new ArrayList<>();
-    for (int k = 0; k < count + Integer.parseInt(args[4]); k++) {
-      clients.add(open());
-      acquire(clients.get(k), PREFIX + "idle" + k, false);
+    List<ZooKeeper> clients = openSessions("client", count);
+    if (clients.size() < count) throw new IllegalStateException("only " + clients.size() + " clients could connect");
+    List<ZooKeeper> idle = openSessions("idle", Integer.parseInt(args[4]));
+    ExecutorService working = Executors.newCachedThreadPool();
+    startedNs = System.nanoTime();
+    for (int k = 0; k < workers; k++) {
+      int worker = k;
+      working.execute(() -> work(worker, clients.get(worker % count)));
     }
-    List<Thread> workers = new ArrayList<>();
-    while (workers.size() < Integer.parseInt(args[2])) {
-      int worker = workers.size();
-      workers.add(new Thread(() -> work(worker, clients.get(worker % count))));
-    }
-    workers.forEach(Thread::start);
-    Thread.sleep(Long.parseLong(args[5]));
-    isMeasuring = true;
+    sleepUntil(0);
     System.out.println("begin");
-    Thread.sleep(Long.parseLong(args[6]));
-    isMeasuring = false;
-    System.out.println("end");
-    isOver = true;
+    sleepUntil(measuredMs);
+    System.out.println("end " + idle.stream().filter(client -> client.getState().isConnected()).count());
     System.in.readAllBytes();
-    for (Thread worker : workers) worker.join();
-    tookMs.forEach(System.out::println);
-    for (ZooKeeper client : clients) {
-      if (!client.getState().isAlive()) throw new IllegalStateException("a session was lost");
-      close(client);
-    }
+    finish(working, 5);
+    clients.forEach(ZooKeeperDriver::close);
+    finish(closing, 5);
+    StringBuilder lines = new StringBuilder();
+    for (double[] times : cycles) if (times[2] >= 0) lines.append(times[0] + " " + times[1] + " " + times[2] + "\n");
+    System.out.print(lines);
+    System.exit(0);
   }
 }

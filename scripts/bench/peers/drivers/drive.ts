@@ -1,48 +1,75 @@
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { LOST_MS } from '../figures.js'
 import type { CycleKind } from '../workloads.js'
 
 /** What the drivers in TypeScript share. `Deployment.driver` has the contract. */
-const [addresses = '', cycle, ...numbers] = process.argv.slice(2)
-const [workers = 0, clients = 0, idleSessions = 0, warmUpMs, measuredMs] = numbers.map(Number)
+const [addresses = '', cycle = '', ...numbers] = process.argv.slice(2)
+const [workers = 0, clients = 0, idleSessions = 0, rate = 0, warmUpMs = 0, measuredMs = 0] =
+  numbers.map(Number)
 
-export const ARGUMENTS = { addresses, cycle: cycle as CycleKind, idleSessions }
+export const ARGUMENTS = { addresses, cycle: cycle as CycleKind }
 
-/** Runs one cycle, with the client of this worker. */
-type Cycle<Client> = (client: Client, name: string, isShared: boolean) => Promise<unknown>
+/** For the last cycles, and again for closing. */
+const FINISH_MS_MAX = 5_000
 
-export async function drive<Client>(
-  connect: () => Promise<Client>,
-  runCycle: Cycle<Client>,
-  close: (client: Client) => Promise<unknown>,
-): Promise<void> {
-  const connected = await Promise.all(Array.from({ length: clients }, connect))
-  const tookMs: number[] = []
-  let isOver = false
+interface DrivenClient<Client> {
+  connect(): Promise<Client>
+  /** The first half of a cycle. Resolves with the second. */
+  acquire(client: Client, name: string, worker: number): Promise<() => Promise<unknown>>
+  close(client: Client): Promise<unknown>
+  /** Resolves with a function that counts the live ones. */
+  openIdleSessions?(count: number): Promise<() => number>
+}
+
+export function isReader(worker: number): boolean {
+  return cycle === 'read-write' && worker % 8 !== 0
+}
+
+/** Ends the process when it is done. */
+export async function drive<Client>(driven: DrivenClient<Client>): Promise<void> {
+  const connected = await Promise.all(Array.from({ length: clients }, driven.connect))
+  const countLive = await driven.openIdleSessions?.(idleSessions)
+  const beginMs = performance.now() + warmUpMs
+  const nowMs = (): number => performance.now() - beginMs
+  const until = async (atMs: number): Promise<void> => {
+    while (nowMs() < atMs) await sleep(Math.max(1, atMs - nowMs()))
+  }
+  // Three numbers for each cycle. Objects would keep the garbage collector busy.
+  const times: number[] = []
   const work = async (worker: number): Promise<void> => {
-    const isShared = cycle === 'read-write' && worker % 8 !== 0
-    let name = `${process.pid}/${cycle === 'own' || cycle === 'churn' ? worker : 'all'}`
-    while (!isOver) {
-      const beganMs = performance.now()
+    let name = `${process.pid}/${['hot', 'read-write', 'semaphore'].includes(cycle) ? 'all' : worker}`
+    for (let turn = worker; ; turn += workers) {
+      const startMs = nowMs()
+      const dueMs = rate > 0 ? (turn * 1_000) / rate - warmUpMs : startMs
+      if (dueMs >= measuredMs || startMs > measuredMs + LOST_MS) return
+      if (dueMs > startMs) await until(dueMs)
       try {
-        await runCycle(connected[worker % clients]!, name, isShared)
-        tookMs.push(performance.now() - beganMs)
+        const release = await driven.acquire(connected[worker % clients]!, name, worker)
+        const grantedMs = nowMs()
+        await release()
+        times.push(dueMs, grantedMs, nowMs())
       } catch {
-        tookMs.push(beganMs - performance.now())
-        name = `${process.pid}/${worker}/${tookMs.length}`
+        times.push(dueMs, Number.NaN, nowMs())
+        name = `${process.pid}/${worker}/${turn}`
         await sleep(1)
       }
     }
   }
   const working = Array.from({ length: workers }, (_, worker) => work(worker))
-  await sleep(warmUpMs)
-  const first = tookMs.length
+  await until(0)
   console.log('begin')
-  await sleep(measuredMs)
-  const measured = tookMs.slice(first)
-  console.log('end')
-  isOver = true
-  await Promise.all([text(process.stdin), ...working])
-  if (measured.length > 0) console.log(measured.join('\n'))
-  await Promise.all(connected.map(close))
+  await until(measuredMs)
+  console.log(`end ${countLive?.() ?? 0}`)
+  await text(process.stdin)
+  await finish(working)
+  await finish(connected.map(driven.close))
+  const lines = []
+  for (let k = 0; k < times.length; k += 3)
+    if (times[k + 2]! >= 0) lines.push(times.slice(k, k + 3).join(' '))
+  process.stdout.write(lines.join('\n'), () => process.exit())
+}
+
+async function finish(tasks: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.race([Promise.allSettled(tasks), sleep(FINISH_MS_MAX)])
 }

@@ -2,9 +2,11 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"strconv"
 	"strings"
@@ -27,6 +29,34 @@ func argument(index int) int {
 	return must(strconv.Atoi(os.Args[index]))
 }
 
+var (
+	config                 = clientv3.Config{Endpoints: strings.Split(os.Args[1], ",")}
+	cycle                  = os.Args[2]
+	workers, clients, rate = argument(3), argument(4), argument(6)
+	warmUpMs, measuredMs   = float64(argument(7)), float64(argument(8))
+	started                time.Time
+)
+
+func nowMs() float64 {
+	return time.Since(started).Seconds()*1000 - warmUpMs
+}
+
+func sleepUntil(atMs float64) {
+	time.Sleep(time.Duration((atMs - nowMs()) * float64(time.Millisecond)))
+}
+
+func inParallel(count int, task func(int)) *sync.WaitGroup {
+	var running sync.WaitGroup
+	running.Add(count)
+	for k := 0; k < count; k++ {
+		go func(k int) {
+			defer running.Done()
+			task(k)
+		}(k)
+	}
+	return &running
+}
+
 func open(client *clientv3.Client) (*concurrency.Session, error) {
 	return concurrency.NewSession(client, concurrency.WithTTL(10))
 }
@@ -39,70 +69,87 @@ func openAndLock(client *clientv3.Client, name string) (*concurrency.Session, er
 	return session, concurrency.NewMutex(session, name).Lock(context.Background())
 }
 
-func runCycle(cycle string, session *concurrency.Session, name string) error {
+// Returns the counter of the live ones.
+func openIdleSessions(count int) *atomic.Int64 {
+	const openers = 256
+	var live atomic.Int64
+	// Only the leader renews leases. A follower would forward the renewals one by one.
+	client, began := must(clientv3.New(clientv3.Config{Endpoints: config.Endpoints[:1]})), time.Now()
+	inParallel(openers, func(k int) {
+		for ; k < count && time.Since(began) < time.Minute; k += openers {
+			if session, err := openAndLock(client, fmt.Sprint(os.Getpid(), "/idle/", k)); err == nil {
+				live.Add(1)
+				go func() {
+					<-session.Done()
+					live.Add(-1)
+				}()
+			}
+		}
+	}).Wait()
+	return &live
+}
+
+func runCycle(session *concurrency.Session, name string) (grantedMs float64, err error) {
 	if cycle == "churn" {
 		own, err := openAndLock(session.Client(), name)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		return own.Close()
+		return nowMs(), own.Close()
 	}
 	// A request that was forwarded to a dead leader would otherwise wait for 7 s.
 	limited, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	mutex := concurrency.NewMutex(session, name)
 	if err := mutex.Lock(limited); err != nil {
-		return err
+		return 0, err
 	}
-	return mutex.Unlock(limited)
+	return nowMs(), mutex.Unlock(limited)
+}
+
+func work(worker int, session *concurrency.Session) (cycles [][3]float64) {
+	name := fmt.Sprint(os.Getpid(), "/", worker)
+	if cycle == "hot" {
+		name = fmt.Sprint(os.Getpid(), "/all")
+	}
+	for turn := worker; ; turn += workers {
+		dueMs := nowMs()
+		if rate > 0 {
+			dueMs = float64(turn)*1000/float64(rate) - warmUpMs
+		}
+		if dueMs >= measuredMs || nowMs() > measuredMs+1000 {
+			return cycles
+		}
+		sleepUntil(dueMs)
+		grantedMs, err := runCycle(session, name)
+		if err != nil {
+			name, grantedMs = name+"+", math.NaN()
+		}
+		if endedMs := nowMs(); endedMs >= 0 {
+			cycles = append(cycles, [3]float64{dueMs, grantedMs, endedMs})
+		}
+	}
 }
 
 func main() {
-	config, cycle := clientv3.Config{Endpoints: strings.Split(os.Args[1], ",")}, os.Args[2]
-	var sessions, idle []*concurrency.Session
-	for len(sessions) < argument(4) {
-		sessions = append(sessions, must(open(must(clientv3.New(config)))))
-	}
-	for len(idle) < argument(5) {
-		idle = append(idle, must(openAndLock(sessions[0].Client(), fmt.Sprint(os.Getpid(), "/idle/", len(idle)))))
-	}
-	var isMeasuring, isOver atomic.Bool
-	var working sync.WaitGroup
-	tookMs := make([][]float64, argument(3))
-	for worker := range tookMs {
-		working.Add(1)
-		go func(worker int) {
-			defer working.Done()
-			name := fmt.Sprint(os.Getpid(), "/", worker)
-			if cycle == "hot" {
-				name = fmt.Sprint(os.Getpid(), "/all")
-			}
-			for !isOver.Load() {
-				began, sign := time.Now(), 1.0
-				if runCycle(cycle, sessions[worker%len(sessions)], name) != nil {
-					name, sign = name+"+", -1
-				}
-				if isMeasuring.Load() {
-					tookMs[worker] = append(tookMs[worker], sign*time.Since(began).Seconds()*1000)
-				}
-			}
-		}(worker)
-	}
-	for k, word := range []string{"begin", "end"} {
-		time.Sleep(time.Duration(argument(6+k)) * time.Millisecond)
-		isMeasuring.Store(k == 0)
-		fmt.Println(word)
-	}
-	isOver.Store(true)
+	sessions := make([]*concurrency.Session, clients)
+	inParallel(clients, func(k int) { sessions[k] = must(open(must(clientv3.New(config)))) }).Wait()
+	live := openIdleSessions(argument(5))
+	cycles := make([][][3]float64, workers)
+	started = time.Now()
+	working := inParallel(workers, func(k int) { cycles[k] = work(k, sessions[k%clients]) })
+	sleepUntil(0)
+	fmt.Println("begin")
+	sleepUntil(measuredMs)
+	fmt.Println("end", live.Load())
 	must(io.ReadAll(os.Stdin))
 	working.Wait()
-	for _, ofWorker := range tookMs {
-		for _, ms := range ofWorker {
-			fmt.Println(ms)
+	inParallel(clients, func(k int) { sessions[k].Close() }).Wait()
+	output := bufio.NewWriter(os.Stdout)
+	for _, ofWorker := range cycles {
+		for _, times := range ofWorker {
+			fmt.Fprintln(output, times[0], times[1], times[2])
 		}
 	}
-	for _, session := range append(idle, sessions...) {
-		// It fails if the lease has expired.
-		must(0, session.Close())
-	}
+	must(0, output.Flush())
 }

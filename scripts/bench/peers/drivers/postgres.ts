@@ -1,17 +1,19 @@
 import pg from 'pg'
-import { ARGUMENTS, drive } from './drive.js'
+import { ARGUMENTS, drive, isReader } from './drive.js'
 
-await drive(
-  async () => {
+await drive({
+  async connect() {
     const client = new pg.Client(`postgres://postgres@${ARGUMENTS.addresses}/postgres`)
     await client.connect()
     return client
   },
-  async (client, lock, isShared) => {
-    for (const verb of ['lock', 'unlock']) {
-      const name = `pg_advisory_${verb}${isShared ? '_shared' : ''}`
-      await client.query({ name, text: `select ${name}(hashtextextended($1, 0))`, values: [lock] })
+  async acquire(client, lock, worker) {
+    const call = (verb: string) => {
+      const name = `pg_advisory_${verb}${isReader(worker) ? '_shared' : ''}`
+      return client.query({ name, text: `select ${name}(hashtextextended($1, 0))`, values: [lock] })
     }
+    await call('lock')
+    return () => call('unlock')
   },
-  (client) => client.end(),
-)
+  close: (client) => client.end(),
+})

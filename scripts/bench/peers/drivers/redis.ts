@@ -5,15 +5,15 @@ import { ARGUMENTS, drive } from './drive.js'
 const RELEASE = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])"
 let grants = 0
 
-await drive(
-  async () => {
+await drive({
+  async connect() {
     const redis = new Redis(`redis://${ARGUMENTS.addresses}`, { enableAutoPipelining: true })
     return { redis, release: (await redis.script('LOAD', RELEASE)) as string }
   },
-  async ({ redis, release }, name) => {
+  async acquire({ redis, release }, name) {
     const value = ++grants
     assert.equal(await redis.set(name, value, 'PX', 10_000, 'NX'), 'OK')
-    assert.equal(await redis.evalsha(release, 1, name, value), 1)
+    return async () => assert.equal(await redis.evalsha(release, 1, name, value), 1)
   },
-  ({ redis }) => redis.quit(),
-)
+  close: ({ redis }) => redis.quit(),
+})

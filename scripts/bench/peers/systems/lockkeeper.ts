@@ -4,7 +4,7 @@ import type { LockService } from '../system.js'
 
 export const lockkeeper: LockService = {
   packages: [],
-  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
+  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'bare-churn', 'unary'],
   isReplicated: true,
   async start() {
     const cluster = await LocalCluster.start()

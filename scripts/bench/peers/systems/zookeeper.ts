@@ -6,12 +6,18 @@ import { freeAddresses } from '../../../../src/cli/local-cluster/free-ports.js'
 import { driverSource, portOf, ServerProcesses } from '../server-processes.js'
 import type { LockService } from '../system.js'
 
-const JARS = '/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-nop.jar'
+const JARS = ['zookeeper', 'slf4j-nop', 'netty-codec', 'netty-resolver', 'netty-transport-native-unix-common']
+  .map((name) => `/usr/share/java/${name}.jar`)
+  .join(':')
 
 export const zookeeper: LockService = {
   packages: ['libzookeeper-java', 'default-jdk-headless'],
   cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
   isReplicated: true,
+  // Each session takes two threads and three descriptors in the client.
+  idleSessionsMax: 2_000,
+  // On two cores, the optimizing compiler of the leader is still busy after half a minute of load.
+  warmUps: 20,
   async start() {
     const servers = new ServerProcesses()
     const java = ['-cp', `${JARS}:${servers.directory}`]
@@ -24,6 +30,7 @@ export const zookeeper: LockService = {
       'initLimit=10',
       'syncLimit=5',
       'maxClientCnxns=0',
+      'clientPortListenBacklog=1024',
       'admin.enableServer=false',
     ]
     for (const [k, address] of clients.entries()) {
@@ -37,7 +44,9 @@ export const zookeeper: LockService = {
         `${data}.cfg`,
       ])
     }
-    return servers.deployment(['java', ...java, 'ZooKeeperDriver'], async (address) => {
+    // A driver ends before the optimizing compiler pays off: without it, a cycle takes a third less of its CPU.
+    const driver = ['java', '-XX:TieredStopAtLevel=1', ...java, 'ZooKeeperDriver'] as const
+    return servers.deployment(driver, async (address) => {
       const socket = connect(Number(portOf(address)), '127.0.0.1')
       socket.write('srvr')
       return (await text(socket)).includes('Mode: leader')

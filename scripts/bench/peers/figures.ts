@@ -1,0 +1,110 @@
+import { quantile } from '../quantile.js'
+import type { ProcessUsage } from './process-usage.js'
+import type { Workload } from './workloads.js'
+
+export const WINDOW_MS = 2_000
+/** At a fixed rate, a cycle is late or lost if it has not succeeded this long after it was due. */
+export const LATE_MS = 100
+export const LOST_MS = 1_000
+export const LOSS_PERCENT_MAX = 1
+
+/** A line of a driver. In ms since measuring began; `grantedMs` is NaN if the cycle failed. */
+export type CycleTimes = readonly [dueMs: number, grantedMs: number, endedMs: number]
+
+export interface DriverRun {
+  readonly cycles: readonly CycleTimes[]
+  readonly liveSessions: number
+  /** Of the driver, the leader, and the followers. */
+  readonly before: readonly ProcessUsage[]
+  readonly after: readonly ProcessUsage[]
+}
+
+/** One run of one workload. A figure is NaN if it does not apply, or if no cycle succeeded. */
+export interface Measurement {
+  readonly cyclesPerSecond: number
+  /** Of a cycle. */
+  readonly p50Ms: number
+  readonly p99Ms: number
+  /** Failed cycles count, too. */
+  readonly maxMs: number
+  readonly failed: number
+  /** From the call that releases a contended lock until the next holder has its grant. */
+  readonly handoverP50Ms: number
+  readonly handoverP99Ms: number
+  /** At a fixed rate: of the cycles that were due. */
+  readonly lossPercent: number
+  /** At a fixed rate: of the cycles that were due in each window. Those that never ran are late. */
+  readonly windows: readonly { readonly failed: number; readonly late: number }[]
+  readonly liveSessions: number
+  /** In percent of a core. */
+  readonly leaderCpu: number
+  readonly followerCpu: number
+  readonly clientCpu: number
+  readonly leaderMiB: number
+}
+
+export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs: number): Measurement {
+  const cycles = run.cycles.filter(([dueMs, , endedMs]) => isIn(rate ? dueMs : endedMs, 0, measuredMs))
+  const done = cycles.filter(hasSucceeded)
+  const [p50Ms, p99Ms] = p50AndP99(done.map(tookMs))
+  // A worker releases as soon as it has its grant.
+  const grants = cycle === 'hot' ? done.map(([, grantedMs]) => grantedMs).sort((a, b) => a - b) : []
+  const [handoverP50Ms, handoverP99Ms] = p50AndP99(grants.slice(1).map((atMs, k) => atMs - grants[k]!))
+  const [clientCpu = 0, leaderCpu = 0, ...followers] = run.after.map(
+    ({ cpuMs }, k) => (Math.max(0, cpuMs - run.before[k]!.cpuMs) / measuredMs) * 100,
+  )
+  const due = ((rate ?? Number.NaN) * measuredMs) / 1_000
+  return {
+    cyclesPerSecond: (done.length / measuredMs) * 1_000,
+    p50Ms,
+    p99Ms,
+    maxMs: cycles.reduce((max, each) => Math.max(max, tookMs(each)), 0),
+    failed: cycles.length - done.length,
+    handoverP50Ms,
+    handoverP99Ms,
+    lossPercent: (100 * (due - countWithin(LOST_MS, done))) / due,
+    windows: rate ? windowsOf(cycles, rate, measuredMs) : [],
+    liveSessions: run.liveSessions,
+    leaderCpu,
+    followerCpu: Math.max(0, ...followers),
+    clientCpu,
+    leaderMiB: run.after[1]!.memoryMiB,
+  }
+}
+
+/** Whether the service kept all idle sessions, and served the workers, too. */
+export function isSustained({ idleSessions }: Workload, { liveSessions, lossPercent }: Measurement): boolean {
+  return liveSessions === idleSessions && lossPercent <= LOSS_PERCENT_MAX
+}
+
+function windowsOf(cycles: readonly CycleTimes[], rate: number, measuredMs: number): Measurement['windows'] {
+  return Array.from({ length: Math.ceil(measuredMs / WINDOW_MS) }, (_, k) => {
+    const [fromMs, toMs] = [k * WINDOW_MS, Math.min((k + 1) * WINDOW_MS, measuredMs)]
+    const ran = cycles.filter(([dueMs]) => isIn(dueMs, fromMs, toMs))
+    const done = ran.filter(hasSucceeded)
+    const failed = ran.length - done.length
+    return { failed, late: (rate * (toMs - fromMs)) / 1_000 - failed - countWithin(LATE_MS, done) }
+  })
+}
+
+function p50AndP99(values: number[]): [number, number] {
+  if (values.length === 0) return [Number.NaN, Number.NaN]
+  values.sort((a, b) => a - b)
+  return [quantile(values, 0.5), quantile(values, 0.99)]
+}
+
+function countWithin(limitMs: number, cycles: readonly CycleTimes[]): number {
+  return cycles.filter((each) => tookMs(each) <= limitMs).length
+}
+
+function isIn(atMs: number, fromMs: number, toMs: number): boolean {
+  return fromMs <= atMs && atMs < toMs
+}
+
+function hasSucceeded([, grantedMs]: CycleTimes): boolean {
+  return !Number.isNaN(grantedMs)
+}
+
+function tookMs([dueMs, , endedMs]: CycleTimes): number {
+  return endedMs - dueMs
+}
