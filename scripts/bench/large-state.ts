@@ -11,6 +11,8 @@ const HEAP_PROBE = new URL('./heap-probe.js', import.meta.url).href
 const FEW_LOCKS = 1_000
 /** Per session. The limit of the cluster is slightly higher. */
 const CLAIMS_MAX = 125_000
+/** A first run on cold processes would make the second look better than it is. */
+const COLD_WARM_UPS = 4
 const WAIT_MS_MAX = 120_000
 const POLL_MS = 50
 
@@ -37,14 +39,14 @@ export async function measureLargeState(options: LargeStateOptions) {
   return await withKeepers(cluster.addresses, connections, async (keepers) => {
     const locks = new HeldLocks(keepers)
     const run = (load: LoadOptions) => runLoad(load, (worker) => locks.cycleOf(worker, workers))
-    const measureWith = async (count: number) => {
+    const measureWith = async (count: number, warmUpMs: number) => {
       await locks.growTo(count)
-      const { figures, timeline } = await run(options)
+      const { figures, timeline } = await run({ ...options, warmUpMs })
       await untilCaughtUp(cluster, follower)
       return { held: count, connections, ...figures, liveBytes: await liveBytes(follower), timeline }
     }
-    const { timeline: _, ...small } = await measureWith(few)
-    const { timeline, ...large } = await measureWith(held)
+    const { timeline: _, ...small } = await measureWith(few, COLD_WARM_UPS * options.warmUpMs)
+    const { timeline, ...large } = await measureWith(held, options.warmUpMs)
     const checkpoints = await checkpointTables(cluster, timeline)
     await follower.kill()
     const restartMs = await timeRestart(cluster, follower)
