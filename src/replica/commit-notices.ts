@@ -31,20 +31,22 @@ export class CommitNotices {
   send(to: NodeId, message: Message): void {
     if (message.kind === 'commit' && !this.#isServing(to)) {
       this.#held.set(to, message)
-      this.#timer ??= this.#clock.after(COMMIT_DELAY_MS, () => this.#sendAll())
+      this.#timer ??= this.#clock.after(COMMIT_DELAY_MS, () => this.flush())
       return
     }
     this.#sendHeld(to)
     this.#transport.send(to, { kind: 'raft', message })
   }
 
-  #isServing(peer: NodeId): boolean {
-    return this.#clock.nowMs() < (this.#servingUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY)
-  }
-
-  #sendAll(): void {
+  /** Sends all that is held back. */
+  flush(): void {
+    this.#timer?.cancel()
     this.#timer = undefined
     for (const peer of this.#held.keys()) this.#sendHeld(peer)
+  }
+
+  #isServing(peer: NodeId): boolean {
+    return this.#clock.nowMs() < (this.#servingUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY)
   }
 
   #sendHeld(to: NodeId): void {

@@ -228,6 +228,7 @@ export class Replica {
   /** Resolves when nothing is being written any more. */
   async stop(): Promise<void> {
     this.#stopped = true
+    this.#commitNotices.flush()
     this.#reads.refuseAll()
     this.#sender.stop()
     await Promise.all([this.#receiver.stop(), this.#checkpoints.stop(), this.#disk.idle()])
@@ -394,7 +395,10 @@ export class Replica {
     this.#status = status
     if (status.role !== 'leader') this.#loseLeadership()
     if (before.role === 'leader' && status.role !== 'leader') this.#onTransferDone()
-    if (REPORTED.some((figure) => before[figure] !== status[figure])) this.#handlers?.onStatus(status)
+    if (REPORTED.every((figure) => before[figure] === status[figure])) return
+    // Followers learn at once that a new term or a change of the members is committed.
+    this.#commitNotices.flush()
+    this.#handlers?.onStatus(status)
   }
 
   #loseLeadership(): void {
