@@ -5,12 +5,12 @@ import { decode, pack, unpack } from './frame.js'
 import { FrameError } from './frame-error.js'
 import { FRAME_TYPE, FrameReader, withHeader } from './frame-reader.js'
 import { readCloseReason, writeCloseReason } from './generated.js'
-import { HELLO_BYTES_MAX, LINGER_MS, PING_MS } from './limits.js'
+import { HELLO_BYTES_MAX, LINGER_MS, OPEN_PINGS_MAX, PING_MS, SILENT_PINGS_MAX } from './limits.js'
 
 export interface FrameHandlers {
   /** If it throws a `FrameError`, the connection is closed with that reason. */
   readonly onFrame: (frame: Buffer) => void
-  /** Called once, whichever end closes, but not after `destroy`. `fenceReason`: this node has lost acknowledged data. */
+  /** Called once, whichever end closes. `fenceReason`: this node has lost acknowledged data. */
   readonly onEnd: (reason: string, fenceReason?: FenceReason) => void
   /** How long a ping took to the other end and back. */
   readonly onRoundTrip?: (tookMs: number) => void
@@ -41,10 +41,11 @@ export class FrameSocket {
   readonly #reader = new FrameReader(HELLO_BYTES_MAX)
   #timer: Timer
   #isOpen = true
-  #hasReceived = false
-  /** Of the ping whose pong is awaited. */
-  #pingedAtMs: number | undefined
-  #isPongUnsent = false
+  /** Counted, and not measured: if this process was frozen, frames may wait in the socket. */
+  #silentPings = 0
+  /** Of the pings whose pongs are awaited, oldest first. */
+  readonly #pingedAtMs: number[] = []
+  #unsentPongs = 0
 
   constructor(socket: Socket, clock: Clock, handlers: FrameHandlers, observer?: SocketObserver) {
     this.handlers = handlers
@@ -84,14 +85,14 @@ export class FrameSocket {
 
   /** Drops what the operating system has not accepted yet. */
   destroy(): void {
-    this.#isOpen = false
-    this.#timer.cancel()
-    this.#socket.destroy()
+    this.#end('the connection was closed')
   }
 
   #end(reason: string, fenceReason?: FenceReason): void {
     const wasOpen = this.#isOpen
-    this.destroy()
+    this.#isOpen = false
+    this.#timer.cancel()
+    this.#socket.destroy()
     if (wasOpen) this.handlers.onEnd(reason, fenceReason)
   }
 
@@ -118,7 +119,7 @@ export class FrameSocket {
 
   readonly #receive = (type: number, payload: Buffer): void => {
     if (!this.#isOpen) return
-    this.#hasReceived = true
+    this.#silentPings = 0
     if (type === FRAME_TYPE.data) return this.handlers.onFrame(payload)
     if (type === FRAME_TYPE.ping) return this.#pong()
     if (type === FRAME_TYPE.pong) return this.#onPong()
@@ -127,26 +128,25 @@ export class FrameSocket {
   }
 
   #ping(): void {
-    if (!this.#hasReceived) return this.#end(`nothing was received for ${PING_MS} ms`)
-    this.#hasReceived = false
+    if (this.#silentPings++ === SILENT_PINGS_MAX)
+      return this.#end(`nothing was received for ${SILENT_PINGS_MAX * PING_MS} ms`)
+    if (this.#pingedAtMs.length === OPEN_PINGS_MAX)
+      return this.#end(`no reply to a ping within ${OPEN_PINGS_MAX * PING_MS} ms`)
     this.#timer = this.#clock.after(PING_MS, () => this.#ping())
-    if (this.#pingedAtMs !== undefined) return
-    this.#pingedAtMs = this.#clock.nowMs()
+    this.#pingedAtMs.push(this.#clock.nowMs())
     this.#write(FRAME_TYPE.ping, EMPTY)
   }
 
   #pong(): void {
-    if (this.#isPongUnsent) throw new FrameError('a ping before the reply to the last one')
-    this.#isPongUnsent = true
-    this.#write(FRAME_TYPE.pong, EMPTY, () => {
-      this.#isPongUnsent = false
-    })
+    if (this.#unsentPongs++ === OPEN_PINGS_MAX) throw new FrameError('too many pings')
+    this.#write(FRAME_TYPE.pong, EMPTY, () => this.#unsentPongs--)
   }
 
   #onPong(): void {
-    if (this.#pingedAtMs === undefined) throw new FrameError('a pong without a ping')
-    this.handlers.onRoundTrip?.(this.#clock.nowMs() - this.#pingedAtMs)
-    this.#pingedAtMs = undefined
+    const pingedAtMs = this.#pingedAtMs.shift()
+    if (pingedAtMs === undefined) throw new FrameError('a pong without a ping')
+    // Pings that have waited together are one measurement.
+    if (this.#pingedAtMs.length === 0) this.handlers.onRoundTrip?.(this.#clock.nowMs() - pingedAtMs)
   }
 }
 

@@ -15,8 +15,12 @@ export const FRAME_VALUES_MAX = 256 * 1024
 export const FRAME_DEPTH_MAX = 6
 export const HELLO_BYTES_MAX = 1024
 
-/** Between two pings. A connection on which no complete frame arrives between two of them is closed. */
-export const PING_MS = 5_000
+/** Between two pings. */
+export const PING_MS = 2_500
+/** A connection on which no complete frame arrives for this many pings is closed. */
+export const SILENT_PINGS_MAX = 3
+/** Pings without a pong. On a slow link, they wait behind megabytes of data. */
+export const OPEN_PINGS_MAX = 24
 /** For the other end to read why its connection is closed. */
 export const LINGER_MS = 1_000
 /** From dialling to the welcome. */

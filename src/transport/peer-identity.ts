@@ -1,8 +1,9 @@
 import type { X509Certificate } from 'node:crypto'
-import { connect, type Socket } from 'node:net'
+import { connect, Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import type { NodeId } from '../../raft/index.js'
 import { connectTo } from '../dns/socket-target.js'
+import { parseAddress } from '../platform/address.js'
 import { numberOf } from '../platform/member-id.js'
 import { otherNodeProblem } from '../tls/certificate-names.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
@@ -27,6 +28,9 @@ export class PeerIdentity {
 
   /** With TLS, the socket fails unless the node at 'host:port' proves that it is `peer`. */
   connect(address: string, peer: NodeId): Socket {
+    // It may come from the log, and `connect` would throw.
+    if (parseAddress(address) === undefined)
+      return new Socket().destroy(new Error('the address is not host:port'))
     const { files } = this
     if (files === undefined) return connectTo(address, connect)
     return connectTo(address, (target) =>

@@ -56,7 +56,6 @@ export class PeerListener {
   }
 
   stop(): void {
-    for (const socket of this.#sockets.values()) socket.destroy()
     this.#port.close()
   }
 

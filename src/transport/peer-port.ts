@@ -35,6 +35,7 @@ export class PeerPort {
   readonly #options: PeerPortOptions
   readonly #connections: Connections
   readonly #acceptor: Acceptor
+  readonly #sockets = new Set<FrameSocket>()
 
   constructor(options: PeerPortOptions) {
     const { connectionsMax, identity, clock, logger } = options
@@ -64,6 +65,7 @@ export class PeerPort {
 
   close(): void {
     this.#acceptor.stop()
+    for (const socket of this.#sockets) socket.destroy()
     this.#connections.close()
   }
 
@@ -79,6 +81,8 @@ export class PeerPort {
           logger.warn({ reason, kind, remote: connection.key }, 'peer connection refused'),
       },
     )
+    this.#sockets.add(socket)
+    source.once('close', () => this.#sockets.delete(socket))
   }
 
   #greet(connection: PortConnection, socket: FrameSocket, hello: Hello): void {

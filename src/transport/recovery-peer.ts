@@ -43,7 +43,7 @@ export class RecoveryPeer implements IntactParts {
   private constructor({ address, identity, to }: RecoveryCall) {
     this.#socket = new FrameSocket(identity.connect(address, to), systemClock, {
       onFrame: (response) => this.#awaited?.resolve(response),
-      onEnd: (reason) => this.#end(reason),
+      onEnd: (reason) => this.#awaited?.reject(new RecoveryPeerError(reason)),
     })
     this.#socket.allowFrames(FRAME_BYTES_MAX)
   }
@@ -73,7 +73,7 @@ export class RecoveryPeer implements IntactParts {
   }
 
   close(): void {
-    this.#end('the connection was closed')
+    this.#socket.destroy()
   }
 
   #checkpoint(start: LogStart): SnapshotSource {
@@ -100,17 +100,12 @@ export class RecoveryPeer implements IntactParts {
   async #exchange(frame: Buffer): Promise<Buffer> {
     if (!this.#socket.isOpen) throw new RecoveryPeerError('the peer closed the connection')
     const timeout = setTimeout(
-      () => this.#end(`the peer did not respond within ${RECOVERY_RESPONSE_MS} ms`),
+      () => this.#socket.close(`the peer did not respond within ${RECOVERY_RESPONSE_MS} ms`),
       RECOVERY_RESPONSE_MS,
     )
     this.#socket.send(frame)
     return await new Promise<Buffer>((resolve, reject) => {
       this.#awaited = { resolve, reject }
     }).finally(() => clearTimeout(timeout))
-  }
-
-  #end(reason: string): void {
-    this.#socket.destroy()
-    this.#awaited?.reject(new RecoveryPeerError(reason))
   }
 }

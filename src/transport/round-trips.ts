@@ -2,8 +2,8 @@ import type { NodeId } from '../../raft/index.js'
 import type { Logger } from '../platform/logger.js'
 import { memberName } from '../platform/member-id.js'
 
-/** A single slow one may be due to a stall. */
-const SLOW_IN_A_ROW = 3
+/** Half a minute of pings. Fewer may be due to a stall, or a snapshot. */
+export const SLOW_IN_A_ROW = 12
 
 /** How long a message takes to each connected peer and back. */
 export class RoundTrips {

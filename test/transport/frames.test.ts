@@ -5,11 +5,12 @@ import { afterEach, describe, it } from 'node:test'
 import fc from 'fast-check'
 import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { portOf } from '../../src/dns/names.js'
+import { encodeItems } from '../../src/transport/codec.js'
 import { FRAME_TYPE, FrameReader, withHeader } from '../../src/transport/frame-reader.js'
 import { encodeHello, encodeWelcome } from '../../src/transport/hello.js'
-import { HELLO_MS, PING_MS } from '../../src/transport/limits.js'
+import { HELLO_MS, OPEN_PINGS_MAX, PING_MS, SILENT_PINGS_MAX } from '../../src/transport/limits.js'
 import { FakeClock } from '../fake-clock.js'
-import { addressesFor, Station, stopStations } from './station.js'
+import { addressesFor, commit, Station, stopStations } from './station.js'
 
 const NOTHING = Buffer.alloc(0)
 const PING = withHeader(FRAME_TYPE.ping, NOTHING)
@@ -63,7 +64,7 @@ describe('the peer port', { timeout: 20_000 }, () => {
   }
 
   for (const [what, bytes, reason] of [
-    ['a flood of pings', Buffer.concat(Array(1_000).fill(PING)), /a ping before the reply/],
+    ['a flood of pings', Buffer.concat(Array(1_000).fill(PING)), /too many pings/],
     ['a pong without a ping', withHeader(FRAME_TYPE.pong, NOTHING), /a pong without a ping/],
     ['a reason that is not one', withHeader(FRAME_TYPE.close, NOTHING), /malformed frame/],
     ['the header of a frame of 4 GiB', Buffer.from([1, 255, 255, 255, 255]), /the limit is 1024 bytes/],
@@ -92,9 +93,23 @@ describe('the peer port', { timeout: 20_000 }, () => {
     await once(socket, 'data')
     socket.write(withHeader(FRAME_TYPE.data, Buffer.alloc(1_000_000)).subarray(0, 100))
     while (station.transport.figures!.bufferedBytes !== 1_000_000) await new Promise(setImmediate)
-    await clock.pass(2 * PING_MS)
+    await clock.pass((SILENT_PINGS_MAX + 1) * PING_MS)
     await closed
     assert.equal(station.transport.figures!.bufferedBytes, 0)
+  })
+
+  it('keeps sending pings to a peer whose pongs wait behind its data, but not forever', async () => {
+    const { clock, station, socket, closed } = await open()
+    socket.write(withHeader(FRAME_TYPE.data, HELLO))
+    await once(socket, 'data')
+    for (let k = 0; k < OPEN_PINGS_MAX; k++) {
+      const [[received]] = await Promise.all([once(socket, 'data'), clock.pass(PING_MS)])
+      assert.deepEqual(received, PING)
+      socket.write(withHeader(FRAME_TYPE.data, encodeItems([commit(k)])))
+      await station.until(() => station.items.length > k)
+    }
+    await clock.pass(PING_MS)
+    await closed
   })
 
   it('is found by its host name', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { afterEach, it } from 'node:test'
 import { PING_MS } from '../../src/transport/limits.js'
+import { SLOW_IN_A_ROW } from '../../src/transport/round-trips.js'
 import { FakeClock } from '../fake-clock.js'
 import { addressesFor, Station, stopStations } from './station.js'
 
@@ -16,7 +17,7 @@ it('measures how long a message takes to a peer and back, and warns if that is a
   await Promise.all([one.start(), two.start()])
   await one.until(() => one.transport.levels().has(2))
 
-  for (const tookMs of [5, 40, 41, 42]) {
+  for (const tookMs of [5, ...Array.from({ length: SLOW_IN_A_ROW }, (_, k) => 40 + k)]) {
     assert.doesNotMatch(one.logged.join(), /raise timing\.tickMs/)
     clock.stall(PING_MS)
     // The ping is sent at once, and the time passes before any socket is read.

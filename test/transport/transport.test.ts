@@ -14,7 +14,13 @@ import { encodeItems } from '../../src/transport/codec.js'
 import { pack } from '../../src/transport/frame.js'
 import { FRAME_TYPE, FrameReader, withHeader } from '../../src/transport/frame-reader.js'
 import { encodeHello, encodeWelcome } from '../../src/transport/hello.js'
-import { BUFFER_BYTES_MAX, FRAME_BYTES, FRAME_BYTES_MAX, PING_MS } from '../../src/transport/limits.js'
+import {
+  BUFFER_BYTES_MAX,
+  FRAME_BYTES,
+  FRAME_BYTES_MAX,
+  PING_MS,
+  SILENT_PINGS_MAX,
+} from '../../src/transport/limits.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'
 
 /** All tests use real loopback sockets, and wait for events only. */
@@ -169,7 +175,8 @@ describe('a connection', TIMEOUT, () => {
     await new Station(1, addresses, 'blue', clock).start()
     const { ended } = rawPeer(addresses.get(1)!, [])
     while (!fire(PING_MS)) await new Promise(setImmediate)
-    assert.match(await ended, /closed the connection/)
+    for (let k = 0; k < SILENT_PINGS_MAX; k++) fire(PING_MS)
+    assert.match(await ended, /closed the connection|ECONNRESET|EPIPE/)
   })
 
   it('that was refused is logged with the reason at its own end, too', async () => {
@@ -215,6 +222,12 @@ describe('a peer', TIMEOUT, () => {
     }
     assert.deepEqual(station.events, [])
     assert.equal(station.logged.length, 1, 'the reason is logged once')
+  })
+
+  it('whose address is invalid is reported like one that does not run', async () => {
+    const station = new Station(1, new Map([...(await addressesFor(1)), [2, 'localhost:99999']]))
+    await station.start()
+    await station.until(() => /the address is not host:port/.test(station.logged.join()))
   })
 
   it('that connects is dialled at once, however long the backoff is', async () => {
@@ -322,7 +335,7 @@ describe('a peer', TIMEOUT, () => {
     await station.start()
     await station.connectedTo(2)
     for (let k = 0; k < 4; k++) station.transport.send(2, forward(1024 * 1024))
-    assert.ok(fire(PING_MS))
+    for (let k = 0; k < SILENT_PINGS_MAX; k++) fire(PING_MS)
     assert.deepEqual(station.events, ['connected 2'])
     assert.ok(fire(PING_MS))
     assert.deepEqual(station.events, ['connected 2', 'disconnected 2'])
