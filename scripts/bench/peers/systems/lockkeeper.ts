@@ -6,6 +6,8 @@ export const lockkeeper: LockService = {
   packages: [],
   cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'bare-churn', 'unary'],
   isReplicated: true,
+  // On two cores, V8 takes some 15 s to optimize three nodes, which are a third slower until then.
+  warmUps: 10,
   async start() {
     const cluster = await LocalCluster.start()
     return {
