@@ -6,17 +6,15 @@ interface GarbageCollection {
   readonly detail: { readonly kind: number }
 }
 
-/** That of Node.js 20, for which the reserve was measured. */
-const YOUNG_GENERATION_MIB = 48
-
 /**
- * The limit of V8 includes the young generation, which can't hold lasting state, does not shrink with `--max-old-space-size`, and
- * is larger in newer versions. A node with a small heap that counted all of it would run out of memory before it refused anything.
+ * The limit that V8 reports includes the young generation, which can't hold lasting state and does not shrink with
+ * `--max-old-space-size`. It even needs room in the old one: with less than 64 MiB free there, Node.js 26 runs one full
+ * collection after the other. Without the flag, the young generation is a few percent of the limit.
  */
 function heapLimitBytes(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
   const oldMib = Number(/.*--max.old.space.size=(\d+)/.exec(flags)?.[1]) || Number.POSITIVE_INFINITY
-  return Math.min(getHeapStatistics().heap_size_limit, (oldMib + YOUNG_GENERATION_MIB) * 1024 * 1024)
+  return Math.min(getHeapStatistics().heap_size_limit, oldMib * 1024 * 1024)
 }
 
 /**

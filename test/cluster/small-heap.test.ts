@@ -6,7 +6,9 @@ import { agree } from './agreement.js'
 import { eventually } from './eventually.js'
 import { UnaryError, UnarySession } from './unary-session.js'
 
-const SMALL_HEAP = { NODE_OPTIONS: '--max-old-space-size=96' }
+/** The smallest that docs/operating.md recommends. */
+const HEAP_MIB = 160
+const SMALL_HEAP = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` }
 const TTL_MS = 60_000
 /** Longer than a refused client pauses. */
 const WAIT_MS = 3_000
@@ -30,7 +32,7 @@ test('nodes with a small heap refuse further locks in time, accept renewals and 
   }
   while (small.length < SMALL_SESSIONS) small.push(await connect(cluster.addresses, { ttlMs: TTL_MS }))
   const locks = await takeUntilAllRefuse(keeper, small, cluster.clientAddresses)
-  t.diagnostic(`${locks.length} locks in a heap of 96 MiB`)
+  t.diagnostic(`${locks.length} locks in a heap of ${HEAP_MIB} MiB`)
   assert(locks.length > 5_000)
   for (const node of cluster.nodes) assert(node.isRunning, `node ${node.id} runs`)
   for (const lock of locks.splice(0, 100)) assert.equal(await lock.release(), 'released')
