@@ -285,8 +285,7 @@ export class ClaimLifecycle {
 
   /** The name is granted to nobody until then. A cooldown that lasts longer stays as it is. */
   startCooldown(name: string, untilAt: number): void {
-    const known = this.claims.queues.get(name)?.cooldown
-    if (untilAt <= this.at || (known !== undefined && known.untilAt >= untilAt)) return
+    if (untilAt <= this.at || untilAt <= (this.claims.queues.get(name)?.cooldown?.untilAt ?? 0)) return
     this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt })
   }
 

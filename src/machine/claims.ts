@@ -21,12 +21,12 @@ import { limitReached, otherUse } from './commands/refusals.js'
 import type { Deadlines } from './deadlines.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { BYTES, claimBytes, textBytes } from './held-bytes.js'
+import { IdMap } from './id-map.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
 import type { ClaimRecord, SummaryRecord } from './records/generated.js'
-import { ShardedMap } from './sharded-map.js'
-import { forEach, type Steps, sorted } from './steps.js'
+import { forEach, type Steps, sorted, sortedById } from './steps.js'
 import { WaitAges } from './wait-ages.js'
 
 const SHARED = { kind: 'shared' } as const
@@ -48,8 +48,8 @@ export class Claims {
 
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Claim>
-  readonly #byId = new ShardedMap<ClaimId, Claim>()
-  readonly #byToken = new ShardedMap<Token, Claim>()
+  readonly #byId = new IdMap<Claim>()
+  readonly #byToken = new IdMap<Claim>()
   #dataLength = 0
   #heldBytes = 0
   /** All of them wait. */
@@ -120,7 +120,6 @@ export class Claims {
       rank,
       holdCount: 1,
       permitNumbers: undefined,
-      token: undefined,
       since: at,
     })
     this.#dirtyRecords.touch(claim)
@@ -139,7 +138,7 @@ export class Claims {
   ): Steps<void> {
     const holders: { readonly claim: Claim; readonly token: Token }[] = []
     const enter = (record: ClaimRecord): void => {
-      const claim = newClaim({ ...record, token: undefined })
+      const claim = newClaim(record)
       claim.isRecorded = true
       this.#add(claim)
       if (record.waitLimit !== undefined) this.limitWait(claim, record.waitLimit.at)
@@ -147,7 +146,7 @@ export class Claims {
       else this.waits.add(claim.since)
       onEntered(claim)
     }
-    yield* forEach(yield* sorted(records, (a, b) => a.id - b.id), enter, workOf)
+    yield* forEach(yield* sortedById(records), enter, workOf)
     const hold = ({ claim, token }: (typeof holders)[number]): void => {
       this.#hold(claim, token)
       onGranted(claim)
@@ -277,7 +276,7 @@ export class Claims {
 
   #add(claim: Claim): void {
     claim.places = claim.names.map((name) => this.queues.enter(name, claim))
-    this.#byId.set(claim.id, claim)
+    this.#byId.add(claim.id, claim)
     this.#dataLength += claim.data.length
     this.#heldBytes += claimBytes(claim)
   }
@@ -289,7 +288,7 @@ export class Claims {
     }
     claim.token = token
     this.#candidates.delete(claim)
-    this.#byToken.set(token, claim)
+    this.#byToken.add(token, claim)
     for (const place of claim.places) place.queue.listOf(claim).append(place)
   }
 
@@ -326,23 +325,10 @@ function returnPermits(queue: Queue, claim: Claim): void {
   if (queue.permitNumbers!.isUnused) queue.permitNumbers = undefined
 }
 
-function newClaim(record: Omit<ClaimRecord, 'kind' | 'waitLimit'>): Claim {
-  const {
-    id,
-    session,
-    slot,
-    seq,
-    names,
-    mode,
-    label,
-    options,
-    data,
-    rank,
-    holdCount,
-    permitNumbers,
-    token,
-    since,
-  } = record
+/** It is not granted yet. */
+function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Claim {
+  const { id, session, slot, seq, names, mode, label, options, data, rank, holdCount, permitNumbers, since } =
+    record
   return {
     kind: 'claim',
     id,
@@ -358,7 +344,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'waitLimit'>): Claim {
     holdCount,
     permitNumbers,
     places: NOWHERE,
-    token,
+    token: undefined,
     since,
     waitLimit: undefined,
     previousOfSession: undefined,

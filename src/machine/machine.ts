@@ -48,7 +48,7 @@ import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
 import { Requests } from './requests.js'
 import { addClaim, isOver, Sessions, startHolding } from './sessions.js'
-import { finish, forEach, type Steps } from './steps.js'
+import { finish, forEach, type Steps, sortedById } from './steps.js'
 
 export interface EntryResult {
   /** One per command, in the same order. */
@@ -289,7 +289,7 @@ export class Machine {
     this.claims.nextId = summary.nextClaim
     this.claims.nextToken = summary.nextToken
     this.#entryEvents.revision = summary.revision
-    yield* forEach(sessions, (session) => this.sessions.restore(session))
+    yield* forEach(yield* sortedById(sessions), (session) => this.sessions.restore(session))
     yield* forEach(slots, (slot) => this.sessions.restoreSlot(slot))
     if (members !== undefined) this.members.restore(members.all)
     if (disks !== undefined) this.disks.restore(disks.registered)
@@ -300,7 +300,7 @@ export class Machine {
       (claim) => addClaim(this.sessions.get(claim.session)!, claim),
       (claim) => startHolding(this.sessions.get(claim.session)!, claim),
     )
-    yield* forEach(nameAttributes, (record) => this.nameAttributes.restore(record))
+    yield* forEach(yield* sortedById(nameAttributes), (record) => this.nameAttributes.restore(record))
     this.claims.restoreCandidates(summary)
     this.#interventionHandler.restore(summary.evictions)
     this.#lifecycle.recheckedUpTo = summary.recheckedUpTo

@@ -2,15 +2,15 @@
 
 import type { Deadline, Deadlines } from './deadlines.js'
 import { nameAttributeBytes } from './held-bytes.js'
+import { IdMap } from './id-map.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
-import { ShardedMap } from './sharded-map.js'
 
 export class NameAttributes {
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<NameAttribute>
   readonly #queues: Queues
-  readonly #byId = new ShardedMap<number, NameAttribute>()
+  readonly #byId = new IdMap<NameAttribute>()
   #dataLength = 0
   #heldBytes = 0
 
@@ -51,7 +51,7 @@ export class NameAttributes {
     return queue
   }
 
-  /** As it was recorded. */
+  /** As it was recorded, in the order of the ids. */
   restore(record: NameAttributeRecord): void {
     this.#add(this.#queues.getOrCreate(record.name), record).isRecorded = true
   }
@@ -71,7 +71,7 @@ export class NameAttributes {
     if (attribute.kind === 'cooldown') queue.cooldown = attribute
     else if (attribute.kind === 'suspension') queue.suspension = attribute
     else queue.storedResult = attribute
-    this.#byId.set(id, attribute)
+    this.#byId.add(id, attribute)
     this.#count(attribute, 1)
     return attribute
   }

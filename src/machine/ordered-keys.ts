@@ -5,25 +5,24 @@ const CHANGED_MAX = 1_024
 
 /**
  * The keys of a map in ascending order, so that reading a page takes time for that page only. Keys change far more
- * often than they are read in order. So changes are only noted, once for each key, and sorted in when somebody reads,
- * or when there are many.
+ * often than they are read in order. So changes are only noted, and sorted in when somebody reads, or when there are
+ * many. A key that has come and gone by then is never sorted.
  */
 export class OrderedKeys<K extends number | string> {
-  readonly #has: (key: K) => boolean
   readonly #changedMax: number
   /** Sorted, and each sorted. None is empty. */
   readonly #chunks: K[][] = []
-  readonly #changed = new Set<K>()
+  /** Whether the chunks are wrong about a key. */
+  readonly #changed = new Map<K, boolean>()
 
-  /** `has` returns whether the map has a key now. `changedMax`: this many changes are sorted in at once. */
-  constructor(has: (key: K) => boolean, changedMax = CHANGED_MAX) {
-    this.#has = has
+  /** `changedMax`: this many changes are sorted in at once. */
+  constructor(changedMax = CHANGED_MAX) {
     this.#changedMax = changedMax
   }
 
-  /** To be called when a key was added to the map or removed from it. */
-  onChanged(key: K): void {
-    this.#changed.add(key)
+  /** Adds the key, or removes it if it is there. */
+  toggle(key: K): void {
+    this.#changed.set(key, !this.#changed.get(key))
     if (this.#changed.size >= this.#changedMax) this.#applyChanges()
   }
 
@@ -39,16 +38,15 @@ export class OrderedKeys<K extends number | string> {
   }
 
   #applyChanges(): void {
-    for (const key of this.#changed) this.#put(key, this.#has(key))
+    for (const [key, isChanged] of this.#changed) if (isChanged) this.#apply(key)
     this.#changed.clear()
   }
 
-  #put(key: K, isThere: boolean): void {
+  #apply(key: K): void {
     const at = this.#chunkOf(key)
     const keys = this.#chunks[at] ?? []
     const index = lowerBound(keys, (each) => each < key)
-    if ((keys[index] === key) === isThere) return
-    if (isThere) this.#insert(at, keys, index, key)
+    if (keys[index] !== key) this.#insert(at, keys, index, key)
     else if (keys.length === 1) this.#chunks.splice(at, 1)
     else keys.splice(index, 1)
   }

@@ -179,7 +179,7 @@ export class Queue {
 export class Queues {
   readonly #byName = new ShardedMap<string, Queue>()
   /** Ordered by code units. */
-  readonly names = new OrderedKeys<string>((name) => this.has(name))
+  readonly names = new OrderedKeys<string>()
 
   get size(): number {
     return this.#byName.size
@@ -213,7 +213,7 @@ export class Queues {
   deleteIfEmpty(queue: Queue): void {
     if (!queue.isEmpty) return
     this.#byName.delete(queue.name)
-    this.names.onChanged(queue.name)
+    this.names.toggle(queue.name)
   }
 
   /** Creates the queue if there is none. */
@@ -222,7 +222,7 @@ export class Queues {
     if (found !== undefined) return found
     const queue = new Queue(name)
     this.#byName.set(name, queue)
-    this.names.onChanged(name)
+    this.names.toggle(name)
     return queue
   }
 }

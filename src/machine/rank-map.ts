@@ -23,11 +23,11 @@ export class RankMap<V> {
     this.#values.set(rank, value)
     if (this.#values.size === size) return
     if (this.#ranks === undefined && size === UNORDERED_MAX) this.#ranks = this.#inOrder()
-    else this.#ranks?.onChanged(rank)
+    else this.#ranks?.toggle(rank)
   }
 
   delete(rank: number): void {
-    if (this.#values.delete(rank)) this.#ranks?.onChanged(rank)
+    if (this.#values.delete(rank)) this.#ranks?.toggle(rank)
   }
 
   /** The value of the lowest rank that is at least this. */
@@ -39,8 +39,8 @@ export class RankMap<V> {
   }
 
   #inOrder(): OrderedKeys<number> {
-    const ranks = new OrderedKeys<number>((rank) => this.#values.has(rank), CHANGED_MAX)
-    for (const rank of this.#values.keys()) ranks.onChanged(rank)
+    const ranks = new OrderedKeys<number>(CHANGED_MAX)
+    for (const rank of this.#values.keys()) ranks.toggle(rank)
     return ranks
   }
 }

@@ -18,7 +18,7 @@ import { LIMITS } from './commands/limits.js'
 import { limitReached, SESSION_EXPIRED, SESSION_FOREIGN, SESSION_UNKNOWN } from './commands/refusals.js'
 import { type Deadline, Deadlines } from './deadlines.js'
 import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
-import { OrderedKeys } from './ordered-keys.js'
+import { IdMap } from './id-map.js'
 import { PagedMap } from './paged-map.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
@@ -80,8 +80,7 @@ export class Sessions {
 
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
-  readonly #byId = new ShardedMap<SessionId, Session>()
-  readonly ids = new OrderedKeys<SessionId>((id) => this.#byId.get(id) !== undefined)
+  readonly #byId = new IdMap<Session>()
   readonly #byKey = new ShardedMap<number, Session>()
   #heldBytes = 0
 
@@ -113,8 +112,9 @@ export class Sessions {
     return this.#byKey.get(key)
   }
 
-  values(): IterableIterator<Session> {
-    return this.#byId.values()
+  /** By id, from `first` on. */
+  values(first?: SessionId): IterableIterator<Session> {
+    return this.#byId.values(first)
   }
 
   /**
@@ -218,7 +218,6 @@ export class Sessions {
     this.#dirtyRecords.remove(session)
     this.#byId.delete(session.id)
     this.usages.leave(session.principal.name)
-    this.ids.onChanged(session.id)
   }
 
   /** Undefined if the key is that of the session, and the session is not over. */
@@ -229,7 +228,7 @@ export class Sessions {
     return id < this.nextId ? SESSION_EXPIRED : SESSION_UNKNOWN
   }
 
-  /** As it was recorded. Its slots and claims follow. */
+  /** As it was recorded, in the order of the ids. Its slots and claims follow. */
   restore(record: SessionRecord): void {
     this.#add(record).isRecorded = true
   }
@@ -285,10 +284,9 @@ export class Sessions {
       isGone: false,
       dirty: undefined,
     }
-    this.#byId.set(id, session)
-    this.ids.onChanged(id)
-    // A session that is over may have left its key to a newer one.
-    if (ended === '' && (this.#byKey.get(key)?.id ?? 0) < id) this.#byKey.set(key, session)
+    this.#byId.add(id, session)
+    // This takes the key from an older session that is over.
+    if (ended === '') this.#byKey.set(key, session)
     this.#heldBytes += sessionBytes(session)
     return session
   }

@@ -48,6 +48,10 @@ export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number)
   return runs[0] ?? []
 }
 
+export function sortedById<T extends { readonly id: number }>(items: readonly T[]): Steps<T[]> {
+  return sorted(items, (a, b) => a.id - b.id)
+}
+
 function* merged<T>(a: readonly T[], b: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
   if (a.length === 0 || b.length === 0 || compare(a.at(-1)!, b[0]!) <= 0) return a.concat(b)
   const all: T[] = []

@@ -105,6 +105,7 @@ function sizeOf(claim: { readonly names: readonly string[]; readonly mode: Mode 
  * memory.
  */
 function bytesOf(text = ''): number {
-  const bytes = Buffer.byteLength(text)
+  // Most are empty, and `byteLength` is a call of native code.
+  const bytes = text === '' ? 0 : Buffer.byteLength(text)
   return bytes === text.length ? bytes : Math.max(bytes, 2 * text.length)
 }

@@ -15,11 +15,11 @@ describe('the keys of a map in order', () => {
         fc.integer({ min: 0, max: 4_000 }),
         (changes, first) => {
           const map = new Set<number>()
-          const keys = new OrderedKeys<number>((key) => map.has(key))
+          const keys = new OrderedKeys<number>()
           for (const { key, count } of changes) {
             for (let each = key; each < key + count; each++) {
               if (!map.delete(each)) map.add(each)
-              keys.onChanged(each)
+              keys.toggle(each)
             }
             if (count % 3 === 0) keys.from(0).next()
           }
@@ -32,13 +32,8 @@ describe('the keys of a map in order', () => {
   })
 
   it('are read from the middle of 200,000 with a few comparisons', () => {
-    const map = new Set<string>()
-    const keys = new OrderedKeys<string>((key) => map.has(key))
-    for (let k = 0; k < 200_000; k++) {
-      const name = `orders/${String(k).padStart(6, '0')}`
-      map.add(name)
-      keys.onChanged(name)
-    }
+    const keys = new OrderedKeys<string>()
+    for (let k = 0; k < 200_000; k++) keys.toggle(`orders/${String(k).padStart(6, '0')}`)
     let looks = 0
     const first = {
       valueOf: () => {

@@ -20,7 +20,7 @@ export function checkText(
 ): Refused | undefined {
   if (text.length < bytesMin) return refuse('INVALID', `${what} must not be empty`)
   if (isLonger(text, bytesMax)) return tooLong(what, bytesMax, 'shorten it')
-  if (!UNPRINTABLE.test(text)) return undefined
+  if (text === '' || !UNPRINTABLE.test(text)) return undefined
   return refuse('INVALID', `${what} must be well-formed text without control characters`)
 }
 
@@ -29,7 +29,7 @@ const BROKEN = /[\p{Cs}\ufffd]/u
 /** Only programs read data, so it may have line ends and other control characters. */
 export function checkData(what: string, data: string, bytesMax: number): Refused | undefined {
   if (isLonger(data, bytesMax)) return tooLong(what, bytesMax, 'keep a reference instead')
-  return BROKEN.test(data) ? refuse('INVALID', `${what} must be well-formed text`) : undefined
+  return data !== '' && BROKEN.test(data) ? refuse('INVALID', `${what} must be well-formed text`) : undefined
 }
 
 /** Names are compared code unit by code unit: names that merely look alike are different names. */
@@ -82,7 +82,8 @@ function tooLong(what: string, bytesMax: number, remedy: string): Refused {
 }
 
 function isLonger(text: string, bytesMax: number): boolean {
-  return text.length > bytesMax || utf8Bytes(text) > bytesMax
+  // A code unit has one to three bytes.
+  return text.length > bytesMax || (3 * text.length > bytesMax && utf8Bytes(text) > bytesMax)
 }
 
 /** Bytes of well-formed text in UTF-8: a surrogate pair is four, two for each half. */

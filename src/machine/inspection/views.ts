@@ -131,8 +131,7 @@ export function viewSessions(
   const count = Math.min(limit, LIMITS.pageMax)
   const live: Session[] = []
   let skipped = 0
-  for (const id of sessions.ids.from(after + 1)) {
-    const session = sessions.get(id)!
+  for (const session of sessions.values(after + 1)) {
     const isLive = !isOver(session, at)
     if (isLive && live.length < count) live.push(session)
     else if (isLive || ++skipped > LIMITS.sessionsSkippedMax)
