@@ -11,7 +11,8 @@ import {
 } from '../../src/client/index.js'
 import { startBackgroundRenewer } from '../../src/client/renewal/background-renewer-thread.js'
 import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
-import { processClock, secureRandom } from '../../src/client/system.js'
+import { processClock } from '../../src/client/system.js'
+import { random } from '../../src/platform/random.js'
 import type { WatchRequest, WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { type Direction, TcpProxy } from './tcp-proxy.js'
 
@@ -87,7 +88,7 @@ function connectTranslated(
 ): Promise<Keeper> {
   const connector = new TranslatingConnector(translation)
   return connectWith(
-    { clock: processClock, wallMs: Date.now, random: secureRandom, connector, startBackgroundRenewer },
+    { clock: processClock, wallMs: Date.now, random, connector, startBackgroundRenewer },
     addresses,
     options,
   )

@@ -21,11 +21,12 @@ export async function withReaders<T>(
   const ports = { clock: systemClock, random, connector }
   const route = new Route(addresses)
   const reader = new Reader(ports, route, TIMEOUT_MS, () => undefined)
-  const watcher = new Watcher(ports, route, TIMEOUT_MS, () => undefined)
+  const closed = new AbortController()
+  const watcher = new Watcher(ports, route, TIMEOUT_MS, () => undefined, closed.signal)
   try {
     return await read({ reader, watcher })
   } finally {
-    watcher.close()
+    closed.abort()
     connector.close()
   }
 }

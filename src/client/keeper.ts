@@ -103,9 +103,10 @@ export class Keeper implements AsyncDisposable {
     this.#route = new Route(addresses)
     const { connectTimeoutMs, logger } = settings
     if (logger !== undefined) this.onEvent((event) => logEvent(logger, event))
-    this.#reader = new Reader(ports, this.#route, connectTimeoutMs, () => this.#session.address)
-    this.#watcher = new Watcher(ports, this.#route, connectTimeoutMs, () => this.#session.address)
-    // Each schedule, retry and handoff listens to it.
+    const address = () => this.#session.address
+    this.#reader = new Reader(ports, this.#route, connectTimeoutMs, address)
+    this.#watcher = new Watcher(ports, this.#route, connectTimeoutMs, address, this.#closed.signal)
+    // Each watch, schedule, retry and handoff listens to it.
     setMaxListeners(0, this.#closed.signal)
     this.#context = {
       clock: ports.clock,
@@ -339,10 +340,10 @@ export class Keeper implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.#reader.close()
-    this.#watcher.close()
-    const closing = this.#session.close()
+    const closed = new KeeperClosedError()
+    const closing = this.#session.close(closed)
     // Afterwards, so that waits end with the session instead of being cancelled one by one.
-    this.#closed.abort(new KeeperClosedError())
+    this.#closed.abort(closed)
     await closing
     this.#ports.connector.close()
     this.#emit({ kind: 'closed' })

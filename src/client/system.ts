@@ -1,4 +1,3 @@
-import { getRandomValues } from 'node:crypto'
 import { hostname } from 'node:os'
 import { basename } from 'node:path'
 import type { Clock } from '../platform/clock.js'
@@ -6,7 +5,6 @@ import { bootTimeMs } from './boot-time.js'
 
 /** Node's timers stop while the machine is suspended. Longer ones look at the clock this often. */
 const TIMER_MS_MAX = 1_000
-const MANTISSA = 2 ** 53
 
 /** Continues while the process is stopped, and while the machine is suspended. */
 export const processClock: Clock = {
@@ -36,10 +34,4 @@ export const processClock: Clock = {
 /** For people who look at sessions: which process this is. Within the limit of a label, whatever the program is called. */
 export function processLabel(): string {
   return `${basename(process.argv[1] ?? 'node').slice(0, 40)}@${hostname()} pid ${process.pid}`
-}
-
-/** Cannot be guessed: the session's key is made of it. */
-export function secureRandom(): number {
-  const [high = 0, low = 0] = getRandomValues(new Uint32Array(2))
-  return ((high >>> 5) * 2 ** 26 + (low >>> 6)) / MANTISSA
 }

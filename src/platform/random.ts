@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto'
+import { randomInt } from 'node:crypto'
 
 /** Uniform in [0, 1), with 53 bits from the operating system. */
 export function random(): number {
@@ -10,6 +10,7 @@ export function randomKey(): number {
   return Math.max(1, bits53())
 }
 
+/** `randomInt` has 48 bits at most. It takes them from a cache, which is much faster than `randomBytes`. */
 function bits53(): number {
-  return Number(randomBytes(8).readBigUInt64BE() >> 11n)
+  return randomInt(2 ** 27) * 2 ** 26 + randomInt(2 ** 26)
 }

@@ -1,5 +1,5 @@
 import { AnySignal } from '../any-signal.js'
-import { ConnectError, KeeperClosedError, UnreachableError } from '../errors.js'
+import { ConnectError, UnreachableError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { pause } from '../pause.js'
 import type { ReaderPorts } from '../ports.js'
@@ -22,28 +22,34 @@ export class Watcher {
   readonly #route: Route
   readonly #timeoutMs: number
   readonly #preferred: () => string | undefined
-  readonly #closing = new AbortController()
+  readonly #closed: AbortSignal
 
-  /** @param timeoutMs how long to try while no node can be used */
-  constructor(ports: ReaderPorts, route: Route, timeoutMs: number, preferred: () => string | undefined) {
+  /**
+   * @param timeoutMs how long to try while no node can be used
+   * @param closed ends all watches, with its reason
+   */
+  constructor(
+    ports: ReaderPorts,
+    route: Route,
+    timeoutMs: number,
+    preferred: () => string | undefined,
+    closed: AbortSignal,
+  ) {
     this.#ports = ports
     this.#route = route
     this.#timeoutMs = timeoutMs
     this.#preferred = preferred
-  }
-
-  close(): void {
-    this.#closing.abort(new KeeperClosedError())
+    this.#closed = closed
   }
 
   /**
    * Ends only with an error: a refusal that is final; a `ConnectError` when no node could be used for too long, after which the caller can
-   * continue from the last revision; the reason of the signal; a `KeeperClosedError`.
+   * continue from the last revision; the reason of a signal.
    */
   async *watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined> {
     assertKnown(options, { afterRevision: true, signal: true })
     const { clock, random } = this.#ports
-    using ending = new AnySignal(this.#closing.signal, options.signal)
+    using ending = new AnySignal(this.#closed, options.signal)
     const over = ending.signal
     const failures = new Failures()
     let revision = options.afterRevision

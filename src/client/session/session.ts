@@ -13,7 +13,7 @@ import type { Operation, OperationResponse } from '../../protocol/operations.js'
 import {
   ConnectError,
   describe,
-  KeeperClosedError,
+  type KeeperClosedError,
   LockkeeperError,
   LockLostError,
   RefusedError,
@@ -80,7 +80,9 @@ export class ClientSession implements Holder {
   #end: LockkeeperError | undefined
   /** The cluster has confirmed that it was closed. */
   #isClosed = false
-  #closing: { readonly promise: Promise<void>; readonly resolve: () => void } | undefined
+  #closing:
+    | { readonly error: KeeperClosedError; readonly promise: Promise<void>; readonly resolve: () => void }
+    | undefined
 
   constructor(ports: Ports, route: Route, settings: ConnectSettings, owner: SessionOwner) {
     this.#ports = ports
@@ -204,10 +206,9 @@ export class ClientSession implements Holder {
    * Ends the session and everything it holds. Resolves when the cluster has confirmed that, or after two seconds: the session then
    * expires after its TTL. Never rejects.
    */
-  close(): Promise<void> {
+  close(closed: KeeperClosedError): Promise<void> {
     if (this.#closing !== undefined) return this.#closing.promise
     if (this.isOver) return Promise.resolve()
-    const closed = new KeeperClosedError()
     this.#handles.endAll('released', () => closed)
     this.#requests.failAllButReleases(closed)
     if (this.#id !== 0) return this.#sendClose(closed)
@@ -215,7 +216,7 @@ export class ClientSession implements Holder {
     return Promise.resolve()
   }
 
-  #sendClose(closed: LockkeeperError): Promise<void> {
+  #sendClose(closed: KeeperClosedError): Promise<void> {
     this.#stopRenewing()
     let resolve = (): void => undefined
     const promise = new Promise<void>((settle) => {
@@ -223,6 +224,7 @@ export class ClientSession implements Holder {
     })
     const timer = this.#ports.clock.after(CLOSE_TIMEOUT_MS, () => this.#finish(closed, closed))
     this.#closing = {
+      error: closed,
       promise,
       resolve: () => {
         timer.cancel()
@@ -416,7 +418,7 @@ export class ClientSession implements Holder {
   /** The cluster has ended it, or the deadline has passed. If it was being closed, that is done, too. */
   #ended(reason: string): void {
     if (this.#end !== undefined) return
-    if (this.#closing !== undefined) this.#finish(new KeeperClosedError(), undefined)
+    if (this.#closing !== undefined) this.#finish(this.#closing.error, undefined)
     else this.#lose(reason)
   }
 
