@@ -89,8 +89,9 @@ class Shard {
     this.#cells = new Uint32Array(before.length * 2)
     for (let at = 0; at < before.length; at += CELL_WORDS) {
       if (before[at] === 0) continue
-      const [low, high, checksum] = before.subarray(at, at + CELL_WORDS)
-      this.#put(this.#find(low!, high!), low!, high!, checksum!)
+      const low = before[at]!
+      const high = before[at + 1]!
+      this.#put(this.#find(low, high), low, high, before[at + 2]!)
     }
   }
 
