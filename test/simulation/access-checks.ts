@@ -21,6 +21,8 @@ const NEEDS: ReadonlyMap<string, PolicyVerb | undefined> = new Map([
 export class AccessChecks {
   readonly #log: LogModel
   readonly #history: History
+  /** The index of the first refusal of each request. A repeated one has the same reply (P5), whatever the policy is by then. */
+  readonly #refusedAt = new Map<string, number>()
 
   constructor(log: LogModel, history: History) {
     this.#log = log
@@ -58,7 +60,9 @@ export class AccessChecks {
       if (reply.kind !== 'refused' || command.op !== 'acquire') return
       const principal = this.#log.sessions.find(({ id }) => id === command.session)?.principal
       if (principal === undefined) return
-      const policies = this.#log.policiesSince(index - 1)
+      const request = `${command.session} ${command.slot} ${command.seq}`
+      if (!this.#refusedAt.has(request)) this.#refusedAt.set(request, index)
+      const policies = this.#log.policiesSince(this.#refusedAt.get(request)! - 1)
       for (const shown of this.#namesIn(reply.message))
         if (
           !command.names.includes(shown) &&
