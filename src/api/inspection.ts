@@ -3,7 +3,6 @@ import {
   type ClaimView,
   emptyView,
   type NameView,
-  type SessionView,
   type ViewPage,
 } from '../machine/inspection/views.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
@@ -22,7 +21,6 @@ import {
   type NameState,
   NodeRole,
   ResourceKind,
-  type SessionState,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
@@ -109,10 +107,11 @@ export class Inspection {
         throw new RefusalError('BUSY', message)
       },
       (views, hasMore) => {
-        const { replica } = this.#frontEnd.context
-        const stateOf = ({ session }: SessionView): SessionState =>
-          sessionState(replica.machine.sessions.get(session)!, replica.clusterNow())
-        return ListSessionsResponse.encode({ sessions: views.map(stateOf), hasMore })
+        const now = this.#frontEnd.context.replica.clusterNow()
+        return ListSessionsResponse.encode({
+          sessions: views.map((view) => sessionState(view, now)),
+          hasMore,
+        })
       },
     )
 

@@ -1,8 +1,8 @@
 /** The state of the machine in the messages of the contract. `now` is the cluster's clock, in ms. */
 import type { UsageStatistics } from '../attachments/usage.js'
-import type { ClaimView, NameView } from '../machine/inspection/views.js'
+import type { ClaimView, NameView, SessionView } from '../machine/inspection/views.js'
 import type { NameChange } from '../machine/name-change.js'
-import type { ReadonlyMachine, ReadonlySession } from '../machine/readonly-machine.js'
+import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 import {
   ChangeKind,
   type ClaimChange,
@@ -15,7 +15,7 @@ import {
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { API_LIMITS } from './limits.js'
 
-/** For the holders, the waiters and the members each; everything else in a name is small. */
+/** For the holders, the waiters and the members each: room for the largest claim. Everything else in a name is small. */
 const CLAIMS_BYTES_MAX = API_LIMITS.pageBytesMax / 4
 /** The overhead of a text, and the numbers of a claim with theirs. */
 const TEXT_BYTES = 4
@@ -135,16 +135,16 @@ const LEAVE_REASONS = {
   storedResult: LeaveReason.STORED_RESULT,
 } as const
 
-export function sessionState(session: ReadonlySession, now: number): SessionState {
-  const { id, label, ttlMs, openedAt, expiry, claims } = session
+export function sessionState(view: SessionView, now: number): SessionState {
+  const { session: id, label, ttlMs, openedAt, expiresAt, claimCount, heldCount } = view
   return {
     id,
     label,
     ttlMs,
-    ttlLeftMs: leftMs(expiry.at, now),
+    ttlLeftMs: leftMs(expiresAt, now),
     ageMs: Math.max(0, now - openedAt),
-    heldCount: claims.heldCount,
-    waitingCount: claims.size - claims.heldCount,
+    heldCount,
+    waitingCount: claimCount - heldCount,
   }
 }
 

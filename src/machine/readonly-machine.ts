@@ -48,7 +48,7 @@ interface ReadonlySessions {
   withKey(key: number): ReadonlySession | undefined
 }
 
-export interface ReadonlySession
+interface ReadonlySession
   extends Readonly<Pick<Session, 'id' | 'key' | 'label' | 'losses' | 'openedAt' | 'principal' | 'ttlMs'>> {
   readonly expiry: Readonly<Pick<Session['expiry'], 'at'>>
   readonly slots: Pick<PagedMap<Readonly<RequestSlot>>, 'get' | 'size'>

@@ -49,8 +49,8 @@ describe('views of the machine', () => {
       ttlMs: 10_000,
       openedAt: 1_000,
       expiresAt: 11_000,
-      claims: [{ ...waiter, ...common }],
       claimCount: 1,
+      heldCount: 0,
     })
   })
 
@@ -59,7 +59,6 @@ describe('views of the machine', () => {
     for (let slot = 0; slot <= 150; slot++) machine.do(acquire(1, { slot }))
     assert.equal(machine.name('door')?.waiters.length, LIMITS.claimsShownMax)
     assert.equal(machine.name('door')?.waiterCount, 150)
-    assert.equal(machine.session(1)?.claims.length, LIMITS.claimsShownMax)
     assert.equal(machine.session(1)?.claimCount, 151)
   })
 

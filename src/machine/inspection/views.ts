@@ -45,8 +45,9 @@ export interface SessionView {
   /** Cluster clock. */
   readonly openedAt: number
   readonly expiresAt: number
-  readonly claims: readonly ClaimView[]
+  /** Held and waiting. */
   readonly claimCount: number
+  readonly heldCount: number
 }
 
 export function viewName(queue: Queue, sessions: Sessions): NameView {
@@ -77,8 +78,8 @@ export function viewSession(session: Session): SessionView {
     ttlMs: session.ttlMs,
     openedAt: session.openedAt,
     expiresAt: session.expiry.at,
-    claims: firstOf(session.claims, (claim) => viewClaim(claim, session)),
     claimCount: session.claims.size,
+    heldCount: session.claims.heldCount,
   }
 }
 
