@@ -39,7 +39,7 @@ const ROUND_MAX = 1_000
 type Candidates = Pick<SummaryRecord, 'round' | 'candidates'>
 
 export class Claims {
-  readonly queues = new Queues()
+  readonly queues: Queues
   /** Of claims that were queued. */
   readonly waits = new WaitAges()
   nextId: ClaimId = 1
@@ -57,7 +57,8 @@ export class Claims {
   /** The candidates that are being decided, the next one last. Some may have left or been granted. */
   #round: Claim[] = []
 
-  constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Claim>) {
+  constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Claim>, hashSeed: number) {
+    this.queues = new Queues(hashSeed)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords
   }

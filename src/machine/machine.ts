@@ -68,11 +68,11 @@ export class Machine {
   /** Of wait limits, cooldowns, suspensions and stored results. */
   readonly deadlines = new Deadlines()
   readonly dirtyRecords = new DirtyRecords(changeOf)
-  readonly sessions = new Sessions(this.expiries, this.dirtyRecords)
-  readonly claims = new Claims(this.deadlines, this.dirtyRecords)
+  readonly sessions: Sessions
+  readonly claims: Claims
   readonly members = new Members(this.dirtyRecords)
   readonly disks = new Disks(this.dirtyRecords)
-  readonly nameAttributes = new NameAttributes(this.deadlines, this.dirtyRecords, this.claims.queues)
+  readonly nameAttributes: NameAttributes
   readonly interventions = new InterventionLog(this.dirtyRecords)
   readonly founding = new Founding()
   readonly access = new AccessControl(this.dirtyRecords)
@@ -88,12 +88,16 @@ export class Machine {
 
   /**
    * `workMax`: see `LIMITS.workMax`; all nodes of a cluster must have the same. `levelMax`: the highest feature level
-   * that this node knows.
+   * that this node knows. `hashSeed`: 32 random bits that clients must not know, see `ShardedMap`. No result depends on it.
    */
   constructor(
     workMax: number = LIMITS.workMax,
     readonly levelMax: number = FEATURE_LEVEL,
+    readonly hashSeed = 0,
   ) {
+    this.sessions = new Sessions(this.expiries, this.dirtyRecords, hashSeed)
+    this.claims = new Claims(this.deadlines, this.dirtyRecords, hashSeed)
+    this.nameAttributes = new NameAttributes(this.deadlines, this.dirtyRecords, this.claims.queues)
     const { expiries, deadlines, sessions, claims, nameAttributes } = this
     const budget = this.#budget
     const lifecycle = new ClaimLifecycle(
@@ -209,12 +213,11 @@ export class Machine {
   static restore(records: Iterable<readonly [key: string, fields: unknown]>, workMax?: number): Machine {
     const reader = new RecordReader()
     for (const [key, fields] of records) reader.read(key, fields)
-    return finish(Machine.restoring(reader, workMax))
+    return finish(Machine.restoring(reader, new Machine(workMax)))
   }
 
-  /** The same, in steps, from records that have been read. */
-  static *restoring(reader: RecordReader, workMax?: number): Steps<Machine> {
-    const machine = new Machine(workMax)
+  /** The same, in steps, from records that have been read. `machine` must be new. */
+  static *restoring(reader: RecordReader, machine: Machine): Steps<Machine> {
     yield* machine.#restore(reader)
     return machine
   }

@@ -177,9 +177,13 @@ export class Queue {
 }
 
 export class Queues {
-  readonly #byName = new ShardedMap<string, Queue>()
+  readonly #byName: ShardedMap<string, Queue>
   /** Ordered by code units. */
   readonly names = new OrderedKeys<string>()
+
+  constructor(hashSeed: number) {
+    this.#byName = new ShardedMap(hashSeed)
+  }
 
   get size(): number {
     return this.#byName.size

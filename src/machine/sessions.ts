@@ -81,10 +81,11 @@ export class Sessions {
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
   readonly #byId = new IdMap<Session>()
-  readonly #byKey = new ShardedMap<number, Session>()
+  readonly #byKey: ShardedMap<number, Session>
   #heldBytes = 0
 
-  constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>) {
+  constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>, hashSeed: number) {
+    this.#byKey = new ShardedMap(hashSeed)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords
   }

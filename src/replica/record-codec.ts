@@ -15,7 +15,13 @@ export function encodeChange({ key, fields }: RecordChange): StateRecordChange {
 /** Collects the records of a checkpoint, and builds the machine from them. */
 export class MachineRestorer {
   readonly #reader = new RecordReader()
+  readonly #machine: Machine
   #isEmpty = true
+
+  /** `hashSeed`: see `Machine`. One that serves no clients needs none. */
+  constructor(hashSeed?: number) {
+    this.#machine = new Machine(undefined, undefined, hashSeed)
+  }
 
   /** Throws a RangeError if this version does not understand a record. */
   readonly take = (records: readonly StateRecord[]): void => {
@@ -30,6 +36,6 @@ export class MachineRestorer {
 
   /** As `finish`, for a node that continues its work meanwhile. */
   *inSteps(): Steps<Machine> {
-    return this.#isEmpty ? new Machine() : yield* Machine.restoring(this.#reader)
+    return this.#isEmpty ? this.#machine : yield* Machine.restoring(this.#reader, this.#machine)
   }
 }

@@ -27,7 +27,7 @@ export async function recover(
   firstMembers: Configuration,
   random: () => number,
 ): Promise<Recovery> {
-  const restorer = new MachineRestorer()
+  const restorer = new MachineRestorer(Math.floor(random() * 2 ** 32))
   const { hardState, start, entries, checkpoint } = await disk.load(restorer.take)
   const beginning = start ?? { index: 0, term: 0, config: firstMembers }
   if (start === undefined && entries.length === 0) await disk.log.compact(beginning)

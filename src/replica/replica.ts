@@ -460,7 +460,7 @@ export class Replica {
   /** Builds the machine of a checkpoint, one step in each turn of the event loop. Undefined if this node stops before it is done. */
   async #restore(staging: Staging): Promise<Machine | undefined> {
     const { clock } = this.#parts
-    const restorer = new MachineRestorer()
+    const restorer = new MachineRestorer(this.#applier.machine.hashSeed)
     await staging.load(restorer.take)
     const steps = restorer.inSteps()
     while (!this.#stopped) {

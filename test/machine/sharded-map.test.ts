@@ -7,7 +7,7 @@ type MapChange<K> = readonly [key: K, value: number | undefined]
 
 /** Makes the same changes to a Map, and compares after each. */
 function follow<K extends number | string>(changes: readonly MapChange<K>[]): void {
-  const map = new ShardedMap<K, number>()
+  const map = new ShardedMap<K, number>(0)
   const twin = new Map<K, number>()
   for (const [key, value] of changes) {
     if (value === undefined) map.delete(key)
@@ -21,11 +21,30 @@ function follow<K extends number | string>(changes: readonly MapChange<K>[]): vo
   for (const [key, value] of twin) assert.equal(map.get(key), value)
 }
 
-/** They differ only where the first hash does not look. */
-const inOneShard = Array.from(
-  { length: 40_000 },
-  (_, k) => `${'x'.repeat(9)}${String.fromCharCode(k)}${'y'.repeat(500)}`,
-)
+/** The size of the largest Map that a sharded one makes for these keys; 0 if lists are enough. */
+function largestShard(seed: number, keys: readonly (number | string)[]): number {
+  const { set } = Map.prototype
+  let largest = 0
+  Map.prototype.set = function (key, value) {
+    set.call(this, key, value)
+    largest = Math.max(largest, this.size)
+    return this
+  }
+  try {
+    const map = new ShardedMap<number | string, number>(seed)
+    for (const key of keys) map.set(key, 1)
+  } finally {
+    Map.prototype.set = set
+  }
+  return largest
+}
+
+/** What a client could choose if it knew that the seed is 0. Values come shard by shard. */
+const inOneShard = ((): readonly string[] => {
+  const map = new ShardedMap<string, string>(0)
+  for (let k = 0; k < 100_000; k++) map.set(`name/${k}`, `name/${k}`)
+  return [...map.values()].slice(0, 300)
+})()
 
 describe('a sharded map', () => {
   const value = fc.option(fc.nat(), { nil: undefined })
@@ -44,37 +63,23 @@ describe('a sharded map', () => {
     fc.assert(fc.property(fc.array(fc.tuple(number, value), { maxLength: 200 }), follow<number>))
   })
 
-  it('is like a Map with names that were chosen to be in one shard', () => {
-    const changes = inOneShard.map((name, k): MapChange<string> => [name, k])
-    const half = changes.filter((_, k) => k % 2 === 0).map(([name]): MapChange<string> => [name, undefined])
-    follow([...changes, ...half])
-  })
-
   it('is like a Map while one shard outgrows its list', () => {
     const change = fc.tuple(fc.constantFrom(...inOneShard.slice(0, 20)), value)
     fc.assert(fc.property(fc.array(change, { minLength: 60 }), follow<string>))
   })
 
-  it('never changes more than some thousand entries at once, whatever the names', () => {
-    const { set } = Map.prototype
-    let largest = 0
-    Map.prototype.set = function (key, value) {
-      largest = Math.max(largest, this.size)
-      return set.call(this, key, value)
-    }
-    try {
-      const map = new ShardedMap<string, number>()
-      for (const name of inOneShard) map.set(name, 1)
-    } finally {
-      Map.prototype.set = set
-    }
-    assert.ok(largest <= 4_096, `a Map had ${largest} entries`)
+  it('spreads names that were chosen to be in one shard with another seed', () => {
+    assert.equal(largestShard(0, inOneShard), inOneShard.length)
+    for (const seed of [1, 0x1234_5678, 2 ** 32 - 1]) assert.equal(largestShard(seed, inOneShard), 0)
   })
 
-  it('looks at a limited number of characters of a long name', () => {
-    let looks = 0
-    const name = { length: 512, charCodeAt: () => looks++ } as unknown as string
-    new ShardedMap<string, number>().set(name, 1)
-    assert(looks <= 128, `${looks} looks`)
+  it('spreads long names wherever they differ, and numbers that differ only beyond 32 bits', () => {
+    const keysOf = <K>(key: (k: number) => K): K[] => Array.from({ length: 10_000 }, (_, k) => key(k))
+    const differentAt = (at: number) => (k: number) => (' '.repeat(at) + String.fromCharCode(k)).padEnd(512)
+    for (const keys of [
+      ...[0, 9, 300, 511].map((at) => keysOf(differentAt(at))),
+      keysOf((k) => k * 2 ** 32 + 7),
+    ])
+      assert.ok(largestShard(1, keys) < 80)
   })
 })

@@ -21,6 +21,15 @@ describe('a follower that needs compacted entries', () => {
     assertEqual(cluster)
   })
 
+  it('keeps the random seed with which it hashes names', async () => {
+    const { cluster, lost } = await withOneLeftBehind()
+    const { hashSeed } = lost.machine
+    assert.notEqual(hashSeed, 0)
+    cluster.heal()
+    await cluster.agree()
+    assert.deepEqual([lost.restored, lost.machine.hashSeed], [1, hashSeed])
+  })
+
   it('keeps the snapshot: a new process finds it on its disk', async () => {
     const { cluster, lost } = await withOneLeftBehind(100)
     cluster.heal()
