@@ -67,19 +67,22 @@ export class TlsInput extends Duplex {
       if (!this.push(piece)) this.#socket.pause()
       return
     }
-    const isFirst = this.#receivedBytes === 0
-    this.#receivedBytes += piece.length
-    if (this.#receivedBytes > HANDSHAKE_BYTES_MAX) {
+    if (this.#receivedBytes === HANDSHAKE_BYTES_MAX) {
       this.#handlers.onRefused(`TLS: more than ${HANDSHAKE_BYTES_MAX} bytes before the end of the handshake`)
       this.destroy()
       return
     }
+    const isFirst = this.#receivedBytes === 0
+    const allowed = piece.subarray(0, HANDSHAKE_BYTES_MAX - this.#receivedBytes)
+    this.#receivedBytes += allowed.length
     this.#socket.pause()
+    // A client may send a large request together with the end of its handshake.
+    if (allowed.length < piece.length) this.#socket.unshift(piece.subarray(allowed.length))
     this.awaitsClient = false
     this.#handlers.schedule(() => {
       if (this.destroyed) return
       if (isFirst) this.#handlers.onBegun(this)
-      this.push(piece)
+      this.push(allowed)
       this.awaitsClient = true
       this.#socket.resume()
     })

@@ -7,6 +7,7 @@ import { type AddressInfo, connect as connectTcp, createServer, type Socket } fr
 import { join } from 'node:path'
 import { after, before, describe, it, mock } from 'node:test'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
+import { HANDSHAKE_BYTES_MAX } from '../../../src/platform/port/tls-input.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
 import { until } from '../../api/one-node.js'
 import { TestCertificates } from '../../tls/certificates.js'
@@ -139,6 +140,15 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     await until(() => port.figures.connections === 2)
     await port.clock.pass(11_000)
     await Promise.all([silent, begun].map(closed))
+  })
+
+  it('closes a connection that sends too much before the end of its handshake', async () => {
+    const socket = await port.silent()
+    // The head of a record of 16 KiB, and of a hello in it.
+    socket.write(Buffer.concat([Buffer.from([22, 3, 1, 64, 0, 1, 0, 63, 252])], HANDSHAKE_BYTES_MAX + 1))
+    await closed(socket)
+    await port.clock.pass(1_000)
+    assert.match(port.logged.join(), /bytes before the end of the handshake/)
   })
 
   it('lets handshakes that begin together wait for each other, and ends none of them', async () => {
