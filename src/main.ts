@@ -126,14 +126,14 @@ export async function openAdminServer(config: NodeConfig, logger: Logger): Promi
 }
 
 function observe({ parts }: Node, api: ApiServer, admin: AdminServer | undefined): void {
-  const { metrics, replica, reserves, fencing } = parts
+  const { metrics, replica, reserves, fencing, frontEnd } = parts
   const { registry } = metrics
   addProcessMetrics(registry, () => api.portsStatus)
   admin?.observe({
     registry,
     checks: () => checksOf({ replica, reserves, fencedOff: () => fencing.reason }),
     api,
-    connectCalls: new ConnectCalls(api),
+    connectCalls: new ConnectCalls(api, frontEnd.context),
   })
 }
 

@@ -4,6 +4,7 @@ import { attack as crowdedWatch } from './attacks/crowded-watch.js'
 import { attack as flood } from './attacks/flood.js'
 import { attack as halfSent } from './attacks/half-sent.js'
 import { attack as idle } from './attacks/idle.js'
+import { attack as largePolicies } from './attacks/large-policies.js'
 import { attack as largeRequests } from './attacks/large-requests.js'
 import { attack as largeResults } from './attacks/large-results.js'
 import { attack as largeSessions } from './attacks/large-sessions.js'
@@ -18,6 +19,7 @@ import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
+import { attack as unreadJson } from './attacks/unread-json.js'
 import { attack as unreadReplies } from './attacks/unread-replies.js'
 import { attack as untakenFrames } from './attacks/untaken-frames.js'
 import { attack as wideClaims } from './attacks/wide-claims.js'
@@ -46,4 +48,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'untaken-frames': untakenFrames,
   'wide-claims': wideClaims,
   renewals,
+  'large-policies': largePolicies,
+  'unread-json': unreadJson,
 }

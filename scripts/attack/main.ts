@@ -28,6 +28,8 @@ const program = new Command('npm run attack --')
   .action(attackAll)
 
 await program.parseAsync()
+// Clients that an attack has prepared would look for their cluster until their sessions expire.
+process.exit()
 
 async function attackAll(names: readonly string[], { dist, json }: Options): Promise<void> {
   const unknown = names.find((name) => !NAMES.includes(name))

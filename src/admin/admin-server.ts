@@ -126,7 +126,11 @@ export class AdminServer {
     if (body === undefined)
       return text(413, `a request has at most ${REQUEST_BYTES_MAX} bytes, and ${REQUEST_MS_MAX} ms\n`)
     const { connectCalls } = this.#loaded()
-    this.#port.serve(request, response)
+    if (!this.#port.serve(request, response))
+      throw new RefusalError(
+        'BUSY',
+        'too many calls are in progress on this port; try again later, or use gRPC',
+      )
     return await connectCalls.respond(name, format, body, client)
   }
 
@@ -141,7 +145,7 @@ export class AdminServer {
   /** For those who may see the status of the node. */
   async #loadedFor(request: IncomingMessage, response: ServerResponse): Promise<ObservedNode> {
     const node = this.#loaded()
-    await node.api.call('getStatus', {}, httpClient(request, response))
+    await node.api.call('getStatus', () => ({}), httpClient(request, response))
     return node
   }
 

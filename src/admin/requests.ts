@@ -23,6 +23,7 @@ export function httpClient(request: IncomingMessage, response: ServerResponse): 
     },
     remainingMs,
     onGone: (action) => {
+      if (response.destroyed) return queueMicrotask(action)
       // gRPC libraries end a call at its deadline; here the client gets a response that says so.
       const timeout = remainingMs <= TIMER_MS_MAX ? setTimeout(action, remainingMs) : undefined
       response.once('close', () => {

@@ -97,8 +97,9 @@ export class Calls {
     )
   }
 
+  /** This node's state is at least as new as the call: see `PolicyRequests`. */
   async #setAccessPolicy({ ifRevision, policy }: SetAccessPolicyRequest, caller: Caller): Promise<Buffer> {
-    await this.#reads.confirm(caller)
+    caller.permission.check()
     const by = principalOf(caller.principal)
     const command: Command = { op: 'setAccessPolicy', by, ifRevision, policy: toPolicy(policy) }
     return await this.#respond(command, caller, (reply) => {

@@ -9,6 +9,7 @@ import {
 } from './message-codec.js'
 import { CALLER_LEFT, grpcStatus, RefusalError, toRefusal } from './refusal.js'
 import type { ApiServer, HttpClient } from './server.js'
+import type { ServiceContext } from './service-context.js'
 
 export interface HttpResponse {
   readonly status: number
@@ -31,6 +32,10 @@ const CONNECT_ERRORS: Readonly<Partial<Record<status, readonly [code: string, ht
   [status.UNAUTHENTICATED]: ['unauthenticated', 401],
 }
 
+type WorkQueues = Pick<ServiceContext, 'workQueue' | 'readQueue'>
+
+const SMALL_BYTES_MAX = 4 * 1024
+
 const LATE = JSON.stringify({
   code: 'deadline_exceeded',
   message: 'the time of this call is over; send the same request again: a claim that waits keeps its place',
@@ -39,9 +44,11 @@ const LATE = JSON.stringify({
 /** The unary calls of the contract over HTTP, as the [Connect protocol](https://connectrpc.com/docs/protocol) defines it. */
 export class ConnectCalls {
   readonly #api: Pick<ApiServer, 'call'>
+  readonly #queues: WorkQueues
 
-  constructor(api: Pick<ApiServer, 'call'>) {
+  constructor(api: Pick<ApiServer, 'call'>, queues: WorkQueues) {
     this.#api = api
+    this.#queues = queues
   }
 
   /** `name`: of the call, as in the contract: `Acquire`. Rejects only with unexpected errors. */
@@ -55,12 +62,21 @@ export class ConnectCalls {
       const method = methodNamed(name)
       if (method === undefined)
         throw new RefusalError('UNSUPPORTED', `there is no unary call ${name}: see lockkeeper.proto`)
-      const response = await this.#api.call(method, decodeRequest(method, format, body), client)
-      return { status: 200, contentType: format, body: encodeResponse(method, format, response) }
+      const decode = () => this.#convert(body, client, () => decodeRequest(method, format, body))
+      const response = await this.#api.call(method, decode, client)
+      const encoded = await this.#convert(response, client, () => encodeResponse(method, format, response))
+      return { status: 200, contentType: format, body: encoded }
     } catch (error) {
       if (error instanceof RefusalError) return errorResponse(error)
       throw error
     }
+  }
+
+  /** In a step that is measured, because JSON takes up to some 15 ms. Small messages don't wait for large ones. */
+  #convert<T>(message: unknown, { connection }: HttpClient, convert: () => T): Promise<T> {
+    const { workQueue, readQueue } = this.#queues
+    const isSmall = Buffer.isBuffer(message) && message.length <= SMALL_BYTES_MAX
+    return (isSmall ? workQueue : readQueue).run(connection, convert)
   }
 }
 

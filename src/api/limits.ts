@@ -41,6 +41,6 @@ export const API_LIMITS = {
   backupsMax: 4,
   /** How long a client may take over one part of a backup. */
   backupPartMsMax: 30_000,
-  /** One page of a listing, encoded. */
-  pageBytesMax: 512 * 1024,
+  /** One page of a listing, encoded. To convert it to JSON takes up to some 15 ms. */
+  pageBytesMax: 256 * 1024,
 } as const

@@ -11,7 +11,7 @@ type Decoding<Request> = Pick<MethodDefinition<Request, unknown>, 'path' | 'requ
 const POLICY_FIELDS_MAX = LIMITS.policyBytesMax / 4
 
 /** Decodes a received request. @throws RefusalError if the bytes are not that message */
-export type Undecoded<Request> = () => Request
+export type Undecoded<Request> = () => Request | Promise<Request>
 
 /**
  * The same service, with requests that are decoded when they are processed: one read of a socket may bring those of hundreds of calls, and gRPC

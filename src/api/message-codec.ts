@@ -21,6 +21,9 @@ const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFile
 const { method: METHODS } = registry.getService('lockkeeper.v1.Lockkeeper')!
 const REFUSAL = registry.getMessage('lockkeeper.v1.Refusal')!
 
+/** A field takes ten times as long as in protobuf. Only an access policy can have more, and is then sent as protobuf. */
+const JSON_FIELDS_MAX = 8_192
+
 /** The unary calls, by the names that they have in the contract: `Acquire`. */
 const NAMES: ReadonlyMap<string, UnaryMethod> = new Map(
   Object.values(METHODS)
@@ -48,7 +51,7 @@ export function decodeRequest<M extends UnaryMethod>(
     const bytes =
       format === 'application/proto'
         ? body
-        : fromJsonText(input, body.toString('utf8'), fieldsMaxOf(definition.path))
+        : fromJsonText(input, body.toString('utf8'), Math.min(JSON_FIELDS_MAX, fieldsMaxOf(definition.path)))
     return decodeBounded<unknown>(definition, bytes) as RequestTo<M>
   } catch (error) {
     throw new RefusalError('INVALID', `the request is not a ${input.typeName}: ${(error as Error).message}`)
@@ -56,22 +59,18 @@ export function decodeRequest<M extends UnaryMethod>(
 }
 
 /** `response`: encoded or not. */
-export function encodeResponse(
-  method: UnaryMethod,
-  format: MessageFormat,
-  response: unknown,
-): string | Uint8Array {
+export function encodeResponse(method: UnaryMethod, format: MessageFormat, response: unknown): Buffer {
   const bytes = Buffer.isBuffer(response)
     ? response
     : LockkeeperService[method].responseSerialize(response as never)
   if (format === 'application/proto') return bytes
-  return JSON.stringify(toReadableJson(descriptorOf(method).output, bytes))
+  return Buffer.from(JSON.stringify(toReadableJson(descriptorOf(method).output, bytes)))
 }
 
 function fromJsonText(descriptor: DescMessage, json: string, fieldsMax: number): Buffer {
   let fields = 0
   const counted = (_: string, value: unknown): unknown => {
-    if (++fields > fieldsMax) throw new RangeError('too many fields')
+    if (++fields > fieldsMax) throw new RangeError(`too many fields; the limit in JSON is ${fieldsMax}`)
     return value
   }
   const message = fromJson(descriptor, JSON.parse(json === '' ? '{}' : json, counted) as JsonValue)

@@ -134,10 +134,13 @@ export class ApiServer {
     }
   }
 
-  /** A call that does not come over gRPC. Resolves with the response, encoded or not. Rejects with a `RefusalError`. */
+  /**
+   * A call that does not come over gRPC. Its request is decoded once the client is authenticated. Resolves with the response,
+   * encoded or not. Rejects with a `RefusalError`.
+   */
   async call<M extends UnaryMethod>(
     method: M,
-    request: RequestTo<M>,
+    request: Undecoded<RequestTo<M>>,
     { origin, ...client }: HttpClient,
   ): Promise<unknown> {
     try {
@@ -193,7 +196,7 @@ export class ApiServer {
   async #answer(method: UnaryMethod, call: UnaryCall, callback: sendUnaryData<unknown>): Promise<void> {
     try {
       const { principal } = await this.#credentialOf(method, call)
-      callback(null, await this.#service.call(method, call.request(), this.#callerOf(call, principal)))
+      callback(null, await this.#service.call(method, call.request, this.#callerOf(call, principal)))
     } catch (error) {
       if (error !== CALLER_LEFT) callback(grpcError(this.#refusalOf(error)))
     }
@@ -216,7 +219,12 @@ export class ApiServer {
         // The service stops as if the client had left.
         call.emit('cancelled', refusal.message)
       })
-      await this.#service.stream(method, call.request(), this.#callerOf(call, credential.principal), put)
+      await this.#service.stream(
+        method,
+        await call.request(),
+        this.#callerOf(call, credential.principal),
+        put,
+      )
       call.end()
     } catch (error) {
       if (error !== CALLER_LEFT) call.emit('error', grpcError(this.#refusalOf(error)))
@@ -298,7 +306,7 @@ export class ApiServer {
   }
 
   #callerOf(
-    call: Pick<UnaryCall, 'getPeer' | 'getDeadline' | 'once'>,
+    call: Pick<UnaryCall, 'getPeer' | 'getDeadline' | 'once' | 'cancelled'>,
     principal: ClientIdentity,
   ): ConnectedClient {
     const peer = call.getPeer()
@@ -307,7 +315,7 @@ export class ApiServer {
       principal,
       audit: this.#audit?.of(principal, peer),
       remainingMs: Number(call.getDeadline()) - Date.now(),
-      onGone: (action) => call.once('cancelled', action),
+      onGone: (action) => (call.cancelled ? queueMicrotask(action) : call.once('cancelled', action)),
     }
   }
 

@@ -6,9 +6,11 @@ import { Calls } from './calls.js'
 import { DebugCalls, type Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { Inspection, type PortsStatus } from './inspection.js'
+import type { Undecoded } from './malformed.js'
 import { MemberCalls } from './member-calls.js'
 import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from './methods.js'
 import { Permission } from './permissions.js'
+import { PolicyRequests } from './policy-requests.js'
 import { RefusalError } from './refusal.js'
 import { StateReads } from './state-reads.js'
 import { Watches } from './watches.js'
@@ -29,6 +31,7 @@ type StreamingHandlers = {
 /** The calls of the contract, all but Attach, whatever carries them. Each rejects with a `RefusalError`. */
 export class Service {
   readonly #frontEnd: FrontEnd
+  readonly #policyRequests: PolicyRequests
   readonly #unary: UnaryHandlers
   readonly #streaming: StreamingHandlers
 
@@ -41,6 +44,7 @@ export class Service {
   ) {
     this.#frontEnd = frontEnd
     const reads = new StateReads(frontEnd)
+    this.#policyRequests = new PolicyRequests(frontEnd.context, reads)
     // The public fields of each are the handlers of the calls with their names.
     this.#unary = {
       ...new Calls(frontEnd, reads, randomKey).handlers,
@@ -53,6 +57,16 @@ export class Service {
   }
 
   async call<M extends UnaryMethod>(
+    method: M,
+    decode: Undecoded<RequestTo<M>>,
+    client: ConnectedClient,
+  ): Promise<unknown> {
+    const perform = (request: RequestTo<M>) => this.#perform(method, request, client)
+    if (method === 'setAccessPolicy') return await this.#policyRequests.admit(client, decode, perform)
+    return await perform(await decode())
+  }
+
+  async #perform<M extends UnaryMethod>(
     method: M,
     request: RequestTo<M>,
     client: ConnectedClient,

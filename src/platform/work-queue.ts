@@ -77,6 +77,20 @@ export class WorkQueue {
     })
   }
 
+  /** Calls `action` as one step, and settles as it does. */
+  run<T>(owner: unknown, action: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) =>
+      this.add(owner, () => {
+        try {
+          resolve(action())
+        } catch (error) {
+          reject(error)
+        }
+        return false
+      }),
+    )
+  }
+
   /** Makes the current step count as `steps` more, because of the work that it causes later in this turn. */
   spend(steps: number): void {
     this.#steps += steps

@@ -407,13 +407,15 @@ class UnaryConnection {
             this.#gone = () => server.process.take(action)
           },
         }
-        server.service.call(method, codec.requestDeserialize(bytes) as never, caller).then(
-          (response) => {
-            const answer = response instanceof Buffer ? response : codec.responseSerialize(response)
-            this.#answer(() => this.#resolve(codec.responseDeserialize(answer)))
-          },
-          (error: unknown) => this.#answer(() => this.#reject(toProblem(error))),
-        )
+        server.service
+          .call(method, () => codec.requestDeserialize(bytes) as never, caller)
+          .then(
+            (response) => {
+              const answer = response instanceof Buffer ? response : codec.responseSerialize(response)
+              this.#answer(() => this.#resolve(codec.responseDeserialize(answer)))
+            },
+            (error: unknown) => this.#answer(() => this.#reject(toProblem(error))),
+          )
       })
     })
   }

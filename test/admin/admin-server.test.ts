@@ -212,6 +212,8 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
 
   it('are refused if they are too large', async () => {
     assert.equal((await call('GetStatus', { x: 'x'.repeat(300_000) })).status, 413)
+    const { message } = await call('SetAccessPolicy', { policy: { roles: Array(20_000).fill({}) } })
+    assert.match(message, /too many fields/)
     assert.equal((await call('GetStatus', {})).status, 200)
   })
 

@@ -113,9 +113,26 @@ class GuardedNode {
   /** The outcomes of the same call, made repeatedly in one turn. */
   async atOnce<M extends UnaryMethod>(count: number, method: M, request: RequestTo<M>): Promise<string[]> {
     const client = { connection: 1, principal: ANN, remainingMs: 1_000, onGone: () => undefined }
-    const codes = Array.from({ length: count }, () => codeOf(this.#service.call(method, request, client)))
+    const codes = Array.from({ length: count }, () =>
+      codeOf(this.#service.call(method, () => request, client)),
+    )
     await this.#node.clock.pass(2_000)
     return await Promise.all(codes)
+  }
+
+  /** The outcomes of `count` calls that set the policy at once, and how many of their requests were decoded. */
+  async policiesAtOnce(count: number): Promise<{ codes: string[]; decoded: number }> {
+    const client = { connection: 1, principal: ANN, remainingMs: 1_000, onGone: () => undefined }
+    let decoded = 0
+    const decode = () => {
+      decoded++
+      return { policy: undefined, ifRevision: 0 }
+    }
+    const codes = Array.from({ length: count }, () =>
+      codeOf(this.#service.call('setAccessPolicy', decode, client)),
+    )
+    await this.#node.clock.pass(2_000)
+    return { codes: await Promise.all(codes), decoded }
   }
 
   /** An Attach stream that continues session 1. Returns the codes with which it ends. */
@@ -158,7 +175,7 @@ class GuardedNode {
           const put = async (response: unknown): Promise<void> => resolve(response)
           this.#service.stream(method as StreamingMethod, request as never, client, put).catch(reject)
         })
-      : this.#service.call(method as UnaryMethod, request as never, client)
+      : this.#service.call(method as UnaryMethod, () => request as never, client)
     answered.catch(() => undefined)
     await this.#node.clock.pass(2_000)
     return (await answered) as Uint8Array
@@ -206,6 +223,20 @@ describe('access control of the calls', () => {
       assert.ok(['PERMISSION_DENIED', 'SESSION_FOREIGN'].includes(code), code)
     })
   }
+})
+
+describe('a request that sets the access policy', () => {
+  it('is not decoded if its client lacks the permission', async () => {
+    const node = await GuardedNode.start(allow('acquire'))
+    assert.deepEqual(await node.policiesAtOnce(1), { codes: ['PERMISSION_DENIED'], decoded: 0 })
+  })
+
+  it('is refused with BUSY, and not decoded, while two others are in progress', async () => {
+    const node = await GuardedNode.start(allow('admin'))
+    const expected = { codes: ['INVALID', 'INVALID', 'BUSY', 'BUSY'], decoded: 2 }
+    assert.deepEqual(await node.policiesAtOnce(4), expected)
+    assert.deepEqual(await node.policiesAtOnce(4), expected)
+  })
 })
 
 describe('the permission of a call', () => {

@@ -47,7 +47,10 @@ describe('the audit log is not flooded', () => {
     const service = new Service(node.frontEnd, () => 1, NO_PORTS)
     const attempt = (principal: ClientIdentity): void => {
       const client = { connection: 1, principal, remainingMs: 1_000, onGone: () => undefined }
-      const call = service.call('getName', { name: 'a' }, { ...client, audit: audit.of(principal, 'host:1') })
+      const call = service.call('getName', () => ({ name: 'a' }), {
+        ...client,
+        audit: audit.of(principal, 'host:1'),
+      })
       call.catch(() => undefined)
     }
     for (let k = 0; k < 500; k++) attempt(ANN)

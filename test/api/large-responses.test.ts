@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
+import { ConnectCalls } from '../../src/api/connect-calls.js'
 import { Service } from '../../src/api/service.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
@@ -40,11 +41,35 @@ async function responsesTo(
   return { first, all: responses }
 }
 
+describe('calls with JSON', () => {
+  it('are decoded and encoded in steps, and large ones do not delay small ones', async () => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const service = new Service(node.frontEnd, () => 1, NO_PORTS)
+    const calls = new ConnectCalls(
+      { call: (method, decode) => service.call(method, decode, CALLER) },
+      node.frontEnd.context,
+    )
+    const client = { ...CALLER, origin: { address: '', owner: undefined, authorization: undefined } }
+    const statuses: number[] = []
+    const call = (body: string) =>
+      calls
+        .respond('ListMembers', 'application/json', Buffer.from(body), client)
+        .then(({ status }) => statuses.push(status))
+    for (const body of [...Array(5).fill('['.repeat(100_000)), '[']) void call(body)
+    await node.clock.turn()
+    assert.deepEqual(statuses, [400, 400])
+    // Its response waits for the large requests that are left.
+    void call('{}')
+    await node.clock.pass(10)
+    assert.deepEqual(statuses, [...Array(6).fill(400), 200])
+  })
+})
+
 describe('large responses', () => {
   it('are made a few megabytes per turn if many calls read a name', async () => {
     const node = await holding(20, 'x'.repeat(LIMITS.dataBytesMax))
     const { first, all } = await responsesTo(node, 100, (service) =>
-      service.call('getName', { name: 'busy' }, CALLER),
+      service.call('getName', () => ({ name: 'busy' }), CALLER),
     )
     const bytes = Buffer.concat(first).length
     assert.ok(bytes < 5 * 1024 * 1024, `${bytes} bytes in one turn`)
@@ -59,7 +84,7 @@ describe('large responses', () => {
       node.attachments.onEvents([{ kind: 'noticed', session: 1, notice }])
     }
     const { first, all } = await responsesTo(node, 250, (service) =>
-      service.call('keepAlive', { session: { id: 1, key: KEY } }, CALLER),
+      service.call('keepAlive', () => ({ session: { id: 1, key: KEY } }), CALLER),
     )
     assert.ok(all[0]!.length > 64 * note.length)
     assert.ok(first.length < 200, `${first.length} in one turn`)

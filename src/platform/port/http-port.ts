@@ -22,6 +22,11 @@ export interface HttpPortOptions {
 
 /** When there are more, the oldest one that is not served is closed. */
 const CONNECTIONS_MAX = 256
+/** The others are left for health checks and metrics. */
+export const SERVED_MAX = 224
+export const SERVED_PER_ADDRESS_MAX = 192
+/** Of responses that clients have not accepted. Beyond this, the connection with the most of them is closed. */
+export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
 /** Without anything received or sent. */
 const SILENT_MS_MAX = 10_000
 const HEADERS_BYTES_MAX = 8 * 1024
@@ -36,6 +41,8 @@ export class HttpPort {
   readonly #open = new Set<Socket>()
   /** Connections whose client waits for a response. */
   readonly #served = new Set<Socket>()
+  /** Bytes of responses that wait for each client. */
+  readonly #unsent = new Map<Socket, number>()
   /** The last response of each connection. */
   readonly #last = new WeakMap<HttpInput, ServerResponse>()
   #listening: readonly TcpServer[] = []
@@ -73,21 +80,30 @@ export class HttpPort {
 
   /**
    * The client has sent its request, and may wait long for the response. Until then its connection is not closed to make
-   * room, nor because it is silent.
+   * room, nor because it is silent. Returns false if too many wait already, or the client has left.
    */
-  serve({ socket: input }: IncomingMessage, response: ServerResponse): void {
-    // The client has left.
-    if (input === null || input.destroyed) return
-    const { socket } = input as unknown as HttpInput
+  serve(request: IncomingMessage, response: ServerResponse): boolean {
+    const socket = socketOf(request)
+    if (socket === undefined || this.#served.size >= SERVED_MAX) return false
+    const fromAddress = [...this.#served].filter(
+      ({ remoteAddress }) => remoteAddress === socket.remoteAddress,
+    )
+    if (fromAddress.length >= SERVED_PER_ADDRESS_MAX) return false
     socket.setTimeout(0)
     this.#served.add(socket)
     response.once('close', () => this.#served.delete(socket))
+    return true
   }
 
   /** The response is ready, and the client has to accept it. */
-  respond({ socket }: IncomingMessage, response: ServerResponse, body: string | Uint8Array): void {
-    socket?.setTimeout(SILENT_MS_MAX)
-    response.end(body)
+  respond(request: IncomingMessage, response: ServerResponse, body: string | Uint8Array): void {
+    const socket = socketOf(request)
+    if (socket === undefined) return
+    socket.setTimeout(SILENT_MS_MAX)
+    const bytes = Buffer.byteLength(body)
+    this.#makeRoom(bytes)
+    this.#countUnsent(socket, bytes)
+    response.end(body, () => this.#countUnsent(socket, -bytes))
   }
 
   close(): void {
@@ -95,16 +111,34 @@ export class HttpPort {
     for (const socket of this.#open) socket.destroy()
   }
 
+  /** A response that exceeds the limit by itself is sent as well. */
+  #makeRoom(bytes: number): void {
+    const descending = [...this.#unsent].sort(([, a], [, b]) => b - a)
+    let total = descending.reduce((sum, [, unsent]) => sum + unsent, bytes)
+    for (const [socket, unsent] of descending) {
+      if (total <= UNSENT_BYTES_MAX) return
+      total -= unsent
+      this.#destroy(socket)
+    }
+  }
+
+  #countUnsent(socket: Socket, more: number): void {
+    const bytes = (this.#unsent.get(socket) ?? 0) + more
+    if (bytes > 0 && !socket.destroyed) this.#unsent.set(socket, bytes)
+    else this.#unsent.delete(socket)
+  }
+
+  #destroy(socket: Socket): void {
+    for (const sockets of [this.#open, this.#served, this.#unsent]) sockets.delete(socket)
+    socket.destroy()
+  }
+
   #accept(socket: Socket): void {
     // An error is followed by 'close'.
     socket.on('error', () => undefined)
-    socket.once('close', () => this.#open.delete(socket))
-    if (this.#open.size >= CONNECTIONS_MAX) {
-      const oldest = [...this.#open].find((open) => !this.#served.has(open))
-      if (oldest === undefined) return void socket.destroy()
-      this.#open.delete(oldest)
-      oldest.destroy()
-    }
+    socket.once('close', () => this.#destroy(socket))
+    if (this.#open.size >= CONNECTIONS_MAX)
+      this.#destroy([...this.#open].find((open) => !this.#served.has(open))!)
     this.#open.add(socket)
     if (this.#handshakes === undefined) return this.#begin(socket, socket)
     socket.setTimeout(SILENT_MS_MAX, () => socket.destroy())
@@ -124,6 +158,12 @@ export class HttpPort {
     this.#last.set(input, response)
     this.#options.onRequest(request, response)
   }
+}
+
+/** Undefined if the client has left. */
+function socketOf({ socket: input }: IncomingMessage): Socket | undefined {
+  const socket = (input as unknown as HttpInput | null)?.socket
+  return socket?.destroyed ? undefined : socket
 }
 
 /** The sender of the request, as its certificate says; undefined without a valid one. */

@@ -1,0 +1,114 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { buffer } from 'node:stream/consumers'
+import { describe, it, type TestContext } from 'node:test'
+import { pino } from 'pino'
+import { adminCall, rawSocket } from '../../scripts/attack/raw-http1.js'
+import { httpClient } from '../../src/admin/requests.js'
+import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
+import { connect } from '../../src/client/index.js'
+import { systemClock } from '../../src/platform/clock.js'
+import {
+  HttpPort,
+  SERVED_MAX,
+  SERVED_PER_ADDRESS_MAX,
+  UNSENT_BYTES_MAX,
+} from '../../src/platform/port/http-port.js'
+import { OneNode, until } from '../api/one-node.js'
+import { ask } from './operator.js'
+
+async function send(t: TestContext, address: string, request: Buffer, from?: string): Promise<Socket> {
+  const socket = await rawSocket(address, from)
+  t.after(() => socket.destroy())
+  socket.write(request)
+  return socket
+}
+
+/** A port without a node. The test responds to its requests. */
+async function startPort(t: TestContext) {
+  const [address = ''] = await freeAddresses(1)
+  const received: [IncomingMessage, ServerResponse][] = []
+  const port = new HttpPort({
+    credentials: undefined,
+    clock: systemClock,
+    logger: pino({ level: 'silent' }),
+    listensFor: 'operators',
+    onRequest: (request, response) => received.push([request, response]),
+  })
+  await port.listen(address)
+  t.after(() => port.close())
+  const get = async (connection = 'close') => {
+    const head = `GET / HTTP/1.1\r\nhost: localhost\r\nconnection: ${connection}\r\n\r\n`
+    const socket = await send(t, address, Buffer.from(head))
+    await until(() => received.length > 0)
+    const [request, response] = received.pop()!
+    return { socket, request, response }
+  }
+  return { port, get }
+}
+
+describe('the port for operators', { timeout: 120_000 }, () => {
+  it('has room for other addresses, health checks and metrics while calls wait', async (t) => {
+    const node = await OneNode.start()
+    const keeper = await connect(node.address, { ttlMs: 60_000 })
+    t.after(() => keeper.close().then(() => node.stop()))
+    await keeper.lock('held')
+    const { session } = await node.call('openSession', { ttlMs: 60_000, label: '', key: 0 })
+    let slot = 0
+    const wait = (from: string) =>
+      send(
+        t,
+        node.adminAddress,
+        adminCall('Acquire', { session, slot: slot++, seq: 1, names: ['held'] }),
+        from,
+      )
+    for (const [from, count] of [
+      ['127.0.0.1', SERVED_PER_ADDRESS_MAX],
+      ['127.0.0.2', SERVED_MAX - SERVED_PER_ADDRESS_MAX],
+    ] as const) {
+      const before = (await keeper.get('held')).waiterCount
+      for (let k = 0; k < count; k++) await wait(from)
+      await until(async () => (await keeper.get('held')).waiterCount === before + count)
+      assert.match(String(await once(await wait(from), 'data')), /^HTTP\/1.1 503 .*too many calls/s)
+    }
+    for (const path of ['/livez', '/readyz', '/metrics'])
+      assert.equal((await ask(node.adminAddress, path)).status, 200)
+  })
+
+  it('closes connections when too much is unread, and serves the others', async (t) => {
+    const { port, get } = await startPort(t)
+    const large = Buffer.alloc(UNSENT_BYTES_MAX / 2 - 1)
+    const sockets: Socket[] = []
+    for (const body of [large, large, large, large, large, 'x']) {
+      const { socket, request, response } = await get()
+      port.respond(request, response, body)
+      sockets.push(socket)
+    }
+    const received = await Promise.all(sockets.map((socket) => buffer(socket).catch(() => '')))
+    assert.equal(received.filter(({ length }) => length > large.length).length, 2)
+    assert.match(String(received.at(-1)), /\r\n\r\nx$/)
+  })
+
+  it('does not count responses that were read', async (t) => {
+    const { port, get } = await startPort(t)
+    const [slow, large] = [await get(), Buffer.alloc(UNSENT_BYTES_MAX / 2)]
+    port.respond(slow.request, slow.response, large)
+    for (let k = 0; k < 3; k++) {
+      const { socket, request, response } = await get('keep-alive')
+      port.respond(request, response, large)
+      socket.resume()
+      await once(response, 'close')
+    }
+    assert.ok((await buffer(slow.socket)).length > large.length)
+  })
+
+  it('ends a call whose client has left before the call began to wait', async (t) => {
+    const { socket, request, response } = await (await startPort(t)).get()
+    const client = httpClient(request, response)
+    socket.destroy()
+    await once(response, 'close')
+    await new Promise<void>((resolve) => client.onGone(resolve))
+  })
+})
