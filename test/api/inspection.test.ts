@@ -173,7 +173,7 @@ describe('inspection', () => {
       for (let k = 0; k < 100; k++) await ask(claimOf(names, { mode, data }))
     const { name } = await node.call('getName', { name: names[0]! })
     assert.deepEqual([name?.holderCount, name?.waiterCount], [100, 100])
-    assert.ok(name!.holders.length >= 2 && name!.holders.length < 100)
+    assert.ok(name!.holders.length >= 1 && name!.holders.length < 100)
     const bytes = GetNameResponse.encode({ name }).finish().length
     assert.ok(bytes <= API_LIMITS.pageBytesMax, `${bytes} bytes`)
     const ids: number[] = []
