@@ -78,9 +78,24 @@ export function drawScenario(random: Random, company: Random): Scenario {
     observers: company.integer(0, 2),
     floodWorkers: company.pick([0, 0, 0, 30]),
   }
-  const proposalLimits = company.pick([SMALL_LIMITS, PROPOSAL_LIMITS])
+  const drawnLimits = company.pick([SMALL_LIMITS, PROPOSAL_LIMITS])
+  const proposalLimits = isReplicationSlow(scenario) ? SMALL_LIMITS : drawnLimits
   const heapBytes = company.pick([SMALL_HEAP_BYTES, Number.POSITIVE_INFINITY])
   return { ...scenario, tuning: { ...scenario.tuning, proposalLimits, heapBytes } }
+}
+
+/**
+ * On a server, all proposals in progress fit into what may be in flight to a follower. If they need a slow sync for each entry
+ * instead, an expiry waits behind them for longer than P7 allows.
+ */
+function isReplicationSlow({
+  tuning,
+  syncMs,
+}: {
+  tuning: Pick<NodeTuning, 'raft'>
+  syncMs: SyncMs
+}): boolean {
+  return tuning.raft.inflightBytesMax < PROPOSAL_LIMITS.windowBytes && syncMs.max >= 20
 }
 
 /** Usual timing, or unusual; limits so small that they are reached, or the real ones. */
