@@ -135,7 +135,7 @@ export class Audit {
     const kind = method === 'acquire' && (request as AcquireRequest).steal ? 'force' : RECORDED[method]
     const isRecorded = kind === 'with all' ? this.#recordsAll : kind !== 'if refused'
     if (!isRecorded && !NO_PERMISSION.has(result)) return
-    const mayHaveEffect = result === 'OK' || (UNCERTAIN.has(result) && this.#isAllowed(call, kind))
+    const mayHaveEffect = result === 'OK' || (UNCERTAIN.has(result) && this.#mayBePerformed(call, kind))
     if (!mayHaveEffect && !this.#attempts.admit(client.name)) return
     const details = { names, ...fieldsOf(request, REQUEST_FIELDS) }
     const isPolicy = mayHaveEffect && method === 'setAccessPolicy'
@@ -154,8 +154,12 @@ export class Audit {
     })
   }
 
-  /** Otherwise the state machine refuses it, although the client may not wait for the reply. */
-  #isAllowed({ client, names }: AuditedCall, kind: (typeof RECORDED)[AuditedMethod]): boolean {
+  /** Otherwise it is refused in any case, although the client may not wait for the reply. */
+  #mayBePerformed(
+    { client, method, request, names }: AuditedCall,
+    kind: (typeof RECORDED)[AuditedMethod],
+  ): boolean {
+    if (method === 'setAccessPolicy' && (request as SetAccessPolicyRequest).policy === undefined) return false
     if (kind === 'with all' || kind === 'if refused') return true
     const { rules } = this.#context.replica.machine.access
     return rules.check(client, kind, names.length === 0 ? [''] : names) === undefined

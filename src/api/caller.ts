@@ -11,7 +11,7 @@ export interface ConnectedClient {
   readonly audit?: BeginAudit | undefined
   /** Until the caller's own deadline; infinite if there is none. */
   readonly remainingMs: number
-  /** `action` is called once if the caller has left, or leaves before the call has ended. Never from within this. */
+  /** `action` is called once if the caller has left, or leaves before the call has ended. It is never called synchronously. */
   onGone(action: () => void): void
 }
 

@@ -21,7 +21,7 @@ const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFile
 const { method: METHODS } = registry.getService('lockkeeper.v1.Lockkeeper')!
 const REFUSAL = registry.getMessage('lockkeeper.v1.Refusal')!
 
-/** A field takes ten times as long as in protobuf. Only an access policy can have more, and is then sent as protobuf. */
+/** A field takes ten times as long as in protobuf. Only an access policy can have more, and must then be sent as protobuf. */
 const JSON_FIELDS_MAX = 8_192
 
 /** The unary calls, by the names that they have in the contract: `Acquire`. */

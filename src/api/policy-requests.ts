@@ -1,8 +1,8 @@
 import type { ConnectedClient } from './caller.js'
+import type { FrontEnd } from './front-end.js'
 import type { Undecoded } from './malformed.js'
 import { Permission } from './permissions.js'
 import { RefusalError } from './refusal.js'
-import type { ServiceContext } from './service-context.js'
 import type { StateReads } from './state-reads.js'
 
 const IN_PROGRESS_MAX = 2
@@ -10,45 +10,50 @@ const IN_PROGRESS_MAX = 2
 const NO_POLICY = { ifRevision: 0, policy: undefined }
 
 /**
- * Admits calls of `SetAccessPolicy`. Decoded, such a request may take fifty times its size, and some 10 ms. So it is decoded only if
- * its client has the permission, and only a few are at a time. Until then the port counts its bytes.
+ * Admits calls of `SetAccessPolicy`. To decode such a request may take 10 ms, and fifty times its size in memory. So it is decoded
+ * only if the quota and the permission of its client allow the call, and at most two are in progress. Until then the port counts its bytes.
  */
 export class PolicyRequests {
-  readonly #context: ServiceContext
+  readonly #frontEnd: FrontEnd
   readonly #reads: StateReads
   #inProgress = 0
 
-  constructor(context: ServiceContext, reads: StateReads) {
-    this.#context = context
+  constructor(frontEnd: FrontEnd, reads: StateReads) {
+    this.#frontEnd = frontEnd
     this.#reads = reads
   }
 
-  /** Calls `perform` when this node's state is at least as new as the request. Rejects as that does, or with a `RefusalError`. */
+  /**
+   * Calls `perform` when this node's state is at least as new as the request, and settles with its result. If the request is not
+   * admitted, this is recorded in the audit log, and the promise rejects with a `RefusalError`.
+   */
   async admit<Request>(
     client: ConnectedClient,
     decode: Undecoded<Request>,
     perform: (request: Request) => Promise<unknown>,
   ): Promise<unknown> {
-    await this.#confirmPermission(client)
+    const refuse = (error: unknown): never => {
+      client.audit?.('setAccessPolicy', NO_POLICY)(error instanceof RefusalError ? error.code : 'INTERNAL')
+      throw error
+    }
+    await this.#confirmAllowed(client).catch(refuse)
     if (this.#inProgress >= IN_PROGRESS_MAX)
-      throw new RefusalError('BUSY', 'other calls are setting the access policy; try again later')
+      refuse(new RefusalError('BUSY', 'other calls are setting the access policy; try again later'))
     this.#inProgress++
     try {
-      return await perform(await this.#context.readQueue.run(client.connection, decode))
+      return await perform(
+        await this.#frontEnd.context.readQueue.run(client.connection, decode).catch(refuse),
+      )
     } finally {
       this.#inProgress--
     }
   }
 
-  async #confirmPermission(client: ConnectedClient): Promise<void> {
-    const permission = Permission.for('setAccessPolicy', NO_POLICY, client.principal, this.#context.replica)
-    try {
-      await this.#reads.confirm({ ...client, permission })
-    } catch (error) {
-      const code = error instanceof RefusalError ? error.code : undefined
-      if (code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED')
-        client.audit?.('setAccessPolicy', {})(code)
-      throw error
-    }
+  async #confirmAllowed(client: ConnectedClient): Promise<void> {
+    const { rates, context } = this.#frontEnd
+    const tooMany = rates.refusalOf('setAccessPolicy', client.principal)
+    if (tooMany !== undefined) throw tooMany
+    const permission = Permission.for('setAccessPolicy', NO_POLICY, client.principal, context.replica)
+    await this.#reads.confirm({ ...client, permission })
   }
 }

@@ -44,7 +44,7 @@ export class Service {
   ) {
     this.#frontEnd = frontEnd
     const reads = new StateReads(frontEnd)
-    this.#policyRequests = new PolicyRequests(frontEnd.context, reads)
+    this.#policyRequests = new PolicyRequests(frontEnd, reads)
     // The public fields of each are the handlers of the calls with their names.
     this.#unary = {
       ...new Calls(frontEnd, reads, randomKey).handlers,
@@ -98,7 +98,9 @@ export class Service {
 
   #callerOf<M extends AnyMethod>(method: M, request: RequestTo<M>, client: ConnectedClient): Caller {
     const { principal } = client
-    const tooMany = this.#frontEnd.rates.refusalOf(method, principal)
+    // `PolicyRequests` has counted those.
+    const tooMany =
+      method === 'setAccessPolicy' ? undefined : this.#frontEnd.rates.refusalOf(method, principal)
     if (tooMany !== undefined) throw tooMany
     const { replica } = this.#frontEnd.context
     return { ...client, permission: Permission.for(method, request, principal, replica) }

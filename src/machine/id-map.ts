@@ -71,7 +71,7 @@ export class IdMap<V extends object> {
     return chunk
   }
 
-  /** The chunk at this index, and the next. */
+  /** Merges the chunk at this index with the next, if both are filled and half a chunk is enough for their values. */
   #mergeIfSparse(at: number): void {
     const chunks = this.#chunks
     if (at < 0 || at + 2 >= chunks.length || chunks[at]!.size + chunks[at + 1]!.size > CHUNK_MAX / 2) return

@@ -7,7 +7,7 @@ interface TurnClock {
   soon(action: () => void): void
 }
 
-/** Does a small part of some work, well below a millisecond. Returns whether more is left. */
+/** Does a small part of some work: well below a millisecond, unless it can't be divided. Returns whether more is left. */
 export type WorkStep = () => boolean
 
 /** The work of one owner, oldest first. */

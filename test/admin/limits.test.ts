@@ -50,7 +50,7 @@ async function startPort(t: TestContext) {
 }
 
 describe('the port for operators', { timeout: 120_000 }, () => {
-  it('has room for other addresses, health checks and metrics while calls wait', async (t) => {
+  it('has room for other addresses, renewals, health checks and metrics while calls wait', async (t) => {
     const node = await OneNode.start()
     const keeper = await connect(node.address, { ttlMs: 60_000 })
     t.after(() => keeper.close().then(() => node.stop()))
@@ -73,6 +73,8 @@ describe('the port for operators', { timeout: 120_000 }, () => {
       await until(async () => (await keeper.get('held')).waiterCount === before + count)
       assert.match(String(await once(await wait(from), 'data')), /^HTTP\/1.1 503 .*too many calls/s)
     }
+    const renewal = await send(t, node.adminAddress, adminCall('KeepAlive', { session }))
+    assert.match(String(await once(renewal, 'data')), /^HTTP\/1.1 200 /)
     for (const path of ['/livez', '/readyz', '/metrics'])
       assert.equal((await ask(node.adminAddress, path)).status, 200)
   })

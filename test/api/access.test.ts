@@ -231,6 +231,15 @@ describe('a request that sets the access policy', () => {
     assert.deepEqual(await node.policiesAtOnce(1), { codes: ['PERMISSION_DENIED'], decoded: 0 })
   })
 
+  it('counts once for the quota, also if its client lacks the permission', async () => {
+    const node = await GuardedNode.start()
+    node.quota = { ...DEFAULT_USER_QUOTA, requestsPerSecond: 1 }
+    await node.setRules()
+    assert.deepEqual(await node.policiesAtOnce(2), { codes: ['PERMISSION_DENIED', 'BUSY'], decoded: 0 })
+    await node.setRules(allow('admin'))
+    assert.deepEqual(await node.policiesAtOnce(2), { codes: ['INVALID', 'BUSY'], decoded: 1 })
+  })
+
   it('is refused with BUSY, and not decoded, while two others are in progress', async () => {
     const node = await GuardedNode.start(allow('admin'))
     const expected = { codes: ['INVALID', 'INVALID', 'BUSY', 'BUSY'], decoded: 2 }

@@ -64,6 +64,29 @@ describe('the audit log is not flooded', () => {
     assert.equal(ofCalls().length, 32)
   })
 
+  it('by policies that were not admitted: only the attempt is recorded', async () => {
+    const service = new Service(node.frontEnd, () => 1, NO_PORTS)
+    for (const principal of [ANN, ROOT]) {
+      // Root leaves before the read is confirmed.
+      const onGone = principal === ROOT ? queueMicrotask : () => undefined
+      const client = {
+        connection: 1,
+        principal,
+        remainingMs: 1_000,
+        onGone,
+        audit: audit.of(principal, 'host:1'),
+      }
+      service.call('setAccessPolicy', () => assert.fail('it was decoded'), client).catch(() => undefined)
+      await new Promise(setImmediate)
+      await node.clock.pass(100)
+    }
+    const recorded = ofCalls().map((line) => [line.client, line.result, 'changes' in line])
+    assert.deepEqual(recorded, [
+      ['ann', 'PERMISSION_DENIED', false],
+      ['root', 'CANCELLED', false],
+    ])
+  })
+
   it('by the texts of refused requests', () => {
     const names = Array.from({ length: 64 }, (_, k) => `${k}`.repeat(500))
     audit.of(ANN, 'host:1')('acquire', { names })('PERMISSION_DENIED')

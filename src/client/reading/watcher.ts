@@ -44,7 +44,7 @@ export class Watcher {
 
   /**
    * Ends only with an error: a refusal that is final; a `ConnectError` when no node could be used for too long, after which the caller can
-   * continue from the last revision; the reason of a signal.
+   * continue from the last revision; the reason of the signal, or of `closed`.
    */
   async *watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined> {
     assertKnown(options, { afterRevision: true, signal: true })

@@ -22,7 +22,7 @@ export interface HttpPortOptions {
 
 /** When there are more, the oldest one that is not served is closed. */
 const CONNECTIONS_MAX = 256
-/** The others are left for health checks and metrics. */
+/** Connections whose client may wait for long. The others are left for health checks, metrics and short calls. */
 export const SERVED_MAX = 224
 export const SERVED_PER_ADDRESS_MAX = 192
 /** Of responses that clients have not accepted. Beyond this, the connection with the most of them is closed. */
@@ -111,7 +111,7 @@ export class HttpPort {
     for (const socket of this.#open) socket.destroy()
   }
 
-  /** A response that exceeds the limit by itself is sent as well. */
+  /** Closes connections until this many more bytes fit, or nothing else is unsent. */
   #makeRoom(bytes: number): void {
     const descending = [...this.#unsent].sort(([, a], [, b]) => b - a)
     let total = descending.reduce((sum, [, unsent]) => sum + unsent, bytes)
