@@ -3,7 +3,7 @@ import type { Policy } from '../machine/commands/command.js'
 import type { PolicyVerb } from '../machine/commands/policy.js'
 import type { NameChange } from '../machine/name-change.js'
 import {
-  type AcquireRequest,
+  type AccessPolicy,
   LockkeeperService,
   type SetAccessPolicyRequest,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
@@ -89,14 +89,14 @@ const REFUSED_DETAILS_MAX = 1_000
 /** Why a lock is no longer held although its holder has not released it. */
 const LOSSES: ReadonlySet<NameChange['reason']> = new Set(['expired', 'closed', 'forced'])
 
+/** Without the request, which may be large: it is kept for as long as its claim waits. */
 interface AuditedCall {
   readonly client: ClientIdentity
   readonly address: string
   readonly method: AuditedMethod
-  readonly request: object
-  readonly names: readonly string[]
-  /** When the call began. */
-  readonly policy: Policy
+  readonly details: { readonly names: readonly string[]; readonly steal?: boolean }
+  /** Of a call that sets it: the policy when the call began, and the one in the request. */
+  readonly policy: { readonly before: Policy; readonly after: AccessPolicy } | undefined
 }
 
 /** Records in the audit log what the clients of this node do. */
@@ -124,30 +124,28 @@ export class Audit {
   /** `address`: of the client, with its port. */
   of(client: ClientIdentity, address: string): BeginAudit {
     return (method, request) => {
-      const { policy } = this.#context.replica.machine.access
-      const call = { client, address, method, request, names: this.#namesIn(request), policy }
+      const { policy: before } = this.#context.replica.machine.access
+      const { policy: after } = request as Partial<SetAccessPolicyRequest>
+      const details = { names: this.#namesIn(request), ...fieldsOf(request, REQUEST_FIELDS) }
+      const call = { client, address, method, details, policy: after && { before, after } }
       return (result, response) => this.#end(call, result, response)
     }
   }
 
   #end(call: AuditedCall, result: AuditedResult, response: unknown): void {
-    const { client, address, method, request, names, policy } = call
-    const kind = method === 'acquire' && (request as AcquireRequest).steal ? 'force' : RECORDED[method]
+    const { client, address, method, details, policy } = call
+    const kind = details.steal ? 'force' : RECORDED[method]
     const isRecorded = kind === 'with all' ? this.#recordsAll : kind !== 'if refused'
     if (!isRecorded && !NO_PERMISSION.has(result)) return
     const mayHaveEffect = result === 'OK' || (UNCERTAIN.has(result) && this.#mayBePerformed(call, kind))
     if (!mayHaveEffect && !this.#attempts.admit(client.name)) return
-    const details = { names, ...fieldsOf(request, REQUEST_FIELDS) }
-    const isPolicy = mayHaveEffect && method === 'setAccessPolicy'
     this.#log.record({
       client: client.name,
       roles: client.roles,
       address,
       call: method,
       ...(mayHaveEffect ? details : shortened(details)),
-      ...(isPolicy && {
-        changes: policyChanges(policy, toPolicy((request as SetAccessPolicyRequest).policy)),
-      }),
+      ...(mayHaveEffect && policy && { changes: policyChanges(policy.before, toPolicy(policy.after)) }),
       result,
       ...fieldsOf(decoded(method, response), RESPONSE_FIELDS),
       applied: this.#context.replica.appliedIndex,
@@ -156,10 +154,10 @@ export class Audit {
 
   /** Otherwise it is refused in any case, although the client may not wait for the reply. */
   #mayBePerformed(
-    { client, method, request, names }: AuditedCall,
+    { client, method, details: { names }, policy }: AuditedCall,
     kind: (typeof RECORDED)[AuditedMethod],
   ): boolean {
-    if (method === 'setAccessPolicy' && (request as SetAccessPolicyRequest).policy === undefined) return false
+    if (method === 'setAccessPolicy' && policy === undefined) return false
     if (kind === 'with all' || kind === 'if refused') return true
     const { rules } = this.#context.replica.machine.access
     return rules.check(client, kind, names.length === 0 ? [''] : names) === undefined
@@ -191,5 +189,10 @@ function shortened(details: object): object {
 }
 
 function fieldsOf(message: object, names: readonly string[]): object {
-  return Object.fromEntries(Object.entries(message).filter(([name, value]) => names.includes(name) && value))
+  const fields: Record<string, unknown> = {}
+  for (const name of names) {
+    const value: unknown = Reflect.get(message, name)
+    if (value) fields[name] = value
+  }
+  return fields
 }

@@ -6,6 +6,7 @@ import { Service } from '../../src/api/service.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
+import { heapBytes } from '../heap-bytes.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 import { operation } from './plain.js'
 import { helloOf, newKey } from './raw-stream.js'
@@ -85,6 +86,16 @@ describe('the audit log is not flooded', () => {
       ['ann', 'PERMISSION_DENIED', false],
       ['root', 'CANCELLED', false],
     ])
+  })
+
+  it('and keeps no large request while its claim waits', () => {
+    const before = heapBytes()
+    const ends = Array.from({ length: 500 }, (_, k) => {
+      const fingerprint = Buffer.alloc(60_000, `${k}`).toString()
+      return audit.of(ANN, 'host:1')('acquire', { names: ['a'], fingerprint })
+    })
+    const bytesEach = (heapBytes() - before) / ends.length
+    assert.ok(bytesEach < 6_000, `${bytesEach} bytes each`)
   })
 
   it('by the texts of refused requests', () => {
