@@ -333,6 +333,8 @@ export class AttachedStream implements PendingRequestOwner {
   }
 
   #notice(notice: Notice): void {
+    if (this.#isClosing) return
+    if (!this.#outgoing.hasRoomForNotice) return this.#cutOff('while more notices came')
     this.#outgoing.notice(toClaimNotice(notice))
     this.#sendSoon()
   }
@@ -380,13 +382,13 @@ export class AttachedStream implements PendingRequestOwner {
     const readFrames = this.#readFrames
     this.#unreadTimer ??= clock.after(UNREAD_MS, () => {
       this.#unreadTimer = undefined
-      if (this.#readFrames === readFrames) this.#cutOff()
+      if (this.#readFrames === readFrames) this.#cutOff(`for ${UNREAD_MS} ms`)
       else if (this.#outgoingBuffer.isFull || this.#ending !== undefined) this.#watchReader()
     })
   }
 
-  #cutOff(): void {
-    const unread = `the client left ${this.#outgoingBuffer.bytes} bytes unread for ${UNREAD_MS} ms`
+  #cutOff(when: string): void {
+    const unread = `the client left ${this.#outgoingBuffer.bytes} bytes unread ${when}`
     this.#stopReceiving()
     this.#endStream(new RefusalError('BUSY', `${unread}; read faster, or request less at once`))
   }

@@ -35,6 +35,11 @@ export class StreamBuffer {
     return this.#bytes >= (isPressed ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
   }
 
+  /** This stream is full, and the node has buffered twice its limit: something has come that could not be stopped. */
+  get isOverflowing(): boolean {
+    return this.isFull && this.#node.bytes >= 2 * API_LIMITS.nodeBufferBytesMax
+  }
+
   get isNodeFull(): boolean {
     return this.#node.bytes >= API_LIMITS.nodeBufferBytesMax
   }

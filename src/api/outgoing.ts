@@ -14,6 +14,8 @@ import type { StreamBuffer } from './buffered-bytes.js'
 const FRAME_BYTES = 128 * 1024
 /** What a reply or a notice takes in memory, in addition to its texts. */
 const REST_BYTES = 128
+/** Half of the claims that a session may have. A greater Map would take too long to grow. */
+const NOTICES_MAX = 65_536
 const EMPTY: AttachResponse = {
   welcome: undefined,
   replies: [],
@@ -44,6 +46,11 @@ export class Outgoing {
     const { first } = this.#replies
     const isIdle = this.#welcome === undefined && this.#topology === undefined
     return first === undefined && isIdle && this.#notices.size === 0
+  }
+
+  /** Unlike replies, notices are caused by others, and still come when the requests of the client are no longer read. */
+  get hasRoomForNotice(): boolean {
+    return this.#notices.size < NOTICES_MAX && !this.#buffer.isOverflowing
   }
 
   /** Sent before everything else. */

@@ -204,6 +204,25 @@ describe('a stream whose client reads nothing', () => {
     assert.match(state.ending?.message ?? '', /bytes unread for 10000 ms; read faster/)
   })
 
+  for (const [what, streams, note] of [
+    ['many notices wait for it', 1, ''],
+    ['too many bytes of notices wait on the node', 4, 'n'.repeat(LIMITS.labelBytesMax)],
+  ] as const)
+    it(`is ended at once when ${what}`, async () => {
+      const node = await HandDrivenNode.leading()
+      const states: { ending?: RefusalError | undefined }[] = []
+      for (let k = 0; k < streams; k++) states.push((await streamByHand(node)).state)
+      const notices = streams === 1 ? 70_000 : 50_000
+      for (let token = 1; token <= notices; token++) {
+        const notice = { kind: 'lost', token, note } as const
+        node.attachments.onEvents(states.map((_, k) => ({ kind: 'noticed', session: k + 1, notice })))
+      }
+      const ended = states.filter(({ ending }) =>
+        /unread while more notices came/.test(ending?.message ?? ''),
+      )
+      assert.equal(ended.length, 1)
+    })
+
   it('takes a renewal before earlier requests that wait', async () => {
     const node = await HandDrivenNode.leading()
     const { send, take, sent } = await streamByHand(node)
