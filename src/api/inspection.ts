@@ -71,7 +71,8 @@ export class Inspection {
       (machine) => machine.names({ prefix, after, limit: pageSizeOf(request), principal }),
       (views, hasMore) =>
         ListNamesResponse.encode({ names: views.map((view) => this.#nameState(view, caller)), hasMore }),
-      ({ holders, waiters, members }) => holders.length + waiters.length + members.length,
+      ({ holders, waiters, members }) =>
+        [holders, waiters, members].flat().reduce((sum, { names }) => sum + names.length, 0),
     )
   }
 
@@ -89,12 +90,17 @@ export class Inspection {
       const message = `claim ${after} is no longer one of the ${list} of '${name}'; start again at the first page`
       throw new RefusalError('NOT_HELD', message)
     }
-    return await this.#page(caller, pageIn, (views, hasMore) => {
-      const now = this.#frontEnd.context.replica.clusterNow()
-      const isShown = this.#namesShownTo(caller)
-      const claims = views.map((view) => claimState(view, now, isShown))
-      return ListClaimsResponse.encode({ claims, hasMore })
-    })
+    return await this.#page(
+      caller,
+      pageIn,
+      (views, hasMore) => {
+        const now = this.#frontEnd.context.replica.clusterNow()
+        const isShown = this.#namesShownTo(caller)
+        const claims = views.map((view) => claimState(view, now, isShown))
+        return ListClaimsResponse.encode({ claims, hasMore })
+      },
+      ({ names }) => names.length - 1,
+    )
   }
 
   readonly listSessions = (request: ListSessionsRequest, caller: Caller): Promise<Buffer> =>
@@ -147,11 +153,11 @@ export class Inspection {
     caller: Caller,
     pageIn: (machine: ReadonlyMachine) => ViewPage<View>,
     encode: (shown: readonly View[], more: boolean) => { finish(): Uint8Array },
-    claimsIn: (view: View) => number = () => 0,
+    namesIn: (view: View) => number = () => 0,
   ): Promise<Buffer> {
     const { replica } = this.#frontEnd.context
     return this.#reads.read(caller, () =>
-      encodedPage(pageIn(replica.machine), (shown, more) => encode(shown, more).finish(), claimsIn),
+      encodedPage(pageIn(replica.machine), (shown, more) => encode(shown, more).finish(), namesIn),
     )
   }
 

@@ -1,17 +1,18 @@
 import type { ViewPage } from '../machine/inspection/views.js'
 import { API_LIMITS } from './limits.js'
 
-/** Names and claims together: a page with this many takes some milliseconds. */
+/** Items and the names of their claims together: a page with this many takes some milliseconds. */
 const ITEMS_MAX = 1_000
 
 /**
  * The response with as much of the page as fits a message, and at least one item, encoded. Each item is encoded once, as a response that has
- * nothing else: one after the other they are the encoding of the response that has them all.
+ * nothing else: one after the other they are the encoding of the response that has them all. `namesIn`: how many more names an item has. Those that
+ * the caller may not see take no bytes, but their permission is checked.
  */
 export function encodedPage<View>(
   page: ViewPage<View>,
   encode: (views: readonly View[], more: boolean) => Uint8Array,
-  claimsIn: (view: View) => number,
+  namesIn: (view: View) => number,
 ): Buffer {
   const parts: Uint8Array[] = []
   let bytes = 0
@@ -22,7 +23,7 @@ export function encodedPage<View>(
     bytes += part.length
     if (parts.length > 0 && bytes > API_LIMITS.pageBytesMax) return joined(parts, encode([], true))
     parts.push(part)
-    shown += 1 + claimsIn(view)
+    shown += 1 + namesIn(view)
   }
   return joined(parts, encode([], page.more))
 }

@@ -20,6 +20,8 @@ const CLAIMS_BYTES_MAX = API_LIMITS.pageBytesMax / 4
 /** The overhead of a text, and the numbers of a claim with theirs. */
 const TEXT_BYTES = 4
 const REST_BYTES = 160
+/** A name counts at least this much, because each needs a check of the permission. */
+const NAME_BYTES_MIN = 128
 
 export function nameState(
   view: NameView,
@@ -179,11 +181,11 @@ export function bytesMaxOf({
   traceParent,
   permitNumbers,
 }: Texts): number {
-  const texts = [sessionLabel, label, data, owner, traceParent, ...names]
-  return texts.reduce(
-    (bytes, text) => bytes + TEXT_BYTES + Buffer.byteLength(text),
-    REST_BYTES + 4 * permitNumbers.length,
-  )
+  let bytes = REST_BYTES + 4 * permitNumbers.length
+  for (const text of [sessionLabel, label, data, owner, traceParent])
+    bytes += TEXT_BYTES + Buffer.byteLength(text)
+  for (const name of names) bytes += Math.max(NAME_BYTES_MIN, TEXT_BYTES + Buffer.byteLength(name))
+  return bytes
 }
 
 /** 0 if there is no deadline. */

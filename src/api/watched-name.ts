@@ -135,7 +135,8 @@ export class WatchedName {
         return encoded({ state: undefined, changes, revision: change.revision - 1 }, change.revision)
       const message = changeState(change, replica.machine, now, this.#isShown)
       changes.push(message)
-      bytes += bytesMaxOf(message.claim!)
+      // Also for the names that are left out.
+      bytes += bytesMaxOf({ ...message.claim!, names: change.claim.names })
     }
     return encoded({ state: undefined, changes, revision: replica.machine.revision }, undefined)
   }

@@ -1,16 +1,18 @@
 import type { Mode } from './commands/command.js'
 
-/** To take this many permits, or to look at this many names, takes as long as the work for one name. */
-const PER_NAME = 16
+/** To take this many permits takes as long as the work for one name. */
+const PERMITS_PER_NAME = 16
+/** The same for looking at names, and checking the permission for them. */
+const EXAMINED_PER_NAME = 4
 
 /** The work of removing or granting a claim. */
 export function workOf({ names, mode }: { readonly names: readonly string[]; readonly mode: Mode }): number {
-  return names.length + (mode.kind === 'permits' ? mode.permits / PER_NAME : 0)
+  return names.length + (mode.kind === 'permits' ? mode.permits / PERMITS_PER_NAME : 0)
 }
 
 /** The work of finding that a claim can't be granted yet. */
 export function examinationOf({ names }: { readonly names: readonly string[] }): number {
-  return names.length / PER_NAME
+  return names.length / EXAMINED_PER_NAME
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Command, Mode, Principal } from '../machine/commands/command.js'
+import { LIMITS } from '../machine/commands/limits.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 
 /** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
@@ -83,7 +84,10 @@ function namesOf(command: Command, { claims, sessions }: ReadonlyMachine): numbe
     case 'downgrade':
     case 'update':
     case 'forceRelease':
-      return sizeOf(claims.withToken(command.token))
+      // A client can guess the token of a grant that is still on its way.
+      return command.token < claims.nextToken
+        ? sizeOf(claims.withToken(command.token))
+        : LIMITS.namesPerClaimMax
     case 'cancel': {
       const reply = sessions.get(command.session)?.slots.get(command.slot)?.reply
       const isOfClaim = reply?.kind === 'queued' || reply?.kind === 'granted'

@@ -3,11 +3,13 @@ import { describe, it } from 'node:test'
 import { Inspection } from '../../src/api/inspection.js'
 import { API_LIMITS } from '../../src/api/limits.js'
 import { StateReads } from '../../src/api/state-reads.js'
+import { WatchedName } from '../../src/api/watched-name.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import {
   ClaimRole,
   ListClaimsResponse,
   ListNamesResponse,
+  WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
 import { acquire as claim, SHARED } from '../machine/commands.js'
@@ -52,6 +54,31 @@ describe('reads that arrive together', () => {
     assert.ok(first.length <= 1, 'in one turn')
     assert.deepEqual(answered.slice(0, 3), ['greedy', 'modest', 'greedy'])
     assert.equal(answered.length, 21)
+  })
+})
+
+describe('claims on many names, each of which needs a check of the permission,', () => {
+  it('are few in a page, in the state of a name, and in a response of a watch', async () => {
+    const { node, inspection } = await nodeInSlices()
+    node.submit(open(7, 60_000))
+    const names = Array.from({ length: LIMITS.namesPerClaimMax }, (_, k) => `${k}`)
+    for (let slot = 0; slot < 100; slot++)
+      node.submit(claim(1, { key: 7, slot, seq: 1, names, mode: SHARED }))
+    await node.clock.pass(500)
+    const caller = anonymousCaller(node.replica)
+    const reads = [
+      inspection.listClaims({ name: '0', role: ClaimRole.HOLDER, after: 0, pageSize: 1_000 }, caller),
+      inspection.listNames({ ...NAMES, pageSize: 1_000 }, caller),
+    ] as const
+    await node.clock.pass(10)
+    const watched = new WatchedName(node.frontEnd.context, '0', caller.principal)
+    const counts = [
+      ListClaimsResponse.decode(await reads[0]).claims,
+      ListNamesResponse.decode(await reads[1]).names.flatMap(({ holders }) => holders),
+      WatchResponse.decode(watched.state().bytes).state!.holders,
+      WatchResponse.decode(watched.changes(1, node.machine.revision).bytes).changes,
+    ].map(({ length }) => length)
+    assert.deepEqual(counts, [16, 7, 7, 32])
   })
 })
 

@@ -52,7 +52,7 @@ describe('the budget of an entry', () => {
   })
 
   it('is spent on waiters that can not be granted yet, according to their names', () => {
-    const machine = machineWithBudget(4)
+    const machine = machineWithBudget(16)
     machine.apply({
       at: 1,
       commands: [acquire(1, { names: namesOf('a', 10) }), acquire(3, { names: ['last'] })],

@@ -130,7 +130,7 @@ export class TwinNames {
         this.hold(claim)
         onGrant(claim)
         this.granted(claim, waitedMs)
-      } else this.budget -= claim.names.length / 16
+      } else this.budget -= claim.names.length / 4
     }
   }
 

@@ -3,10 +3,11 @@ import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import type { Command } from '../../src/machine/commands/command.js'
 import { COMMAND } from '../../src/machine/commands/definitions.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
 import { isUrgent, weightOf } from '../../src/proposals/lanes.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { anyOf } from '../machine/any-value.js'
-import { acquire, machineWith } from '../machine/commands.js'
+import { acquire, machineWith, release } from '../machine/commands.js'
 
 const anyCommand = anyOf(COMMAND) as fc.Arbitrary<Command>
 
@@ -22,6 +23,13 @@ describe('the weight of a command', () => {
   it('is as much for a claim on many names as for a claim on each of them', () => {
     const weight = (names: string[]): number => weightOf(acquire(1, { names }), machineWith(1))
     assert.equal(weight(['a', 'b', 'c']), 3 * weight(['a']))
+  })
+
+  it('is that of the widest claim for a token that this node does not know yet', () => {
+    const machine = machineWith(1)
+    machine.do(acquire(1))
+    const weight = (token: number): number => weightOf(release(1, token), machine)
+    assert.equal(weight(2), LIMITS.namesPerClaimMax * weight(1))
   })
 
   it('counts all of an access policy, which does not overtake other requests', () => {
