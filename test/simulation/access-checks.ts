@@ -1,7 +1,7 @@
-import type { EntryCommands, Principal } from '../../src/machine/commands/command.js'
+import type { EntryCommands, Policy, Principal } from '../../src/machine/commands/command.js'
 import type { PolicyVerb } from '../../src/machine/commands/policy.js'
 import type { EntryResult } from '../../src/machine/machine.js'
-import { isAllowed } from '../machine/twin-access.js'
+import { isAllowed, rolesOf } from '../machine/twin-access.js'
 import type { History } from './history.js'
 import type { LogModel } from './log-model.js'
 
@@ -41,7 +41,11 @@ export class AccessChecks {
       const facts = { principal, method, request, answer }
       if (answer instanceof Error) {
         const isDenied = 'code' in answer && answer.code === 'PERMISSION_DENIED'
-        if (isDenied && (verb === undefined || !decisions(verb, name).includes(false)))
+        const denies = (policy: Policy): boolean =>
+          verb === undefined
+            ? policy.isEnabled && rolesOf(policy, principal).length === 0
+            : !isAllowed(policy, principal, verb, name)
+        if (isDenied && !this.#log.policiesSince(sinceIndex).some(denies))
           this.#history.broken('P12 access: refused what is allowed', facts)
         return
       }
