@@ -18,7 +18,7 @@ import { API_LIMITS } from './limits.js'
 import { malformedRefusal } from './malformed.js'
 import { type FinalReply, toClaimNotice, toCommand, toResult } from './operations.js'
 import { Outgoing, sessionEndedFrame } from './outgoing.js'
-import { PendingRequest, type PendingRequestOwner } from './pending-request.js'
+import { PendingRequest, type RequestSource } from './pending-request.js'
 import { codeOf, internalRefusal, noLeader, RefusalError, toRefusal } from './refusal.js'
 import type { RequestRates } from './request-rates.js'
 import type { ServiceContext } from './service-context.js'
@@ -71,7 +71,7 @@ const CLUSTER_ID = /^[\w.-]{1,64}$/
  * The Attach stream of one client: a hello, then requests and their replies, each by its slot and seq, in any order. Requests are processed in
  * slices, and no faster than the replies are read: the others stay in the client's socket.
  */
-export class AttachedStream implements PendingRequestOwner {
+export class AttachedStream implements RequestSource {
   readonly #context: ServiceContext
   readonly #topology: () => Topology
   readonly #sessionStreams: SessionStreams

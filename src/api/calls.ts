@@ -162,7 +162,7 @@ export class Calls {
     if (problem !== undefined) throw refusalIn(problem)
     const { context } = this.#frontEnd
     return new Promise((resolve, reject) => {
-      const owner = {
+      const source = {
         isGone: false,
         onQueued: () => call.removeTimeout(),
         onReply: (_: PendingRequest, reply: FinalReply): void => {
@@ -175,9 +175,9 @@ export class Calls {
           })
         },
       }
-      const request = new PendingRequest(context.attachments, owner)
+      const request = new PendingRequest(context.attachments, source)
       const call = new TimedCall(this.#frontEnd, caller, LEADER_TIMEOUT_MS, noLeader, (refusal) => {
-        owner.isGone = true
+        source.isGone = true
         request.leave()
         reject(refusal)
       })

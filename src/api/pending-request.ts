@@ -5,47 +5,47 @@ import type { EndAudit } from './audit.js'
 import type { FinalReply, OperationName } from './operations.js'
 
 /** The stream or call that a request came from. */
-export interface PendingRequestOwner {
+export interface RequestSource {
   /** It has ended. The claim keeps its place: the same request, repeated at any node, finds it. */
   readonly isGone: boolean
   /** The request is in the log, and its claim waits in the queue. */
   onQueued(request: PendingRequest, claim: ClaimId): void
-  /** Called once, unless the owner is gone by then. */
+  /** Called once, unless the source is gone by then. */
   onReply(request: PendingRequest, reply: FinalReply): void
 }
 
 /** A command on its way to its reply: through the log, and through the queue if it has to wait. */
 export class PendingRequest implements ReplyListener {
   readonly #attachments: Attachments
-  readonly #owner: PendingRequestOwner
+  readonly #source: RequestSource
   #stopListening: (() => void) | undefined
   /** Set when it waits in a queue. */
   claim: ClaimId | undefined
 
   constructor(
     attachments: Attachments,
-    owner: PendingRequestOwner,
+    source: RequestSource,
     readonly slot = 0,
     readonly seq = 0,
     readonly operation?: OperationName,
     readonly endAudit?: EndAudit,
   ) {
     this.#attachments = attachments
-    this.#owner = owner
+    this.#source = source
   }
 
   get isGone(): boolean {
-    return this.#owner.isGone
+    return this.#source.isGone
   }
 
   onReply(reply: CommandReply): void {
     if (this.isGone) return
-    if (reply.kind !== 'queued') return this.#owner.onReply(this, reply)
+    if (reply.kind !== 'queued') return this.#source.onReply(this, reply)
     this.claim = reply.claim
     this.#stopListening = this.#attachments.onDecided(reply.claim, (outcome) => {
-      if (!this.isGone) this.#owner.onReply(this, outcome)
+      if (!this.isGone) this.#source.onReply(this, outcome)
     })
-    this.#owner.onQueued(this, reply.claim)
+    this.#source.onQueued(this, reply.claim)
   }
 
   /** Stops waiting for the claim, which stays in the queue. */

@@ -22,7 +22,7 @@ export interface ProposalsParts {
   readonly replica: Replica
   readonly transport: Transport
   readonly clock: Clock
-  /** Number of the first command, from 1. Later processes of this node must start with a greater one. */
+  /** Number of the first command, from 1. Random, so that a reply to an earlier process of this node is not taken for one to this process. */
   readonly firstNumber: number
   readonly limits: ProposalLimits
 }
@@ -132,13 +132,13 @@ export class Proposals {
    * elsewhere, and nobody waits for the replies.
    */
   proposeOnce(commands: readonly Command[]): void {
-    this.#parts.replica.propose(this.#ofLeader(commands))
+    this.#parts.replica.propose(this.#leaderOnlyBatch(commands))
   }
 
   /** Adds a command to the log of this node while it leads. If it stops leading, the command is forgotten and the reply never comes. */
   proposeAsLeader(command: Command, listener: ReplyListener): void {
     const bytes = weightOf(command, this.#parts.replica.machine)
-    this.#track(this.#queueFor(command), this.#ofLeader([command]), [listener], bytes)
+    this.#track(this.#queueFor(command), this.#leaderOnlyBatch([command]), [listener], bytes)
     this.#repeatLater()
   }
 
@@ -227,7 +227,8 @@ export class Proposals {
     return { origin: this.#parts.self, first, count: commands.length, commands: encodeCommands(commands) }
   }
 
-  #ofLeader(commands: readonly Command[]): ProposalBatch {
+  /** Marked by a negative number. It is never forwarded, and is dropped if this node stops leading. */
+  #leaderOnlyBatch(commands: readonly Command[]): ProposalBatch {
     const batch = this.#batchOf(commands)
     return { ...batch, first: -batch.first }
   }

@@ -22,7 +22,6 @@ import type { Clock } from '../platform/clock.js'
 import { WorkQueue } from '../platform/work-queue.js'
 import { Applier, type ApplyBudget } from './applier.js'
 import { Checkpointer } from './checkpointer.js'
-import { CommitNotices } from './commit-notices.js'
 import { ConfirmedReads } from './confirmed-reads.js'
 import { DiskQueue } from './disk-queue.js'
 import { DivergenceDetector } from './divergence.js'
@@ -34,6 +33,7 @@ import type { ProposalBatch } from './ports/proposal-batch.js'
 import type { Backup, Staging } from './ports/snapshot.js'
 import type { DigestItem, SnapshotItem, Transport } from './ports/transport.js'
 import { Proposer } from './proposer.js'
+import { RaftSender } from './raft-sender.js'
 import { MachineRestorer } from './record-codec.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 import { SnapshotSender } from './snapshot-sender.js'
@@ -69,7 +69,7 @@ export class Replica {
   readonly #checkpoints: Checkpointer
   readonly #sender: SnapshotSender
   readonly #receiver: SnapshotReceiver
-  readonly #commitNotices: CommitNotices
+  readonly #raftSender: RaftSender
   readonly #reads: ConfirmedReads
   readonly #divergence: DivergenceDetector
   readonly #applier: Applier
@@ -125,7 +125,7 @@ export class Replica {
       install: (staging) => this.#install(staging),
       onFailed,
     })
-    this.#commitNotices = new CommitNotices(transport, clock)
+    this.#raftSender = new RaftSender(transport, clock)
     this.#reads = new ConfirmedReads(new WorkQueue(clock))
     this.#divergence = new DivergenceDetector({
       self: raft.view().id,
@@ -228,7 +228,7 @@ export class Replica {
   /** Resolves when nothing is being written any more. */
   async stop(): Promise<void> {
     this.#stopped = true
-    this.#commitNotices.flush()
+    this.#raftSender.flush()
     this.#reads.refuseAll()
     this.#sender.stop()
     await Promise.all([this.#receiver.stop(), this.#checkpoints.stop(), this.#disk.idle()])
@@ -275,7 +275,7 @@ export class Replica {
    * replies must be proposed again, here or at the next leader.
    */
   propose(batch: ProposalBatch): void {
-    this.#commitNotices.onRequest(batch.origin)
+    this.#raftSender.onRequest(batch.origin)
     if (this.#status.role === 'leader' && this.#proposer.add(batch)) this.#turnSoon()
   }
 
@@ -385,7 +385,7 @@ export class Replica {
   }
 
   #send(messages: readonly OutgoingMessage[]): void {
-    for (const { to, message } of messages) this.#commitNotices.send(to, message)
+    for (const { to, message } of messages) this.#raftSender.send(to, message)
   }
 
   #updateStatus(raftStatus: Status): void {
@@ -397,7 +397,7 @@ export class Replica {
     if (before.role === 'leader' && status.role !== 'leader') this.#onTransferDone()
     if (REPORTED.every((figure) => before[figure] === status[figure])) return
     // Followers learn at once that a new term or a change of the members is committed.
-    this.#commitNotices.flush()
+    this.#raftSender.flush()
     this.#handlers?.onStatus(status)
   }
 

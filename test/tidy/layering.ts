@@ -19,7 +19,7 @@ const LAYERS = `
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts | src/platform/clock.ts
   src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
   src/proposals/        raft/index.ts src/replica/ src/platform/fair-queue.ts src/platform/work-queue.ts
-                        | src/machine/ src/platform/clock.ts
+                        src/machine/commands/limits.ts | src/machine/ src/platform/clock.ts
   src/membership/       raft/index.ts src/machine/ src/platform/ | src/proposals/ src/replica/ src/transport/
   src/reserves/         raft/index.ts src/machine/ | src/platform/clock.ts src/replica/
   src/attachments/      src/machine/commands/limits.ts | src/machine/

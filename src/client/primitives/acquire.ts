@@ -1,6 +1,6 @@
 import type { AcquireRequest, StoredResult } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockTimeoutError, plainText, quote, RefusedError } from '../errors.js'
-import type { HandleClass, HeldClaim, Holder } from './held.js'
+import type { HandleClass, HandleSession, HeldClaim } from './held.js'
 import type { WaitOptions } from './wait-options.js'
 
 /** The outcome of an acquire that is neither refused nor cancelled. */
@@ -20,7 +20,7 @@ const WAIT_GRACE_MS = 500
  * is released in any case
  */
 export function acquire<H extends HeldClaim>(
-  holder: Holder,
+  session: HandleSession,
   Handle: HandleClass<H>,
   request: AcquireRequest,
   { signal, ifAvailable = false }: Omit<WaitOptions, 'waitMs'>,
@@ -52,13 +52,13 @@ export function acquire<H extends HeldClaim>(
         else reject(timeoutError(request))
       },
     }
-    const limitMs = limitOf(request, holder)
+    const limitMs = limitOf(request, session)
     const limit = limitMs !== undefined && {
-      atMs: holder.clock.nowMs() + limitMs,
+      atMs: session.clock.nowMs() + limitMs,
       onLimit: (refusal?: RefusedError): void =>
-        giveUp(unansweredError(request, limitMs, refusal ?? holder.outage(limitMs))),
+        giveUp(unansweredError(request, limitMs, refusal ?? session.outage(limitMs))),
     }
-    const cancel = holder.acquire(Handle, request, handlers, limit || undefined)
+    const cancel = session.acquire(Handle, request, handlers, limit || undefined)
     signal?.addEventListener('abort', onAbort, { once: true })
   })
 }
@@ -79,8 +79,8 @@ export function heldOf<H>(outcome: AcquireOutcome<H>): H | null {
 }
 
 /** A request that does not wait in the queue still waits for a node that takes it. Undefined: no limit. */
-function limitOf({ ifAvailable, waitMs }: AcquireRequest, holder: Holder): number | undefined {
-  if (ifAvailable) return holder.connectTimeoutMs
+function limitOf({ ifAvailable, waitMs }: AcquireRequest, session: HandleSession): number | undefined {
+  if (ifAvailable) return session.connectTimeoutMs
   return waitMs === 0 ? undefined : waitMs + WAIT_GRACE_MS
 }
 

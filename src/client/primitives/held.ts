@@ -76,16 +76,16 @@ export interface AcquireHandlers<H> {
 }
 
 /** What a session and its handles need of their keeper. */
-export interface SessionOwner {
+export interface SessionKeeper {
   /** The listeners are called later, so they can't interfere with what the session does next. */
   emit(event: KeeperEvent): void
   export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
 }
 
 /** The session that a handle depends on. */
-export interface Holder {
+export interface HandleSession {
   readonly clock: Clock
-  readonly owner: SessionOwner
+  readonly keeper: SessionKeeper
   /** Why the cluster does not reply, if there is a sign of an outage. */
   outage(waitedMs: number): LockkeeperError | undefined
   leaseState(): LeaseState
@@ -118,7 +118,7 @@ export interface Limit {
 
 /** The class of the handle that a grant becomes. */
 export type HandleClass<H extends HeldClaim> = new (
-  holder: Holder,
+  session: HandleSession,
   request: AcquireRequest,
   response: AcquireResponse,
 ) => H
@@ -126,7 +126,7 @@ export type HandleClass<H extends HeldClaim> = new (
 /** The handle of a claim. Subclasses add what only some claims can do. */
 export class HeldClaim implements Held {
   readonly token: number
-  protected readonly holder: Holder
+  protected readonly session: HandleSession
   protected readonly request: AcquireRequest
   /** Set when this handle has ended, whatever happens to its session afterwards. */
   #end: { readonly state: 'lost' | 'released'; readonly error: LockkeeperError | undefined } | undefined
@@ -135,8 +135,8 @@ export class HeldClaim implements Held {
   #stateListeners: Set<(state: LockState) => void> | undefined
   #requestListeners: Set<(note: string) => void> | undefined
 
-  constructor(holder: Holder, request: AcquireRequest, { token }: AcquireResponse) {
-    this.holder = holder
+  constructor(session: HandleSession, request: AcquireRequest, { token }: AcquireResponse) {
+    this.session = session
     this.request = request
     this.token = token
   }
@@ -152,12 +152,12 @@ export class HeldClaim implements Held {
   get state(): LockState {
     if (this.#end !== undefined) return this.#end.state
     // The session may find out only now that it is lost; it then ends this handle before it returns.
-    const leaseState = this.holder.leaseState()
+    const leaseState = this.session.leaseState()
     return this.#releasing !== undefined && leaseState !== 'lost' ? 'released' : leaseState
   }
 
   get remainingMs(): number {
-    return this.isHeld ? Math.max(0, this.holder.deadlineInMs) : 0
+    return this.isHeld ? Math.max(0, this.session.deadlineInMs) : 0
   }
 
   get signal(): AbortSignal {
@@ -214,14 +214,14 @@ export class HeldClaim implements Held {
   async update(data: string): Promise<void> {
     this.assertHeld()
     assertText('data', data)
-    await this.holder.perform({ $case: 'update', value: { ...UNNUMBERED, token: this.token, data } })
+    await this.session.perform({ $case: 'update', value: { ...UNNUMBERED, token: this.token, data } })
   }
 
   /** The cluster may refuse the effects: the claim is then held as before. */
   releaseWith(effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
     if (this.#releasing !== undefined) return this.#releasing
     if (this.state === 'lost') return Promise.resolve('lost')
-    const outcome = this.holder.release(this, effects, onOverdue)
+    const outcome = this.session.release(this, effects, onOverdue)
     this.#releasing = outcome
     if (effects === undefined) this.end('released', undefined)
     else

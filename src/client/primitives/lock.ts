@@ -64,12 +64,12 @@ export interface UpgradeOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
 
 export class HeldLock extends HeldClaim implements Lock {
   export(options: ExportOptions = {}): Promise<ExportedLock> {
-    return this.holder.owner.export(this, this.request, options)
+    return this.session.keeper.export(this, this.request, options)
   }
 
   async downgrade(): Promise<void> {
     this.assertHeld()
-    await this.holder.perform({ $case: 'downgrade', value: { ...UNNUMBERED, token: this.token } })
+    await this.session.perform({ $case: 'downgrade', value: { ...UNNUMBERED, token: this.token } })
   }
 
   async upgrade(options: UpgradeOptions = {}): Promise<Lock> {
@@ -79,7 +79,7 @@ export class HeldLock extends HeldClaim implements Lock {
     const kind = { upgradeToken: this.token, lockDelayMs, minHoldMs }
     const request = toAcquireRequest(this.names, { ...options, data, owner, priority }, kind)
     const onCancelled = (): void => void this.release()
-    return heldOf(await acquire(this.holder, HeldLock, request, options, onCancelled))!
+    return heldOf(await acquire(this.session, HeldLock, request, options, onCancelled))!
   }
 }
 

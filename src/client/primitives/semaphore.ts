@@ -7,7 +7,7 @@ import { assertKnown } from '../known-options.js'
 import type { ClientContext } from '../session/context.js'
 import { heldOf } from './acquire.js'
 import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from './claim-options.js'
-import { type Held, HeldClaim, type Holder } from './held.js'
+import { type HandleSession, type Held, HeldClaim } from './held.js'
 
 export interface SemaphoreOptions {
   /** The number of permits, the same for all users of the name. Another number is refused with `CONFLICT`. */
@@ -59,8 +59,8 @@ export class Semaphore {
 class HeldPermits extends HeldClaim implements Permits {
   readonly permitNumbers: readonly number[]
 
-  constructor(holder: Holder, request: AcquireRequest, response: AcquireResponse) {
-    super(holder, request, response)
+  constructor(session: HandleSession, request: AcquireRequest, response: AcquireResponse) {
+    super(session, request, response)
     this.permitNumbers = response.permitNumbers
   }
 }

@@ -11,7 +11,7 @@ const UNANSWERED_MS = 1_000
 /** Of the TTL: half of the time from when a renewal is due until the lease is `unsure`. */
 const LATE_SHARE = 1 / 6
 
-export interface LeaseRenewerOwner {
+export interface LeaseListener {
   /** Sends a renewal, if a node is attached. */
   sendRenewal(): void
   /** The attached node has not answered a renewal in time; another node may do better. */
@@ -32,7 +32,7 @@ export interface LeaseRenewerOwner {
 export class LeaseRenewer {
   readonly #clock: Clock
   readonly #lease: Lease
-  readonly #owner: LeaseRenewerOwner
+  readonly #listener: LeaseListener
   #state: LeaseState = 'held'
   #isAttached = false
   /** When the renewal in flight was sent. */
@@ -45,13 +45,13 @@ export class LeaseRenewer {
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
 
-  constructor(clock: Clock, lease: Lease, owner: LeaseRenewerOwner) {
+  constructor(clock: Clock, lease: Lease, listener: LeaseListener) {
     this.#clock = clock
     this.#lease = lease
-    this.#owner = owner
+    this.#listener = listener
   }
 
-  /** By the clock at this moment. If it has changed, the owner has been notified when this returns. */
+  /** By the clock at this moment. If it has changed, the listener has been notified when this returns. */
   state(): LeaseState {
     if (this.#state === 'lost') return 'lost'
     const state = this.#lease.state(this.#clock.nowMs())
@@ -120,7 +120,7 @@ export class LeaseRenewer {
     this.#lease.onRenewed(sentMs, this.#clock.nowMs())
     this.#nextMs = this.#lease.renewAtMs
     this.#check()
-    if (this.#state !== 'lost' && lateMs > this.#lease.ttlMs * LATE_SHARE) this.#owner.onLate(lateMs)
+    if (this.#state !== 'lost' && lateMs > this.#lease.ttlMs * LATE_SHARE) this.#listener.onLate(lateMs)
   }
 
   #check(): void {
@@ -129,7 +129,7 @@ export class LeaseRenewer {
     if (this.#isAttached && nowMs >= this.#dueMs) {
       this.#nextMs = nowMs + this.#lease.renewalTimeoutMs
       if (this.#sentMs === undefined) this.#renew(nowMs)
-      else this.#owner.onSilence()
+      else this.#listener.onSilence()
     }
     this.#arm()
   }
@@ -137,13 +137,13 @@ export class LeaseRenewer {
   #renew(nowMs: number): void {
     this.#sentMs = nowMs
     if (this.#silentSinceMs !== undefined) this.#silenceMsMax *= 2
-    this.#owner.sendRenewal()
+    this.#listener.sendRenewal()
   }
 
   #change(state: LeaseState): void {
     if (state === 'lost') this.stop()
     this.#state = state
-    this.#owner.onChange(state)
+    this.#listener.onChange(state)
   }
 
   #arm(): void {

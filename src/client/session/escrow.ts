@@ -11,7 +11,7 @@ import { ConnectError, RefusedError } from '../errors.js'
 import type { Ports } from '../ports.js'
 import { isTransient, toRefusedError } from './refusals.js'
 import type { Route } from './route.js'
-import { SessionStream, type StreamOwner } from './stream.js'
+import { SessionStream, type StreamListener } from './stream.js'
 
 /** How long a node may leave a request unanswered before another one is tried. */
 const SILENCE_MS = 1_000
@@ -20,7 +20,7 @@ const SILENCE_MS = 1_000
  * A connection to a session that holds one exported lock. No program works under that lock, so there is no lease, and no regular
  * renewal. Several processes may use the session, so the caller numbers the requests. All that it does must end within `timeoutMs`.
  */
-export class Escrow implements StreamOwner, Disposable {
+export class Escrow implements StreamListener, Disposable {
   /** Rejects with a `ConnectError` or the refusal of the session, as `failed` does. */
   readonly attached: Promise<Welcome>
   /** Rejects when the time is over, the session has ended, or the keeper is closed. Never resolves. */
@@ -54,13 +54,13 @@ export class Escrow implements StreamOwner, Disposable {
     this.#closed.signal.addEventListener('abort', () => this.#fail(closed.reason))
     this.#timeout = clock.after(timeoutMs, () => this.#fail(new ConnectError(timeoutMs, route.tried())))
     this.#stream = new SessionStream(ports, route, this, { firstMs: SILENCE_MS, maxMs: timeoutMs })
-    const seek = (): Timer => {
-      this.#stream.seek()
+    const findNode = (): Timer => {
+      this.#stream.findNode()
       return clock.after(SILENCE_MS, () => {
-        this.#silence = seek()
+        this.#silence = findNode()
       })
     }
-    this.#silence = seek()
+    this.#silence = findNode()
   }
 
   /** Sends it to one node after the other, with the same numbers (P5). It replaces a request in progress. */

@@ -63,10 +63,10 @@ export interface Sender {
   /** Returns false if no node is attached: the request then waits for `resend`. */
   send(request: NumberedRequest): boolean
   /**
-   * Looks for another node, since this one can't serve now. Called less and less often while none can: a move costs the log a renewal, and
-   * everything in progress is sent again.
+   * Looks for another node, since this one can't serve now. Called less and less often while none can: to switch nodes writes a renewal to the log,
+   * and all pending requests are sent again.
    */
-  seek(): void
+  findNode(): void
 }
 
 /** The cluster gives a session 65,537 slots. Beyond this many requests in progress, the others are left for releases. */
@@ -240,7 +240,7 @@ export class SessionRequests {
     pending.refusal = refusal
     this.#postponed.add(pending)
     if (this.#retry !== undefined) return
-    if (isPowerOfTwo(this.#retries + 1)) this.#sender.seek()
+    if (isPowerOfTwo(this.#retries + 1)) this.#sender.findNode()
     const pauseMs = backoffMs(this.#retries++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#random)
     this.#retry = this.#clock.after(pauseMs, () => {
       this.#retry = undefined

@@ -25,11 +25,11 @@ import type { Ports, Problem } from '../ports.js'
 import type {
   AcquireHandlers,
   HandleClass,
+  HandleSession,
   HeldClaim,
-  Holder,
   Limit,
   ReleaseOutcome,
-  SessionOwner,
+  SessionKeeper,
 } from '../primitives/held.js'
 import { Heartbeats } from '../renewal/heartbeats.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
@@ -53,13 +53,13 @@ const GONE: ReadonlySet<string> = new Set(['NOT_HELD', 'SESSION_LOST', 'CLOSED']
  * One session with the cluster, from its opening to its end: it holds the locks. It is renewed as long as it is open, at any node that can
  * be reached; once lost or closed, it is over. Requests may be made before it is open.
  */
-export class ClientSession implements Holder {
+export class ClientSession implements HandleSession {
   readonly #ports: Ports
   readonly #settings: ConnectSettings
   readonly #route: Route
   readonly #stream: SessionStream
   readonly #requests: SessionRequests
-  readonly owner: SessionOwner
+  readonly keeper: SessionKeeper
   readonly #handles = new Handles()
   readonly #openTimeout: Timer
   readonly opened: Promise<void>
@@ -84,22 +84,22 @@ export class ClientSession implements Holder {
     | { readonly error: KeeperClosedError; readonly promise: Promise<void>; readonly resolve: () => void }
     | undefined
 
-  constructor(ports: Ports, route: Route, settings: ConnectSettings, owner: SessionOwner) {
+  constructor(ports: Ports, route: Route, settings: ConnectSettings, keeper: SessionKeeper) {
     this.#ports = ports
     this.#route = route
     this.#settings = settings
-    this.owner = owner
+    this.keeper = keeper
     this.#stream = new SessionStream(ports, route, this, attemptTimeout(settings))
     this.#requests = new SessionRequests(ports.clock, ports.random, {
       send: (request) => this.#send(request),
-      seek: () => this.#stream.seek(),
+      findNode: () => this.#stream.findNode(),
     })
     this.opened = new Promise((resolve, reject) => {
       this.#settleOpened = { resolve, reject }
     })
     this.opened.catch(() => undefined)
     this.#openTimeout = ports.clock.after(settings.connectTimeoutMs, () => this.#notOpenedInTime())
-    this.#stream.seek()
+    this.#stream.findNode()
   }
 
   get clock(): Clock {
@@ -255,13 +255,13 @@ export class ClientSession implements Holder {
     if (this.#id === 0 || this.#end !== undefined) return
     this.#requests.resend()
     if (this.#closing !== undefined) this.#sendOwn(CLOSE)
-    else if (!isNew) this.owner.emit({ kind: 'moved', address: this.address!, nodeId: welcome.nodeId })
+    else if (!isNew) this.keeper.emit({ kind: 'moved', address: this.address!, nodeId: welcome.nodeId })
   }
 
   onDetached(address: string, problem: Problem): void {
     this.#renewer?.onDetached()
     if (problem.code === 'BUSY') this.#endedUnanswered(address, problem)
-    this.owner.emit({ kind: 'disconnected', address, error: problem })
+    this.keeper.emit({ kind: 'disconnected', address, error: problem })
   }
 
   onReplies(replies: readonly NumberedReply[]): void {
@@ -281,7 +281,7 @@ export class ClientSession implements Holder {
   }
 
   onNotices(notices: readonly ClaimNotice[]): void {
-    this.#handles.onNotices(notices, (error) => this.owner.emit({ kind: 'forced', error }))
+    this.#handles.onNotices(notices, (error) => this.keeper.emit({ kind: 'forced', error }))
   }
 
   onRefused(refusal: RefusedError): void {
@@ -327,8 +327,8 @@ export class ClientSession implements Holder {
     this.#lease = lease
     this.#renewer = new LeaseRenewer(this.#ports.clock, lease, {
       sendRenewal: () => this.#sendOwn(KEEP_ALIVE),
-      onLate: (lateMs) => this.owner.emit({ kind: 'lateRenewal', lateMs: Math.round(lateMs) }),
-      onSilence: () => this.#stream.seek(true),
+      onLate: (lateMs) => this.keeper.emit({ kind: 'lateRenewal', lateMs: Math.round(lateMs) }),
+      onSilence: () => this.#stream.findNode(true),
       onChange: (state) => this.#leaseChanged(state),
     })
     this.#startBackgroundRenewer(openSentMs, lease)
@@ -390,7 +390,7 @@ export class ClientSession implements Holder {
     if (result.$case !== 'refusal') return
     const refusal = toRefusedError(result.value)
     if (isSessionOver(refusal)) return this.#ended(refusal.message)
-    this.#stream.seek()
+    this.#stream.findNode()
     this.#renewer?.onPostponed()
   }
 
@@ -411,7 +411,7 @@ export class ClientSession implements Holder {
     if (state === 'lost')
       return this.#ended(`no renewal was acknowledged in time; failed: ${describe(this.#route.tried())}`)
     const remainingMs = Math.round(this.deadlineInMs)
-    this.owner.emit(state === 'held' ? { kind: 'recovered' } : { kind: 'unsure', remainingMs })
+    this.keeper.emit(state === 'held' ? { kind: 'recovered' } : { kind: 'unsure', remainingMs })
     this.#handles.stateChanged(state)
   }
 
@@ -428,7 +428,7 @@ export class ClientSession implements Holder {
     this.#end = error
     this.#handles.endAll('lost', (held) => LockLostError.of(held, reason))
     this.#finish(error, error)
-    this.owner.emit({ kind: 'lost', error })
+    this.keeper.emit({ kind: 'lost', error })
   }
 
   /** @param requestError what requests in progress fail with; undefined if the cluster has confirmed the end */

@@ -16,7 +16,7 @@ import { Outbox } from './outbox.js'
 import type { Route } from './route.js'
 
 /** The session that uses the stream. It may stop the stream from within any of these. */
-export interface StreamOwner {
+export interface StreamListener {
   /** The first frame to a node, made at the moment it is sent. */
   hello(): ClientHello
   /** Attached. Whatever was sent before and not answered must be sent again. */
@@ -77,7 +77,7 @@ const LEADERLESS_MS = 1_000
 export class SessionStream {
   readonly #ports: Ports
   readonly #route: Route
-  readonly #owner: StreamOwner
+  readonly #listener: StreamListener
   readonly #attemptTimeout: AttemptTimeout
   readonly #outbox: Outbox
   #attached: AttachedLink | undefined
@@ -92,10 +92,10 @@ export class SessionStream {
   #triedLeader = 0
   #isStopped = false
 
-  constructor(ports: Ports, route: Route, owner: StreamOwner, attemptTimeout: AttemptTimeout) {
+  constructor(ports: Ports, route: Route, listener: StreamListener, attemptTimeout: AttemptTimeout) {
     this.#ports = ports
     this.#route = route
-    this.#owner = owner
+    this.#listener = listener
     this.#attemptTimeout = attemptTimeout
     this.#outbox = new Outbox(ports.clock, (frame) => this.#attached?.link.send(frame))
   }
@@ -116,7 +116,7 @@ export class SessionStream {
   }
 
   /** Looks for another node, and keeps the attached one until then. Has no effect while that is in progress. */
-  seek(isForSilence = false): void {
+  findNode(isForSilence = false): void {
     if (this.#isStopped || this.#attempt !== undefined || this.#retry !== undefined) return
     this.#connect(this.#route.next(this.#attached?.address), isForSilence)
   }
@@ -161,16 +161,16 @@ export class SessionStream {
     })
     const attempt: Attempt = { link, address, helloSentMs, timeout, isForSilence }
     this.#attempt = attempt
-    link.send({ hello: this.#owner.hello(), requests: [] })
+    link.send({ hello: this.#listener.hello(), requests: [] })
   }
 
   #receive(from: LinkAttempt, frame: AttachResponse): void {
     const { welcome, sessionEnded, replies, notices, topology } = frame
     if (from === this.#attempt && welcome !== undefined) this.#welcomed(this.#attempt, welcome)
     if (from.link !== this.#attached?.link) return
-    if (sessionEnded !== undefined) this.#owner.onSessionEnded(sessionEnded.reason)
-    if (replies.length > 0 && !this.#isStopped) this.#owner.onReplies(replies)
-    if (notices.length > 0 && !this.#isStopped) this.#owner.onNotices?.(notices)
+    if (sessionEnded !== undefined) this.#listener.onSessionEnded(sessionEnded.reason)
+    if (replies.length > 0 && !this.#isStopped) this.#listener.onReplies(replies)
+    if (notices.length > 0 && !this.#isStopped) this.#listener.onNotices?.(notices)
     if (topology !== undefined && !this.#isStopped) this.#learn(topology)
   }
 
@@ -184,7 +184,7 @@ export class SessionStream {
     this.#attached = { link, address, helloSentMs, nodeId, sinceMs: this.#ports.clock.nowMs() }
     this.#route.onReached(address)
     if (nodeId === this.#triedLeader) this.#triedLeader = 0
-    this.#owner.onWelcome(welcome, helloSentMs)
+    this.#listener.onWelcome(welcome, helloSentMs)
     if (topology !== undefined && this.#attached?.link === link) this.#learn(topology)
   }
 
@@ -204,19 +204,19 @@ export class SessionStream {
     this.#timeouts.clear()
     this.#move?.cancel()
     this.#outbox.clear()
-    this.#owner.onDetached?.(attached.address, problem)
+    this.#listener.onDetached?.(attached.address, problem)
     this.#failed(attached.address, problem)
   }
 
   #failed(address: string, problem: Problem): void {
     if (this.#isStopped) return
     this.#route.onFailed(address, problem)
-    if (problem instanceof RefusedError) this.#owner.onRefused(problem)
+    if (problem instanceof RefusedError) this.#listener.onRefused(problem)
     if (this.#isStopped || this.#attached !== undefined || this.#attempt !== undefined) return
     const pauseMs = backoffMs(this.#failures++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#ports.random)
     this.#retry = this.#ports.clock.after(pauseMs, () => {
       this.#retry = undefined
-      this.seek()
+      this.findNode()
     })
   }
 
@@ -250,7 +250,7 @@ export class SessionStream {
   }
 
   #leaveLeaderless(): void {
-    this.seek()
+    this.findNode()
     this.#planMove(LEADERLESS_MS, () => this.#leaveLeaderless())
   }
 

@@ -1,27 +1,27 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { COMMIT_DELAY_MS, CommitNotices, SERVING_MS } from '../../src/replica/commit-notices.js'
+import { COMMIT_DELAY_MS, HAS_CLIENTS_MS, RaftSender } from '../../src/replica/raft-sender.js'
 import { FakeClock } from '../fake-clock.js'
 
 function setUp() {
   const clock = new FakeClock()
   const sent: unknown[] = []
-  const notices = new CommitNotices(
+  const sender = new RaftSender(
     { send: (to, item) => sent.push([to, item.kind === 'raft' && item.message]) },
     clock,
   )
-  return { clock, sent, notices }
+  return { clock, sent, sender }
 }
 
 const commit = (index: number) => ({ kind: 'commit', term: 1, commit: index }) as const
 
 describe('a new commit index', () => {
   it('is sent before the next message to the same follower, and only once', async () => {
-    const { clock, sent, notices } = setUp()
+    const { clock, sent, sender } = setUp()
     const read = { kind: 'read_index_response', term: 1, id: 1, index: 7 } as const
-    notices.send(2, commit(7))
+    sender.send(2, commit(7))
     assert.deepEqual(sent, [])
-    notices.send(2, read)
+    sender.send(2, read)
     await clock.pass(COMMIT_DELAY_MS)
     assert.deepEqual(sent, [
       [2, commit(7)],
@@ -30,20 +30,20 @@ describe('a new commit index', () => {
   })
 
   it('is sent by itself if nothing follows, and newer ones do not postpone that', async () => {
-    const { clock, sent, notices } = setUp()
-    notices.send(2, commit(7))
+    const { clock, sent, sender } = setUp()
+    sender.send(2, commit(7))
     await clock.pass(COMMIT_DELAY_MS - 1)
-    notices.send(2, commit(8))
+    sender.send(2, commit(8))
     await clock.pass(1)
     assert.deepEqual(sent, [[2, commit(8)]])
   })
 
   it('is sent at once to a follower that has recently forwarded a request', async () => {
-    const { clock, sent, notices } = setUp()
-    notices.onRequest(2)
-    notices.send(2, commit(7))
-    await clock.pass(SERVING_MS)
-    notices.send(2, commit(8))
+    const { clock, sent, sender } = setUp()
+    sender.onRequest(2)
+    sender.send(2, commit(7))
+    await clock.pass(HAS_CLIENTS_MS)
+    sender.send(2, commit(8))
     assert.deepEqual(sent, [[2, commit(7)]])
   })
 })

@@ -4,18 +4,18 @@ import type { Transport } from './ports/transport.js'
 
 /** Watches on a quiet follower, and clients that have waited there for long, are notified up to this much later. */
 export const COMMIT_DELAY_MS = 5
-/** A follower counts as serving clients for this long after it has forwarded a request. */
-export const SERVING_MS = 1_000
+/** A follower counts as having clients for this long after it has forwarded a request. */
+export const HAS_CLIENTS_MS = 1_000
 
 /**
- * Sends the messages of Raft, but holds back a new commit index for a follower that serves no client. Under load it
+ * Sends the messages of Raft, but holds back a new commit index for a follower without clients. Under load it
  * goes with the next append, which saves a third of the frames between nodes. Messages keep their order, and Raft allows any delay.
  */
-export class CommitNotices {
+export class RaftSender {
   readonly #transport: Pick<Transport, 'send'>
   readonly #clock: Clock
   readonly #held = new Map<NodeId, Message>()
-  readonly #servingUntilMs = new Map<NodeId, number>()
+  readonly #hasClientsUntilMs = new Map<NodeId, number>()
   #timer: Timer | undefined
 
   constructor(transport: Pick<Transport, 'send'>, clock: Clock) {
@@ -25,11 +25,11 @@ export class CommitNotices {
 
   /** A client of `origin` waits for a commit. */
   onRequest(origin: NodeId): void {
-    this.#servingUntilMs.set(origin, this.#clock.nowMs() + SERVING_MS)
+    this.#hasClientsUntilMs.set(origin, this.#clock.nowMs() + HAS_CLIENTS_MS)
   }
 
   send(to: NodeId, message: Message): void {
-    if (message.kind === 'commit' && !this.#isServing(to)) {
+    if (message.kind === 'commit' && !this.#hasClients(to)) {
       this.#held.set(to, message)
       this.#timer ??= this.#clock.after(COMMIT_DELAY_MS, () => this.flush())
       return
@@ -45,8 +45,8 @@ export class CommitNotices {
     for (const peer of this.#held.keys()) this.#sendHeld(peer)
   }
 
-  #isServing(peer: NodeId): boolean {
-    return this.#clock.nowMs() < (this.#servingUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY)
+  #hasClients(peer: NodeId): boolean {
+    return this.#clock.nowMs() < (this.#hasClientsUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY)
   }
 
   #sendHeld(to: NodeId): void {
