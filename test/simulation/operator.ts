@@ -41,6 +41,8 @@ const SIZES = [1, 2, 3, 3, 3, 4, 5, 5, 5]
 /** Processes of removed nodes that keep running, to see that they do no harm. */
 const REMOVED_RUNNING_MAX = 2
 const ATTEMPTS_MAX = 40
+/** Well below the time in which an operator must have finished after the faults. */
+const PAUSE_MS_MAX = 15_000
 const RETRY_MS_MAX = 300
 /** How long to wait for a reply. An operation that has begun may still take effect. */
 const REPLY_TIMEOUT_MS = 4_000
@@ -97,7 +99,7 @@ export class ClusterOperator extends Actor {
   async #work(): Promise<void> {
     const { random, pauseMs } = this.#parts
     while (!this.isEnding) {
-      await this.#pause(random.exponential(pauseMs))
+      await this.#pause(Math.min(random.exponential(pauseMs), PAUSE_MS_MAX))
       const list = await this.#list()
       const change = this.isEnding || list === undefined ? undefined : this.#choose(list)
       if (change !== undefined) await this.#pursue(change)
