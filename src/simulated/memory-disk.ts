@@ -55,16 +55,22 @@ export class MemoryDisk {
 
   open(): MemoryNodeDisk {
     assert(this.#user === undefined, 'a disk has one user at a time')
+    // A process that stopped in order may have left a change that a full disk refused. It must not appear at a later crash.
+    this.#settleUnsynced()
     this.#user = new MemoryNodeDisk(this)
     return this.#user
   }
 
   /** The process ends. All of a change that was in progress is on the disk, or nothing of it; its promise never settles. */
   crash(): void {
+    this.#settleUnsynced()
+    this.#user = undefined
+  }
+
+  #settleUnsynced(): void {
     const unsynced = this.#unsynced
     this.#unsynced = new Set()
     for (const change of unsynced) if (this.#options.random() < 0.5) change()
-    this.#user = undefined
   }
 
   /** The process closes the disk. */
