@@ -1,11 +1,10 @@
 import type { ConnectedClient } from './caller.js'
 import type { FrontEnd } from './front-end.js'
+import { API_LIMITS } from './limits.js'
 import type { Undecoded } from './malformed.js'
 import { Permission } from './permissions.js'
 import { RefusalError } from './refusal.js'
 import type { StateReads } from './state-reads.js'
-
-const IN_PROGRESS_MAX = 2
 
 const NO_POLICY = { ifRevision: 0, policy: undefined }
 
@@ -37,7 +36,7 @@ export class PolicyRequests {
       throw error
     }
     await this.#confirmAllowed(client).catch(refuse)
-    if (this.#inProgress >= IN_PROGRESS_MAX)
+    if (this.#inProgress >= API_LIMITS.policyCallsMax)
       refuse(new RefusalError('BUSY', 'other calls are setting the access policy; try again later'))
     this.#inProgress++
     try {

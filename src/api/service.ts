@@ -98,7 +98,7 @@ export class Service {
 
   #callerOf<M extends AnyMethod>(method: M, request: RequestTo<M>, client: ConnectedClient): Caller {
     const { principal } = client
-    // `PolicyRequests` has counted those.
+    // `PolicyRequests` has checked the rate already, before it decoded the request.
     const tooMany =
       method === 'setAccessPolicy' ? undefined : this.#frontEnd.rates.refusalOf(method, principal)
     if (tooMany !== undefined) throw tooMany
