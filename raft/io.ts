@@ -63,7 +63,7 @@ export type IgnoredReason =
   | 'not_serving'
   /** A transfer is in progress: the leader accepts no proposals, no changes of members and no other transfer. */
   | 'transferring'
-  /** The leader gave up a transfer in this tick. Proposals that waited for it go first; try again in the next tick. */
+  /** The leader has just given up a transfer. Proposals that waited for it go first; try again in the next tick. */
   | 'too_soon'
   /** The previous change of members is not complete. */
   | 'change_in_progress'

@@ -33,8 +33,11 @@ export class LeaderRole implements RoleState {
   /** At the end of this step each follower gets an append, even if it has no entries. */
   #heartbeatDue = false
   #transfer: Transfer | undefined
-  /** The tick in which a transfer was given up. Proposals that waited for its end go before the next transfer. */
-  #transferGivenUpAt: number | undefined
+  /**
+   * Proposals that waited for a failed transfer go before the next one. The driver learns of the failure only when the
+   * step has ended, so this is the first tick after that step, and infinite until then.
+   */
+  #nextTransferAt = 0
   /** The newest configuration that was committed and acted upon. */
   #completedConfigIndex: LogIndex = 0
 
@@ -120,7 +123,7 @@ export class LeaderRole implements RoleState {
   #beginTransfer(request: TransferRequest): IgnoredReason | undefined {
     const { configuration, config, now } = this.#node
     if (request.to === config.id || !configuration.voters.includes(request.to)) return 'invalid'
-    if (this.#transferGivenUpAt === now) return 'too_soon'
+    if (now < this.#nextTransferAt) return 'too_soon'
     this.#transfer = { request, since: now, timeoutNowSent: false }
     return undefined
   }
@@ -171,6 +174,7 @@ export class LeaderRole implements RoleState {
     this.#replication.sendUpdates(this.#heartbeatDue, this.#reads.newest)
     this.#heartbeatDue = false
     this.#continueTransfer()
+    if (this.#nextTransferAt === Number.POSITIVE_INFINITY) this.#nextTransferAt = this.#node.now + 1
   }
 
   leave(): void {
@@ -242,7 +246,7 @@ export class LeaderRole implements RoleState {
 
   #giveUpTransfer({ request }: Transfer): void {
     this.#transfer = undefined
-    this.#transferGivenUpAt = this.#node.now
+    this.#nextTransferAt = Number.POSITIVE_INFINITY
     this.#node.output.reportIgnored(request, 'transfer_failed')
   }
 

@@ -58,6 +58,19 @@ describe('a leader that transfers its leadership (§3.10)', () => {
     assert.equal(node.step([...ticks(1), to(3)]).status.transferring, true)
   })
 
+  it('begins no other transfer in the step in which it gave one up, even if that step has further ticks', () => {
+    const node = servingLeader()
+    node.step([to(2)])
+    for (let tick = 0; tick < 9; tick++) node.step([...ticks(1), received(3, accepted(1))])
+    const { ignored } = node.step([...ticks(2), to(3)])
+    assert.deepEqual(
+      ignored.map(({ reason }) => reason),
+      ['transfer_failed', 'too_soon'],
+    )
+    assert.equal(node.step([to(3)]).status.transferring, false)
+    assert.equal(node.step([...ticks(1), to(3)]).status.transferring, true)
+  })
+
   it('ignores a transfer to itself, to a non-member or during another transfer, and any request to a follower', () => {
     assert.equal(servingLeader().step([to(1)]).status.transferring, false)
     assert.equal(servingLeader().step([to(4)]).status.transferring, false)
