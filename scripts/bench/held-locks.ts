@@ -4,6 +4,15 @@ import type { RunCycle } from './load.js'
 /** Acquires in progress at the same time while the locks are acquired. */
 const ACQUIRES = 2_048
 
+/** The state to compare with. */
+export const FEW_LOCKS = 1_000
+/** Per session. The limit of the cluster is slightly higher. */
+const CLAIMS_MAX = 125_000
+
+export function sessionsFor(locks: number): number {
+  return Math.ceil(locks / CLAIMS_MAX)
+}
+
 /** Locks that stay held, distributed evenly over the sessions. */
 export class HeldLocks {
   readonly #keepers: readonly Keeper[]

@@ -3,14 +3,10 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import type { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
 import { startWatched } from '../attack/node-watch.js'
 import { checkpointTables } from './checkpoints.js'
-import { HeldLocks } from './held-locks.js'
+import { FEW_LOCKS, HeldLocks, sessionsFor } from './held-locks.js'
 import { type LoadOptions, runLoad, withKeepers } from './load.js'
 
 const HEAP_PROBE = new URL('./heap-probe.js', import.meta.url).href
-/** The state to compare with. */
-const FEW_LOCKS = 1_000
-/** Per session. The limit of the cluster is slightly higher. */
-const CLAIMS_MAX = 125_000
 /** A first run on cold processes would make the second look better than it is. */
 const COLD_WARM_UPS = 4
 const WAIT_MS_MAX = 120_000
@@ -35,7 +31,7 @@ export async function measureLargeState(options: LargeStateOptions) {
   await using cluster = await LocalCluster.create({ nodes, logLevel: 'debug' })
   await startWatched(cluster, { NODE_OPTIONS: `--expose-gc --import ${HEAP_PROBE}` }, undefined)
   const follower = cluster.others((await cluster.leader()).id)[0]!
-  const connections = Math.max(options.connections, Math.ceil(held / CLAIMS_MAX))
+  const connections = Math.max(options.connections, sessionsFor(held))
   return await withKeepers(cluster.addresses, connections, async (keepers) => {
     const locks = new HeldLocks(keepers)
     const run = (load: LoadOptions) => runLoad(load, (worker) => locks.cycleOf(worker, workers))

@@ -2,12 +2,15 @@ import { writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { countOption, parseCount } from './count-option.js'
 import { measureFullLoad } from './full-load.js'
+import { FEW_LOCKS, sessionsFor } from './held-locks.js'
 import { measureLargeState } from './large-state.js'
 import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
 import { comparisonReport } from './peers/report.js'
-import { WORKLOADS } from './peers/workloads.js'
-import { traceStages } from './stages/trace.js'
+import { stepsOf, WORKLOADS } from './peers/workloads.js'
+import { whyNoPerf } from './stages/cpu-parts.js'
+import { traceReport } from './stages/report.js'
+import { type TracedWorkload, traceStages } from './stages/trace.js'
 
 interface BenchOptions {
   readonly stages?: boolean
@@ -27,6 +30,8 @@ interface BenchOptions {
 }
 
 const WARM_UP_MS = 3_000
+/** Each trace has new processes, and V8 takes this long to optimize them. */
+const TRACE_WARM_UP_MS = 15_000
 const SESSION_STEPS = [2_000, 10_000, 20_000, 35_000, 100_000]
 
 const program = new Command('npm run bench --')
@@ -56,12 +61,10 @@ const program = new Command('npm run bench --')
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
   .addOption(
-    new Option('--stages', 'show where the time of an acquire goes').conflicts([
-      'nodes',
-      'held',
-      'secure',
-      'stalls',
-    ]),
+    new Option(
+      '--stages',
+      'show where the time of an acquire goes, and the CPU of each process: for --workloads, --sessions or --held',
+    ).conflicts(['workers', 'connections', 'nodes', 'secure', 'stalls', 'rounds', 'chart']),
   )
   .addOption(
     listOption('--peers <names>', 'compare with other lock services', SERVICES).conflicts([
@@ -70,12 +73,13 @@ const program = new Command('npm run bench --')
       'nodes',
       'held',
       'secure',
-      'stages',
       'stalls',
     ]),
   )
   .addOption(
-    listOption('--workloads <names>', 'of the comparison; all by default', WORKLOADS).implies({ peers: [] }),
+    listOption('--workloads <names>', 'of the comparison or the stages; all by default', WORKLOADS).implies({
+      peers: [],
+    }),
   )
   .addOption(
     new Option(
@@ -103,9 +107,9 @@ function listOption(flags: string, description: string, choices: object): Option
 }
 
 async function bench(options: BenchOptions): Promise<void> {
-  const { peers, seconds, json } = options
+  const { stages, peers, seconds, json } = options
   const timed = { ...options, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
-  const figures = await (peers === undefined ? benchAlone(timed) : benchPeers(timed, peers))
+  const figures = await (stages ? benchStages(timed) : peers ? benchPeers(timed, peers) : benchAlone(timed))
   if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, undefined, 2)}\n`)
 }
 
@@ -121,14 +125,36 @@ async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly st
   return rows
 }
 
-async function benchAlone(options: BenchOptions & BenchTimes) {
-  const tables = await measureAlone(options)
-  for (const rows of Object.values(tables)) if (rows.length > 0) console.table(rows)
-  return tables
+async function benchStages(options: BenchOptions & BenchTimes) {
+  if (options.peers?.length) throw new Error('--stages traces only Lockkeeper; leave out --peers')
+  if (whyNoPerf()) console.error(`The table of CPU ${whyNoPerf()}.`)
+  const times = { ...options, warmUpMs: TRACE_WARM_UP_MS }
+  const traces = []
+  for (const workload of tracedWorkloads(options)) {
+    console.error(workload.title)
+    traces.push(await traceStages(workload, times))
+  }
+  console.log(traceReport(traces))
+  return traces
 }
 
-async function measureAlone(options: BenchOptions & BenchTimes): Promise<object> {
-  const { stages, held, connections } = options
-  if (stages) return { stages: await traceStages(options, connections) }
-  return await (held === undefined ? measureFullLoad(options) : measureLargeState({ ...options, held }))
+function tracedWorkloads({ workloads, sessions, held }: BenchOptions): TracedWorkload[] {
+  if (held !== undefined)
+    return [FEW_LOCKS, held].map((count) => {
+      const title = `${count.toLocaleString('en-US')} locks held`
+      return { ...WORKLOADS['256']!, title, clients: sessionsFor(held), held: count }
+    })
+  const traceable = Object.keys(WORKLOADS).filter((name) => !WORKLOADS[name]!.killsLeader)
+  const other = workloads?.find((name) => !traceable.includes(name))
+  if (other !== undefined) throw new Error(`--stages needs a leader that stays; leave out "${other}"`)
+  return (workloads ?? traceable).flatMap((name) => stepsOf(WORKLOADS[name]!, sessions))
+}
+
+async function benchAlone(options: BenchOptions & BenchTimes) {
+  const { held } = options
+  const tables = await (held === undefined
+    ? measureFullLoad(options)
+    : measureLargeState({ ...options, held }))
+  for (const rows of Object.values(tables)) if (rows.length > 0) console.table(rows)
+  return tables
 }

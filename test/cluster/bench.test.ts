@@ -8,7 +8,9 @@ import { compare } from '../../scripts/bench/peers/compare.js'
 import { type CycleTimes, isSustained, summarize } from '../../scripts/bench/peers/figures.js'
 import { comparisonReport } from '../../scripts/bench/peers/report.js'
 import { WORKLOADS } from '../../scripts/bench/peers/workloads.js'
+import { whyNoPerf } from '../../scripts/bench/stages/cpu-parts.js'
 import { STAGES } from '../../scripts/bench/stages/marks.js'
+import { traceReport } from '../../scripts/bench/stages/report.js'
 import { traceStages } from '../../scripts/bench/stages/trace.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { NO_REDIS } from '../guards/database-server.js'
@@ -18,10 +20,27 @@ const TIMES = { warmUpMs: 0, measuredMs: 3_000 }
 const BRIEFLY = { warmUpMs: 0, measuredMs: 500 }
 const ONE_ROUND = { ...BRIEFLY, sessions: [100], rounds: 1, onProgress: () => undefined }
 
-test('the trace of the benchmark finds an acquire at every stage, in order', async () => {
-  const rows = await traceStages({ workers: 4, ...TIMES }, 1)
-  assert.equal(rows.length, STAGES.length + 1)
-  for (const { stage, p50Us } of rows) assert.ok(p50Us >= 0, `${stage}: ${p50Us} µs`)
+for (const [what, workload] of Object.entries({
+  'on a stream': { ...WORKLOADS['16']!, clients: 2 },
+  'of a unary call': WORKLOADS['unary-1']!,
+  'of a short session': { ...WORKLOADS.churn!, workers: 2 },
+  'among held locks': { ...WORKLOADS['16']!, held: 100 },
+}))
+  test(`the trace of the benchmark finds an acquire ${what} at every stage, in order`, async () => {
+    const { acquires, stages, measurement } = await traceStages(workload, { ...TIMES, measuredMs: 2_000 })
+    assert.ok(acquires > 0)
+    assert.equal(measurement.failed, 0)
+    for (const { stage, p50Us } of stages.slice(0, STAGES.length))
+      assert.ok(p50Us >= 0, `${stage}: ${p50Us} µs`)
+  })
+
+test('the trace assigns the CPU of each process to its parts', { skip: whyNoPerf() }, async () => {
+  const trace = await traceStages(WORKLOADS['16']!, TIMES)
+  assert.deepEqual(
+    trace.cpu.map((parts) => ['client library', 'state machine', 'disk'].map((part) => part in parts)),
+    [[true, false, false], ...Array(3).fill([false, true, true])],
+  )
+  assert.match(traceReport([trace]), /follower has synced +\| [\d.]+ \/ .*state machine +\| [\d.]+ \/ /s)
 })
 
 test('the comparison runs each workload on the services that can run it', { skip: NO_REDIS }, async () => {

@@ -14,11 +14,15 @@ const SPARE_MS = 120_000
 
 export type BenchTimes = Omit<LoadOptions, 'workers'>
 
-/** Clients get the address of the leader, or all addresses for a workload at a fixed rate. Rejects if the driver fails. */
+/**
+ * Clients get the address of the leader, or all addresses for a workload at a fixed rate. `onBegin` is called after the
+ * warm-up, with the processes of the driver, the leader and the followers. Rejects if the driver fails.
+ */
 export async function measure(
   deployment: Deployment,
   workload: Workload,
   times: BenchTimes,
+  onBegin?: (pids: number[]) => void,
 ): Promise<Measurement> {
   const { cycle, workers, clients, idleSessions = 0, rate, killsLeader = false } = workload
   const { warmUpMs, measuredMs } = times
@@ -42,7 +46,9 @@ export async function measure(
     const [first, second, third] = line.split(' ')
     if (first !== 'begin' && first !== 'end')
       return void cycles.push([Number(first), Number(second), Number(third)])
-    usages.push(usageOf([driver.pid!, ...servers.map(({ pid }) => pid)]))
+    const pids = [driver.pid!, ...servers.map(({ pid }) => pid)]
+    usages.push(usageOf(pids))
+    if (first === 'begin') onBegin?.(pids)
     if (first === 'end') {
       liveSessions = Number(second)
       driver.stdin.end()

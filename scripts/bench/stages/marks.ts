@@ -1,3 +1,6 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
 /** The stages of an acquire, in order. Each is named after the moment at which it ends. */
 export const STAGES = [
   'called',
@@ -17,8 +20,8 @@ export const STAGES = [
   'promise resolved',
 ] as const
 
-/** The leader's write runs next to the stages of the followers. */
-export type Stage = (typeof STAGES)[number] | 'leader has synced'
+/** The leader's write runs next to the stages of the followers. The others are the ends of the cycle. */
+export type Stage = (typeof STAGES)[number] | 'leader has synced' | 'connects' | 'released'
 
 /** A traced acquire has a name of its own, by which it is recognized in frames and log entries. */
 export type StageMark = readonly [name: string, stage: Stage, atUs: number]
@@ -26,7 +29,15 @@ export type StageMark = readonly [name: string, stage: Stage, atUs: number]
 const PREFIX = 'traced/'
 const DIGITS = 7
 
+export const MARKS_SUFFIX = '.marks.json'
+
 export const marks: StageMark[] = []
+
+/** Writes them to a file in the directory `BENCH_MARKS`. */
+export function saveMarksAtExit(): void {
+  const file = join(process.env.BENCH_MARKS!, process.pid + MARKS_SUFFIX)
+  process.on('exit', () => writeFileSync(file, JSON.stringify(marks)))
+}
 
 export function tracedName(count: number): string {
   return PREFIX + String(count).padStart(DIGITS, '0')
@@ -58,11 +69,14 @@ type Method = (...args: never[]) => unknown
 export function observe<Key extends string, Target extends Record<Key, Method>>(
   target: Target,
   key: Key,
-  before: (...args: Parameters<Target[Key]>) => ((result: ReturnType<Target[Key]>) => void) | undefined,
+  before: (
+    this: Target,
+    ...args: Parameters<Target[Key]>
+  ) => ((result: ReturnType<Target[Key]>) => void) | undefined,
 ): void {
   const method = target[key]
   target[key] = function (this: Target, ...args: Parameters<Target[Key]>) {
-    const after = before(...args)
+    const after = before.apply(this, args)
     const result = method.apply(this, args) as ReturnType<Target[Key]>
     after?.(result)
     return result

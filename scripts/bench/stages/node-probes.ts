@@ -1,28 +1,26 @@
 /**
  * Loaded before a node (`node --import`), so the node itself has no code for tracing. Marks when traced acquires reach
- * each stage, and prints the marks as one line of JSON when the node exits.
+ * each stage, and saves the marks when the node exits.
  */
-import { writeSync } from 'node:fs'
-import { AttachedStream } from '../../../src/api/attached-stream.js'
-import { GrpcClientStream } from '../../../src/api/grpc-client-stream.js'
+import { Duplex, Readable } from 'node:stream'
 import type { Command } from '../../../src/machine/commands/command.js'
 import { Machine } from '../../../src/machine/machine.js'
 import { Proposals } from '../../../src/proposals/proposals.js'
 import { Applier } from '../../../src/replica/applier.js'
 import { Replica } from '../../../src/replica/replica.js'
 import { LevelLogStore } from '../../../src/storage/log/level-log-store.js'
-import { isTraced, mark, marks, observe, tracedIn } from './marks.js'
+import { isTraced, mark, observe, saveMarksAtExit, tracedIn } from './marks.js'
 
-/** On the leader: the acquire in progress, and its log entry. */
-let own: { name: string; index: number; isApplied: boolean } | undefined
+/** On the leader: the acquire in progress, its HTTP/2 stream, and its log entry. */
+let own: { name: string; stream: object; index: number; isApplied: boolean } | undefined
 
 function nameOf(command: Command): string | undefined {
   return command.op === 'acquire' ? command.names.find(isTraced) : undefined
 }
 
-observe(AttachedStream.prototype, 'receive', (frame) => {
-  const name = tracedIn(frame)
-  if (name !== undefined) own = { name, index: Number.POSITIVE_INFINITY, isApplied: false }
+observe(Readable.prototype, 'push', function (chunk) {
+  const name = this.constructor.name === 'ServerHttp2Stream' && chunk !== null ? tracedIn(chunk) : undefined
+  if (name !== undefined) own = { name, stream: this, index: Number.POSITIVE_INFINITY, isApplied: false }
   mark(name, 'received by the leader')
 })
 observe(Proposals.prototype, 'submit', (command) => void mark(nameOf(command), 'decoded'))
@@ -50,10 +48,10 @@ observe(Machine.prototype, 'apply', ({ commands }) => () => {
   own.isApplied = true
   mark(own.name, 'applied')
 })
-observe(GrpcClientStream.prototype, 'send', () => {
-  if (!own?.isApplied) return
+observe(Duplex.prototype, 'write', function () {
+  if (own?.stream !== this || !own.isApplied) return
   mark(own.name, 'reply encoded')
   own = undefined
 })
 
-process.on('exit', () => writeSync(process.stdout.fd, `${JSON.stringify({ marks })}\n`))
+saveMarksAtExit()

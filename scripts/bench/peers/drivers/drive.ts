@@ -8,13 +8,15 @@ const [addresses = '', cycle = '', ...numbers] = process.argv.slice(2)
 const [workers = 0, clients = 0, idleSessions = 0, rate = 0, warmUpMs = 0, measuredMs = 0] =
   numbers.map(Number)
 
-export const ARGUMENTS = { addresses, cycle: cycle as CycleKind }
+export const ARGUMENTS = { addresses, cycle: cycle as CycleKind, workers, rate }
 
 /** For the last cycles, and again for closing. */
 const FINISH_MS_MAX = 5_000
 
-interface DrivenClient<Client> {
+export interface DrivenClient<Client> {
   connect(): Promise<Client>
+  /** Runs before the warm-up. */
+  prepare?(clients: readonly Client[]): Promise<void>
   /** The first half of a cycle. Resolves with the second. */
   acquire(client: Client, name: string, worker: number): Promise<() => Promise<unknown>>
   close(client: Client): Promise<unknown>
@@ -29,6 +31,7 @@ export function isReader(worker: number): boolean {
 /** Ends the process when it is done. */
 export async function drive<Client>(driven: DrivenClient<Client>): Promise<void> {
   const connected = await Promise.all(Array.from({ length: clients }, driven.connect))
+  await driven.prepare?.(connected)
   const countLive = await driven.openIdleSessions?.(idleSessions)
   const beginMs = performance.now() + warmUpMs
   const nowMs = (): number => performance.now() - beginMs

@@ -1,6 +1,6 @@
 import { LocalCluster } from '../../../../src/cli/local-cluster/local-cluster.js'
 import { nodeDriver } from '../server-processes.js'
-import type { LockService } from '../system.js'
+import type { Deployment, LockService } from '../system.js'
 
 export const lockkeeper: LockService = {
   packages: [],
@@ -8,18 +8,19 @@ export const lockkeeper: LockService = {
   isReplicated: true,
   // On two cores, V8 takes some 15 s to optimize three nodes, which are a third slower until then.
   warmUps: 10,
-  async start() {
-    const cluster = await LocalCluster.start()
-    return {
-      driver: nodeDriver('lockkeeper'),
-      async servers() {
-        const leader = await cluster.settled()
-        return [leader, ...cluster.others(leader.id)].map(({ id, pid }) => ({
-          address: cluster.clientAddress(id),
-          pid: pid!,
-        }))
-      },
-      [Symbol.asyncDispose]: () => cluster.stop(),
-    }
-  },
+  start: async () => deploymentOf(await LocalCluster.start(), nodeDriver('lockkeeper')),
+}
+
+export function deploymentOf(cluster: LocalCluster, driver: Deployment['driver']): Deployment {
+  return {
+    driver,
+    async servers() {
+      const leader = await cluster.settled()
+      return [leader, ...cluster.others(leader.id)].map(({ id, pid }) => ({
+        address: cluster.clientAddress(id),
+        pid: pid!,
+      }))
+    },
+    [Symbol.asyncDispose]: () => cluster.stop(),
+  }
 }
