@@ -113,8 +113,9 @@ function blockOf(hexAddress: string): number {
   return Math.floor(Number.parseInt(hexAddress, 16) / BLOCK_BYTES)
 }
 
+/** V8 and perf ignore TMPDIR. */
 function mapFile(pid: number): string {
-  return `/tmp/perf-${pid}.map`
+  return join('/tmp', `perf-${pid}.map`)
 }
 
 async function perf(
