@@ -13,8 +13,11 @@ import type {
 
 /** An event for a node. A step takes a batch of these, in order. */
 export type Input =
-  /** One tick of the local clock has passed. The driver does not make up for ticks that it missed. */
-  | { readonly kind: 'tick' }
+  /**
+   * One tick of the local clock has passed. The driver does not make up for ticks that it `missed`, because messages may
+   * wait in its sockets. Those count only towards the next heartbeat: the followers' clocks have continued.
+   */
+  | { readonly kind: 'tick'; readonly missed?: number }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message }
   | LeaderRequest
   /** Requests a read index (§6.4). The `reads` of this step or a later one answer it exactly once, with the same id. */

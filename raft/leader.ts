@@ -76,13 +76,14 @@ export class LeaderRole implements RoleState {
     return this.#replication.followers.has(peer)
   }
 
-  tick(): Transition {
+  tick(missed: number): Transition {
     const { now, config } = this.#node
     if (this.#node.isDiskStalled() || !this.#hasActiveQuorum()) return 'follow'
     if (this.#isRemoved) return this.#stepDown()
     if (this.#transfer !== undefined && now - this.#transfer.since >= config.electionTicks)
       this.#giveUpTransfer(this.#transfer)
-    if (++this.#ticksSinceHeartbeat >= config.heartbeatTicks) {
+    this.#ticksSinceHeartbeat += 1 + missed
+    if (this.#ticksSinceHeartbeat >= config.heartbeatTicks) {
       this.#ticksSinceHeartbeat = 0
       this.#heartbeatDue = true
     }

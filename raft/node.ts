@@ -118,7 +118,7 @@ export class RaftNode {
     switch (input.kind) {
       case 'tick':
         this.#state.now++
-        this.#transition(this.#role.tick())
+        this.#transition(this.#role.tick(input.missed ?? 0))
         break
       case 'message':
         this.#receive(input.from, input.message)

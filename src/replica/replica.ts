@@ -333,9 +333,10 @@ export class Replica {
     const { clock, tickMs } = this.#parts
     clock.after(dueMs - clock.nowMs(), () => {
       if (this.#stopped) return
-      if (!this.#installing) this.#input({ kind: 'tick' })
-      const [nextMs, nowMs] = [dueMs + tickMs, clock.nowMs()]
-      this.#tickAt(nextMs > nowMs ? nextMs : nowMs + tickMs)
+      const nowMs = clock.nowMs()
+      const missed = Math.max(0, Math.floor((nowMs - dueMs) / tickMs))
+      if (!this.#installing) this.#input({ kind: 'tick', missed })
+      this.#tickAt((missed === 0 ? dueMs : nowMs) + tickMs)
     })
   }
 

@@ -151,6 +151,14 @@ describe('a leader', () => {
     assert.deepEqual(sentTo(2, node.step([received(2, refused(2, 1, 1))])), [])
   })
 
+  it('counts the ticks that its driver missed towards the next heartbeat, but not towards check-quorum', () => {
+    const node = leaderOne({ voters: [1, 2] })
+    node.step([received(2, accepted(1))])
+    const output = node.step([{ kind: 'tick', missed: 1_000 }])
+    assert.deepEqual(sentTo(2, output), [append(1, 1, 1, [], 1)])
+    assert.equal(output.status.role, 'leader')
+  })
+
   it('sends no entries to a disconnected follower until that responds to a heartbeat', () => {
     const node = leaderOne({ voters: [1, 2] })
     node.step([received(2, accepted(1))])

@@ -53,6 +53,20 @@ describe('the ticks of a node (P10)', () => {
     await node.clock.pass(500)
     assert.equal(node.replica.status.role, 'follower')
   })
+
+  it('bring a heartbeat after each long turn, so that a series of them does not cause an election', async () => {
+    const node = await HandDrivenNode.start({ voters: [1, 2, 3] })
+    while (!node.replica.status.serving) {
+      await node.clock.pass(10)
+      await node.agree()
+    }
+    for (let turn = 0; turn < 6; turn++) {
+      node.takeMessages()
+      node.clock.stall(150)
+      await node.clock.nextTurn()
+      assert.ok(node.takeMessages().some(({ to, message }) => to === 2 && message.kind === 'append_entries'))
+    }
+  })
 })
 
 describe('the time of the cluster (P7, faults 33, 34, 36, 39)', () => {
