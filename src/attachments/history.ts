@@ -1,9 +1,10 @@
-import { LIMITS } from '../machine/commands/limits.js'
 import type { NameChange } from '../machine/name-change.js'
 import { Listeners } from './listeners.js'
 
 /** Changes that a node remembers for those who watch. */
 export const CHANGES_MAX = 8_192
+/** Characters of data in those changes. No quota counts them, and a single claim that is updated can fill the history. */
+export const DATA_LENGTH_MAX = 8 * 1024 * 1024
 
 /**
  * Gets the revision of a change of the name. Undefined if other names have changed so often that a watcher should
@@ -58,7 +59,7 @@ export class ChangeHistory {
     const isFull = this.#newest - this.#oldest === CHANGES_MAX
     if (isFull) this.#dropOldest()
     this.#ring[change.revision % CHANGES_MAX] = change
-    while (this.#dataLength > LIMITS.dataLengthMax) this.#dropOldest()
+    while (this.#dataLength > DATA_LENGTH_MAX) this.#dropOldest()
   }
 
   #dropOldest(): void {

@@ -1,7 +1,9 @@
 import type { Notice, SessionId, Token } from '../machine/commands/command.js'
 
-/** Beyond this, the requests to the session that has waited for longest are forgotten. */
+/** Beyond this, the requests to the sessions that have waited for longest are forgotten. */
 const REQUESTS_MAX = 10_000
+/** What is left then. To find the oldest key of a Map takes as long as to skip all that were deleted, so it is rarely done. */
+const REQUESTS_KEPT = 9_000
 /** Holders ask often, so the others follow soon. */
 const REQUESTS_PER_REPLY_MAX = 64
 
@@ -19,8 +21,11 @@ export class ReleaseRequests {
     this.#count -= requests.size
     requests.set(notice.token, notice)
     this.#count += requests.size
-    const [oldest] = this.#bySession.keys()
-    if (this.#count > REQUESTS_MAX) this.forget(oldest!)
+    if (this.#count <= REQUESTS_MAX) return
+    for (const oldest of this.#bySession.keys()) {
+      if (this.#count <= REQUESTS_KEPT) return
+      this.forget(oldest)
+    }
   }
 
   /**

@@ -5,7 +5,7 @@
  * granted.
  */
 
-import type { Budget } from './budget.js'
+import { type Budget, workOfName } from './budget.js'
 import type { ClaimLifecycle } from './claim-lifecycle.js'
 import type { Claims } from './claims.js'
 import { LIMITS } from './commands/limits.js'
@@ -121,8 +121,9 @@ export class Backlog {
       if (budget.isSpent) return
       if (due.kind === 'wait') lifecycle.expire(claims.get(due.id)!)
       else {
-        budget.spend(1)
-        lifecycle.endAttribute(nameAttributes.get(due.id)!)
+        const attribute = nameAttributes.get(due.id)!
+        budget.spend(workOfName(attribute.name))
+        lifecycle.endAttribute(attribute)
       }
     }
   }

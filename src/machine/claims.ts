@@ -172,13 +172,13 @@ export class Claims {
 
   /**
    * Puts a successor before all other waiters, earlier successors included, but behind steals that wait for the last
-   * holder.
+   * holder. Its rank is a new one in its queues: among equal ranks, it would have to search for its place.
    */
   promote(claim: Claim): void {
     this.#dirtyRecords.touch(claim)
-    const ranks = claim.places.map(({ queue }) => queue.waiting.first!.claim.rank)
+    const ranks = claim.places.map(({ queue }) => queue.waiting.firstBelow(RANK.stealing)?.claim.rank ?? 0)
     for (const place of claim.places) place.queue.waiting.remove(place)
-    claim.rank = Math.max(RANK.first, ...ranks.map((rank) => Math.min(rank + 1, RANK.stealing - 1)))
+    claim.rank = Math.max(RANK.first, ...ranks.map((rank) => rank + 1))
     for (const place of claim.places) place.queue.waiting.enter(place)
   }
 

@@ -2,8 +2,8 @@
 const PAGE_SIZE = 512
 
 /**
- * A map for whole numbers up to some 100,000, of which small ones are the most frequent. A single Map is rehashed as a
- * whole when it is full, and one log entry can fill up those of many sessions. This one has a Map for each 512 numbers.
+ * A map for whole numbers that are close to each other, of which small ones are the most frequent. A single Map is
+ * rehashed as a whole when it is full, and one log entry can fill up those of many sessions or queues. This one has a Map for each 512 numbers.
  */
 export class PagedMap<V> {
   readonly #first = new Map<number, V>()
@@ -26,6 +26,16 @@ export class PagedMap<V> {
     this.#size += page.size - before
   }
 
+  /** Returns whether the number was there. */
+  delete(number: number): boolean {
+    const page = this.#pageOf(number)
+    if (!page?.delete(number)) return false
+    this.#size--
+    if (page.size === 0) this.#others?.delete(Math.floor(number / PAGE_SIZE))
+    if (this.#others?.size === 0) this.#others = undefined
+    return true
+  }
+
   /** Removes the page with the greatest numbers, and returns what was on it, in no particular order. */
   takeLastPage(): readonly V[] {
     const last = this.#others === undefined ? 0 : Math.max(...this.#others.keys())
@@ -42,6 +52,12 @@ export class PagedMap<V> {
   *values(): Generator<V, void> {
     yield* this.#first.values()
     for (const page of this.#others?.values() ?? []) yield* page.values()
+  }
+
+  /** In no particular order. */
+  *keys(): Generator<number, void> {
+    yield* this.#first.keys()
+    for (const page of this.#others?.values() ?? []) yield* page.keys()
   }
 
   #pageOf(number: number): Map<number, V> | undefined {

@@ -104,6 +104,12 @@ export class LinkedClaims {
     this.count--
   }
 
+  /** The first place whose rank is less than this. */
+  firstBelow(rank: number): QueuePlace | undefined {
+    if (this.first === undefined || this.first.claim.rank < rank) return this.first
+    return this.#lastOfRank?.from(rank)?.next
+  }
+
   [Symbol.iterator](): Generator<Claim, void> {
     return claimsFrom(this.first)
   }
@@ -177,7 +183,7 @@ export class Queue {
 }
 
 export class Queues {
-  readonly #byName: ShardedMap<string, Queue>
+  readonly #byName: ShardedMap<Queue>
   /** Ordered by code units. */
   readonly names = new OrderedKeys<string>()
 

@@ -1,4 +1,5 @@
 import { OrderedKeys } from './ordered-keys.js'
+import { PagedMap } from './paged-map.js'
 
 /** With this many ranks or fewer, looking at each is faster than an order, which takes memory as well. */
 const UNORDERED_MAX = 16
@@ -10,7 +11,7 @@ const CHANGED_MAX = 16
  * waits has its own.
  */
 export class RankMap<V> {
-  readonly #values = new Map<number, V>()
+  readonly #values = new PagedMap<V>()
   /** Undefined until there are many ranks. */
   #ranks: OrderedKeys<number> | undefined = undefined
 

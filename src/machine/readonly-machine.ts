@@ -64,4 +64,4 @@ interface ReadonlyClaims {
   withToken(token: Token): ReadonlyClaim | undefined
 }
 
-type ReadonlyClaim = Readonly<Pick<Claim, 'data' | 'mode' | 'names' | 'session'>>
+type ReadonlyClaim = Readonly<Pick<Claim, 'data' | 'mode' | 'names' | 'options' | 'session'>>

@@ -19,6 +19,7 @@ import { limitReached, SESSION_EXPIRED, SESSION_FOREIGN, SESSION_UNKNOWN } from 
 import { type Deadline, Deadlines } from './deadlines.js'
 import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
 import { IdMap } from './id-map.js'
+import { LinkedSet } from './linked-set.js'
 import { PagedMap } from './paged-map.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
@@ -53,7 +54,8 @@ export interface Session extends Bookkeeping {
 /** The claims of one owner. */
 interface Task {
   readonly held: Set<Claim>
-  readonly waiting: Set<Claim>
+  /** Searches for deadlocks read its beginning many times. */
+  readonly waiting: LinkedSet<Claim>
 }
 
 /** The newest request of a slot and its reply. The reply `queued` is replaced when the claim is decided. */
@@ -81,7 +83,8 @@ export class Sessions {
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
   readonly #byId = new IdMap<Session>()
-  readonly #byKey: ShardedMap<number, Session>
+  /** By the key as text: clients choose it, and V8 hashes numbers without a secret. */
+  readonly #byKey: ShardedMap<Session>
   #heldBytes = 0
 
   constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>, hashSeed: number) {
@@ -110,7 +113,7 @@ export class Sessions {
   }
 
   withKey(key: number): Session | undefined {
-    return this.#byKey.get(key)
+    return this.#byKey.get(String(key))
   }
 
   /** By id, from `first` on. */
@@ -123,7 +126,7 @@ export class Sessions {
    * TTL of the first request count. Its credential may have got other roles since.
    */
   open(command: OpenSession, at: number, quota: UserQuota): CommandReply {
-    const known = this.#byKey.get(command.key)
+    const known = this.withKey(command.key)
     const isKnown = known !== undefined && !isOver(known, at)
     const refused = isKnown ? this.#reopen(known, command, at) : this.#checkRoom(command, quota)
     if (refused !== undefined) return refused
@@ -191,7 +194,7 @@ export class Sessions {
     this.#dirtyRecords.touch(session)
     this.#deadlines.remove(session.expiry)
     // A newer session may have this key by now.
-    if (this.#byKey.get(session.key) === session) this.#byKey.delete(session.key)
+    if (this.withKey(session.key) === session) this.#byKey.delete(String(session.key))
     session.ended = reason
     session.expiry.at = Math.min(session.expiry.at, at)
     this.endings.put(session.expiry)
@@ -287,7 +290,7 @@ export class Sessions {
     }
     this.#byId.add(id, session)
     // This takes the key from an older session that is over.
-    if (ended === '') this.#byKey.set(key, session)
+    if (ended === '') this.#byKey.set(String(key), session)
     this.#heldBytes += sessionBytes(session)
     return session
   }
@@ -304,7 +307,7 @@ export function addClaim(session: Session, claim: Claim): void {
   session.usage.waiters++
   const { owner } = claim.options
   if (owner === '') return
-  const task = session.tasks.get(owner) ?? { held: new Set(), waiting: new Set() }
+  const task = session.tasks.get(owner) ?? { held: new Set(), waiting: new LinkedSet() }
   session.tasks.set(owner, task)
   if (claim.token === undefined) task.waiting.add(claim)
   else task.held.add(claim)

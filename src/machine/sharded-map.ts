@@ -12,10 +12,10 @@ const SHARDS = 256
 /** A shard is a list until it has had more entries than this. */
 const LIST_MAX = 12
 
-export class ShardedMap<K extends number | string, V> {
+export class ShardedMap<V> {
   readonly #seed: number
   /** Created when they get their first entry. */
-  readonly #shards = new Array<ListMap<K, V> | Map<K, V> | undefined>(SHARDS).fill(undefined)
+  readonly #shards = new Array<ListMap<string, V> | Map<string, V> | undefined>(SHARDS).fill(undefined)
   #size = 0
 
   /** `seed`: 32 bits. */
@@ -27,13 +27,13 @@ export class ShardedMap<K extends number | string, V> {
     return this.#size
   }
 
-  get(key: K): V | undefined {
+  get(key: string): V | undefined {
     return this.#shards[this.#placeOf(key)]?.get(key)
   }
 
-  set(key: K, value: V): void {
+  set(key: string, value: V): void {
     const place = this.#placeOf(key)
-    const shard = this.#shards[place] ?? new ListMap<K, V>()
+    const shard = this.#shards[place] ?? new ListMap<string, V>()
     this.#shards[place] = shard
     const before = shard.size
     shard.set(key, value)
@@ -41,7 +41,7 @@ export class ShardedMap<K extends number | string, V> {
     if (shard.size > LIST_MAX && shard instanceof ListMap) this.#shards[place] = shard.toMap()
   }
 
-  delete(key: K): void {
+  delete(key: string): void {
     const shard = this.#shards[this.#placeOf(key)]
     if (shard === undefined) return
     const before = shard.size
@@ -54,11 +54,10 @@ export class ShardedMap<K extends number | string, V> {
     for (const shard of this.#shards) if (shard !== undefined) yield* shard.values()
   }
 
-  #placeOf(key: K): number {
-    const text = typeof key === 'string' ? key : String(key)
+  #placeOf(key: string): number {
     let hash = this.#seed
-    for (let i = 0; i < text.length; i++) {
-      hash = Math.imul(hash ^ text.charCodeAt(i), 0x5bd1e995)
+    for (let i = 0; i < key.length; i++) {
+      hash = Math.imul(hash ^ key.charCodeAt(i), 0x5bd1e995)
       hash ^= hash >>> 15
     }
     return finished(hash) % SHARDS

@@ -1,4 +1,5 @@
-import type { Command, Mode, Principal } from '../machine/commands/command.js'
+import { workOf } from '../machine/budget.js'
+import type { Command, Principal } from '../machine/commands/command.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 
@@ -6,8 +7,6 @@ import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 const COMMAND_BYTES = 512
 /** A name takes about as much time and memory in the state machine as a small command. */
 const NAME_BYTES = COMMAND_BYTES
-/** This many permits take as long as one name. */
-const PERMITS_PER_NAME = 16
 /** For requests without a session that this node knows: opening a session, and guessed session ids. */
 const SHARED_LANE = 0
 const ADMINISTRATIVE_LANE = -1
@@ -34,7 +33,7 @@ export function isUrgent(command: Command): boolean {
 
 /**
  * In bytes: about how much memory the command takes while it waits, never less than its length when encoded; and more
- * for each name after the first, since each takes as long as a small command. Permits count as names.
+ * for each name after the first, since each takes as long as a small command. Names count as in `workOf`.
  */
 export function weightOf(command: Command, machine: ReadonlyMachine): number {
   return COMMAND_BYTES + textBytesOf(command) + NAME_BYTES * Math.max(0, namesOf(command, machine) - 1)
@@ -98,10 +97,8 @@ function namesOf(command: Command, { claims, sessions }: ReadonlyMachine): numbe
   }
 }
 
-function sizeOf(claim: { readonly names: readonly string[]; readonly mode: Mode } | undefined): number {
-  if (claim === undefined) return 0
-  const { names, mode } = claim
-  return names.length + (mode.kind === 'permits' ? Math.floor(mode.permits / PERMITS_PER_NAME) : 0)
+function sizeOf(claim: Parameters<typeof workOf>[0] | undefined): number {
+  return claim === undefined ? 0 : Math.floor(workOf(claim))
 }
 
 /**

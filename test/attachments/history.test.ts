@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { CHANGES_MAX, ChangeHistory } from '../../src/attachments/history.js'
+import { CHANGES_MAX, ChangeHistory, DATA_LENGTH_MAX } from '../../src/attachments/history.js'
 import type { Command } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
@@ -78,7 +78,7 @@ describe('the history of changes', () => {
 
   it('keeps a limited amount of data', () => {
     const data = 'x'.repeat(LIMITS.dataBytesMax)
-    const count = LIMITS.dataLengthMax / data.length
+    const count = DATA_LENGTH_MAX / data.length
     while (machine.revision < count) history.onChanges(acquireAndCancel(['a'], data))
     assert.ok(history.covers(0, count))
     history.onChanges(acquireAndCancel(['a'], data))

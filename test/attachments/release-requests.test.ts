@@ -25,6 +25,14 @@ describe('requests to release', () => {
     )
   })
 
+  it('are forgotten for the sessions that have waited longest if there are too many', () => {
+    const requests = new ReleaseRequests()
+    for (let session = 1; session <= 10_001; session++)
+      requests.add(session, { kind: 'releaseRequested', token: session, note: '' })
+    const counts = [1, 1_001, 1_002, 10_001].map((session) => requests.next(session, () => true).length)
+    assert.deepEqual(counts, [0, 0, 1, 1])
+  })
+
   it('are repeated in the same order if there are few', () => {
     const requests = requestsFor(3)
     assert.deepEqual(

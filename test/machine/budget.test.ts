@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, Mode } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
-import { acquire, CheckedMachine, close, open, release } from './commands.js'
+import { acquire, CheckedMachine, close, open, options, release, SHARED } from './commands.js'
 
 /** Sessions 1 to 3, and entries that do this much work beyond their commands. */
 function machineWithBudget(workMax: number): CheckedMachine {
@@ -49,6 +49,37 @@ describe('the budget of an entry', () => {
     const left = ({ changes }: EntryResult): number => changes.filter(({ kind }) => kind === 'left').length
     assert.equal(left(machine.apply({ at: 1, commands: [close(1)] })), 2)
     assert.deepEqual(drain(machine, left), [2, 2, 2, 2, 0])
+  })
+
+  for (const [what, rest, each] of [
+    ['the length of names', (slot: number) => ({ names: [String(slot).padEnd(512)] }), 2],
+    ['cooldowns', (slot: number) => ({ names: [String(slot)], options: options({ minHoldMs: 1 }) }), 5],
+  ] as const)
+    it(`is spent on ${what}`, () => {
+      const machine = machineWithBudget(10)
+      machine.apply({ at: 1, commands: range(20).map((slot) => acquire(1, { slot, ...rest(slot) })) })
+      assert.equal(machine.apply({ at: 1, commands: [close(1)] }).changes.length, each)
+    })
+
+  it('lets a successor go before an earlier one that was chosen while a steal waited for it', () => {
+    const machine = machineWithBudget(1)
+    machine.apply({ at: 1, commands: [acquire(1), acquire(2), acquire(3)] })
+    const crowd = range(8).map((k) => acquire(2, { slot: 1 + k, names: ['crowd'], mode: SHARED }))
+    machine.apply({ at: 1, commands: crowd })
+    const steal = (slot: number, names = ['door']) =>
+      acquire(1, { slot, names, options: options({ steal: true }) })
+    const handOver = (successor: number) => {
+      const token = machine.name('door')!.holders[0]!.token!
+      return release(1, token, { slot: 10 + successor, successor, cooldownMs: 500 })
+    }
+    // The first steal spends the budget, so the second one waits.
+    machine.apply({ at: 1, commands: [steal(1, ['crowd']), steal(2), handOver(2)] })
+    drain(machine, () => undefined)
+    machine.do(handOver(3))
+    assert.deepEqual(
+      machine.name('door')!.waiters.map(({ id }) => id),
+      [3, 2],
+    )
   })
 
   it('is spent on waiters that can not be granted yet, according to their names', () => {

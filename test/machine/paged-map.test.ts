@@ -8,7 +8,7 @@ describe('a paged map', () => {
 
   it('is like a Map, and loses its greatest numbers first', () => {
     fc.assert(
-      fc.property(fc.array(fc.tuple(number, fc.nat())), (entries) => {
+      fc.property(fc.array(fc.tuple(number, fc.nat())), fc.array(number), (entries, deleted) => {
         const map = new PagedMap<readonly [number, number]>()
         const twin = new Map<number, readonly [number, number]>()
         for (const entry of entries) {
@@ -16,6 +16,9 @@ describe('a paged map', () => {
           twin.set(entry[0], entry)
           assert.equal(map.size, twin.size)
         }
+        for (const key of [...deleted, ...entries.slice(0, 3).map(([key]) => key)])
+          assert.equal(map.delete(key), twin.delete(key))
+        assert.deepEqual(new Set(map.keys()), new Set(twin.keys()))
         for (const [key, value] of twin) assert.equal(map.get(key), value)
         assert.deepEqual(new Set(map.values()), new Set(twin.values()))
         while (twin.size > 0) {

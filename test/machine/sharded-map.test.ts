@@ -3,12 +3,12 @@ import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { ShardedMap } from '../../src/machine/sharded-map.js'
 
-type MapChange<K> = readonly [key: K, value: number | undefined]
+type MapChange = readonly [key: string, value: number | undefined]
 
 /** Makes the same changes to a Map, and compares after each. */
-function follow<K extends number | string>(changes: readonly MapChange<K>[]): void {
-  const map = new ShardedMap<K, number>(0)
-  const twin = new Map<K, number>()
+function follow(changes: readonly MapChange[]): void {
+  const map = new ShardedMap<number>(0)
+  const twin = new Map<string, number>()
   for (const [key, value] of changes) {
     if (value === undefined) map.delete(key)
     else map.set(key, value)
@@ -22,7 +22,7 @@ function follow<K extends number | string>(changes: readonly MapChange<K>[]): vo
 }
 
 /** The size of the largest Map that a sharded one makes for these keys; 0 if lists are enough. */
-function largestShard(seed: number, keys: readonly (number | string)[]): number {
+function largestShard(seed: number, keys: readonly string[]): number {
   const { set } = Map.prototype
   let largest = 0
   Map.prototype.set = function (key, value) {
@@ -31,7 +31,7 @@ function largestShard(seed: number, keys: readonly (number | string)[]): number 
     return this
   }
   try {
-    const map = new ShardedMap<number | string, number>(seed)
+    const map = new ShardedMap<number>(seed)
     for (const key of keys) map.set(key, 1)
   } finally {
     Map.prototype.set = set
@@ -41,7 +41,7 @@ function largestShard(seed: number, keys: readonly (number | string)[]): number 
 
 /** What a client could choose if it knew that the seed is 0. Values come shard by shard. */
 const inOneShard = ((): readonly string[] => {
-  const map = new ShardedMap<string, string>(0)
+  const map = new ShardedMap<string>(0)
   for (let k = 0; k < 100_000; k++) map.set(`name/${k}`, `name/${k}`)
   return [...map.values()].slice(0, 300)
 })()
@@ -51,21 +51,12 @@ describe('a sharded map', () => {
 
   it('is like a Map with names as keys', () => {
     const name = fc.oneof(fc.string({ unit: 'binary', maxLength: 3 }), fc.constantFrom('__proto__', ''))
-    fc.assert(fc.property(fc.array(fc.tuple(name, value), { maxLength: 200 }), follow<string>))
-  })
-
-  it('is like a Map with numbers as keys, even beyond 32 bits', () => {
-    const number = fc.oneof(
-      fc.nat(20),
-      fc.nat(20).map((n) => n * 2 ** 32),
-      fc.maxSafeNat(),
-    )
-    fc.assert(fc.property(fc.array(fc.tuple(number, value), { maxLength: 200 }), follow<number>))
+    fc.assert(fc.property(fc.array(fc.tuple(name, value), { maxLength: 200 }), follow))
   })
 
   it('is like a Map while one shard outgrows its list', () => {
     const change = fc.tuple(fc.constantFrom(...inOneShard.slice(0, 20)), value)
-    fc.assert(fc.property(fc.array(change, { minLength: 60 }), follow<string>))
+    fc.assert(fc.property(fc.array(change, { minLength: 60 }), follow))
   })
 
   it('spreads names that were chosen to be in one shard with another seed', () => {
@@ -78,7 +69,7 @@ describe('a sharded map', () => {
     const differentAt = (at: number) => (k: number) => (' '.repeat(at) + String.fromCharCode(k)).padEnd(512)
     for (const keys of [
       ...[0, 9, 300, 511].map((at) => keysOf(differentAt(at))),
-      keysOf((k) => k * 2 ** 32 + 7),
+      keysOf((k) => String(k * 2 ** 32 + 7)),
     ])
       assert.ok(largestShard(1, keys) < 80)
   })

@@ -35,8 +35,6 @@ export interface TwinAttribute {
 
 /** The rank of successors and upgrades: before all priorities. */
 export const FIRST = 1_000
-/** Before all others, however many successors have come first. */
-export const BEHIND_THIEVES = 1_000_000_000
 
 export class TwinNames {
   at = 0
@@ -100,9 +98,10 @@ export class TwinNames {
     }
   }
 
-  /** A name costs as much as sixteen permits, or as a look at sixteen names. */
-  spendOn({ names, permits }: TwinClaim): void {
-    this.budget -= names.length + permits / 16
+  /** A short name costs as much as sixteen permits, or as a look at sixteen names. */
+  spendOn({ names, permits, options }: TwinClaim): void {
+    const mayCoolDown = options.minHoldMs > 0 || options.lockDelayMs > 0
+    this.budget -= names.length * (mayCoolDown ? 2 : 1) + permits / 16
   }
 
   /** In rounds: the first waiters of the names in which something has changed, the oldest claim first. */

@@ -18,7 +18,7 @@ import type {
 } from '../../src/machine/commands/command.js'
 import { isAllowed, rolesOf, verbsFor } from './twin-access.js'
 import { waitsForItself } from './twin-deadlock.js'
-import { BEHIND_THIEVES, FIRST, isHeld, NOTHING, type TwinClaim } from './twin-names.js'
+import { FIRST, isHeld, NOTHING, type TwinClaim } from './twin-names.js'
 import { type Spoken, type TwinAnswer, TwinSessions } from './twin-sessions.js'
 
 export interface TwinApplied {
@@ -379,7 +379,7 @@ export class Twin extends TwinSessions {
         ? 'successor'
         : 'successor before a successor',
     )
-    successor.rank = Math.max(FIRST, ...others.map(({ rank }) => Math.min(rank + 1, BEHIND_THIEVES)))
+    successor.rank = Math.max(FIRST, ...others.map(({ rank }) => (rank === Infinity ? 0 : rank + 1)))
     if (others.some(({ options }) => options.steal)) this.saw('successor behind a thief')
     return true
   }
