@@ -6,6 +6,8 @@ export interface Attack {
   readonly summary: string
   /** The number of nodes; 3 by default. */
   readonly nodes?: number
+  /** With TLS. */
+  readonly isSecure?: boolean
   /** How much the log grows between two checkpoints of a node; as in production by default. */
   readonly checkpointMiB?: number
   /** Added to the environment of each node, for limits that the attack is about. */

@@ -4,6 +4,7 @@ import { attack as crowdedWatch } from './attacks/crowded-watch.js'
 import { attack as flood } from './attacks/flood.js'
 import { attack as halfSent } from './attacks/half-sent.js'
 import { attack as idle } from './attacks/idle.js'
+import { attack as keyUpdates } from './attacks/key-updates.js'
 import { attack as largePolicies } from './attacks/large-policies.js'
 import { attack as largeRequests } from './attacks/large-requests.js'
 import { attack as largeResults } from './attacks/large-results.js'
@@ -11,6 +12,7 @@ import { attack as largeSessions } from './attacks/large-sessions.js'
 import { attack as leaderKilled } from './attacks/leader-killed.js'
 import { attack as locksWithoutEnd } from './attacks/locks-without-end.js'
 import { attack as manyCalls } from './attacks/many-calls.js'
+import { attack as manyConnections } from './attacks/many-connections.js'
 import { attack as pageFlood } from './attacks/page-flood.js'
 import { attack as peerFrames } from './attacks/peer-frames.js'
 import { attack as pipelines } from './attacks/pipelines.js'
@@ -50,4 +52,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   renewals,
   'large-policies': largePolicies,
   'unread-json': unreadJson,
+  'key-updates': keyUpdates,
+  'many-connections': manyConnections,
 }

@@ -51,11 +51,13 @@ async function attackAll(names: readonly string[], { dist, json }: Options): Pro
 async function measure(attack: Attack, main: string | undefined) {
   await using cluster = await LocalCluster.create({
     nodes: attack.nodes ?? 3,
+    isSecure: attack.isSecure ?? false,
     checkpointMiB: attack.checkpointMiB ?? DEFAULT_STORAGE.checkpointMiB,
     ...(attack.descriptorsMax === undefined ? {} : { descriptorsMax: attack.descriptorsMax }),
   })
   await startWatched(cluster, attack.nodeEnv ?? {}, main)
   await cluster.leader()
+  process.env.LOCKKEEPER_TLS = cluster.tls
   await attack.prepare?.(cluster)
   const bystanders = await Bystanders.start(cluster.clientAddresses)
   const watch = new NodeWatch(cluster)

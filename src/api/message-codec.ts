@@ -11,6 +11,7 @@ import {
   toJson,
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
+import { LIMITS } from '../machine/commands/limits.js'
 import { LockkeeperService, Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { DESCRIPTORS } from './descriptors.js'
 import { decodeBounded, fieldsMaxOf } from './malformed.js'
@@ -23,6 +24,9 @@ const REFUSAL = registry.getMessage('lockkeeper.v1.Refusal')!
 
 /** A field takes ten times as long as in protobuf. Only an access policy can have more, and must then be sent as protobuf. */
 const JSON_FIELDS_MAX = 8_192
+
+/** More than any field may have. To read a string of digits as a number takes quadratic time. */
+const JSON_TEXT_MAX = 2 * LIMITS.dataBytesMax
 
 /** The unary calls, by the names that they have in the contract: `Acquire`. */
 const NAMES: ReadonlyMap<string, UnaryMethod> = new Map(
@@ -71,6 +75,8 @@ function fromJsonText(descriptor: DescMessage, json: string, fieldsMax: number):
   let fields = 0
   const counted = (_: string, value: unknown): unknown => {
     if (++fields > fieldsMax) throw new RangeError(`too many fields; the limit in JSON is ${fieldsMax}`)
+    if (typeof value === 'string' && value.length > JSON_TEXT_MAX)
+      throw new RangeError(`a string has ${value.length} characters; the limit in JSON is ${JSON_TEXT_MAX}`)
     return value
   }
   const message = fromJson(descriptor, JSON.parse(json === '' ? '{}' : json, counted) as JsonValue)

@@ -11,8 +11,8 @@ const NOTHING = Buffer.alloc(0)
 
 interface Read {
   readonly connection: unknown
-  readonly isOver: boolean
-  answer(): void
+  /** Undefined once the call is refused or cancelled: it refers to the request, which the port then no longer counts. */
+  answer: (() => void) | undefined
 }
 
 /**
@@ -33,21 +33,20 @@ export class StateReads {
    */
   read(caller: Caller, make: () => Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const call = new TimedCall(this.#frontEnd, caller, TIMEOUT_MS, noLeader, reject)
-      this.#add({
-        connection: caller.connection,
-        get isOver() {
-          return call.isOver
-        },
-        answer: () => {
-          call.end()
-          const makeIfAllowed = (): Buffer => {
-            caller.permission.check()
-            return make()
-          }
-          respond(this.#frontEnd.context.readQueue, makeIfAllowed, resolve, reject)
-        },
+      const read: Read = { connection: caller.connection, answer: undefined }
+      const call = new TimedCall(this.#frontEnd, caller, TIMEOUT_MS, noLeader, (refusal) => {
+        read.answer = undefined
+        reject(refusal)
       })
+      const makeIfAllowed = (): Buffer => {
+        caller.permission.check()
+        return make()
+      }
+      read.answer = () => {
+        call.end()
+        respond(this.#frontEnd.context.readQueue, makeIfAllowed, resolve, reject)
+      }
+      this.#add(read)
     })
   }
 
@@ -75,12 +74,12 @@ export class StateReads {
 
   #answerSoon(read: Read): void {
     this.#frontEnd.context.readQueue.add(read.connection, () => {
-      if (!read.isOver) read.answer()
+      read.answer?.()
       return false
     })
   }
 
   #repeat(pending: readonly Read[]): void {
-    for (const read of pending) if (!read.isOver) this.#add(read)
+    for (const read of pending) if (read.answer !== undefined) this.#add(read)
   }
 }

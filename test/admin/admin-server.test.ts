@@ -214,6 +214,8 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
     assert.equal((await call('GetStatus', { x: 'x'.repeat(300_000) })).status, 413)
     const { message } = await call('SetAccessPolicy', { policy: { roles: Array(20_000).fill({}) } })
     assert.match(message, /too many fields/)
+    const digits = await call('ListSessions', { after: '9'.repeat(190_000) })
+    assert.match(digits.message, /a string has 190000 characters/)
     assert.equal((await call('GetStatus', {})).status, 200)
   })
 

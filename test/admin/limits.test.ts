@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
+import { rm } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { describe, it, type TestContext } from 'node:test'
+import { connect as connectTls } from 'node:tls'
 import { pino } from 'pino'
 import { adminCall, rawSocket } from '../../scripts/attack/raw-http1.js'
+import { keyUpdates } from '../../scripts/attack/raw-tls.js'
 import { httpClient } from '../../src/admin/requests.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../src/client/index.js'
@@ -16,7 +20,9 @@ import {
   SERVED_PER_ADDRESS_MAX,
   UNSENT_BYTES_MAX,
 } from '../../src/platform/port/http-port.js'
+import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { OneNode, until } from '../api/one-node.js'
+import { TestCertificates } from '../tls/certificates.js'
 import { ask } from './operator.js'
 
 async function send(t: TestContext, address: string, request: Buffer, from?: string): Promise<Socket> {
@@ -27,11 +33,11 @@ async function send(t: TestContext, address: string, request: Buffer, from?: str
 }
 
 /** A port without a node. The test responds to its requests. */
-async function startPort(t: TestContext) {
+async function startPort(t: TestContext, credentials?: CredentialFiles) {
   const [address = ''] = await freeAddresses(1)
   const received: [IncomingMessage, ServerResponse][] = []
   const port = new HttpPort({
-    credentials: undefined,
+    credentials,
     clock: systemClock,
     logger: pino({ level: 'silent' }),
     listensFor: 'operators',
@@ -46,7 +52,13 @@ async function startPort(t: TestContext) {
     const [request, response] = received.pop()!
     return { socket, request, response }
   }
-  return { port, get }
+  return { port, address, get }
+}
+
+async function startSecurePort(t: TestContext) {
+  const certificates = await TestCertificates.create()
+  t.after(() => rm(certificates.root, { recursive: true }))
+  return await startPort(t, new CredentialFiles(await certificates.issue()))
 }
 
 describe('the port for operators', { timeout: 120_000 }, () => {
@@ -91,6 +103,31 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     const received = await Promise.all(sockets.map((socket) => buffer(socket).catch(() => '')))
     assert.equal(received.filter(({ length }) => length > large.length).length, 2)
     assert.match(String(received.at(-1)), /\r\n\r\nx$/)
+  })
+
+  it('decrypts in many turns what clients have sent at once', async (t) => {
+    const accepted: Socket[] = []
+    const onAccepted = (message: unknown) => void accepted.push((message as { socket: Socket }).socket)
+    subscribe('net.server.socket', onAccepted)
+    t.after(() => unsubscribe('net.server.socket', onAccepted))
+    const { address } = await startSecurePort(t)
+    const clients = await Promise.all(Array.from({ length: 8 }, () => keyUpdates(address, 2_000)))
+    for (const { socket, records } of clients) socket.write(records)
+    const all = clients.length * clients[0]!.records.length
+    const read = (): number => accepted.reduce((bytes, { bytesRead }) => bytes + bytesRead, 0)
+    for (let before = read(); before < all; before = read()) {
+      await new Promise(setImmediate)
+      assert.ok(read() - before < all / 2, `${read() - before} of ${all} bytes in one turn`)
+    }
+  })
+
+  it('refuses to renegotiate TLS', async (t) => {
+    const below = await rawSocket((await startSecurePort(t)).address)
+    const socket = connectTls({ socket: below, rejectUnauthorized: false, maxVersion: 'TLSv1.2' })
+    t.after(() => socket.destroy())
+    await once(socket.resume(), 'secureConnect')
+    const outcome = await new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve))
+    assert.match(String(outcome), /no renegotiation/)
   })
 
   it('does not count responses that were read', async (t) => {

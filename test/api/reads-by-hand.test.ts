@@ -12,6 +12,7 @@ import {
   WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
+import { heapBytes } from '../heap-bytes.js'
 import { acquire as claim, SHARED } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { anonymousCaller } from './anonymous-caller.js'
@@ -54,6 +55,24 @@ describe('reads that arrive together', () => {
     assert.ok(first.length <= 1, 'in one turn')
     assert.deepEqual(answered.slice(0, 3), ['greedy', 'modest', 'greedy'])
     assert.equal(answered.length, 21)
+  })
+
+  it('do not keep their requests in memory once they are cancelled', async () => {
+    const { node, inspection } = await nodeInSlices()
+    const cancels: (() => void)[] = []
+    const before = heapBytes()
+    const refused = Array.from({ length: 200 }, () => {
+      const caller = anonymousCaller(node.replica, 'test', (cancel) => cancels.push(cancel))
+      const request = { ...NAMES, padding: Array<number>(20_000).fill(1) }
+      return inspection.listNames(request, caller).catch(() => undefined)
+    })
+    await node.clock.turn()
+    const waiting = heapBytes() - before
+    for (const cancel of cancels.splice(0)) cancel()
+    await Promise.all(refused)
+    const kept = heapBytes() - before
+    assert.ok(kept < waiting / 4, `${kept} of ${waiting} bytes`)
+    await node.clock.pass(1)
   })
 })
 

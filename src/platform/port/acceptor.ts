@@ -30,6 +30,7 @@ export class Acceptor {
             return false
           }),
         onSecure: (connection, socket) => {
+          connection.onMessage()
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()

@@ -30,6 +30,11 @@ interface QueuedCall {
   readonly headers: CallHeaders
 }
 
+/** What a client sends without a message, such as pings, counts beyond this. */
+const FRAME_BYTES_FREE = 2 * 1024
+/** What HTTP/2 keeps of a block of headers at most: its limit for all of them, and one more. */
+const FRAME_BYTES_MAX = 128 * 1024
+
 /** One connection of a client, and the memory that it uses. */
 export class PortConnection {
   /** As gRPC names its client: by address and port. */
@@ -52,6 +57,9 @@ export class PortConnection {
   #unreadBytes = 0
   /** What the socket had read at the last measurement. */
   #measuredAtBytes = 0
+  /** HTTP/2 keeps no unfinished frames from before the socket had read this much. */
+  #finishedAtBytes = 0
+  #isPinging = false
   /** Replies that the client has not accepted. */
   waitingBytes = 0
   /** When the client last accepted a reply, or the first one began to wait. */
@@ -85,23 +93,51 @@ export class PortConnection {
     return this.receivedBytes + this.waitingBytes
   }
 
+  /** A complete message has arrived, or the end of the TLS handshake. */
+  onMessage(): void {
+    this.#finishedAtBytes = this.socket.bytesRead
+  }
+
   /**
-   * Measures the data that HTTP/2 keeps, of waiting calls and of calls that gRPC doesn't read, and returns the
-   * difference to the last measurement. There is no event for such data. Since the cost grows with the number of calls,
-   * this does nothing unless the socket has read `afterBytes` since the last measurement, or that one found unread
-   * data.
+   * Measures the data that HTTP/2 keeps, of waiting calls, of calls that gRPC doesn't read, and of unfinished frames, and
+   * returns the difference to the last measurement. There is no event for such data. Since the cost grows with the number
+   * of calls, this does nothing unless the socket has read `afterBytes` since the last measurement, or there is a sign of
+   * such data.
    */
   measureUnread(afterBytes: number): number {
     const { bytesRead } = this.socket
-    if (bytesRead - this.#measuredAtBytes < afterBytes && this.#unreadBytes === 0) return 0
+    const unfinished = this.#unfinishedBytes
+    if (bytesRead - this.#measuredAtBytes < afterBytes && this.#unreadBytes + unfinished === 0) return 0
     // While a reply waits, HTTP/2 does not take what the socket has read.
     let bytes = this.socket.readableLength
     for (const { stream } of this.waitingCalls) bytes += stream.readableLength
     for (const call of this.calls) bytes += call.unreadBytes
+    // Incomplete messages are counted already.
+    bytes = Math.max(bytes, unfinished - (this.receivedBytes - this.#unreadBytes))
     const more = bytes - this.#unreadBytes
     this.#measuredAtBytes = bytesRead
     this.#unreadBytes = bytes
     return more
+  }
+
+  /**
+   * Finds out whether what has arrived since the last message was harmless. A client can't acknowledge a ping in the
+   * middle of a frame, or of a block of headers (RFC 9113, section 4.3).
+   */
+  checkFrames(): void {
+    if (this.#unfinishedBytes === 0 || this.#isPinging || this.session?.destroyed !== false) return
+    const { bytesRead } = this.socket
+    this.#isPinging = true
+    this.session.ping((error) => {
+      this.#isPinging = false
+      if (error === null) this.#finishedAtBytes = Math.max(this.#finishedAtBytes, bytesRead)
+    })
+  }
+
+  /** An upper bound, because HTTP/2 does not tell. */
+  get #unfinishedBytes(): number {
+    const bytes = this.socket.bytesRead - this.#finishedAtBytes
+    return bytes > FRAME_BYTES_FREE ? Math.min(bytes, FRAME_BYTES_MAX) : 0
   }
 
   /** Stops or resumes reading the socket. */

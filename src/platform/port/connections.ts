@@ -27,9 +27,8 @@ export class Connections {
   readonly #options: ConnectionsOptions
   readonly #limits: ConnectionLimits
   readonly #byKey = new Map<string, PortConnection>()
-  /** Those that have sent something since the last sweep, in the order in which the next turn reads them. */
-  protected readonly active = new Set<PortConnection>()
-  readonly #reading: ReadingTurn<PortConnection>
+  /** Its active connections are those that have sent something since the last sweep. */
+  protected readonly reading: ReadingTurn<PortConnection>
   /** By state. The one that has been in its state for the longest time comes first. */
   readonly #byState: Record<ConnectionState, Set<PortConnection>> = {
     silent: new Set(),
@@ -57,9 +56,7 @@ export class Connections {
     }
     this.work = new WorkQueue(turns)
     this.#cuts = new WorkQueue(turns)
-    this.#reading = new ReadingTurn((isReading) => {
-      for (const connection of this.active) connection.setReading(isReading)
-    }, turnNowMs)
+    this.reading = new ReadingTurn(() => this.#byKey.values(), turnNowMs)
     this.nowMs = options.clock.nowMs()
     this.#nextSweep = this.#sweepSoon()
   }
@@ -104,32 +101,21 @@ export class Connections {
     // Before HTTP/2 or TLS listens, so that the time which it takes is measured.
     socket.on('data', () => this.hasRead(connection))
     // This ends its calls now, in a turn whose length is limited, and not together with those of other closed sockets.
-    socket.once('end', () => {
+    const onEnd = (): void => {
       this.hasRead(connection)
       connection.session?.destroy()
-    })
+    }
+    socket.once('end', onEnd).once('error', onEnd)
     return connection
   }
 
   /** A piece of data is about to be handled, or calls have ended. */
   hasRead(connection: PortConnection): void {
-    if (!this.active.has(connection)) this.#activate(connection)
-    // Connections that were read while others had to wait are read after them in the next turn.
-    for (const read of this.#reading.hasRead(connection)) if (this.active.delete(read)) this.active.add(read)
-  }
-
-  /** There may be thousands of quiet connections. Only if one of them wakes up too late in a turn, all have to be stopped. */
-  #activate(connection: PortConnection): void {
-    if (!this.#has(connection)) return
-    this.active.add(connection)
-    if (!this.#reading.isOver) return
-    for (const each of this.#byKey.values()) {
-      each.setReading(false)
-      this.active.add(each)
-    }
+    if (this.#has(connection)) this.reading.hasRead(connection)
   }
 
   messageReceived(connection: PortConnection): void {
+    connection.onMessage()
     this.enter(connection, 'busy')
   }
 
@@ -188,7 +174,7 @@ export class Connections {
     return false
   }
 
-  protected enter(connection: PortConnection, state: ConnectionState): void {
+  enter(connection: PortConnection, state: ConnectionState): void {
     if (connection.state === state || !this.#has(connection)) return
     this.#byState[connection.state].delete(connection)
     this.#byState[state].add(connection)
@@ -200,7 +186,7 @@ export class Connections {
     if (!this.#has(connection)) return
     connection.isGone = true
     this.#byKey.delete(connection.key)
-    this.active.delete(connection)
+    this.reading.remove(connection)
     this.#byState[connection.state].delete(connection)
     this.#bufferedBytes -= connection.bufferedBytes
     this.onRemoved(connection)
@@ -240,8 +226,7 @@ export class Connections {
   #sweep(): void {
     const { silentMsMax } = this.#limits
     this.nowMs = this.#options.clock.nowMs()
-    // Otherwise those that are stopped have yet to be resumed.
-    if (!this.#reading.isOver) this.active.clear()
+    this.reading.active.clear()
     for (const connection of [...this.#byKey.values()]) {
       const forMs = this.nowMs - connection.sinceMs
       if (connection.state === 'silent' && forMs > silentMsMax)

@@ -137,7 +137,8 @@ export class GrpcConnections extends Connections implements CallMeter {
     const { idleMsMax, messageMsMax, untakenMsMax } = this.#limits
     connection.cancelledEarly = 0
     this.#measure(connection, 0)
-    if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax) connection.end()
+    connection.checkFrames()
+    if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax) this.#endSoon(connection)
     else if (connection.waitingBytes > UNTAKEN_BYTES_FREE && this.nowMs - connection.takenAtMs > untakenMsMax)
       this.closeAbusive(connection, `it has accepted no replies for ${untakenMsMax} ms`)
     else for (const call of connection.calls) call.sweep(this.nowMs, messageMsMax)
@@ -146,6 +147,16 @@ export class GrpcConnections extends Connections implements CallMeter {
   protected override onRemoved(connection: PortConnection): void {
     this.#countAccepted(connection, -connection.acceptedCalls)
     connection.calls.clear()
+  }
+
+  /** Thousands may have become idle in the same second. */
+  #endSoon(connection: PortConnection): void {
+    connection.sinceMs = this.nowMs
+    this.work.add(connection, () => {
+      this.work.spend(STEPS_PER_ACTION)
+      connection.end()
+      return false
+    })
   }
 
   #refuse(reason: string): GrpcStatus {
@@ -161,7 +172,7 @@ export class GrpcConnections extends Connections implements CallMeter {
   #measureSoon(): { cancel(): void } {
     return this.#options.clock.after(MEASURE_MS, () => {
       this.#nextMeasuring = this.#measureSoon()
-      for (const connection of this.active) this.#measure(connection, MEASURE_BYTES)
+      for (const connection of this.reading.active) this.#measure(connection, MEASURE_BYTES)
     })
   }
 

@@ -1,3 +1,4 @@
+import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
 import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
@@ -58,7 +59,7 @@ export class Handshakes {
     this.#used = files.current()
     // It never listens: connections are passed to it.
     this.#server = createServer({
-      ...pemOf(this.#used),
+      ...contextOf(this.#used),
       requestCert: true,
       rejectUnauthorized: !isCertificateOptional,
       ALPNProtocols: [protocol],
@@ -119,7 +120,7 @@ export class Handshakes {
     if (input.destroyed) return
     this.#inProgress.add(input)
     const credentials = this.#files.current()
-    if (credentials !== this.#used) this.#server.setSecureContext(pemOf(credentials))
+    if (credentials !== this.#used) this.#server.setSecureContext(contextOf(credentials))
     this.#used = credentials
     this.#server.emit('connection', input)
   }
@@ -138,8 +139,9 @@ export class Handshakes {
   }
 }
 
-function pemOf({ ca, cert, key }: Credentials) {
-  return { ca, cert, key, minVersion: MIN_VERSION } as const
+/** A renegotiation of TLS 1.2 would be a handshake outside of all limits. */
+function contextOf({ ca, cert, key }: Credentials) {
+  return { ca, cert, key, minVersion: MIN_VERSION, secureOptions: constants.SSL_OP_NO_RENEGOTIATION } as const
 }
 
 /** OpenSSL adds its own file names and numbers. */

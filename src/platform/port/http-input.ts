@@ -1,7 +1,7 @@
-import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { WorkQueue } from '../work-queue.js'
+import type { PortConnection } from './connection.js'
 
 /** Some thirty of the shortest requests. */
 const PIECE_BYTES = 1_024
@@ -13,9 +13,7 @@ const STEPS_PER_PIECE = 32
  * event loop, and there may be thousands.
  */
 export class HttpInput extends Duplex {
-  readonly socket: Socket
-  /** Of the client; undefined without TLS, or if the client has shown none. */
-  readonly certificate: X509Certificate | undefined
+  readonly connection: PortConnection
   readonly isEncrypted: boolean
   readonly #source: Socket
   readonly #work: WorkQueue
@@ -25,13 +23,13 @@ export class HttpInput extends Duplex {
   #isRead = false
 
   /** `source`: the socket, or the one that decrypts it. */
-  constructor(socket: Socket, source: Socket, work: WorkQueue, certificate?: X509Certificate) {
+  constructor(connection: PortConnection, source: Socket, work: WorkQueue) {
     super()
-    this.socket = socket
+    const { socket } = connection
+    this.connection = connection
     this.isEncrypted = source !== socket
     this.#source = source
     this.#work = work
-    this.certificate = certificate
     this.on('error', () => undefined)
     source.on('error', () => undefined)
     source.on('data', (bytes: Buffer) => this.#receive(bytes))
@@ -41,12 +39,12 @@ export class HttpInput extends Duplex {
   }
 
   get remoteAddress(): string | undefined {
-    return this.socket.remoteAddress
+    return this.connection.socket.remoteAddress
   }
 
   /** HTTP closes a connection that is silent for too long. */
   setTimeout(ms: number): this {
-    this.socket.setTimeout(ms)
+    this.connection.socket.setTimeout(ms)
     return this
   }
 
@@ -65,7 +63,7 @@ export class HttpInput extends Duplex {
 
   override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
     this.#source.destroy()
-    this.socket.destroy()
+    this.connection.socket.destroy()
     callback(error)
   }
 

@@ -1,52 +1,91 @@
 /** How long one turn of the event loop may read sockets and handle their data. The last read may exceed it. */
 const READING_MS = 4
+/** To stop and resume a socket takes some 10 µs, and there may be thousands. */
+export const RESUMED_PER_TURN_MAX = 256
+
+interface Stoppable {
+  setReading(isReading: boolean): void
+}
 
 /**
  * Limits how long one turn of the event loop reads sockets. Without it, a turn reads every socket that has data and
  * starts to handle all of it.
+ *
+ * When the time is over, the active sockets are stopped. Quiet ones are stopped only if some of them wake up, and take as
+ * much time again. The next turns resume them in order, those that were read last of all.
  */
-export class ReadingTurn<Reader> {
-  readonly #setReading: (isReading: boolean) => void
+export class ReadingTurn<Reader extends Stoppable> {
+  /** Those that were read since the owner last cleared this set. */
+  readonly active = new Set<Reader>()
+  readonly #all: () => Iterable<Reader>
   readonly #nowMs: () => number
+  /** In the order in which they are resumed. */
+  readonly #stopped = new Set<Reader>()
+  /** In this turn. */
   readonly #read = new Set<Reader>()
-  #startedMs: number | undefined
-  #isOver = false
+  #startedMs = 0
+  #stoppedNow: 'none' | 'active' | 'all' = 'none'
+  #isEndDue = false
 
-  /**
-   * Calls `setReading(false)` for all sockets when a turn has lasted too long, and `setReading(true)` in the next turn.
-   */
-  constructor(setReading: (isReading: boolean) => void, nowMs: () => number) {
-    this.#setReading = setReading
+  constructor(all: () => Iterable<Reader>, nowMs: () => number) {
+    this.#all = all
     this.#nowMs = nowMs
   }
 
-  /** Reading has stopped until the next turn. */
-  get isOver(): boolean {
-    return this.#isOver
+  /** Data of this reader is about to be handled. */
+  hasRead(reader: Reader): void {
+    const isFirst = this.#read.size === 0
+    this.#read.add(reader)
+    this.active.add(reader)
+    if (isFirst) {
+      this.#startedMs = this.#nowMs()
+      this.#endSoon()
+      return
+    }
+    const tookMs = this.#nowMs() - this.#startedMs
+    if (tookMs < READING_MS) return
+    if (this.#stoppedNow === 'none') this.#stop('active')
+    // Its own stream may have resumed it.
+    if (this.#stopped.has(reader)) reader.setReading(false)
+    else if (tookMs >= 2 * READING_MS && this.#stoppedNow !== 'all') this.#stop('all')
+    else this.#stopOne(reader)
   }
 
-  /**
-   * Data of this reader was read. If that ends the reading in this turn, returns all readers that had data, which are
-   * to be read last in the next turn.
-   */
-  hasRead(reader: Reader): readonly Reader[] {
-    this.#read.add(reader)
-    if (this.#startedMs === undefined) {
-      this.#startedMs = this.#nowMs()
-      setImmediate(this.#end)
-      return []
-    }
-    if (this.#isOver || this.#nowMs() - this.#startedMs < READING_MS) return []
-    this.#isOver = true
-    this.#setReading(false)
-    return [...this.#read]
+  /** It is never stopped or resumed again. */
+  remove(reader: Reader): void {
+    this.active.delete(reader)
+    this.#stopped.delete(reader)
+  }
+
+  #stop(which: 'active' | 'all'): void {
+    this.#stoppedNow = which
+    for (const reader of which === 'all' ? this.#all() : this.active) this.#stopOne(reader)
+  }
+
+  #stopOne(reader: Reader): void {
+    if (this.#stopped.has(reader)) return
+    this.#stopped.add(reader)
+    reader.setReading(false)
+  }
+
+  #endSoon(): void {
+    if (!this.#isEndDue) setImmediate(this.#end)
+    this.#isEndDue = true
   }
 
   readonly #end = (): void => {
-    this.#startedMs = undefined
+    this.#isEndDue = false
+    // The order of both sets is that in which they get their next turn.
+    if (this.#stoppedNow !== 'none')
+      for (const readers of [this.#stopped, this.active])
+        for (const reader of this.#read) if (readers.delete(reader)) readers.add(reader)
+    this.#stoppedNow = 'none'
     this.#read.clear()
-    if (!this.#isOver) return
-    this.#isOver = false
-    this.#setReading(true)
+    let resumed = 0
+    for (const reader of this.#stopped) {
+      if (resumed++ === RESUMED_PER_TURN_MAX) return this.#endSoon()
+      this.#stopped.delete(reader)
+      reader.setReading(true)
+    }
   }
 }

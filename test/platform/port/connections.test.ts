@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
+import { connect } from 'node:http2'
 import { describe, it } from 'node:test'
-import { FRAME, frame, RawHttp2 } from '../../../scripts/attack/raw-http2.js'
+import { FRAME, frame, RawHttp2, unfinishedHeaders } from '../../../scripts/attack/raw-http2.js'
 import { until } from '../../api/one-node.js'
 import { portsForTests, roomFor } from './test-port.js'
 
@@ -19,6 +20,34 @@ describe('connections', TIMEOUT, () => {
     assert.equal(port.figures.connections, 1)
     assert.equal(client.isClosed, false)
     assert.match(port.logged.join(), /"reason":"no request within 10000 ms","count":1/)
+  })
+
+  it('are closed if their unfinished headers fill the buffers of the port', async () => {
+    const port = await portWith({ bufferedBytesMax: 300_000 })
+    const raws = await Promise.all(Array.from({ length: 4 }, () => RawHttp2.open(port.address)))
+    for (const raw of raws) raw.write(unfinishedHeaders())
+    await until(async () => {
+      await port.clock.pass(50)
+      return port.figures.connectionsClosed === 2
+    })
+    assert.ok(port.figures.bufferedBytes <= 300_000)
+    await port.clock.pass(1_000)
+    assert.match(port.logged.join(), /bytes that this port may buffer/)
+    for (const raw of raws) raw.close()
+  })
+
+  it('do not count frames without a message once they have acknowledged a ping', async () => {
+    const port = await portWith({ silentMsMax: 3_600_000 })
+    const session = connect(`http://${port.address}`).on('error', () => undefined)
+    await once(session, 'remoteSettings')
+    for (let k = 0; k < 200; k++) await new Promise((resolve) => session.ping(resolve))
+    await port.clock.pass(50)
+    assert.ok(port.figures.bufferedBytes > 3_000)
+    await until(async () => {
+      await port.clock.pass(1_000)
+      return port.figures.bufferedBytes === 0
+    })
+    session.close()
   })
 
   it('are closed if HTTP/2 starts but no request arrives', async () => {

@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/platform/clock.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
 import { stepsToRead } from '../../../src/platform/port/grpc-connections.js'
 import { WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
-import { ReadingTurn } from '../../../src/platform/port/reading-turn.js'
+import { RESUMED_PER_TURN_MAX, ReadingTurn } from '../../../src/platform/port/reading-turn.js'
 import { STEPS_PER_TURN_MAX } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
 import { LIMITS, portsForTests, roomFor, TestPort } from './test-port.js'
@@ -41,6 +41,13 @@ describe('work of many connections at once', { timeout: 60_000 }, () => {
     await until(() => port.figures.calls === ALL)
   }
 
+  async function connectionsWithoutCalls(count = 1_000): Promise<void> {
+    const connections = { connectionsMax: count, connectionsPerAddressMax: count }
+    port = await TestPort.start({ ...connections, callsMax: 4 * count, ...roomFor(count) })
+    for (let k = 0; k < count; k++) raws.push(await RawHttp2.open(port.address))
+    await until(() => raws.every(({ receivedBytes }) => receivedBytes > 0))
+  }
+
   afterEach(async () => {
     for (const raw of raws.splice(0)) raw.close()
     await until(() => port.figures.connections === 0)
@@ -73,13 +80,25 @@ describe('work of many connections at once', { timeout: 60_000 }, () => {
       assert.ok(most < ALL / 2, `${most} of ${ALL} calls ended in one turn`)
     })
 
-  it('is done in many turns when they are closed without calls', async () => {
-    const count = 1_000
-    port = await TestPort.start({ connectionsMax: count, connectionsPerAddressMax: count })
-    for (let k = 0; k < count; k++) raws.push(await RawHttp2.open(port.address))
-    for (const raw of raws) raw.close()
-    const most = await largestStep(() => port.figures.connections)
-    assert.ok(most < count / 2, `${most} of ${count} connections ended in one turn`)
+  for (const [what, end] of endings.slice(0, 2))
+    it(`is done in many turns when they ${what} without calls`, async () => {
+      await connectionsWithoutCalls()
+      for (const raw of raws) end(raw)
+      const most = await largestStep(() => port.figures.connections)
+      assert.ok(most < raws.length / 2, `${most} of ${raws.length} connections ended in one turn`)
+    })
+
+  it('is done in many turns when they have been idle for too long', async (t) => {
+    await connectionsWithoutCalls()
+    let answered = 0
+    port.onBytes = () => answered++
+    for (const raw of raws) raw.write(raw.call('/test.Port/Bytes', Buffer.from('1')))
+    await until(() => answered === raws.length && port.figures.calls === 0)
+    const ended = t.mock.method(PortConnection.prototype, 'end')
+    port.clock.stall(LIMITS.idleMsMax + 2_000)
+    const most = largestStep(() => raws.length - ended.mock.callCount())
+    await port.clock.nextTurn()
+    assert.ok((await most) < raws.length / 2, `${await most} of ${raws.length} connections ended in one turn`)
   })
 
   const limits: [string, number, number, (raw: RawHttp2) => Buffer][] = [
@@ -331,27 +350,52 @@ describe('calls that wait to be passed to gRPC', { timeout: 60_000 }, () => {
 })
 
 describe('a reading turn', () => {
-  it('stops the reading of all sockets after its time limit, until the next turn', async () => {
-    const calls: boolean[] = []
-    let nowMs = 0
-    const reading = new ReadingTurn<string>(
-      (isReading) => calls.push(isReading),
-      () => nowMs,
+  function readingTurn(count: number) {
+    const calls: string[] = []
+    const time = { nowMs: 0 }
+    const readers = Array.from({ length: count }, (_, k) => ({
+      setReading: (isReading: boolean) => void calls.push(`${isReading ? '+' : '-'}${k}`),
+    }))
+    const reading = new ReadingTurn(
+      () => readers,
+      () => time.nowMs,
     )
-    assert.deepEqual(reading.hasRead('a'), [])
-    assert.deepEqual(reading.hasRead('b'), [])
-    nowMs += 5
-    assert.deepEqual(
-      reading.hasRead('c'),
-      ['a', 'b', 'c'],
-      'all that were read are read last in the next turn',
-    )
-    assert.deepEqual(reading.hasRead('c'), [], 'data of the same read')
-    assert.deepEqual(calls, [false])
+    /** Returns which readers were stopped (-) and resumed (+) since the last call. */
+    const take = (): string[] => [...new Set(calls.splice(0))]
+    const read = (k: number, afterMs = 0): void => {
+      time.nowMs += afterMs
+      reading.hasRead(readers[k]!)
+    }
+    return { read, take, remove: (k: number) => reading.remove(readers[k]!) }
+  }
+
+  it('stops the active sockets after its time limit, and resumes those last that were read', async () => {
+    const { read, take, remove } = readingTurn(5)
+    for (const k of [0, 1, 2, 3]) read(k)
     await turn()
-    assert.deepEqual(calls, [false, true])
-    assert.deepEqual(reading.hasRead('d'), [])
-    nowMs += 5
-    assert.deepEqual(reading.hasRead('e'), ['d', 'e'])
+    read(0, 100)
+    assert.deepEqual(take(), [])
+    read(1, 5)
+    assert.deepEqual(take(), ['-0', '-1', '-2', '-3'])
+    remove(3)
+    await turn()
+    assert.deepEqual(take(), ['+2', '+0', '+1'])
+  })
+
+  it('stops the quiet sockets only if they take as much time again, and resumes them in several turns', async () => {
+    const count = 2 * RESUMED_PER_TURN_MAX + 1
+    const { read, take } = readingTurn(count)
+    read(0)
+    read(0, 5)
+    read(1, 1)
+    assert.deepEqual(take(), ['-0', '-1'])
+    read(2, 3)
+    assert.equal(take().length, count - 2)
+    const resumed = []
+    for (let k = 0; k < 4; k++) {
+      await turn()
+      resumed.push(take().length)
+    }
+    assert.deepEqual(resumed, [RESUMED_PER_TURN_MAX, RESUMED_PER_TURN_MAX, 1, 0])
   })
 })
