@@ -121,7 +121,10 @@ export async function openAdminServer(config: NodeConfig, logger: Logger): Promi
     otherNodes: adminNodesOf(config.nodes.filter(({ id }) => id !== config.id)),
     hostNames: hostNamesOf(config.nodes),
   })
-  await admin.listen(config.admin)
+  await admin.listen(config.admin).catch((error: unknown) => {
+    admin.close()
+    throw error
+  })
   return admin
 }
 

@@ -108,7 +108,7 @@ export const FRAME = {
 } as const
 export const END_STREAM = 1
 const END_HEADERS = 4
-const FRAME_BYTES_MAX = 16_384
+const PAYLOAD_BYTES_MAX = 16_384
 
 export function frame(kind: number, flags: number, stream: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(9)
@@ -119,15 +119,20 @@ export function frame(kind: number, flags: number, stream: number, payload: Buff
   return Buffer.concat([head, payload])
 }
 
-/** Frames with two headers of 60,000 bytes, for the first stream. The last frame does not end them. */
-export function unfinishedHeaders(): Buffer {
+/** Frames with two headers of 60,000 bytes, for this stream. The last frame does not end them. */
+export function unfinishedHeaders(stream: number): Buffer {
   // HPACK: a name of one byte, and the length 60,000 as an integer with a prefix of seven bits.
   const header = Buffer.concat([Buffer.from([0, 1, 97, 127, 225, 211, 3]), Buffer.alloc(60_000, 'a')])
   const block = Buffer.concat([header, header]).subarray(0, -1)
   const frames: Buffer[] = []
-  for (let at = 0; at < block.length; at += FRAME_BYTES_MAX)
+  for (let at = 0; at < block.length; at += PAYLOAD_BYTES_MAX)
     frames.push(
-      frame(at === 0 ? FRAME.headers : FRAME.continuation, 0, 1, block.subarray(at, at + FRAME_BYTES_MAX)),
+      frame(
+        at === 0 ? FRAME.headers : FRAME.continuation,
+        0,
+        stream,
+        block.subarray(at, at + PAYLOAD_BYTES_MAX),
+      ),
     )
   return Buffer.concat(frames)
 }

@@ -3,7 +3,8 @@ const PAGE_SIZE = 512
 
 /**
  * A map for whole numbers that are close to each other, of which small ones are the most frequent. A single Map is
- * rehashed as a whole when it is full, and one log entry can fill up those of many sessions or queues. This one has a Map for each 512 numbers.
+ * rehashed as a whole when it is full, and one log entry can fill up those of many sessions or queues. This one has a
+ * Map for each 512 numbers.
  */
 export class PagedMap<V> {
   readonly #first = new Map<number, V>()

@@ -19,10 +19,10 @@ const LAYERS = `
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts | src/platform/clock.ts
   src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
   src/proposals/        raft/index.ts src/replica/ src/platform/fair-queue.ts src/platform/work-queue.ts
-                        src/machine/commands/limits.ts | src/machine/ src/platform/clock.ts
+                        src/machine/commands/limits.ts src/machine/budget.ts | src/machine/ src/platform/clock.ts
   src/membership/       raft/index.ts src/machine/ src/platform/ | src/proposals/ src/replica/ src/transport/
   src/reserves/         raft/index.ts src/machine/ | src/platform/clock.ts src/replica/
-  src/attachments/      src/machine/commands/limits.ts | src/machine/
+  src/attachments/      | src/machine/
   src/metrics/          src/platform/ | raft/index.ts src/machine/ src/replica/ src/reserves/
   src/recovery/backup/  src/machine/ src/platform/ src/replica/ src/storage/
   src/api/              src/machine/ src/platform/ src/protocol/ src/membership/ src/recovery/backup/

@@ -12,7 +12,7 @@ export const attack: Attack = {
   summary: `${WITH_HEADERS} connections leave their headers unfinished; then ${PLAIN} others are reset at once`,
   run: async (cluster) => {
     const address = cluster.clientAddress((await cluster.leader()).id)
-    const keptWithHeaders = await openAndReset(address, WITH_HEADERS, unfinishedHeaders())
+    const keptWithHeaders = await openAndReset(address, WITH_HEADERS, unfinishedHeaders(1))
     return { keptWithHeaders, keptPlain: await openAndReset(address, PLAIN, Buffer.alloc(0)) }
   },
 }

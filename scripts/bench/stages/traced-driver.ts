@@ -34,7 +34,9 @@ if (cycle === 'churn')
     if (name === current) mark(current, 'called')
   })
 saveMarksAtExit()
-await drive(traced(held > 0 ? withHeldLocks(lockkeeperClient()) : lockkeeperClient()))
+const driven = held > 0 ? withHeldLocks(lockkeeperClient()) : lockkeeperClient()
+// In other cycles, a name of its own would take a worker out of the competition, or the stages begin elsewhere.
+await drive(['own', 'unary', 'churn'].includes(cycle) ? traced(driven) : driven)
 
 function traced<Client>(client: DrivenClient<Client>): DrivenClient<Client> {
   const tracedAcquire = async (connected: Client, worker: number) => {

@@ -3,6 +3,7 @@ import type { PortConnection } from './connection.js'
 import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
 import { listenAt } from './listen.js'
+import { HANDSHAKE_BYTES_MAX } from './tls-input.js'
 
 /** Most of it follows later in the turn. */
 const STEPS_PER_HANDSHAKE = 64
@@ -30,7 +31,7 @@ export class Acceptor {
             return false
           }),
         onSecure: (connection, socket) => {
-          connection.onMessage()
+          connection.countFinished(HANDSHAKE_BYTES_MAX)
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()

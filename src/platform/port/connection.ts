@@ -8,7 +8,7 @@ import { setReading } from './internals.js'
 
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
- * connections, silent ones are closed first, then idle ones.
+ * connections, silent and idle ones are closed.
  */
 export type ConnectionState = 'silent' | 'idle' | 'busy'
 
@@ -30,10 +30,10 @@ interface QueuedCall {
   readonly headers: CallHeaders
 }
 
-/** What a client sends without a message, such as pings, counts beyond this. */
-const FRAME_BYTES_FREE = 2 * 1024
+/** What a client sends outside of messages, such as headers and pings, counts beyond this. */
+const UNFINISHED_BYTES_FREE = 2 * 1024
 /** What HTTP/2 keeps of a block of headers at most: its limit for all of them, and one more. */
-const FRAME_BYTES_MAX = 128 * 1024
+const UNFINISHED_BYTES_MAX = 128 * 1024
 
 /** One connection of a client, and the memory that it uses. */
 export class PortConnection {
@@ -57,8 +57,8 @@ export class PortConnection {
   #unreadBytes = 0
   /** What the socket had read at the last measurement. */
   #measuredAtBytes = 0
-  /** HTTP/2 keeps no unfinished frames from before the socket had read this much. */
-  #finishedAtBytes = 0
+  /** Of the bytes that the socket has read, those that are known not to be in unfinished frames. */
+  #finishedBytes = 0
   #isPinging = false
   /** Replies that the client has not accepted. */
   waitingBytes = 0
@@ -93,9 +93,9 @@ export class PortConnection {
     return this.receivedBytes + this.waitingBytes
   }
 
-  /** A complete message has arrived, or the end of the TLS handshake. */
-  onMessage(): void {
-    this.#finishedAtBytes = this.socket.bytesRead
+  /** This many more of the bytes that were read have turned out to be data of a call, or the TLS handshake. */
+  countFinished(bytes: number): void {
+    this.#finishedBytes += bytes
   }
 
   /**
@@ -112,32 +112,36 @@ export class PortConnection {
     let bytes = this.socket.readableLength
     for (const { stream } of this.waitingCalls) bytes += stream.readableLength
     for (const call of this.calls) bytes += call.unreadBytes
-    // Incomplete messages are counted already.
-    bytes = Math.max(bytes, unfinished - (this.receivedBytes - this.#unreadBytes))
+    bytes = Math.max(bytes, unfinished)
     const more = bytes - this.#unreadBytes
     this.#measuredAtBytes = bytesRead
     this.#unreadBytes = bytes
     return more
   }
 
+  /** Whether `checkFrames` has something to find out. */
+  get needsCheck(): boolean {
+    return this.#unfinishedBytes > 0 && !this.#isPinging
+  }
+
   /**
-   * Finds out whether what has arrived since the last message was harmless. A client can't acknowledge a ping in the
-   * middle of a frame, or of a block of headers (RFC 9113, section 4.3).
+   * Finds out whether the frames that have arrived are finished. A client can't acknowledge a ping in the middle of a
+   * frame, or of a block of headers (RFC 9113, section 4.3).
    */
   checkFrames(): void {
-    if (this.#unfinishedBytes === 0 || this.#isPinging || this.session?.destroyed !== false) return
+    if (!this.needsCheck || this.session?.destroyed !== false) return
     const { bytesRead } = this.socket
     this.#isPinging = true
     this.session.ping((error) => {
       this.#isPinging = false
-      if (error === null) this.#finishedAtBytes = Math.max(this.#finishedAtBytes, bytesRead)
+      if (error === null) this.#finishedBytes = Math.max(this.#finishedBytes, bytesRead)
     })
   }
 
-  /** An upper bound, because HTTP/2 does not tell. */
+  /** An upper bound, because HTTP/2 does not report it. */
   get #unfinishedBytes(): number {
-    const bytes = this.socket.bytesRead - this.#finishedAtBytes
-    return bytes > FRAME_BYTES_FREE ? Math.min(bytes, FRAME_BYTES_MAX) : 0
+    const bytes = this.socket.bytesRead - this.#finishedBytes
+    return bytes > UNFINISHED_BYTES_FREE ? Math.min(bytes, UNFINISHED_BYTES_MAX) : 0
   }
 
   /** Stops or resumes reading the socket. */

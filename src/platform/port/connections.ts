@@ -115,7 +115,6 @@ export class Connections {
   }
 
   messageReceived(connection: PortConnection): void {
-    connection.onMessage()
     this.enter(connection, 'busy')
   }
 
@@ -161,17 +160,22 @@ export class Connections {
     return this.#closeOne(`more than ${connectionsMax} connections`, undefined)
   }
 
-  /** Closes the connection that has been silent for the longest time, or else idle. Returns false if there is none. */
+  /**
+   * Closes the connection that has been silent for the longest time, or else idle. A new one has had no time to speak, so it
+   * comes after the idle ones. Returns false if there is none.
+   */
   #closeOne(reason: string, address: string | undefined): boolean {
-    for (const connections of [this.#byState.silent, this.#byState.idle]) {
-      for (const connection of connections) {
-        if (address !== undefined && connection.address !== address) continue
-        this.#cut(connection, reason)
-        return true
-      }
+    const oldest = (state: ConnectionState): PortConnection | undefined => {
+      for (const each of this.#byState[state])
+        if (address === undefined || each.address === address) return each
+      return undefined
     }
-    this.countReason(reason)
-    return false
+    const silent = oldest('silent')
+    const isNew = silent === undefined || this.nowMs - silent.sinceMs <= SWEEP_MS
+    const connection = isNew ? (oldest('idle') ?? silent) : silent
+    if (connection === undefined) this.countReason(reason)
+    else this.#cut(connection, reason)
+    return connection !== undefined
   }
 
   enter(connection: PortConnection, state: ConnectionState): void {

@@ -137,8 +137,9 @@ export class GrpcConnections extends Connections implements CallMeter {
     const { idleMsMax, messageMsMax, untakenMsMax } = this.#limits
     connection.cancelledEarly = 0
     this.#measure(connection, 0)
-    connection.checkFrames()
-    if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax) this.#endSoon(connection)
+    if (connection.needsCheck) this.#afterSweep(connection, () => connection.checkFrames())
+    if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax)
+      this.#afterSweep(connection, () => connection.end())
     else if (connection.waitingBytes > UNTAKEN_BYTES_FREE && this.nowMs - connection.takenAtMs > untakenMsMax)
       this.closeAbusive(connection, `it has accepted no replies for ${untakenMsMax} ms`)
     else for (const call of connection.calls) call.sweep(this.nowMs, messageMsMax)
@@ -149,12 +150,11 @@ export class GrpcConnections extends Connections implements CallMeter {
     connection.calls.clear()
   }
 
-  /** Thousands may have become idle in the same second. */
-  #endSoon(connection: PortConnection): void {
-    connection.sinceMs = this.nowMs
+  /** One sweep may find thousands of connections to write to. */
+  #afterSweep(connection: PortConnection, action: () => void): void {
     this.work.add(connection, () => {
       this.work.spend(STEPS_PER_ACTION)
-      connection.end()
+      action()
       return false
     })
   }

@@ -224,6 +224,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   }
 
   #receive(piece: Buffer): void {
+    this.#connection.countFinished(piece.length)
     if (this.#isClosed) return
     const messages = this.#messageEnds.countIn(piece)
     if (!this.#isSending) this.#reads = 0

@@ -12,7 +12,7 @@ interface Stoppable {
  * starts to handle all of it.
  *
  * When the time is over, the active sockets are stopped. Quiet ones are stopped only if some of them wake up, and take as
- * much time again. The next turns resume them in order, those that were read last of all.
+ * much time again. The next turns resume them in the order in which they have waited.
  */
 export class ReadingTurn<Reader extends Stoppable> {
   /** Those that were read since the owner last cleared this set. */
@@ -21,10 +21,13 @@ export class ReadingTurn<Reader extends Stoppable> {
   readonly #nowMs: () => number
   /** In the order in which they are resumed. */
   readonly #stopped = new Set<Reader>()
+  /** For this turn. Those that it does not reach keep their places. */
+  #resumed: readonly Reader[] = []
   /** In this turn. */
   readonly #read = new Set<Reader>()
-  #startedMs = 0
-  #stoppedNow: 'none' | 'active' | 'all' = 'none'
+  /** When this turn stops the next group of sockets. */
+  #limitMs = 0
+  #stoppedGroup: 'none' | 'active' | 'all' = 'none'
   #isEndDue = false
 
   constructor(all: () => Iterable<Reader>, nowMs: () => number) {
@@ -38,16 +41,16 @@ export class ReadingTurn<Reader extends Stoppable> {
     this.#read.add(reader)
     this.active.add(reader)
     if (isFirst) {
-      this.#startedMs = this.#nowMs()
-      this.#endSoon()
-      return
+      this.#limitMs = this.#nowMs() + READING_MS
+      return this.#endSoon()
     }
-    const tookMs = this.#nowMs() - this.#startedMs
-    if (tookMs < READING_MS) return
-    if (this.#stoppedNow === 'none') this.#stop('active')
-    // Its own stream may have resumed it.
-    if (this.#stopped.has(reader)) reader.setReading(false)
-    else if (tookMs >= 2 * READING_MS && this.#stoppedNow !== 'all') this.#stop('all')
+    const isLate = this.#nowMs() >= this.#limitMs
+    if (this.#stoppedGroup === 'none') {
+      if (isLate) this.#stop('active')
+    } else if (this.#stopped.has(reader)) {
+      // Its own stream may have resumed it.
+      reader.setReading(false)
+    } else if (isLate && this.#stoppedGroup === 'active') this.#stop('all')
     else this.#stopOne(reader)
   }
 
@@ -58,8 +61,9 @@ export class ReadingTurn<Reader extends Stoppable> {
   }
 
   #stop(which: 'active' | 'all'): void {
-    this.#stoppedNow = which
+    this.#stoppedGroup = which
     for (const reader of which === 'all' ? this.#all() : this.active) this.#stopOne(reader)
+    this.#limitMs = this.#nowMs() + READING_MS
   }
 
   #stopOne(reader: Reader): void {
@@ -76,16 +80,27 @@ export class ReadingTurn<Reader extends Stoppable> {
   readonly #end = (): void => {
     this.#isEndDue = false
     // The order of both sets is that in which they get their next turn.
-    if (this.#stoppedNow !== 'none')
+    if (this.#stoppedGroup !== 'none')
       for (const readers of [this.#stopped, this.active])
         for (const reader of this.#read) if (readers.delete(reader)) readers.add(reader)
-    this.#stoppedNow = 'none'
+    this.#stoppedGroup = 'none'
+    const unreached = this.#resumed.filter((reader) => this.#stopped.has(reader) && !this.#read.has(reader))
+    this.#resumed = []
     this.#read.clear()
-    let resumed = 0
+    if (this.#stopped.size > 0) this.#resume(new Set(unreached))
+  }
+
+  /** Resumes these, and as many others as there is room for. */
+  #resume(next: Set<Reader>): void {
     for (const reader of this.#stopped) {
-      if (resumed++ === RESUMED_PER_TURN_MAX) return this.#endSoon()
+      if (next.size === RESUMED_PER_TURN_MAX) break
+      next.add(reader)
+    }
+    this.#resumed = [...next]
+    for (const reader of next) {
       this.#stopped.delete(reader)
       reader.setReading(true)
     }
+    if (this.#stopped.size > 0) this.#endSoon()
   }
 }

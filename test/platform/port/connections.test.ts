@@ -25,7 +25,7 @@ describe('connections', TIMEOUT, () => {
   it('are closed if their unfinished headers fill the buffers of the port', async () => {
     const port = await portWith({ bufferedBytesMax: 300_000 })
     const raws = await Promise.all(Array.from({ length: 4 }, () => RawHttp2.open(port.address)))
-    for (const raw of raws) raw.write(unfinishedHeaders())
+    for (const raw of raws) raw.write(unfinishedHeaders(1))
     await until(async () => {
       await port.clock.pass(50)
       return port.figures.connectionsClosed === 2
@@ -34,6 +34,21 @@ describe('connections', TIMEOUT, () => {
     await port.clock.pass(1_000)
     assert.match(port.logged.join(), /bytes that this port may buffer/)
     for (const raw of raws) raw.close()
+  })
+
+  it('count unfinished headers that have arrived before the request in front of them is read', async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    port.crowd()
+    raw.write(raw.call('/test.Port/Bytes', Buffer.from('1')), unfinishedHeaders(3))
+    await new Promise<void>((resolve) => {
+      port.onBytes = resolve
+    })
+    await until(async () => {
+      await port.clock.pass(50)
+      return port.figures.bufferedBytes > 100_000
+    })
+    raw.close()
   })
 
   it('do not count frames without a message once they have acknowledged a ping', async () => {
@@ -48,6 +63,17 @@ describe('connections', TIMEOUT, () => {
       return port.figures.bufferedBytes === 0
     })
     session.close()
+  })
+
+  it('are not closed for the next one before they could speak, if others are idle', async () => {
+    const port = await portWith({ connectionsMax: 2 })
+    const idle = await port.client()
+    await idle.call('Bytes').send(Buffer.from('1')).end().read().status
+    await until(() => port.figures.calls === 0)
+    const newcomer = await port.client()
+    await port.silent()
+    await Promise.race([idle.closed, newcomer.closed])
+    assert.equal(newcomer.isClosed, false)
   })
 
   it('are closed if HTTP/2 starts but no request arrives', async () => {

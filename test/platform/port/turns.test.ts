@@ -366,7 +366,7 @@ describe('a reading turn', () => {
       time.nowMs += afterMs
       reading.hasRead(readers[k]!)
     }
-    return { read, take, remove: (k: number) => reading.remove(readers[k]!) }
+    return { read, take, calls, remove: (k: number) => reading.remove(readers[k]!) }
   }
 
   it('stops the active sockets after its time limit, and resumes those last that were read', async () => {
@@ -380,6 +380,23 @@ describe('a reading turn', () => {
     remove(3)
     await turn()
     assert.deepEqual(take(), ['+2', '+0', '+1'])
+  })
+
+  it('reads all in turn if more sockets have data than it resumes', async () => {
+    const [count, perTurn] = [300, 20]
+    const { read, calls } = readingTurn(count)
+    for (let k = 0; k < count; k++) read(k)
+    read(0, 5)
+    const seen = new Set<number>()
+    for (let turns = 0; turns < count / perTurn; turns++) {
+      calls.length = 0
+      await turn()
+      for (const [at, k] of calls.slice(0, perTurn).map(Number).entries()) {
+        read(k, at === perTurn - 1 ? 5 : 0)
+        seen.add(k)
+      }
+    }
+    assert.equal(seen.size, count)
   })
 
   it('stops the quiet sockets only if they take as much time again, and resumes them in several turns', async () => {
