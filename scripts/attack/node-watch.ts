@@ -15,6 +15,9 @@ export interface NodeFigures {
   readonly longestTurnMs: number
   /** The part of that turn in which the garbage collector paused the node, by the wall clock. */
   readonly ofWhichCollectorMs: number
+  /** Of all threads of the node, during that turn. */
+  readonly kernelMs: number
+  readonly pageFaults: number
   /** Since the attack began. */
   readonly memoryGrewMiB: number
   readonly memoryMaxMiB: number
@@ -74,9 +77,9 @@ export class NodeWatch {
 function longestTurn(
   node: NodeProcess,
   from: number,
-): Pick<NodeFigures, 'longestTurnMs' | 'ofWhichCollectorMs'> {
+): Pick<NodeFigures, 'longestTurnMs' | 'ofWhichCollectorMs' | 'kernelMs' | 'pageFaults'> {
   const lines = [...linesOnceReady(node.output(from))]
-  let turn = { atMs: 0, ms: 0, ownMs: 0 }
+  let turn = { atMs: 0, ms: 0, ownMs: 0, kernelMs: 0, pageFaults: 0 }
   for (const { stall } of lines) if (stall?.ownMs > turn.ownMs) turn = stall
   let collectorMs = 0
   for (const { collector: pause } of lines) {
@@ -84,7 +87,12 @@ function longestTurn(
     const endMs = Math.min(pause.atMs + pause.ms, turn.atMs + turn.ms)
     collectorMs += Math.max(0, endMs - Math.max(pause.atMs, turn.atMs))
   }
-  return { longestTurnMs: Math.round(turn.ownMs), ofWhichCollectorMs: Math.round(collectorMs) }
+  return {
+    longestTurnMs: Math.round(turn.ownMs),
+    ofWhichCollectorMs: Math.round(collectorMs),
+    kernelMs: Math.round(turn.kernelMs),
+    pageFaults: turn.pageFaults,
+  }
 }
 
 /** Without the lines from each start of the process until it is ready: it loads its code and state, and serves no client. */

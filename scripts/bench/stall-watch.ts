@@ -21,12 +21,20 @@ const NS_PER_MS = 1_000_000
 const processorMs = openThreadClock()
 let dueMs = performance.now()
 let before = processorMs()
+let usedBefore = process.resourceUsage()
 
 const watch = (): void => {
   const ms = performance.now() - dueMs
   const processor = processorMs()
-  if (ms >= STALL_MS_MIN) log({ stall: { atMs: wallMs(dueMs), ms, ownMs: Math.min(ms, processor - before) } })
+  const used = process.resourceUsage()
+  if (ms >= STALL_MS_MIN) {
+    const ownMs = Math.min(ms, processor - before)
+    const kernelMs = (used.systemCPUTime - usedBefore.systemCPUTime) / 1_000
+    const pageFaults = pageFaultsOf(used) - pageFaultsOf(usedBefore)
+    log({ stall: { atMs: wallMs(dueMs), ms, ownMs, kernelMs, pageFaults } })
+  }
   before = processor
+  usedBefore = used
   dueMs = performance.now() + PERIOD_MS
   setTimeout(watch, PERIOD_MS).unref()
 }
@@ -47,6 +55,10 @@ new PerformanceObserver((list) => {
     log({ collector: { atMs: wallMs(startTime), ms: duration, isMarking, isMajor } })
   }
 }).observe({ entryTypes: ['gc'] })
+
+function pageFaultsOf({ minorPageFault, majorPageFault }: NodeJS.ResourceUsage): number {
+  return minorPageFault + majorPageFault
+}
 
 function wallMs(ms: number): number {
   return performance.timeOrigin + ms

@@ -29,7 +29,8 @@ const INNER_PARTS = {
   'client library': /\/src\/client\//,
   benchmark: /\/scripts\/bench\/(?!stages\/marks)/,
 }
-const REST = 'event loop, timers and wake-ups'
+/** Mostly wake-ups and timers. It also has the samples whose stack perf could not follow. */
+const REST = 'event loop, and the rest'
 
 export const CPU_PARTS = [...Object.keys(INNER_PARTS), ...Object.keys(OUTER_PARTS), REST]
 
