@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src/machine/queues.js'
+import { largestMapIn } from './largest-map.js'
 
 function placeOf(claim: Pick<Claim, 'id' | 'rank'>): QueuePlace {
   return { claim: claim as Claim, queue: {} as Queue, previous: undefined, next: undefined }
@@ -60,16 +61,12 @@ describe('the list of waiters', () => {
     assert(all.mock.callCount() === 0, 'the ranks are in order')
   })
 
-  it('keeps the ranks of many successors in small Maps, because one entry may make those of 64 queues grow', (t) => {
-    let largest = 0
-    const { set } = Map.prototype
-    t.mock.method(Map.prototype, 'set', function (this: Map<unknown, unknown>, key: unknown, value: unknown) {
-      largest = Math.max(largest, this.size)
-      return set.call(this, key, value)
-    })
+  it('keeps the ranks of many successors in small Maps, because one entry may make those of 64 queues grow', () => {
     const line = new LinkedClaims()
-    for (let id = 0; id < 2_000; id++) line.enter(placeOf({ id, rank: id }))
-    assert(largest < 512, `${largest} entries`)
+    const largest = largestMapIn(() => {
+      for (let id = 0; id < 2_000; id++) line.enter(placeOf({ id, rank: id }))
+    })
+    assert(largest <= 512, `${largest} entries`)
   })
 
   it('leaves few ranks to be sorted by the first claim that enters between two of them', (t) => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { PagedMap } from '../../src/machine/paged-map.js'
+import { largestMapIn } from './largest-map.js'
 
 describe('a paged map', () => {
   const number = fc.oneof(fc.nat(5), fc.nat(65_536))
@@ -31,15 +32,11 @@ describe('a paged map', () => {
     )
   })
 
-  it('never has a Map of more than 512 entries, which would be rehashed at once', (t) => {
-    let largest = 0
-    const set = Map.prototype.set
-    t.mock.method(Map.prototype, 'set', function (this: Map<unknown, unknown>, key: unknown, value: unknown) {
-      largest = Math.max(largest, this.size)
-      return set.call(this, key, value)
-    })
+  it('never has a Map of more than 512 entries, which would be rehashed at once', () => {
     const map = new PagedMap<number>()
-    for (let k = 0; k < 65_537; k++) map.set(k, k)
-    assert.equal(largest, 511)
+    const largest = largestMapIn(() => {
+      for (let k = 0; k < 65_537; k++) map.set(k, k)
+    })
+    assert.equal(largest, 512)
   })
 })

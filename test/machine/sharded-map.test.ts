@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { ShardedMap } from '../../src/machine/sharded-map.js'
+import { largestMapIn } from './largest-map.js'
 
 type MapChange = readonly [key: string, value: number | undefined]
 
@@ -23,20 +24,10 @@ function follow(changes: readonly MapChange[]): void {
 
 /** The size of the largest Map that a sharded one makes for these keys; 0 if lists are enough. */
 function largestShard(seed: number, keys: readonly string[]): number {
-  const { set } = Map.prototype
-  let largest = 0
-  Map.prototype.set = function (key, value) {
-    set.call(this, key, value)
-    largest = Math.max(largest, this.size)
-    return this
-  }
-  try {
-    const map = new ShardedMap<number>(seed)
+  const map = new ShardedMap<number>(seed)
+  return largestMapIn(() => {
     for (const key of keys) map.set(key, 1)
-  } finally {
-    Map.prototype.set = set
-  }
-  return largest
+  })
 }
 
 /** What a client could choose if it knew that the seed is 0. Values come shard by shard. */
