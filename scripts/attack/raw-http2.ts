@@ -37,6 +37,14 @@ export class RawHttp2 {
     if (!this.isClosed) this.socket.write(Buffer.concat(parts))
   }
 
+  /** From now on. A ping must arrive in one piece, as it does on loopback. */
+  acknowledgePings(): void {
+    this.socket.on('data', (bytes: Buffer) => {
+      for (let at = bytes.indexOf(PING_HEAD); at >= 0; at = bytes.indexOf(PING_HEAD, at + 1))
+        this.write(frame(FRAME.ping, ACK, 0, bytes.subarray(at + PING_HEAD.length).subarray(0, PING_BYTES)))
+    })
+  }
+
   /** The headers of a call at this path; with `message` also its request and its end. All calls of a connection have the same path. */
   call(path: string, message?: Buffer): Buffer {
     const headers = frame(FRAME.headers, END_HEADERS, this.#nextStream, this.#block(path))
@@ -108,6 +116,9 @@ export const FRAME = {
 } as const
 export const END_STREAM = 1
 const END_HEADERS = 4
+const ACK = 1
+const PING_BYTES = 8
+const PING_HEAD = Buffer.from([0, 0, PING_BYTES, FRAME.ping, 0, 0, 0, 0, 0])
 const PAYLOAD_BYTES_MAX = 16_384
 
 export function frame(kind: number, flags: number, stream: number, payload: Buffer): Buffer {

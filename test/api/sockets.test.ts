@@ -31,6 +31,7 @@ describe('the sockets of a node', () => {
 
   it('count nothing for streams whose last messages arrive together with their end', async () => {
     const raw = await RawHttp2.open(node.address)
+    raw.acknowledgePings()
     const message = whole(AttachRequest.encode({ hello: undefined, requests: [] }).finish() as Buffer)
     for (let k = 0; k < 20; k++) {
       raw.write(raw.call(ATTACH))
@@ -39,8 +40,8 @@ describe('the sockets of a node', () => {
       raw.write(messages, frame(FRAME.reset, 0, raw.stream, Buffer.from([0, 0, 0, 8])))
       await until(async () => (await clientPort()).calls === 1)
     }
-    // Frames without a message count until their client acknowledges a ping, which this one never does.
-    await until(async () => (await clientPort()).bufferedBytes < 1_000 + raw.socket.bytesWritten)
+    // Frames without a message count until their client has acknowledged a ping.
+    await until(async () => (await clientPort()).bufferedBytes < 1_000)
     raw.close()
     await until(async () => (await clientPort()).connections === 1)
   })
