@@ -36,7 +36,7 @@ export function isUrgent(command: Command): boolean {
  * for each name after the first, since each takes as long as a small command. Names count as in `workOf`.
  */
 export function weightOf(command: Command, machine: ReadonlyMachine): number {
-  return COMMAND_BYTES + textBytesOf(command) + NAME_BYTES * Math.max(0, namesOf(command, machine) - 1)
+  return COMMAND_BYTES + textBytesOf(command) + NAME_BYTES * Math.max(0, workOfCommand(command, machine) - 1)
 }
 
 function textBytesOf(command: Command): number {
@@ -74,30 +74,30 @@ function bytesOfPrincipal({ name, roles }: Principal): number {
   return roles.reduce((bytes, role) => bytes + bytesOf(role), bytesOf(name))
 }
 
-/** The names of the claim that the command makes or ends, as far as this node knows. */
-function namesOf(command: Command, { claims, sessions }: ReadonlyMachine): number {
+/** The work for the claim that the command makes or ends, in names, as far as this node knows the claim. */
+function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number {
   switch (command.op) {
     case 'acquire':
-      return sizeOf(command)
+      return workOfClaim(command)
     case 'release':
     case 'downgrade':
     case 'update':
     case 'forceRelease':
       // A client can guess the token of a grant that is still on its way.
       return command.token < claims.nextToken
-        ? sizeOf(claims.withToken(command.token))
+        ? workOfClaim(claims.withToken(command.token))
         : LIMITS.namesPerClaimMax
     case 'cancel': {
       const reply = sessions.get(command.session)?.slots.get(command.slot)?.reply
       const isOfClaim = reply?.kind === 'queued' || reply?.kind === 'granted'
-      return isOfClaim ? sizeOf(claims.get(reply.claim)) : 0
+      return isOfClaim ? workOfClaim(claims.get(reply.claim)) : 0
     }
     default:
       return 0
   }
 }
 
-function sizeOf(claim: Parameters<typeof workOf>[0] | undefined): number {
+function workOfClaim(claim: Parameters<typeof workOf>[0] | undefined): number {
   return claim === undefined ? 0 : Math.floor(workOf(claim))
 }
 

@@ -31,6 +31,7 @@ export class Acceptor {
             return false
           }),
         onSecure: (connection, socket) => {
+          // Not what the socket has read: frames may have arrived together with the end of the handshake.
           connection.countFinished(HANDSHAKE_BYTES_MAX)
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.

@@ -161,7 +161,7 @@ export class Connections {
   }
 
   /**
-   * Closes the connection that has been silent for the longest time, or else idle. A new one has had no time to speak, so it
+   * Closes the connection that has been silent for the longest time, or else idle. A new one has had no time for a request, so it
    * comes after the idle ones. Returns false if there is none.
    */
   #closeOne(reason: string, address: string | undefined): boolean {

@@ -59,7 +59,7 @@ export class Handshakes {
     this.#used = files.current()
     // It never listens: connections are passed to it.
     this.#server = createServer({
-      ...contextOf(this.#used),
+      ...tlsOptionsOf(this.#used),
       requestCert: true,
       rejectUnauthorized: !isCertificateOptional,
       ALPNProtocols: [protocol],
@@ -120,7 +120,7 @@ export class Handshakes {
     if (input.destroyed) return
     this.#inProgress.add(input)
     const credentials = this.#files.current()
-    if (credentials !== this.#used) this.#server.setSecureContext(contextOf(credentials))
+    if (credentials !== this.#used) this.#server.setSecureContext(tlsOptionsOf(credentials))
     this.#used = credentials
     this.#server.emit('connection', input)
   }
@@ -140,7 +140,7 @@ export class Handshakes {
 }
 
 /** A renegotiation of TLS 1.2 would be a handshake outside of all limits. */
-function contextOf({ ca, cert, key }: Credentials) {
+function tlsOptionsOf({ ca, cert, key }: Credentials) {
   return { ca, cert, key, minVersion: MIN_VERSION, secureOptions: constants.SSL_OP_NO_RENEGOTIATION } as const
 }
 

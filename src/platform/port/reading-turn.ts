@@ -11,8 +11,8 @@ interface Stoppable {
  * Limits how long one turn of the event loop reads sockets. Without it, a turn reads every socket that has data and
  * starts to handle all of it.
  *
- * When the time is over, the active sockets are stopped. Quiet ones are stopped only if some of them wake up, and take as
- * much time again. The next turns resume them in the order in which they have waited.
+ * When the time is over, the active sockets are stopped. Quiet ones that get data are still read, for as long again;
+ * then all are stopped. The next turns resume them, those first that have waited longest.
  */
 export class ReadingTurn<Reader extends Stoppable> {
   /** Those that were read since the owner last cleared this set. */

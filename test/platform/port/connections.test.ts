@@ -65,7 +65,7 @@ describe('connections', TIMEOUT, () => {
     session.close()
   })
 
-  it('are not closed for the next one before they could speak, if others are idle', async () => {
+  it('are not closed for the next one before they could send a request, if others are idle', async () => {
     const port = await portWith({ connectionsMax: 2 })
     const idle = await port.client()
     await idle.call('Bytes').send(Buffer.from('1')).end().read().status
