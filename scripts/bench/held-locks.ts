@@ -4,10 +4,16 @@ import type { RunCycle } from './load.js'
 /** Acquires in progress at the same time while the locks are acquired. */
 const ACQUIRES = 2_048
 
-/** The state to compare with. */
-export const FEW_LOCKS = 1_000
+const FEW_LOCKS = 1_000
 /** Per session. The limit of the cluster is slightly higher. */
 const CLAIMS_MAX = 125_000
+
+/** The number of locks that `held` is compared with: at least one for each worker. Throws unless `held` is more. */
+export function fewLocks(held: number, workers: number): number {
+  const few = Math.max(FEW_LOCKS, workers)
+  if (held <= few) throw new Error(`--held must be more than ${few}, the number that it is compared with`)
+  return few
+}
 
 export function sessionsFor(locks: number): number {
   return Math.ceil(locks / CLAIMS_MAX)

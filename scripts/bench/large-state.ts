@@ -3,7 +3,7 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import type { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
 import { startWatched } from '../attack/node-watch.js'
 import { checkpointTables } from './checkpoints.js'
-import { FEW_LOCKS, HeldLocks, sessionsFor } from './held-locks.js'
+import { fewLocks, HeldLocks, sessionsFor } from './held-locks.js'
 import { type LoadOptions, runLoad, withKeepers } from './load.js'
 
 const HEAP_PROBE = new URL('./heap-probe.js', import.meta.url).href
@@ -25,8 +25,7 @@ export interface LargeStateOptions extends LoadOptions {
  */
 export async function measureLargeState(options: LargeStateOptions) {
   const { held, workers, nodes } = options
-  const few = Math.max(FEW_LOCKS, workers)
-  if (held <= few) throw new Error(`--held must be more than ${few}, the number that it is compared with`)
+  const few = fewLocks(held, workers)
   if (nodes < 3) throw new Error('--held kills a follower, so --nodes must be at least 3')
   await using cluster = await LocalCluster.create({ nodes, logLevel: 'debug' })
   await startWatched(cluster, { NODE_OPTIONS: `--expose-gc --import ${HEAP_PROBE}` }, undefined)

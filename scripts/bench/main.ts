@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { countOption, parseCount } from './count-option.js'
 import { measureFullLoad } from './full-load.js'
-import { FEW_LOCKS, sessionsFor } from './held-locks.js'
+import { fewLocks, sessionsFor } from './held-locks.js'
 import { measureLargeState } from './large-state.js'
 import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
@@ -32,6 +32,7 @@ interface BenchOptions {
 const WARM_UP_MS = 3_000
 /** Each trace has new processes, and V8 takes this long to optimize them. */
 const TRACE_WARM_UP_MS = 15_000
+const TRACED_BY_DEFAULT = ['1', '256']
 const SESSION_STEPS = [2_000, 10_000, 20_000, 35_000, 100_000]
 
 const program = new Command('npm run bench --')
@@ -77,7 +78,11 @@ const program = new Command('npm run bench --')
     ]),
   )
   .addOption(
-    listOption('--workloads <names>', 'of the comparison or the stages; all by default', WORKLOADS).implies({
+    listOption(
+      '--workloads <names>',
+      `of the comparison (all by default), or of --stages (${TRACED_BY_DEFAULT} by default)`,
+      WORKLOADS,
+    ).implies({
       peers: [],
     }),
   )
@@ -138,16 +143,15 @@ async function benchStages(options: BenchOptions & BenchTimes) {
   return traces
 }
 
-function tracedWorkloads({ workloads, sessions, held }: BenchOptions): TracedWorkload[] {
+function tracedWorkloads({ workloads = TRACED_BY_DEFAULT, sessions, held }: BenchOptions): TracedWorkload[] {
   if (held !== undefined)
-    return [FEW_LOCKS, held].map((count) => {
+    return [fewLocks(held, WORKLOADS['256']!.workers), held].map((count) => {
       const title = `${count.toLocaleString('en-US')} locks held`
       return { ...WORKLOADS['256']!, title, clients: sessionsFor(held), held: count }
     })
-  const traceable = Object.keys(WORKLOADS).filter((name) => !WORKLOADS[name]!.killsLeader)
-  const other = workloads?.find((name) => !traceable.includes(name))
-  if (other !== undefined) throw new Error(`--stages needs a leader that stays; leave out "${other}"`)
-  return (workloads ?? traceable).flatMap((name) => stepsOf(WORKLOADS[name]!, sessions))
+  const failover = workloads.find((name) => WORKLOADS[name]!.killsLeader)
+  if (failover !== undefined) throw new Error(`--stages needs a leader that stays; leave out "${failover}"`)
+  return workloads.flatMap((name) => stepsOf(WORKLOADS[name]!, sessions))
 }
 
 async function benchAlone(options: BenchOptions & BenchTimes) {
