@@ -61,6 +61,12 @@ nodes:
 # storage:
 #   checkpointMiB: 2
 #
+# Optional. May differ from node to node. The connections of clients that a node accepts, up to 16384. Each takes 22 KiB
+# of memory, or some 100 KiB with TLS. Up to 64 sessions of one TypeScript process share a connection.
+#
+# clients:
+#   connectionsMax: 2048
+#
 # Optional. Accepts JSON web tokens (JWT) of one issuer as the identity of clients. See docs/security.md.
 #
 # auth:

@@ -197,7 +197,7 @@ async function openPorts(
   const own = { peer: credentialsOf(config, 'peer', logger), client: credentialsOf(config, 'client', logger) }
   const jwt = config.jwt && new JwtVerifier(config.jwt, logger)
   const descriptors = descriptorsMax()
-  const places = connectionLimits(descriptors)
+  const places = connectionLimits(descriptors, config.clients.connectionsMax)
   const transport = new PeerTransport({
     connectionsMax: places.peers,
     self: disk.identity.nodeId,

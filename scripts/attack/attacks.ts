@@ -21,6 +21,7 @@ import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
+import { attack as tlsConnections } from './attacks/tls-connections.js'
 import { attack as unreadJson } from './attacks/unread-json.js'
 import { attack as unreadReplies } from './attacks/unread-replies.js'
 import { attack as untakenFrames } from './attacks/untaken-frames.js'
@@ -54,4 +55,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'unread-json': unreadJson,
   'key-updates': keyUpdates,
   'many-connections': manyConnections,
+  'tls-connections': tlsConnections,
 }

@@ -20,8 +20,13 @@ export class RawHttp2 {
   }
 
   /** Sends preface and settings. `windowBytes`: what the other end may send in each stream without permission. */
-  static async open(address: string, windowBytes = 2 ** 31 - 1): Promise<RawHttp2> {
-    const raw = new RawHttp2(await openSocket(address))
+  static async open(address: string, windowBytes = WINDOW_BYTES_MAX): Promise<RawHttp2> {
+    return RawHttp2.over(await openSocket(address), windowBytes)
+  }
+
+  /** The same on a socket that is open, such as one of TLS. */
+  static over(socket: Socket, windowBytes = WINDOW_BYTES_MAX): RawHttp2 {
+    const raw = new RawHttp2(socket)
     const window = Buffer.alloc(6)
     window.writeUInt16BE(4, 0)
     window.writeUInt32BE(windowBytes, 2)
@@ -120,6 +125,7 @@ const ACK = 1
 const PING_BYTES = 8
 const PING_HEAD = Buffer.from([0, 0, PING_BYTES, FRAME.ping, 0, 0, 0, 0, 0])
 const PAYLOAD_BYTES_MAX = 16_384
+const WINDOW_BYTES_MAX = 2 ** 31 - 1
 
 export function frame(kind: number, flags: number, stream: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(9)

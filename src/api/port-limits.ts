@@ -2,7 +2,7 @@ import type { PortLimits } from '../platform/port/index.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { API_LIMITS } from './limits.js'
 
-/** The limits of the port for clients. `connectionsMax` follows from the descriptors of the process. */
+/** The limits of the port for clients. `connectionsMax` follows from the configuration and the descriptors. */
 export function clientPortLimits(connectionsMax: number): PortLimits {
   return {
     connectionsMax,

@@ -53,6 +53,7 @@ const TLS = expect('the directory with the certificates of this node, or leave i
 const TICK_MS = expect('milliseconds from 1 to 100 (10 is the default)')
 const TICKS = expect('a whole number of ticks, 1 or more')
 const CHECKPOINT_MIB = expect('a whole number of MiB from 1 to 16 (2 is the default)')
+const CONNECTIONS_MAX = expect('a whole number from 16 to 16384 (2048 is the default)')
 
 const LISTEN = expect('host:port of this machine, for example 0.0.0.0:7101, or leave it out')
 const listenAddress = z
@@ -105,6 +106,20 @@ const storage = section(
       .default(DEFAULT_STORAGE.checkpointMiB),
   },
   'checkpointMiB, or leave it out',
+)
+
+/** A connection takes 22 KiB of memory, and some 100 KiB with TLS. Anyone who reaches the port can open one. */
+export const DEFAULT_CLIENTS = { connectionsMax: 2_048 } as const
+
+const clients = section(
+  {
+    connectionsMax: z
+      .int(CONNECTIONS_MAX)
+      .min(16, CONNECTIONS_MAX)
+      .max(16_384, CONNECTIONS_MAX)
+      .default(DEFAULT_CLIENTS.connectionsMax),
+  },
+  'connectionsMax, or leave it out',
 )
 
 const text = (form: string) => z.string(expect(form)).min(1, expect(form))
@@ -162,6 +177,7 @@ const file = section(
     nodes: z.array(node, expect('a list with an entry for each node')),
     timing: timing.prefault({}),
     storage: storage.prefault({}),
+    clients: clients.prefault({}),
     auth: auth.prefault({}),
     audit: audit.prefault({}),
     metrics: metrics.prefault({}),
@@ -182,6 +198,7 @@ export const clusterSchema = file.superRefine((config, context) => {
 export type ConfiguredNode = Readonly<z.infer<typeof node>>
 export type Timing = Readonly<z.infer<typeof timing>>
 export type Storage = Readonly<z.infer<typeof storage>>
+export type Clients = Readonly<z.infer<typeof clients>>
 /** Of an audit log that is written. */
 export type AuditConfig = Readonly<z.infer<typeof audit> & { directory: string }>
 /** Which JSON web tokens clients may show. */

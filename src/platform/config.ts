@@ -4,6 +4,7 @@ import type { z } from 'zod'
 import { ConfigError, type ConfigProblem } from './config-error.js'
 import {
   type AuditConfig,
+  type Clients,
   type ConfiguredNode,
   clusterSchema,
   type JwtConfig,
@@ -14,7 +15,7 @@ import {
 import { keyText, type LocatedYaml, parseYaml } from './located-yaml.js'
 
 export { ConfigError } from './config-error.js'
-export { type ConfiguredNode, DEFAULT_STORAGE, DEFAULT_TIMING } from './config-schema.js'
+export { type ConfiguredNode, DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING } from './config-schema.js'
 
 /** The configuration of one node. cluster-configs/three.yaml explains every key. */
 export interface NodeConfig {
@@ -38,6 +39,7 @@ export interface NodeConfig {
   readonly joins: boolean
   readonly timing: Timing
   readonly storage: Storage
+  readonly clients: Clients
   /** Undefined: clients have no such tokens. `keys` is an absolute path. */
   readonly jwt?: JwtConfig | undefined
   /** Undefined: the node writes no audit log. `directory` is the absolute path of its own directory. */
@@ -51,7 +53,7 @@ export interface NodeConfig {
  * current one. Throws a `ConfigError` that lists all problems.
  */
 export function loadNodeConfig(file: string, id: number, joins = false): NodeConfig {
-  const { cluster, nodes, timing, storage, auth, audit, metrics, yaml } = loadCluster(file)
+  const { cluster, nodes, timing, storage, clients, auth, audit, metrics, yaml } = loadCluster(file)
   const node = nodes.find((each) => each.id === id)
   // A node that joins, or has data, does not create a cluster, and its file need not list all members.
   const createsCluster = !joins && (node === undefined || isEmpty(node.data))
@@ -72,6 +74,7 @@ export function loadNodeConfig(file: string, id: number, joins = false): NodeCon
     joins,
     timing,
     storage,
+    clients,
     metricsPrefixes: metrics.prefixes,
   }
 }

@@ -5,7 +5,12 @@ import { type ChannelCredentials, credentials, type Metadata, type ServiceError,
 import type { AdminServer } from '../../src/admin/admin-server.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { openAdminServer, type RunningNode, startNode } from '../../src/main.js'
-import { DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../src/platform/config.js'
+import {
+  DEFAULT_CLIENTS,
+  DEFAULT_STORAGE,
+  DEFAULT_TIMING,
+  type NodeConfig,
+} from '../../src/platform/config.js'
 import { createLogger } from '../../src/platform/logger.js'
 import * as wire from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
@@ -25,6 +30,7 @@ export interface CallTypes {
   suspend: { request: wire.SuspendRequest; response: wire.SuspendResponse }
   resume: { request: wire.ResumeRequest; response: wire.ResumeResponse }
   getName: { request: wire.GetNameRequest; response: wire.GetNameResponse }
+  checkAccess: { request: wire.CheckAccessRequest; response: wire.CheckAccessResponse }
   listNames: { request: wire.ListNamesRequest; response: wire.ListNamesResponse }
   listClaims: { request: wire.ListClaimsRequest; response: wire.ListClaimsResponse }
   listSessions: { request: wire.ListSessionsRequest; response: wire.ListSessionsResponse }
@@ -121,6 +127,7 @@ export class OneNode {
       joins: false,
       timing: DEFAULT_TIMING,
       storage: DEFAULT_STORAGE,
+      clients: DEFAULT_CLIENTS,
       metricsPrefixes: ['orders/', 'orders/eu/'],
       tls,
       jwt,

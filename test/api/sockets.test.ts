@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2, whole } from '../../scripts/attack/raw-http2.js'
 import { API_LIMITS } from '../../src/api/limits.js'
+import { DEFAULT_CLIENTS } from '../../src/platform/config.js'
 import { connectionLimits } from '../../src/platform/port/index.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { OneNode, until } from './one-node.js'
@@ -20,13 +21,11 @@ describe('the sockets of a node', () => {
 
   it('are counted in its status, with their limits', async () => {
     const { clientPort, peerPort, descriptorsMax } = await node.call('getStatus', {})
+    const places = connectionLimits(descriptorsMax, DEFAULT_CLIENTS.connectionsMax)
     assert.deepEqual([clientPort?.connections, clientPort?.calls], [1, 1])
-    assert.equal(clientPort?.connectionsMax, connectionLimits(descriptorsMax).clients)
+    assert.equal(clientPort?.connectionsMax, places.clients)
     assert.equal(clientPort?.callsPerConnectionMax, API_LIMITS.callsPerConnectionMax)
-    assert.deepEqual(
-      [peerPort?.connections, peerPort?.connectionsMax],
-      [0, connectionLimits(descriptorsMax).peers],
-    )
+    assert.deepEqual([peerPort?.connections, peerPort?.connectionsMax], [0, places.peers])
   })
 
   it('count nothing for streams whose last messages arrive together with their end', async () => {
@@ -72,11 +71,11 @@ describe('the descriptors of a process', () => {
   const cases: [number, ReturnType<typeof connectionLimits>][] = [
     [150, { peers: 18, clients: 59 }],
     [1_024, { peers: 128, clients: 768 }],
-    [65_536, { peers: 256, clients: 16_384 }],
+    [65_536, { peers: 256, clients: 2_048 }],
   ]
   for (const [descriptors, places] of cases) {
     it(`are shared out: ${descriptors} of them`, () => {
-      assert.deepEqual(connectionLimits(descriptors), places)
+      assert.deepEqual(connectionLimits(descriptors, DEFAULT_CLIENTS.connectionsMax), places)
     })
   }
 })

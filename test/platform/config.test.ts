@@ -132,6 +132,11 @@ describe('a valid configuration file', () => {
     assert.equal(load(`${VALID}storage:\n  checkpointMiB: 16\n`).storage.checkpointMiB, 16)
   })
 
+  it('may allow more connections in a clients section', () => {
+    assert.equal(load(VALID).clients.connectionsMax, 2_048)
+    assert.equal(load(`${VALID}clients:\n  connectionsMax: 16384\n`).clients.connectionsMax, 16_384)
+  })
+
   it('may change one value of the timing section and keep the other defaults', () => {
     assert.equal(load(`${VALID}timing:\n  tickMs: 50\n`).timing.tickMs, 50)
     assert.equal(load(`${VALID}timing:\n  tickMs: 50\n`).timing.electionTicks, RAFT_DEFAULTS.electionTicks)

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type Command, Option } from 'commander'
-import { DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../platform/config.js'
+import { DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../platform/config.js'
 import type { LogLevel } from '../../platform/logger.js'
 import { ListenError } from '../../platform/port/index.js'
 import { freeAddresses } from '../local-cluster/free-ports.js'
@@ -92,6 +92,7 @@ function configAt([client, peer, admin]: readonly string[], data: string): NodeC
     joins: false,
     timing: DEFAULT_TIMING,
     storage: DEFAULT_STORAGE,
+    clients: DEFAULT_CLIENTS,
     metricsPrefixes: [],
   }
 }

@@ -9,7 +9,6 @@ const PEERS_MAX = 256
 const PEERS_SHARE = 1 / 8
 /** Connections to other nodes. The rest is for clients. */
 const OUTBOUND_SHARE = 1 / 16
-const CLIENTS_MAX = 16_384
 const CLIENTS_MIN = 16
 
 /** The number of connections that each port accepts. */
@@ -31,8 +30,8 @@ export function descriptorsMax(): number {
 }
 
 /** Divides the descriptors so that connections never use up those that the node needs to write its log. */
-export function connectionLimits(descriptors: number): ConnectionsByPort {
+export function connectionLimits(descriptors: number, clientsMax: number): ConnectionsByPort {
   const peers = Math.min(PEERS_MAX, Math.floor(descriptors * PEERS_SHARE))
   const left = descriptors - OWN - peers - Math.floor(descriptors * OUTBOUND_SHARE)
-  return { peers, clients: Math.max(CLIENTS_MIN, Math.min(CLIENTS_MAX, left)) }
+  return { peers, clients: Math.max(CLIENTS_MIN, Math.min(clientsMax, left)) }
 }
