@@ -1,3 +1,5 @@
+import { checkTexts } from '../machine/commands/fields.js'
+import { LIMITS } from '../machine/commands/limits.js'
 import { nameOfVerb } from '../protocol/access-verbs.js'
 import {
   type CheckAccessRequest,
@@ -30,6 +32,8 @@ export class AccessCalls {
     const { user, roles, resource } = request
     const verb = nameOfVerb(request.verb)
     if (verb === undefined) throw new RefusalError('INVALID', 'verb must be one of AccessVerb')
+    const refused = checkTexts('roles', roles, 0, LIMITS.rolesPerUserMax, 1, LIMITS.nameBytesMax)
+    if (refused !== undefined) throw RefusalError.of(refused)
     const principal = user === '' ? caller.principal : { name: user, roles }
     return await this.#reads.read(caller, () => {
       const { access } = this.#frontEnd.context.replica.machine

@@ -1,6 +1,8 @@
 /** The access policy as the contract has it, and as the state machine does. */
 import type { Policy, PolicyRule, UserQuota } from '../machine/commands/command.js'
+import { checkCount } from '../machine/commands/fields.js'
 import { DEFAULT_USER_QUOTA, isDefaultUserQuota } from '../machine/commands/generated.js'
+import { LIMITS } from '../machine/commands/limits.js'
 import { ACCESS_VERBS, nameOfVerb } from '../protocol/access-verbs.js'
 import {
   AccessEffect,
@@ -10,10 +12,16 @@ import {
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from './refusal.js'
 
-/** @throws RefusalError if it has values that this version does not know */
+/** @throws RefusalError if its lists are too long, or it has values that this version does not know */
 export function toPolicy(message: AccessPolicy | undefined): Policy {
   if (message === undefined) throw new RefusalError('INVALID', 'policy is missing')
   const { enabled, roles, users, tokens } = message
+  // To copy 100,000 empty ones would take longer than to decode them.
+  const tooMany =
+    checkCount('roles', roles, 0, LIMITS.rolesMax) ??
+    checkCount('users', users, 0, LIMITS.usersMax) ??
+    checkCount('tokens', tokens, 0, LIMITS.accessTokensMax)
+  if (tooMany !== undefined) throw RefusalError.of(tooMany)
   return {
     isEnabled: enabled,
     roles: roles.map(({ name, rules, quota }) => ({ name, rules: rules.map(toRule), quota: toQuota(quota) })),

@@ -1,4 +1,5 @@
-import { validateName } from '../machine/commands/validate.js'
+import { checkText } from '../machine/commands/fields.js'
+import { LIMITS } from '../machine/commands/limits.js'
 import { AccessCalls } from './access-calls.js'
 import { Backups } from './backups.js'
 import type { Caller, ConnectedClient } from './caller.js'
@@ -72,7 +73,7 @@ export class Service {
     client: ConnectedClient,
   ): Promise<unknown> {
     return await audited(method, request, client, async () => {
-      checkRequestName(request)
+      checkRequestNames(request)
       const caller = this.#callerOf(method, request, client)
       const response = await this.#unary[method](request, caller)
       caller.permission.assertChecked()
@@ -87,7 +88,7 @@ export class Service {
     put: (response: unknown) => Promise<void>,
   ): Promise<void> {
     await audited(method, request, client, async () => {
-      checkRequestName(request)
+      checkRequestNames(request)
       const caller = this.#callerOf(method, request, client)
       await this.#streaming[method](request, caller, (response) => {
         caller.permission.assertChecked()
@@ -126,9 +127,14 @@ async function audited<T>(
   }
 }
 
-/** Reads have no command that `validateCommand` checks. Throws a `RefusalError`. */
-function checkRequestName(request: object): void {
-  if (!('name' in request) || typeof request.name !== 'string') return
-  const refused = validateName(request.name)
-  if (refused !== undefined) throw RefusalError.of(refused)
+/** The fields of reads that have a name, or the beginning of one. `user` has the name of a client, which is shorter. */
+const NAME_FIELDS = new Set(['name', 'prefix', 'after', 'resource', 'user'])
+
+/** Reads have no command that `validateCommand` checks, and keep their request while they wait. Throws a `RefusalError`. */
+function checkRequestNames(request: object): void {
+  for (const [field, value] of Object.entries(request)) {
+    if (typeof value !== 'string' || !NAME_FIELDS.has(field)) continue
+    const refused = checkText(field, value, field === 'name' ? 1 : 0, LIMITS.nameBytesMax)
+    if (refused !== undefined) throw RefusalError.of(refused)
+  }
 }

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { connect, type Keeper } from '../../src/client/index.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import { AcquireRequest, type SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import {
+  AccessVerb,
+  AcquireRequest,
+  type SessionCredentials,
+} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { OneNode, refusalOf } from './one-node.js'
 import { PLAIN_CLAIM } from './plain.js'
 import { acquireNow, RawStream } from './raw-stream.js'
@@ -106,6 +110,20 @@ describe('names', () => {
       raw.set(bytes, raw.indexOf(name))
       assert.equal((await refusalOf(node.callRaw('acquire', raw))).code, 'INVALID')
     }
+  })
+
+  it('have the same limit in reads, which keep their request while they wait', async () => {
+    const long = 'x'.repeat(LIMITS.nameBytesMax + 1)
+    const page = { prefix: '', after: '', pageSize: 0 }
+    const check = { user: 'ben', roles: [], verb: AccessVerb.READ, resource: '' }
+    const refusals = await Promise.all([
+      node.refusalOf('listNames', { ...page, prefix: long }),
+      node.refusalOf('listNames', { ...page, after: long }),
+      node.refusalOf('checkAccess', { ...check, resource: long }),
+      node.refusalOf('checkAccess', { ...check, user: long }),
+      node.refusalOf('checkAccess', { ...check, roles: [long] }),
+    ])
+    for (const { code, message } of refusals) assert.match(`${code}: ${message}`, /^LIMIT: .*512 bytes/)
   })
 
   it('have the same rules as labels', async () => {

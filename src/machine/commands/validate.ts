@@ -3,9 +3,7 @@
  * command in the log may come from another version, and must be refused the same way on every node.
  */
 
-import { checkText } from './fields.js'
 import { type Command, checkCommandFields } from './generated.js'
-import { LIMITS } from './limits.js'
 import { type Refused, UNSUPPORTED } from './refusals.js'
 import { validateClaim } from './validate-claim.js'
 import { validatePolicy } from './validate-policy.js'
@@ -17,8 +15,4 @@ export function validateCommand(command: Command): Refused | undefined {
   if (problem !== undefined) return problem
   if (command.op === 'acquire') return validateClaim(command)
   return command.op === 'setAccessPolicy' ? validatePolicy(command.policy) : undefined
-}
-
-export function validateName(name: string): Refused | undefined {
-  return checkText('name', name, 1, LIMITS.nameBytesMax)
 }
