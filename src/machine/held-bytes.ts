@@ -79,14 +79,16 @@ export function lossBytes(losses: readonly Notice[]): number {
   return bytes
 }
 
+/** With its name, which may have no claim that counts it. */
 export function nameAttributeBytes(attribute: NameAttribute): number {
+  const bytes = BYTES.nameAttribute + textBytes(attribute.name)
   switch (attribute.kind) {
     case 'cooldown':
-      return BYTES.nameAttribute
+      return bytes
     case 'suspension':
-      return BYTES.nameAttribute + textBytes(attribute.note)
+      return bytes + textBytes(attribute.note)
     case 'storedResult':
-      return BYTES.nameAttribute + textBytes(attribute.fingerprint) + textBytes(attribute.data)
+      return bytes + textBytes(attribute.fingerprint) + textBytes(attribute.data)
   }
 }
 

@@ -27,6 +27,10 @@ function lock(n: number, rest: Partial<Acquire> = {}): Acquire {
   return acquire(1, { slot: n, names: [text('lock/', n)], ...rest })
 }
 
+function suspension(n: number, name: string): Command {
+  return { op: 'suspend', session: 1, key: 101, slot: 0, seq: n + 1, name, note: '', forMs: 1e6 }
+}
+
 describe('the estimated memory of the machine', () => {
   const things: readonly (readonly [string, (n: number) => Command])[] = [
     ['plain locks', (n) => lock(n)],
@@ -50,19 +54,8 @@ describe('the estimated memory of the machine', () => {
           ? lock(n, { mode: { kind: 'permits', permits: 100, capacity: 100 } })
           : release(1, (n + 1) / 2, { slot: 65_000, seq: n }),
     ],
-    [
-      'suspensions',
-      (n) => ({
-        op: 'suspend',
-        session: 1,
-        key: 101,
-        slot: 0,
-        seq: n + 1,
-        name: text('n', n),
-        note: '',
-        forMs: 1e6,
-      }),
-    ],
+    ['suspensions', (n) => suspension(n, text('n', n))],
+    ['suspensions of long names', (n) => suspension(n, text('д', n, 500))],
   ]
   for (const [what, make] of things) {
     it(`is about what ${what} take of the heap, and nothing when all is gone`, (t) => {
