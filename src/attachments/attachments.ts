@@ -1,5 +1,6 @@
 import type { ClaimId, ClaimOutcome, MachineEvent, Notice, SessionId } from '../machine/commands/command.js'
 import type { NameChange } from '../machine/name-change.js'
+import { PagedMap } from '../machine/paged-map.js'
 import { ChangeHistory } from './history.js'
 import { Listeners } from './listeners.js'
 import { ReleaseRequests } from './release-requests.js'
@@ -24,7 +25,7 @@ export class Attachments {
   readonly history = new ChangeHistory()
   readonly usage = new UsageStatistics()
   readonly releaseRequests = new ReleaseRequests()
-  readonly #claims = new Listeners<ClaimId, ClaimOutcome>()
+  readonly #claims = new Listeners<ClaimId, ClaimOutcome>(new PagedMap())
   readonly #sessions = new Listeners<SessionId, 'expired' | 'closed'>()
   readonly #notices = new Listeners<SessionId, Notice>()
   readonly #changeListeners: ((change: NameChange) => void)[] = []

@@ -1,6 +1,22 @@
+type ListenerSet<Value> = Set<(value: Value) => void>
+
+/** What is needed of a Map. */
+interface ListenersByKey<Key, Value> {
+  readonly size: number
+  get(key: Key): ListenerSet<Value> | undefined
+  set(key: Key, listeners: ListenerSet<Value>): unknown
+  delete(key: Key): unknown
+  keys(): Iterable<Key>
+}
+
 /** Functions that are called when something happens to a key. */
 export class Listeners<Key, Value> {
-  readonly #byKey = new Map<Key, Set<(value: Value) => void>>()
+  readonly #byKey: ListenersByKey<Key, Value>
+
+  /** `byKey`: an empty map. A Map is too slow to rehash if there can be hundreds of thousands of keys. */
+  constructor(byKey: ListenersByKey<Key, Value> = new Map()) {
+    this.#byKey = byKey
+  }
 
   /** The number of keys that have a listener. */
   get size(): number {

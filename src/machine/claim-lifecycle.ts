@@ -24,7 +24,7 @@ import type { NameAttributes } from './name-attributes.js'
 import type { EndReason } from './name-change.js'
 import type { Claim, LinkedClaims, NameAttribute } from './queues.js'
 import type { StoredResultRecord } from './records/generated.js'
-import { addClaim, dropClaim, isOver, type Session, type Sessions, startHolding } from './sessions.js'
+import { isOver, type Session, type Sessions } from './sessions.js'
 
 /** Claims of one session. */
 const RECHECKED_AT_ONCE_MAX = 100
@@ -84,7 +84,7 @@ export class ClaimLifecycle {
   /** Adds the claim to the queues of all its names. The caller then lets it wait, grants it or retracts it. */
   enter(session: Session, command: Acquire): Claim {
     const claim = this.claims.enter(session.id, command, this.at)
-    addClaim(session, claim)
+    this.sessions.addClaim(claim)
     return claim
   }
 
@@ -237,7 +237,7 @@ export class ClaimLifecycle {
     const upgrade = claim.token === undefined ? undefined : upgradeOf(claim)
     if (upgrade !== undefined) this.#endUpgrade(upgrade)
     if (claim.token === undefined) this.claims.waits.remove(claim.since)
-    dropClaim(this.sessions.get(claim.session)!, claim)
+    this.sessions.dropClaim(claim)
     this.claims.leave(claim)
     this.entryEvents.change('left', claim, reason, this.at - claim.since)
     this.#startCooldowns(claim, reason)
@@ -279,7 +279,7 @@ export class ClaimLifecycle {
 
   /** Removes a claim that has just entered. Nobody has seen it, so nothing is reported. */
   retract(claim: Claim): void {
-    dropClaim(this.sessions.get(claim.session)!, claim)
+    this.sessions.dropClaim(claim)
     this.claims.leave(claim)
   }
 
@@ -319,7 +319,7 @@ export class ClaimLifecycle {
   }
 
   #granted(claim: Claim, waitedMs: number): void {
-    startHolding(this.sessions.get(claim.session)!, claim)
+    this.sessions.startHolding(claim)
     this.entryEvents.change('granted', claim, '', waitedMs)
     const { upgradeToken } = claim.options
     if (upgradeToken > 0) this.leave(this.claims.withToken(upgradeToken)!, 'upgraded')

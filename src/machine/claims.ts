@@ -350,6 +350,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     waitLimit: undefined,
     previousOfSession: undefined,
     nextOfSession: undefined,
+    taskPlace: undefined,
     isRecorded: false,
     isGone: false,
     dirty: undefined,

@@ -18,8 +18,7 @@ const NAMES_PER_LOOK = 4
 /** `DEADLOCK`, with the cycle in the message, if this claim, which has just entered its queues, closes one. */
 export function findDeadlock(claim: Claim, lifecycle: ClaimLifecycle): Refused | undefined {
   const { sessions } = lifecycle
-  const { owner } = claim.options
-  const task = sessions.get(claim.session)!.tasks.get(owner)
+  const task = claim.taskPlace?.task
   const isAlone = task === undefined || task.held.size + task.waiting.size === 1
   // No cycle is possible if nobody waits for this claim (it is last in its queues, and its task has no other claims),
   // or if it waits for nobody (it is last, and can be granted).
@@ -166,8 +165,7 @@ class Search {
    * releases.
    */
   #waitsOf(blocker: Claim): Iterable<Claim> {
-    if (blocker.options.owner === '') return blocker.token === undefined ? [blocker] : []
-    return this.#lifecycle.sessions.get(blocker.session)!.tasks.get(blocker.options.owner)?.waiting ?? []
+    return blocker.taskPlace?.task.waiting ?? (blocker.token === undefined ? [blocker] : [])
   }
 
   /** The first path that leads to the task of the origin; otherwise `OTHER_CYCLE` if there is one. */
@@ -207,7 +205,7 @@ function isInTheWay(holder: Claim, waiter: Claim): boolean {
 }
 
 function isSameTask(a: Claim, b: Claim): boolean {
-  return a === b || (a.options.owner !== '' && a.session === b.session && a.options.owner === b.options.owner)
+  return a === b || (a.taskPlace !== undefined && a.taskPlace.task === b.taskPlace?.task)
 }
 
 function stepText({ name, blocker }: WaitForEdge, origin: Claim): string {

@@ -47,7 +47,7 @@ import { DirtyRecords, type RecordChange } from './records/dirty-records.js'
 import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
 import { Requests } from './requests.js'
-import { addClaim, isOver, Sessions, startHolding } from './sessions.js'
+import { isOver, Sessions } from './sessions.js'
 import { finish, forEach, type Steps, sortedById } from './steps.js'
 
 export interface EntryResult {
@@ -300,8 +300,8 @@ export class Machine {
     if (access !== undefined) this.access.restore(access)
     yield* this.claims.restoreAll(
       claims,
-      (claim) => addClaim(this.sessions.get(claim.session)!, claim),
-      (claim) => startHolding(this.sessions.get(claim.session)!, claim),
+      (claim) => this.sessions.addClaim(claim),
+      (claim) => this.sessions.startHolding(claim),
     )
     yield* forEach(yield* sortedById(nameAttributes), (record) => this.nameAttributes.restore(record))
     this.claims.restoreCandidates(summary)

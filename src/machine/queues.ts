@@ -6,6 +6,7 @@
 
 import type { AcquireOptions, ClaimId, Mode, SessionId, Token } from './commands/command.js'
 import type { Deadline } from './deadlines.js'
+import type { LinkedList, ListLink } from './linked-list.js'
 import { OrderedKeys } from './ordered-keys.js'
 import type { PermitNumbers } from './permit-numbers.js'
 import { RankMap } from './rank-map.js'
@@ -46,6 +47,18 @@ export interface Claim extends Bookkeeping {
   /** Links of `SessionClaims`. */
   previousOfSession: Claim | undefined
   nextOfSession: Claim | undefined
+  /** Undefined if it has no owner. */
+  taskPlace: TaskPlace | undefined
+}
+
+/** The claims of one owner in one session. */
+export interface Task {
+  readonly held: LinkedList<Claim>
+  readonly waiting: LinkedList<Claim>
+}
+
+interface TaskPlace extends ListLink<Claim> {
+  readonly task: Task
 }
 
 export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResultRecord

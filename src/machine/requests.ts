@@ -249,7 +249,7 @@ export class Requests {
   /** The holders of the name or the claims of the owner, whichever are fewer. */
   #reentrantCandidates(session: Session, name: string, owner: string): Iterable<Claim> {
     const granted = this.#lifecycle.claims.queues.get(name)?.granted
-    const held = session.tasks.get(owner)?.held
+    const held = this.#lifecycle.sessions.tasks.get(session.id, owner)?.held
     if (granted === undefined || held === undefined) return []
     if (Math.min(granted.count, held.size) > LIMITS.reentrantSearchMax) return []
     return held.size < granted.count ? held : granted

@@ -19,13 +19,13 @@ import { limitReached, SESSION_EXPIRED, SESSION_FOREIGN, SESSION_UNKNOWN } from 
 import { type Deadline, Deadlines } from './deadlines.js'
 import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
 import { IdMap } from './id-map.js'
-import { LinkedSet } from './linked-set.js'
 import { PagedMap } from './paged-map.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from './records/generated.js'
 import { SessionClaims } from './session-claims.js'
 import { ShardedMap } from './sharded-map.js'
+import { Tasks } from './tasks.js'
 
 export interface Session extends Bookkeeping {
   readonly kind: 'session'
@@ -41,21 +41,12 @@ export interface Session extends Bookkeeping {
   readonly slots: PagedMap<RequestSlot>
   /** Held and waiting, ordered by id. */
   readonly claims: SessionClaims
-  /** By owner. Claims without an owner are in none. */
-  readonly tasks: Map<string, Task>
   /** The client that opened it, or has opened it again since: its name stays the same. */
   principal: Principal
   /** Of all sessions of the same user. */
   readonly usage: UserUsage
   /** The newest claims that it lost by force. Its client may have been disconnected when that happened. */
   losses: readonly Notice[]
-}
-
-/** The claims of one owner. */
-interface Task {
-  readonly held: Set<Claim>
-  /** Searches for deadlocks read its beginning many times. */
-  readonly waiting: LinkedSet<Claim>
 }
 
 /** The newest request of a slot and its reply. The reply `queued` is replaced when the claim is decided. */
@@ -79,6 +70,7 @@ export class Sessions {
   readonly endings = new Deadlines()
   nextId: SessionId = 1
   readonly usages = new UserUsages()
+  readonly tasks: Tasks
 
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
@@ -89,6 +81,7 @@ export class Sessions {
 
   constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>, hashSeed: number) {
     this.#byKey = new ShardedMap(hashSeed)
+    this.tasks = new Tasks(hashSeed)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords
   }
@@ -266,6 +259,31 @@ export class Sessions {
     return session
   }
 
+  /** The claim waits at first. */
+  addClaim(claim: Claim): void {
+    const { claims, usage } = this.get(claim.session)!
+    claims.append(claim)
+    usage.names += claim.names.length
+    usage.waiters++
+    this.tasks.add(claim)
+  }
+
+  /** The claim has waited, and is held from now on. */
+  startHolding(claim: Claim): void {
+    const { claims, usage } = this.get(claim.session)!
+    claims.onGranted()
+    usage.waiters--
+    this.tasks.startHolding(claim)
+  }
+
+  dropClaim(claim: Claim): void {
+    const { claims, usage } = this.get(claim.session)!
+    claims.remove(claim)
+    usage.names -= claim.names.length
+    if (claim.token === undefined) usage.waiters--
+    this.tasks.remove(claim)
+  }
+
   #add(record: SessionRecord): Session {
     const { id, key, ttlMs, label, openedAt, expiry, losses, ended, principal } = record
     const deadlines = ended === '' ? this.#deadlines : this.endings
@@ -280,7 +298,6 @@ export class Sessions {
       ended,
       slots: new PagedMap(),
       claims: new SessionClaims(),
-      tasks: new Map(),
       losses,
       principal,
       usage: this.usages.join(principal.name),
@@ -299,38 +316,6 @@ export class Sessions {
 /** Whether or not its end has been reported. */
 export function isOver({ ended, expiry }: Session, at: number): boolean {
   return ended !== '' || expiry.at <= at
-}
-
-export function addClaim(session: Session, claim: Claim): void {
-  session.claims.append(claim)
-  session.usage.names += claim.names.length
-  session.usage.waiters++
-  const { owner } = claim.options
-  if (owner === '') return
-  const task = session.tasks.get(owner) ?? { held: new Set(), waiting: new LinkedSet() }
-  session.tasks.set(owner, task)
-  if (claim.token === undefined) task.waiting.add(claim)
-  else task.held.add(claim)
-}
-
-/** The claim has waited, and is held from now on. */
-export function startHolding(session: Session, claim: Claim): void {
-  session.claims.onGranted()
-  session.usage.waiters--
-  const task = session.tasks.get(claim.options.owner)
-  if (task?.waiting.delete(claim)) task.held.add(claim)
-}
-
-export function dropClaim(session: Session, claim: Claim): void {
-  session.claims.remove(claim)
-  session.usage.names -= claim.names.length
-  if (claim.token === undefined) session.usage.waiters--
-  const { owner } = claim.options
-  const task = session.tasks.get(owner)
-  if (task === undefined) return
-  if (claim.token === undefined) task.waiting.delete(claim)
-  else task.held.delete(claim)
-  if (task.held.size + task.waiting.size === 0) session.tasks.delete(owner)
 }
 
 function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord): RequestSlot {

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { Attachments } from '../../src/attachments/attachments.js'
 import type { CommandReply } from '../../src/machine/commands/command.js'
 import { acquire, release } from '../machine/commands.js'
+import { largestMapIn } from '../machine/largest-map.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 
 const GRANTED = { kind: 'granted', claim: 5, token: 9 } as const
@@ -18,6 +19,14 @@ describe('attachments', () => {
     attachments.onEvents([DECIDED])
     attachments.onEvents([DECIDED])
     assert.deepEqual(events, ['a granted', 'b granted'])
+  })
+
+  it('keep waiting requests in small Maps, because a large one is rehashed in one turn', () => {
+    const attachments = new Attachments()
+    const largest = largestMapIn(() => {
+      for (let claim = 1; claim <= 10_000; claim++) attachments.onDecided(claim, () => undefined)
+    })
+    assert.ok(largest <= 512, `${largest} entries`)
   })
 
   it('count the memory of waiting requests until they are notified or removed', () => {

@@ -430,22 +430,18 @@ export function disksOf(machine: Machine): { node: number; disk: number }[] {
 export function portrait(machine: Machine): object {
   const { nextId, nextToken, dataLength } = machine.claims
   const byId = [...machine.sessions.values()].sort((a, b) => a.id - b.id)
-  const sessions = byId.map(({ id, slots, losses, tasks }) => [
+  const sessions = byId.map(({ id, slots, losses }) => [
     machine.session(id),
     [...slots.values()]
       .map(({ number, seq, hash, reply, refusedSeq }) => [number, seq, hash, reply, refusedSeq])
       .sort(),
     losses,
-    [...tasks]
-      .map(([owner, { held, waiting }]) => [
-        owner,
-        [...held].map(({ id: each }) => each),
-        [...waiting].map(({ id: each }) => each),
-      ])
-      .sort(),
   ])
   const claims = [...machine.claims.values()].sort((a, b) => a.id - b.id)
   const ranks = claims.map(({ id, rank, options }) => [id, rank, options])
+  const tasks = [...machine.sessions.tasks.values()]
+    .map(({ held, waiting }) => [held, waiting].map((list) => [...list].map(({ id }) => id)).join(' | '))
+    .sort()
   const { views, more } = machine.names(namesQuery('', '', 100))
   const names = { views: [...views], more }
   const nameAttributes = [...machine.nameAttributes.values()].map(({ id, kind, name, untilAt }) => [
@@ -473,6 +469,7 @@ export function portrait(machine: Machine): object {
   const state = {
     sessions,
     ranks,
+    tasks,
     names,
     nameAttributes: nameAttributes.sort(),
     interventions: machine.interventions.all,

@@ -15,6 +15,7 @@ export function checkMachine(machine: Machine): void {
   for (const claim of machine.claims.values()) checkClaim(machine, claim)
   for (const session of machine.sessions.values()) checkSession(machine, session)
   checkOwnership(machine)
+  checkTasks(machine)
   checkWaits(machine)
   checkUsages(machine)
   for (const attribute of machine.nameAttributes.values()) checkNameAttribute(machine, attribute)
@@ -157,8 +158,27 @@ function isLater({ at, claims, sessions }: Machine, { id, session }: Claim): boo
   return round.includes(id) || candidates.includes(id) || isOver(sessions.get(session)!, at)
 }
 
+function checkTasks({ claims, sessions: { tasks } }: Machine): void {
+  let count = 0
+  for (const task of tasks.values()) {
+    assert(task.held.size + task.waiting.size > 0, 'a task has a claim')
+    for (const list of [task.held, task.waiting]) {
+      assert([...list].length === list.size, 'the number of claims of a task is right')
+      count += list.size
+      for (const claim of list) {
+        const { id, session, options, token, taskPlace } = claim
+        const isOwn = tasks.get(session, options.owner) === task && taskPlace?.task === task
+        const isInPlace = claims.get(id) === claim && (token === undefined) === (list === task.waiting)
+        assert(isOwn && isInPlace, 'a task has its claims, and no others', { id })
+      }
+    }
+  }
+  const owned = [...claims.values()].filter(({ options }) => options.owner !== '')
+  assert(count === owned.length, 'each claim with an owner belongs to its task', { count })
+}
+
 function checkSession(machine: Machine, session: Session): void {
-  const { id, expiry, tasks } = session
+  const { id, expiry } = session
   assert(id < machine.sessions.nextId, 'session ids are drawn from the counter', { id })
   const { sessions, expiries, at } = machine
   const isFound = sessions.withKey(session.key) === session
@@ -187,17 +207,6 @@ function checkSession(machine: Machine, session: Session): void {
       claim: claim.id,
     })
   }
-  const owned = claims.filter(({ options }) => options.owner !== '')
-  for (const [owner, { held, waiting }] of tasks) {
-    const [holding, others] = [true, false].map((isHeld) =>
-      owned.filter(({ options, token }) => options.owner === owner && (token !== undefined) === isHeld),
-    )
-    const isRight = held.size === holding!.length && waiting.size === others!.length
-    const hasAll = holding!.every((claim) => held.has(claim)) && others!.every((claim) => waiting.has(claim))
-    assert(isRight && hasAll, 'a task has its claims, and no others', { id, owner })
-  }
-  const all = [...tasks.values()].reduce((sum, { held, waiting }) => sum + held.size + waiting.size, 0)
-  assert(all === owned.length, 'each claim with an owner belongs to its task', { id, all })
   for (const { number: slot, reply } of session.slots.values()) {
     if (reply.kind !== 'queued') continue
     const claim = machine.claims.get(reply.claim)

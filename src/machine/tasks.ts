@@ -1,0 +1,60 @@
+import type { SessionId } from './commands/command.js'
+import { LinkedList } from './linked-list.js'
+import type { Claim, Task } from './queues.js'
+import { ShardedMap } from './sharded-map.js'
+
+/**
+ * The claims of each owner in each session. Claims without an owner are in no task. All sessions share one map, because one log
+ * entry could make a Map of each of them grow.
+ */
+export class Tasks {
+  readonly #byKey: ShardedMap<Task>
+
+  constructor(hashSeed: number) {
+    this.#byKey = new ShardedMap(hashSeed)
+  }
+
+  get(session: SessionId, owner: string): Task | undefined {
+    return this.#byKey.get(keyOf(session, owner))
+  }
+
+  /** In no particular order. */
+  values(): IterableIterator<Task> {
+    return this.#byKey.values()
+  }
+
+  /** The claim waits at first. */
+  add(claim: Claim): void {
+    const { owner } = claim.options
+    if (owner === '') return
+    const task = this.get(claim.session, owner) ?? this.#create(claim.session, owner)
+    claim.taskPlace = { item: claim, task, previous: undefined, next: undefined }
+    task.waiting.append(claim.taskPlace)
+  }
+
+  startHolding({ taskPlace }: Claim): void {
+    if (taskPlace === undefined) return
+    taskPlace.task.waiting.remove(taskPlace)
+    taskPlace.task.held.append(taskPlace)
+  }
+
+  remove(claim: Claim): void {
+    const { taskPlace } = claim
+    if (taskPlace === undefined) return
+    const { held, waiting } = taskPlace.task
+    const list = claim.token === undefined ? waiting : held
+    list.remove(taskPlace)
+    claim.taskPlace = undefined
+    if (held.size + waiting.size === 0) this.#byKey.delete(keyOf(claim.session, claim.options.owner))
+  }
+
+  #create(session: SessionId, owner: string): Task {
+    const task = { held: new LinkedList<Claim>(), waiting: new LinkedList<Claim>() }
+    this.#byKey.set(keyOf(session, owner), task)
+    return task
+  }
+}
+
+function keyOf(session: SessionId, owner: string): string {
+  return `${session}/${owner}`
+}

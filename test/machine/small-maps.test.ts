@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { Command } from '../../src/machine/commands/command.js'
+import { Machine } from '../../src/machine/machine.js'
+import { acquire, open, options } from './commands.js'
+import { largestMapIn } from './largest-map.js'
+
+const COUNT = 5_000
+
+function waiter(slot: number, owner: string): Command {
+  return acquire(1, { slot, names: [`name ${slot}`], options: options({ owner }) })
+}
+
+describe('the machine has no large Map, which would be rehashed in one turn,', () => {
+  const cases: readonly (readonly [string, (n: number) => Command, string])[] = [
+    ['if a session has many owners', (n) => waiter(n, `owner ${n}`), 'queued'],
+    ['if one owner has many waiting claims', (n) => waiter(n, 'owner'), 'queued'],
+    ['if there are many sessions', (n) => open(1_000 + n, 1_000_000), 'opened'],
+  ]
+  for (const [title, commandOf, kind] of cases) {
+    it(title, () => {
+      const machine = new Machine()
+      const apply = (command: Command) => machine.apply({ at: 1, commands: [command] }).replies[0]!
+      for (const key of [101, 102]) apply(open(key, 1_000_000))
+      for (let slot = 0; slot < COUNT; slot++) apply(acquire(2, { slot, names: [`name ${slot}`] }))
+      const largest = largestMapIn(() => {
+        for (let n = 0; n < COUNT; n++) assert.equal(apply(commandOf(n)).kind, kind)
+      })
+      assert.ok(largest <= 1_024, `${largest} entries`)
+    })
+  }
+})
