@@ -57,7 +57,7 @@ const program = new Command('npm run bench --')
       '--held <n>',
       'hold this many locks, and release and acquire them in turn. Shows the speed relative to 1,000 locks, the memory of a lock, ' +
         'the effect of checkpoints, and how long a follower takes to restart and to catch up',
-    ).conflicts(['secure', 'stalls']),
+    ).conflicts(['secure', 'stalls', 'workloads']),
   )
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
@@ -135,11 +135,15 @@ async function benchStages(options: BenchOptions & BenchTimes) {
   if (whyNoPerf()) console.error(`The table of CPU ${whyNoPerf()}.`)
   const times = { ...options, warmUpMs: TRACE_WARM_UP_MS }
   const traces = []
-  for (const workload of tracedWorkloads(options)) {
-    console.error(workload.title)
-    traces.push(await traceStages(workload, times))
+  try {
+    for (const workload of tracedWorkloads(options)) {
+      console.error(workload.title)
+      traces.push(await traceStages(workload, times))
+    }
+  } finally {
+    // A workload may overload the cluster, which says nothing about those before it.
+    if (traces.length > 0) console.log(traceReport(traces))
   }
-  console.log(traceReport(traces))
   return traces
 }
 
