@@ -55,6 +55,8 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
 const URGENT_SHARE = 1 / 8
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
+/** While a checkpoint is overdue, a node sends small batches, and only this much, encoded. Renewals are exempt. */
+const PACED = { batchWeight: 16 * 1024, bytesPerMs: 1024 } as const
 /** How often to look for batches that may have been lost. */
 const REPEAT_MS = 1_000
 
@@ -67,6 +69,8 @@ interface Submitted {
 interface SendQueue {
   readonly waiting: FairQueue<Submitted>
   pendingBytes: number
+  /** Set while it may not send. */
+  pause?: Timer | undefined
 }
 
 interface PendingBatch {
@@ -175,6 +179,7 @@ export class Proposals {
   stop(): void {
     this.#stopped = true
     this.#repeatTimer?.cancel()
+    this.#normal.pause?.cancel()
   }
 
   #queueFor(command: Command): SendQueue {
@@ -194,19 +199,34 @@ export class Proposals {
   #sendNext(): boolean {
     const { windowBytes } = this.#parts.limits
     const next = this.#queues.find(
-      ({ waiting, pendingBytes }) => !waiting.isEmpty && pendingBytes < windowBytes,
+      ({ waiting, pendingBytes, pause }) =>
+        !waiting.isEmpty && pendingBytes < windowBytes && pause === undefined,
     )
     if (this.#stopped || next === undefined) return false
-    this.#sendBatch(next, windowBytes - next.pendingBytes)
+    const roomBytes = windowBytes - next.pendingBytes
+    if (next === this.#normal && this.#parts.replica.isCheckpointOverdue) this.#sendPaced(next, roomBytes)
+    else this.#sendBatch(next, Math.min(BATCH_WEIGHT, roomBytes))
     return true
   }
 
-  /** Looks at a limited number of commands, and drops those of clients that have left: so a step is short even if all have. */
-  #sendBatch(queue: SendQueue, roomBytes: number): void {
+  /** Clients can write the log faster than a large checkpoint lets the node drop it. */
+  #sendPaced(queue: SendQueue, roomBytes: number): void {
+    const encodedBytes = this.#sendBatch(queue, Math.min(PACED.batchWeight, roomBytes))
+    queue.pause = this.#parts.clock.after(Math.ceil(encodedBytes / PACED.bytesPerMs), () => {
+      queue.pause = undefined
+      this.#flushSoon()
+    })
+  }
+
+  /**
+   * Looks at a limited number of commands, and drops those of clients that have left: so a step is short even if all have.
+   * Returns the length of the batch, encoded.
+   */
+  #sendBatch(queue: SendQueue, roomBytes: number): number {
     const commands: Command[] = []
     const listeners: ReplyListener[] = []
     let bytes = 0
-    for (let looked = 0; looked < BATCH_COMMANDS_MAX && bytes < Math.min(BATCH_WEIGHT, roomBytes); looked++) {
+    for (let looked = 0; looked < BATCH_COMMANDS_MAX && bytes < roomBytes; looked++) {
       const taken = queue.waiting.take()
       if (taken === undefined) break
       const { command, listener } = taken.item
@@ -216,9 +236,11 @@ export class Proposals {
       // Weighed again: a release counts the names of its claim, which this node may not have known when the release was queued.
       bytes += Math.max(taken.bytes, weightOf(command, this.#parts.replica.machine))
     }
-    if (commands.length === 0) return
-    this.#track(queue, this.#batchOf(commands), listeners, bytes)
+    if (commands.length === 0) return 0
+    const batch = this.#batchOf(commands)
+    this.#track(queue, batch, listeners, bytes)
     this.#repeatLater()
+    return batch.commands.length
   }
 
   #batchOf(commands: readonly Command[]): ProposalBatch {

@@ -18,6 +18,8 @@ const SLICE_INTERVAL_MS = { min: 4, max: 20 } as const
  * The remaining share is for writing it to disk. As PostgreSQL's `checkpoint_completion_target`.
  */
 const SHARE_OF_INTERVAL = 0.8
+/** A checkpoint is overdue when the log has grown by this many intervals since it began. */
+const OVERDUE_INTERVALS = 16
 /** From an entry about members or disks to a checkpoint that contains it: other such entries often follow. */
 const MEMBERS_MS = 1_000
 /** How long an orderly stop waits for its checkpoint: twice what the changes of a usual interval take. */
@@ -107,6 +109,11 @@ export class Checkpointer {
     this.#clock = clock
     this.#handlers = handlers
     this.#membersRevision = machine.membersRevision
+  }
+
+  /** The log has grown much faster than the checkpoint in progress proceeds. All of it stays in memory until the next one. */
+  get isOverdue(): boolean {
+    return this.#bytes >= OVERDUE_INTERVALS * this.#intervalBytes && this.#inProgress !== undefined
   }
 
   onApplied(entry: Entry, machine: ReadonlyMachine): void {

@@ -167,6 +167,10 @@ export class Replica {
     return this.#applier.machine
   }
 
+  get isCheckpointOverdue(): boolean {
+    return this.#checkpoints.isOverdue
+  }
+
   /** How long the write to the log that is in progress has taken so far; 0 without one. */
   get writingForMs(): number {
     return this.#disk.writingForMs

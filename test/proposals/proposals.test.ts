@@ -66,6 +66,29 @@ describe('proposals: from a request to its reply', () => {
     assert.ok(Math.max(...counts) <= 10, `batches of ${counts.join(', ')} commands`)
   })
 
+  it('sends 1 MiB a second while a checkpoint is overdue, but renewals at once', async () => {
+    const node = await HandDrivenNode.leading({ checkpointBytes: 4_096 })
+    let endCheckpoint = (): void => undefined
+    const stalled = new Promise<void>((resolve) => {
+      endCheckpoint = resolve
+    })
+    node.onCheckpoint = () => stalled
+    node.submit(open(7))
+    await node.clock.turn()
+    const commands = (first: number) => Array.from({ length: 100 }, (_, k) => bulky(1, 7, first + k))
+    node.submit(...commands(0).slice(0, 20))
+    await node.clock.pass(500)
+    const replies = node.submit(...commands(100))
+    await node.clock.pass(500)
+    assert.ok(replies.length >= 10 && replies.length <= 17, `${replies.length} commands of 32 KB`)
+    const renewed = node.submit(keepAlive(1, 7))
+    await node.clock.turn()
+    assert.equal(renewed[0]?.kind, 'renewed')
+    endCheckpoint()
+    await node.clock.pass(4_000)
+    assert.equal(replies.length, 100)
+  })
+
   it('continues the numbers from batch to batch', async () => {
     const node = await following()
     node.submit(open(7), open(8))
