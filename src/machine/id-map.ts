@@ -1,6 +1,8 @@
 import { assert } from '../../raft/assert.js'
 
 const CHUNK_MAX = 128
+/** A merge moves all later chunks, which takes up to 0.2 ms. A chunk needs more deletions than this to get sparse. */
+const DELETIONS_PER_MERGE = 48
 
 interface IdChunk<V> {
   /** Ascending. */
@@ -15,14 +17,17 @@ interface IdChunk<V> {
  * A map for ids that come from a counter, in their order. Ids that are added or deleted one after the other are next to
  * each other in memory, where a hash table of a million entries would miss the processor's cache for each of them.
  *
- * The ids are in chunks, of which the last one is being filled. Any two others that follow each other have more than
- * half a chunk of values together, so memory depends on the size of the map, and not on how many ids it has had.
+ * The ids are in chunks, of which the last one is being filled. Deletions sweep over the others, and merge two that have
+ * few values together. So memory depends on the size of the map, and not on how many ids it has had.
  */
 export class IdMap<V extends object> {
   readonly #chunks: IdChunk<V>[] = [newChunk()]
   /** For each chunk, the smallest id that belongs to it. */
   readonly #starts: number[] = [0]
   #size = 0
+  /** The index of the chunk that the sweep looks at next. */
+  #sweptAt = 0
+  #deletionsUntilSweep = 0
 
   get size(): number {
     return this.#size
@@ -43,15 +48,13 @@ export class IdMap<V extends object> {
   }
 
   delete(id: number): void {
-    const at = lastUpTo(this.#starts, id)
-    const chunk = this.#chunks[at]!
+    const chunk = this.#chunks[lastUpTo(this.#starts, id)]!
     const index = lastUpTo(chunk.ids, id)
     if (chunk.ids[index] !== id || chunk.values[index] === undefined) return
     chunk.values[index] = undefined
     chunk.size--
     this.#size--
-    this.#mergeIfSparse(at)
-    this.#mergeIfSparse(at - 1)
+    if (--this.#deletionsUntilSweep <= 0) this.#sweep()
   }
 
   /** Those with the id `first` or a greater one, by id. The map must not change during the iteration. */
@@ -67,14 +70,22 @@ export class IdMap<V extends object> {
     const chunk = newChunk<V>()
     this.#chunks.push(chunk)
     this.#starts.push(start)
-    this.#mergeIfSparse(this.#chunks.length - 3)
     return chunk
   }
 
-  /** Merges the chunk at this index with the next, if both are filled and half a chunk is enough for their values. */
-  #mergeIfSparse(at: number): void {
+  /** Not where an id was deleted: a client could then make each deletion of a log entry cause a merge. */
+  #sweep(): void {
     const chunks = this.#chunks
-    if (at < 0 || at + 2 >= chunks.length || chunks[at]!.size + chunks[at + 1]!.size > CHUNK_MAX / 2) return
+    const at = this.#sweptAt
+    const isAtEnd = at + 2 >= chunks.length
+    const isSparse = !isAtEnd && chunks[at]!.size + chunks[at + 1]!.size <= CHUNK_MAX / 2
+    this.#deletionsUntilSweep = isSparse ? DELETIONS_PER_MERGE : 1
+    if (isSparse) this.#mergeWithNext(at)
+    else this.#sweptAt = isAtEnd ? 0 : at + 1
+  }
+
+  #mergeWithNext(at: number): void {
+    const chunks = this.#chunks
     const merged = newChunk<V>()
     for (const { ids, values } of chunks.slice(at, at + 2))
       values.forEach((value, index) => {

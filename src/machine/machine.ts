@@ -88,7 +88,7 @@ export class Machine {
 
   /**
    * `workMax`: see `LIMITS.workMax`; all nodes of a cluster must have the same. `levelMax`: the highest feature level
-   * that this node knows. `hashSeed`: 32 random bits that clients must not know, see `ShardedMap`. No result depends on it.
+   * that this node knows. `hashSeed`: 32 random bits that clients must not know, see `LinearHashMap`. No result depends on it.
    */
   constructor(
     workMax: number = LIMITS.workMax,

@@ -1,7 +1,14 @@
-/** Keys of one chunk. A fuller one is split in two. */
-const CHUNK_MAX = 512
+/** Keys or children of one node. A fuller one is split in two. */
+const NODE_MAX = 128
 /** Changes that are sorted in at once, which takes one or two microseconds each. */
 const CHANGED_MAX = 1_024
+
+/** Of a B+ tree. Only the root can be empty. Nodes are never merged, which costs memory but no time. */
+interface KeyNode<K> {
+  /** Of a leaf: ascending. Otherwise the lower bound of each child, except that the first child has none. */
+  readonly keys: K[]
+  readonly children: KeyNode<K>[] | undefined
+}
 
 /**
  * The keys of a map in ascending order, so that reading a page takes time for that page only. Keys change far more
@@ -10,9 +17,8 @@ const CHANGED_MAX = 1_024
  */
 export class OrderedKeys<K extends number | string> {
   readonly #changedMax: number
-  /** Sorted, and each sorted. None is empty. */
-  readonly #chunks: K[][] = []
-  /** Whether the chunks are wrong about a key. */
+  #root: KeyNode<K> = emptyLeaf()
+  /** Whether the tree is wrong about a key. */
   readonly #changed = new Map<K, boolean>()
 
   /** `changedMax`: this many changes are sorted in at once. */
@@ -27,14 +33,9 @@ export class OrderedKeys<K extends number | string> {
   }
 
   /** The keys from `first` on, in order. The map must not change during the iteration. */
-  *from(first: K): Generator<K, void> {
+  from(first: K): Generator<K, void> {
     this.#applyChanges()
-    let chunk = this.#chunkOf(first)
-    let index = lowerBound(this.#chunks[chunk] ?? [], (key) => key < first)
-    for (; chunk < this.#chunks.length; chunk++, index = 0) {
-      const keys = this.#chunks[chunk]!
-      for (; index < keys.length; index++) yield keys[index]!
-    }
+    return keysFrom(this.#root, first)
   }
 
   #applyChanges(): void {
@@ -43,33 +44,54 @@ export class OrderedKeys<K extends number | string> {
   }
 
   #apply(key: K): void {
-    const at = this.#chunkOf(key)
-    const keys = this.#chunks[at] ?? []
-    const index = lowerBound(keys, (each) => each < key)
-    if (keys[index] !== key) this.#insert(at, keys, index, key)
-    else if (keys.length === 1) this.#chunks.splice(at, 1)
-    else keys.splice(index, 1)
-  }
-
-  #insert(at: number, keys: K[], index: number, key: K): void {
-    if (keys.length === 0) this.#chunks.push(keys)
-    keys.splice(index, 0, key)
-    if (keys.length > CHUNK_MAX) this.#chunks.splice(at + 1, 0, keys.splice(CHUNK_MAX / 2))
-  }
-
-  /** The chunk that has the key, or would have it: the last one that does not begin after it. */
-  #chunkOf(key: K): number {
-    return Math.max(0, lowerBound(this.#chunks, (keys) => keys[0]! <= key) - 1)
+    const root = this.#root
+    const upper = toggleIn(root, key)
+    if (upper !== undefined) this.#root = { keys: [root.keys[0]!, upper.keys[0]!], children: [root, upper] }
+    else if (root.keys.length === 0) this.#root = emptyLeaf()
   }
 }
 
-/** The number of items for which `isBefore` holds. They must come before all others. */
-function lowerBound<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
+function emptyLeaf<K>(): KeyNode<K> {
+  return { keys: [], children: undefined }
+}
+
+/** If the node gets too full, this returns its upper half, for which the caller must find a place. */
+function toggleIn<K>(node: KeyNode<K>, key: K): KeyNode<K> | undefined {
+  const { keys, children } = node
+  const at = indexIn(node, key)
+  if (children === undefined) {
+    if (keys[at] === key) keys.splice(at, 1)
+    else keys.splice(at, 0, key)
+  } else {
+    const upper = toggleIn(children[at]!, key)
+    if (upper !== undefined) {
+      keys.splice(at + 1, 0, upper.keys[0]!)
+      children.splice(at + 1, 0, upper)
+    } else if (children[at]!.keys.length === 0) {
+      keys.splice(at, 1)
+      children.splice(at, 1)
+    }
+  }
+  if (keys.length <= NODE_MAX) return undefined
+  return { keys: keys.splice(NODE_MAX / 2), children: children?.splice(NODE_MAX / 2) }
+}
+
+function* keysFrom<K>(node: KeyNode<K>, first: K): Generator<K, void> {
+  const { keys, children } = node
+  for (let at = indexIn(node, first); at < keys.length; at++) {
+    if (children === undefined) yield keys[at]!
+    else yield* keysFrom(children[at]!, first)
+  }
+}
+
+/** The index of the key in a leaf, or of the child that has it; if it is not there, where it would be. */
+function indexIn<K>({ keys, children }: KeyNode<K>, key: K): number {
+  const isLeaf = children === undefined
   let low = 0
-  let high = items.length
+  let high = isLeaf ? keys.length : keys.length - 1
   while (low < high) {
     const middle = (low + high) >> 1
-    if (isBefore(items[middle]!)) low = middle + 1
+    if (isLeaf ? keys[middle]! < key : keys[middle + 1]! <= key) low = middle + 1
     else high = middle
   }
   return low

@@ -6,13 +6,13 @@
 
 import type { AcquireOptions, ClaimId, Mode, SessionId, Token } from './commands/command.js'
 import type { Deadline } from './deadlines.js'
+import { LinearHashMap } from './linear-hash-map.js'
 import type { LinkedList, ListLink } from './linked-list.js'
 import { OrderedKeys } from './ordered-keys.js'
 import type { PermitNumbers } from './permit-numbers.js'
 import { RankMap } from './rank-map.js'
 import type { Bookkeeping } from './records/dirty-records.js'
 import type { CooldownRecord, StoredResultRecord, SuspensionRecord } from './records/generated.js'
-import { ShardedMap } from './sharded-map.js'
 
 export interface Claim extends Bookkeeping {
   readonly kind: 'claim'
@@ -196,12 +196,12 @@ export class Queue {
 }
 
 export class Queues {
-  readonly #byName: ShardedMap<Queue>
+  readonly #byName: LinearHashMap<Queue>
   /** Ordered by code units. */
   readonly names = new OrderedKeys<string>()
 
   constructor(hashSeed: number) {
-    this.#byName = new ShardedMap(hashSeed)
+    this.#byName = new LinearHashMap(hashSeed)
   }
 
   get size(): number {

@@ -19,12 +19,12 @@ import { limitReached, SESSION_EXPIRED, SESSION_FOREIGN, SESSION_UNKNOWN } from 
 import { type Deadline, Deadlines } from './deadlines.js'
 import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
 import { IdMap } from './id-map.js'
+import { LinearHashMap } from './linear-hash-map.js'
 import { PagedMap } from './paged-map.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from './records/generated.js'
 import { SessionClaims } from './session-claims.js'
-import { ShardedMap } from './sharded-map.js'
 import { Tasks } from './tasks.js'
 
 export interface Session extends Bookkeeping {
@@ -76,11 +76,11 @@ export class Sessions {
   readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
   readonly #byId = new IdMap<Session>()
   /** By the key as text: clients choose it, and V8 hashes numbers without a secret. */
-  readonly #byKey: ShardedMap<Session>
+  readonly #byKey: LinearHashMap<Session>
   #heldBytes = 0
 
   constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>, hashSeed: number) {
-    this.#byKey = new ShardedMap(hashSeed)
+    this.#byKey = new LinearHashMap(hashSeed)
     this.tasks = new Tasks(hashSeed)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords

@@ -1,17 +1,17 @@
 import type { SessionId } from './commands/command.js'
+import { LinearHashMap } from './linear-hash-map.js'
 import { LinkedList } from './linked-list.js'
 import type { Claim, Task } from './queues.js'
-import { ShardedMap } from './sharded-map.js'
 
 /**
  * The claims of each owner in each session. Claims without an owner are in no task. All sessions share one map, because one log
  * entry could make a Map of each of them grow.
  */
 export class Tasks {
-  readonly #byKey: ShardedMap<Task>
+  readonly #byKey: LinearHashMap<Task>
 
   constructor(hashSeed: number) {
-    this.#byKey = new ShardedMap(hashSeed)
+    this.#byKey = new LinearHashMap(hashSeed)
   }
 
   get(session: SessionId, owner: string): Task | undefined {

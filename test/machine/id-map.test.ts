@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { InvariantError } from '../../raft/index.js'
 import { IdMap } from '../../src/machine/id-map.js'
 import { heapBytes } from '../heap-bytes.js'
+import { splicesIn } from './splices.js'
 
 describe('a map of ids', () => {
   it('is like a Map, whichever ids are added and deleted', () => {
@@ -45,6 +46,17 @@ describe('a map of ids', () => {
     map.add(7, {})
     map.delete(7)
     for (const id of [6, 7]) assert.throws(() => map.add(id, {}), InvariantError)
+  })
+
+  it('merges few chunks in a row, even if each deletion leaves two that are sparse', () => {
+    const map = new IdMap<object>()
+    const chunks = Array.from({ length: 2_000 }, (_, chunk) => chunk * 128)
+    for (let id = 1; id <= chunks.length * 128; id++) map.add(id, {})
+    for (const start of chunks) for (let k = 34; k <= 128; k++) map.delete(start + k)
+    const { count } = splicesIn(() => {
+      for (const start of chunks) map.delete(start + 1)
+    })
+    assert.ok(count > 0 && count < 100, `${count} splices`)
   })
 
   for (const [when, lag] of [

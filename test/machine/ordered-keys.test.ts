@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { OrderedKeys } from '../../src/machine/ordered-keys.js'
+import { splicesIn } from './splices.js'
 
 describe('the keys of a map in order', () => {
   it('are those of a sorted copy of the map, whatever is added, removed and read in between', () => {
@@ -29,6 +30,22 @@ describe('the keys of a map in order', () => {
       ),
       { numRuns: 300 },
     )
+  })
+
+  it('are in order in a tree of three levels, whose first keys come last, and from which most go again', () => {
+    const keys = new OrderedKeys<number>()
+    const all = Array.from({ length: 40_000 }, (_, k) => k)
+    const { movedMax } = splicesIn(() => {
+      for (const key of [...all].reverse()) keys.toggle(key)
+      assert.deepEqual([...keys.from(0)], all)
+      for (const key of all) if (key % 1_000 > 0) keys.toggle(key)
+    })
+    assert.ok(movedMax <= 128, `${movedMax} items were moved at once`)
+    assert.deepEqual([...keys.from(36_001)], [37_000, 38_000, 39_000])
+    for (let key = 0; key < all.length; key += 1_000) keys.toggle(key)
+    assert.deepEqual([...keys.from(0)], [])
+    keys.toggle(5)
+    assert.deepEqual([...keys.from(0)], [5])
   })
 
   it('are read from the middle of 200,000 with a few comparisons', () => {

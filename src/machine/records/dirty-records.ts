@@ -52,7 +52,7 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
   #size = 0
   #frozen = 0
   /** Changed since they were frozen, or taken. */
-  #written: RecordChange[] = []
+  readonly #written: RecordChange[] = []
 
   /** `changeOf` makes the record of a thing as it is now. */
   constructor(changeOf: (thing: Thing) => RecordChange) {
@@ -96,10 +96,11 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
     this.#checkpoint++
   }
 
-  /** Up to `max` changes of the frozen moment; none: that was all. */
+  /** Up to `max` changes of the frozen moment; none: that was all. Each record has one, so their order doesn't matter. */
   take(max: number): readonly RecordChange[] {
     while (this.#written.length < max && this.#frozen > 0) this.#record(this.#head.next.thing!)
-    return this.#written.splice(0, max)
+    // From the end: the others would be moved, and there may be a million.
+    return this.#written.splice(-max)
   }
 
   #append(thing: Thing): void {

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
 import { Machine } from '../../src/machine/machine.js'
-import { acquire, open, options } from './commands.js'
+import { acquire, open, options, release } from './commands.js'
 import { largestMapIn } from './largest-map.js'
+import { splicesIn } from './splices.js'
 
 const COUNT = 5_000
 
@@ -29,4 +30,15 @@ describe('the machine has no large Map, which would be rehashed in one turn,', (
       assert.ok(largest <= 1_024, `${largest} entries`)
     })
   }
+})
+
+it('a slice of a checkpoint does not move the records that wait for later slices', () => {
+  const machine = new Machine()
+  machine.apply({ at: 1, commands: [open(101, 1_000_000)] })
+  for (let slot = 0; slot < COUNT; slot++) machine.apply({ at: 1, commands: [waiter(slot, '')] })
+  machine.beginCheckpoint()
+  for (let token = 1; token <= COUNT; token++)
+    machine.apply({ at: 1, commands: [release(1, token, { slot: COUNT + token })] })
+  assert.ok(machine.dirtyRecords.overtaken >= COUNT)
+  assert.equal(splicesIn(() => machine.dirtyRecords.take(10)).movedMax, 0)
 })

@@ -1,0 +1,127 @@
+/** Buckets are in pages, so that no array is copied when the map grows. */
+const PAGE_SIZE = 256
+
+interface HashEntry<V> {
+  readonly hash: number
+  readonly key: string
+  value: V
+  next: HashEntry<V> | undefined
+}
+
+type BucketPage<V> = (HashEntry<V> | undefined)[]
+
+/**
+ * A map for millions of keys that clients choose, in which every operation takes constant time. It grows by one bucket at a
+ * time (linear hashing, Litwin 1980), and keeps its buckets, 8 bytes each, when it shrinks.
+ *
+ * A Map can't do this. It is rehashed as a whole, which takes a tenth of a second for a million entries. And it keeps deleted
+ * entries until then, so a key that is added and deleted again and again gets slower each time.
+ */
+export class LinearHashMap<V> {
+  readonly #seed: number
+  readonly #pages: BucketPage<V>[] = [newPage()]
+  #buckets = PAGE_SIZE
+  /** The smallest power of two that is not less than `buckets`. */
+  #span = PAGE_SIZE
+  #size = 0
+
+  /** `seed`: 32 secret bits. A client that knew them could choose keys that are all in one bucket. */
+  constructor(seed: number) {
+    this.#seed = seed
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  get(key: string): V | undefined {
+    return this.#find(hashOfKey(this.#seed, key), key)?.value
+  }
+
+  set(key: string, value: V): void {
+    const hash = hashOfKey(this.#seed, key)
+    const known = this.#find(hash, key)
+    if (known !== undefined) {
+      known.value = value
+      return
+    }
+    this.#insert({ hash, key, value, next: undefined })
+    if (++this.#size > this.#buckets) this.#splitBucket()
+  }
+
+  delete(key: string): void {
+    const hash = hashOfKey(this.#seed, key)
+    const bucket = this.#bucketOf(hash)
+    let previous: HashEntry<V> | undefined
+    for (let entry = this.#firstIn(bucket); entry !== undefined; previous = entry, entry = entry.next) {
+      if (entry.hash !== hash || entry.key !== key) continue
+      if (previous === undefined) this.#setFirst(bucket, entry.next)
+      else previous.next = entry.next
+      this.#size--
+      return
+    }
+  }
+
+  /** Bucket by bucket: the order depends on the seed, and so differs between nodes. The map must not change meanwhile. */
+  *values(): Generator<V, void> {
+    for (const page of this.#pages)
+      for (const first of page)
+        for (let entry = first; entry !== undefined; entry = entry.next) yield entry.value
+  }
+
+  #find(hash: number, key: string): HashEntry<V> | undefined {
+    let entry = this.#firstIn(this.#bucketOf(hash))
+    while (entry !== undefined && (entry.hash !== hash || entry.key !== key)) entry = entry.next
+    return entry
+  }
+
+  #insert(entry: HashEntry<V>): void {
+    const bucket = this.#bucketOf(entry.hash)
+    entry.next = this.#firstIn(bucket)
+    this.#setFirst(bucket, entry)
+  }
+
+  /** Adds a bucket, which takes its entries from the one that has stood in for it. */
+  #splitBucket(): void {
+    const added = this.#buckets++
+    if (added === this.#span) this.#span *= 2
+    if (added % PAGE_SIZE === 0) this.#pages.push(newPage())
+    const split = added - this.#span / 2
+    let entry = this.#firstIn(split)
+    this.#setFirst(split, undefined)
+    while (entry !== undefined) {
+      const { next } = entry
+      this.#insert(entry)
+      entry = next
+    }
+  }
+
+  #bucketOf(hash: number): number {
+    const bucket = hash & (this.#span - 1)
+    return bucket < this.#buckets ? bucket : bucket - this.#span / 2
+  }
+
+  #firstIn(bucket: number): HashEntry<V> | undefined {
+    return this.#pages[Math.floor(bucket / PAGE_SIZE)]![bucket % PAGE_SIZE]
+  }
+
+  #setFirst(bucket: number, entry: HashEntry<V> | undefined): void {
+    this.#pages[Math.floor(bucket / PAGE_SIZE)]![bucket % PAGE_SIZE] = entry
+  }
+}
+
+function newPage<V>(): BucketPage<V> {
+  return new Array(PAGE_SIZE).fill(undefined)
+}
+
+/** 30 bits, which V8 stores without an object. The end is the finalizer of MurmurHash3. */
+export function hashOfKey(seed: number, key: string): number {
+  let hash = seed | 0
+  for (let i = 0; i < key.length; i++) {
+    hash = Math.imul(hash ^ key.charCodeAt(i), 0x5bd1e995)
+    hash ^= hash >>> 15
+  }
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b)
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35)
+  return (hash ^ (hash >>> 16)) >>> 2
+}
