@@ -7,6 +7,15 @@ const STALL_WATCH = new URL('../bench/stall-watch.js', import.meta.url).href
 const SAMPLE_MS = 100
 const KIB_PER_MIB = 1024
 
+/** A time in which the event loop of a node was blocked. */
+export interface Stall {
+  /** On the wall clock. */
+  readonly atMs: number
+  readonly ms: number
+  /** The part of `ms` for which the kernel has charged the thread. */
+  readonly ownMs: number
+}
+
 /** The effect of an attack on the nodes. */
 export interface NodeFigures {
   readonly node: number
@@ -55,6 +64,11 @@ export class NodeWatch {
       memoryGrewMiB: Math.round(maxMiB - firstMiB),
       memoryMaxMiB: Math.round(maxMiB),
     }))
+  }
+
+  /** By node, since this watch began. */
+  stalls(): Stall[][] {
+    return this.#nodes.map(({ node, from }) => [...linesOf(node, from)].flatMap(({ stall }) => stall ?? []))
   }
 
   /** How often a node has become leader since this watch began. */

@@ -8,7 +8,7 @@ import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
 import { comparisonReport } from './peers/report.js'
 import { stepsOf, WORKLOADS } from './peers/workloads.js'
-import { whyNoPerf } from './stages/cpu-parts.js'
+import { whyNoPerf } from './perf.js'
 import { traceReport } from './stages/report.js'
 import { type TracedWorkload, traceStages } from './stages/trace.js'
 
@@ -59,7 +59,10 @@ const program = new Command('npm run bench --')
         'the effect of checkpoints, and how long a follower takes to restart and to catch up',
     ).conflicts(['secure', 'stalls', 'workloads']),
   )
-  .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
+  .option(
+    '--stalls',
+    "also show the longest turn of each node's event loop, how much of it the node has really run (with perf), and count elections",
+  )
   .option('--secure', 'with TLS')
   .addOption(
     new Option(

@@ -8,7 +8,8 @@ import { compare } from '../../scripts/bench/peers/compare.js'
 import { type CycleTimes, isSustained, summarize } from '../../scripts/bench/peers/figures.js'
 import { comparisonReport } from '../../scripts/bench/peers/report.js'
 import { WORKLOADS } from '../../scripts/bench/peers/workloads.js'
-import { whyNoPerf } from '../../scripts/bench/stages/cpu-parts.js'
+import { whyNoPerf } from '../../scripts/bench/perf.js'
+import { sampledTurns } from '../../scripts/bench/sampled-turns.js'
 import { STAGES } from '../../scripts/bench/stages/marks.js'
 import { traceReport } from '../../scripts/bench/stages/report.js'
 import { traceStages } from '../../scripts/bench/stages/trace.js'
@@ -111,6 +112,16 @@ test('a full load reports elections and the longest turn of each node', async ()
   assert.ok('elections' in loads[0]!)
   assert.equal(loads[0].failed, 0)
   assert.ok(nodes![0]!.longestTurnMs >= 0)
+  assert.equal('longestRanMs' in nodes![0]!, !whyNoPerf())
+})
+
+test('the samples of a turn show how much of it the thread has run', () => {
+  const stalls = [
+    { atMs: 100, ms: 90, ownMs: 90 },
+    { atMs: 200, ms: 30, ownMs: 10 },
+  ]
+  const samplesMs = [50, 101, 189, 195, 202, 204, 206, 208, 210, 240]
+  assert.deepEqual(sampledTurns(stalls, samplesMs), { ofWhichRanMs: 4, longestRanMs: 10 })
 })
 
 test('a run with many locks reports their memory, a restart and a catch-up', async () => {

@@ -1,13 +1,9 @@
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { PERF_RECORD, perf, SAMPLES_PER_SECOND } from '../perf.js'
 
 /** With these, Node.js writes the addresses of its functions to a file. */
 export const PERF_OPTIONS = '--perf-basic-prof --interpreted-frames-native-stack'
-/** A prime, so that it is not in step with a timer. */
-const SAMPLES_PER_SECOND = 499
 /** V8 aligns code to a multiple of this many bytes. */
 const BLOCK_BYTES = 32
 
@@ -37,12 +33,6 @@ export const CPU_PARTS = [...Object.keys(INNER_PARTS), ...Object.keys(OUTER_PART
 /** By part, in percent of a core. */
 export type CpuParts = Readonly<Record<string, number>>
 
-/** Why the CPU can't be sampled on this machine, or false. */
-export function whyNoPerf(): string | false {
-  const { status } = spawnSync('perf', ['stat', '--event', 'cpu-clock', 'true'])
-  return status !== 0 && "needs perf (Debian's linux-perf), and the permission to use it"
-}
-
 /**
  * Samples all threads of processes that were started with `PERF_OPTIONS`, from now until they have ended. Unlike the
  * profiler of V8, perf does not count the time in which a process waits for a core. Resolves with the parts of each
@@ -54,8 +44,7 @@ export async function sampleCpu(
   directory: string,
 ): Promise<CpuParts[]> {
   const file = join(directory, 'perf.data')
-  const options = `--quiet --no-buildid --clockid monotonic --event cpu-clock --freq ${SAMPLES_PER_SECOND} -g`
-  await perf(['record', ...options.split(' '), '--pid', pids.join(), '--output', file])
+  await perf([...PERF_RECORD, '--clockid', 'monotonic', '-g', '--pid', pids.join(), '--output', file])
   const processes = pids.map((pid) => ({ pid, code: compiledCode(pid), samples: new Map<string, number>() }))
   const endSeconds = endUs / 1e6
   // perf takes a moment to start.
@@ -117,14 +106,4 @@ function blockOf(hexAddress: string): number {
 /** V8 and perf ignore TMPDIR. */
 function mapFile(pid: number): string {
   return join('/tmp', `perf-${pid}.map`)
-}
-
-async function perf(
-  args: readonly string[],
-  onLine: (line: string) => void = () => undefined,
-): Promise<void> {
-  const child = spawn('perf', args, { stdio: ['ignore', 'pipe', 'inherit'] })
-  createInterface(child.stdout).on('line', onLine)
-  const [code] = await once(child, 'close')
-  if (code !== 0) throw new Error(`perf ${args[0]} ended with ${code}`)
 }

@@ -6,8 +6,9 @@ import type { Measurement } from '../peers/figures.js'
 import { type BenchTimes, measure } from '../peers/measure.js'
 import { deploymentOf } from '../peers/systems/lockkeeper.js'
 import type { Workload } from '../peers/workloads.js'
+import { whyNoPerf } from '../perf.js'
 import { quantile } from '../quantile.js'
-import { type CpuParts, PERF_OPTIONS, removePerfFiles, sampleCpu, whyNoPerf } from './cpu-parts.js'
+import { type CpuParts, PERF_OPTIONS, removePerfFiles, sampleCpu } from './cpu-parts.js'
 import { MARKS_SUFFIX, nowUs, STAGES, type Stage, type StageMark } from './marks.js'
 
 const PROBES = new URL('./node-probes.js', import.meta.url).href
