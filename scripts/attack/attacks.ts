@@ -13,10 +13,13 @@ import { attack as leaderKilled } from './attacks/leader-killed.js'
 import { attack as locksWithoutEnd } from './attacks/locks-without-end.js'
 import { attack as manyCalls } from './attacks/many-calls.js'
 import { attack as manyConnections } from './attacks/many-connections.js'
+import { attack as openedWindows } from './attacks/opened-windows.js'
 import { attack as pageFlood } from './attacks/page-flood.js'
+import { attack as pausedPieces } from './attacks/paused-pieces.js'
 import { attack as peerFrames } from './attacks/peer-frames.js'
 import { attack as pipelines } from './attacks/pipelines.js'
 import { attack as renewals } from './attacks/renewals.js'
+import { attack as repeatedRefusals } from './attacks/repeated-refusals.js'
 import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
@@ -56,4 +59,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'key-updates': keyUpdates,
   'many-connections': manyConnections,
   'tls-connections': tlsConnections,
+  'paused-pieces': pausedPieces,
+  'opened-windows': openedWindows,
+  'repeated-refusals': repeatedRefusals,
 }

@@ -154,6 +154,23 @@ export function unfinishedHeaders(stream: number): Buffer {
   return Buffer.concat(frames)
 }
 
+/** Lets the other end send on all streams at once. */
+export function openWindows(): Buffer {
+  const bytes = Buffer.from([0x40, 0, 0, 0])
+  const setting = Buffer.concat([Buffer.from([0, 4]), bytes])
+  return Buffer.concat([frame(FRAME.windowUpdate, 0, 0, bytes), frame(FRAME.settings, 0, 0, setting)])
+}
+
+/** A first call that adds a name of 4,000 bytes to the table of headers, and others that refer to it 15 times each. */
+export function repeatedNames(calls: number): [first: Buffer, others: Buffer] {
+  const call = (k: number, ...headers: Buffer[]): Buffer => {
+    const block = Buffer.concat([Buffer.from([0x83, 0x86, 0x84, 0x01, 1, 120]), ...headers])
+    return frame(FRAME.headers, END_HEADERS | END_STREAM, 2 * k + 1, block)
+  }
+  const first = call(0, Buffer.from([0x40, 127, 161, 30]), Buffer.alloc(4_000, 'a'), Buffer.from([1, 97]))
+  return [first, Buffer.concat(Array.from({ length: calls }, (_, k) => call(k + 1, Buffer.alloc(15, 0xbe))))]
+}
+
 /** A message as gRPC frames it. `bytes` may be only its beginning. */
 export function whole(bytes: Buffer, saidBytes = bytes.length): Buffer {
   const head = Buffer.alloc(5)

@@ -37,6 +37,8 @@ export const API_LIMITS = {
   messageMsMax: 20_000,
   /** For a client that does not read its replies. */
   untakenMsMax: 30_000,
+  /** Between pings, and until a ping is acknowledged. This finds clients whose packets are lost silently. */
+  pingMs: 10_000,
   /** Calls of `SetAccessPolicy` in progress on one node: a decoded request takes fifty times its size in memory. */
   policyCallsMax: 2,
   /** Backups in progress of one node: each keeps what is replaced meanwhile on disk. */

@@ -16,6 +16,7 @@ export function clientPortLimits(connectionsMax: number): PortLimits {
     idleMsMax: API_LIMITS.idleMsMax,
     messageMsMax: API_LIMITS.messageMsMax,
     untakenMsMax: API_LIMITS.untakenMsMax,
+    pingMs: API_LIMITS.pingMs,
   }
 }
 

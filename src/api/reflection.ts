@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { BinaryReader } from '@bufbuild/protobuf/wire'
-import type { Server } from '@grpc/grpc-js'
+import type { Server, ServerDuplexStream } from '@grpc/grpc-js'
 import { ReflectionService } from '@grpc/reflection'
 import type { GrpcPort } from '../platform/port/index.js'
 import { DESCRIPTORS } from './descriptors.js'
+
+type ReflectionCall = ServerDuplexStream<unknown, unknown>
 
 /** Serves the contract to tools such as grpcurl, as it is written: proto-loader would describe some fields in another way. */
 export function addReflection(port: GrpcPort): void {
@@ -16,6 +18,20 @@ export function addReflection(port: GrpcPort): void {
   // The service takes the files from any definition of a package, and looks at nothing else in it.
   const format = 'Protocol Buffer 3 EnumDescriptorProto'
   const service = new ReflectionService({ lockkeeper: { format, type: {}, fileDescriptorProtos: files } })
-  const addService: Server['addService'] = (...added) => port.addPublicService(...added)
+  const addService: Server['addService'] = (definition, { ServerReflectionInfo: handle }) =>
+    port.addPublicService(definition, {
+      ServerReflectionInfo: (call: ReflectionCall) =>
+        (handle as (call: ReflectionCall) => void)(oneAtATime(call)),
+    })
   service.addToServer({ addService } as Server)
+}
+
+/** The service would answer all questions at once, although the client does not take the replies. */
+function oneAtATime(call: ReflectionCall): ReflectionCall {
+  const write = call.write.bind(call)
+  call.write = (reply: unknown): boolean => {
+    call.pause()
+    return write(reply, () => call.resume())
+  }
+  return call
 }

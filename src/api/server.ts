@@ -38,9 +38,6 @@ const DRAIN_MS = 1_000
 
 const OPTIONS = {
   'grpc.max_receive_message_length': API_LIMITS.frameBytesMax,
-  // Finds clients whose packets are lost silently, and frees their resources.
-  'grpc.keepalive_time_ms': 10_000,
-  'grpc.keepalive_timeout_ms': 10_000,
 }
 
 const asItIs = (bytes: Buffer): Buffer => bytes

@@ -28,7 +28,7 @@ const BEARER = /^Bearer [\w.~+/-]+=*$/i
  * keep them until the call ends, and write a line to stderr for each invalid value. Nor does it get the timeout: it
  * would set a timer of its own, and so end all calls with the same deadline in one turn of the event loop.
  */
-export function readHeaders(headers: IncomingHttpHeaders): CallHeaders {
+export function readHeaders(headers: IncomingHttpHeaders, namesAndValues: readonly string[]): CallHeaders {
   const { ':path': path, 'content-type': type, 'grpc-encoding': encoding, 'grpc-timeout': timeout } = headers
   const { authorization } = headers
   const forGrpc: IncomingHttpHeaders = { ':path': path }
@@ -41,7 +41,7 @@ export function readHeaders(headers: IncomingHttpHeaders): CallHeaders {
   const timeoutMs = timeout === undefined ? Number.POSITIVE_INFINITY : parseTimeout(String(timeout))
   const error = timeoutMs === undefined ? invalidTimeout(String(timeout)) : undefined
   const deadlineMs = Date.now() + (timeoutMs ?? Number.POSITIVE_INFINITY)
-  return { forGrpc, bytes: bytesOf(headers), deadlineMs, error }
+  return { forGrpc, bytes: bytesOf(namesAndValues), deadlineMs, error }
 }
 
 /** Returns ms, or undefined if the timeout is invalid. */
@@ -56,8 +56,7 @@ function invalidTimeout(timeout: string): string {
   return `invalid grpc-timeout "${shown}": write up to 8 digits and a unit, as in 500m`
 }
 
-function bytesOf(headers: IncomingHttpHeaders): number {
-  let bytes = 0
-  for (const [name, value] of Object.entries(headers)) bytes += name.length + String(value).length
-  return bytes
+/** A name that is repeated counts each time, because HTTP/2 makes a string of it each time. */
+function bytesOf(namesAndValues: readonly string[]): number {
+  return namesAndValues.reduce((bytes, { length }) => bytes + length, 0)
 }

@@ -1,10 +1,9 @@
 import type { X509Certificate } from 'node:crypto'
-import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2'
+import { constants, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import { type CertificateOwner, ownerOf } from '../../tls/certificate-names.js'
-import { Fifo } from '../fifo.js'
-import type { CallHeaders } from './call-headers.js'
 import { setReading } from './internals.js'
+import type { PacedInput } from './paced-input.js'
 
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
@@ -16,18 +15,10 @@ export type ConnectionState = 'silent' | 'idle' | 'busy'
 export interface PortCall {
   /** Refused when it began. The client may take long to close its stream. */
   readonly isRefused: boolean
-  /** Received data that gRPC has not read, and that HTTP/2 therefore keeps. */
-  readonly unreadBytes: number
   /** Ends what has taken too long. */
   sweep(nowMs: number, messageMsMax: number): void
   /** The stream is closed, and with it nothing of the call is kept. */
   onClosed(): void
-}
-
-/** A call that has arrived, but has not been passed to gRPC. */
-interface QueuedCall {
-  readonly stream: ServerHttp2Stream
-  readonly headers: CallHeaders
 }
 
 /** What a client sends outside of messages, such as headers and pings, counts beyond this. */
@@ -43,7 +34,6 @@ export class PortConnection {
   readonly calls = new Set<PortCall>()
   /** Of `calls`, those that were not refused. */
   acceptedCalls = 0
-  readonly waitingCalls = new Fifo<QueuedCall>()
   /** Set when HTTP/2 begins. */
   session: ServerHttp2Session | undefined
   state: ConnectionState = 'silent'
@@ -55,11 +45,12 @@ export class PortConnection {
   receivedBytes = 0
   /** The part of `receivedBytes` that HTTP/2 kept at the last measurement. */
   #unreadBytes = 0
-  /** What the socket had read at the last measurement. */
-  #measuredAtBytes = 0
   /** Of the bytes that the socket has read, those that are known not to be in unfinished frames. */
   #finishedBytes = 0
-  #isPinging = false
+  /** Of the ping that is not acknowledged yet. */
+  #pingedAtMs: number | undefined
+  /** When the last ping was sent that the client has acknowledged. */
+  #answeredAtMs: number
   /** Replies that the client has not accepted. */
   waitingBytes = 0
   /** When the client last accepted a reply, or the first one began to wait. */
@@ -73,12 +64,15 @@ export class PortConnection {
   /** When the certificate expires, as a time of the wall clock. */
   expiresMs = Number.POSITIVE_INFINITY
   readonly socket: Socket
+  /** Set when HTTP/2 begins. */
+  input: PacedInput | undefined
 
   constructor(socket: Socket, nowMs: number) {
     this.socket = socket
     this.key = `${socket.remoteAddress}:${socket.remotePort}`
     this.address = socket.remoteAddress ?? ''
     this.sinceMs = nowMs
+    this.#answeredAtMs = nowMs
   }
 
   /** The client has shown this certificate. */
@@ -99,41 +93,40 @@ export class PortConnection {
   }
 
   /**
-   * Measures the data that HTTP/2 keeps, of waiting calls, of calls that gRPC doesn't read, and of unfinished frames, and
-   * returns the difference to the last measurement. There is no event for such data. Since the cost grows with the number
-   * of calls, this does nothing unless the socket has read `afterBytes` since the last measurement, or there is a sign of
-   * such data.
+   * Measures the data that HTTP/2 keeps and that belongs to no call yet, and returns the difference to the last measurement.
+   * There is no event for such data.
    */
-  measureUnread(afterBytes: number): number {
-    const { bytesRead } = this.socket
-    const unfinished = this.#unfinishedBytes
-    if (bytesRead - this.#measuredAtBytes < afterBytes && this.#unreadBytes + unfinished === 0) return 0
+  measureUnread(): number {
     // While a reply waits, HTTP/2 does not take what the socket has read.
-    let bytes = this.socket.readableLength
-    for (const { stream } of this.waitingCalls) bytes += stream.readableLength
-    for (const call of this.calls) bytes += call.unreadBytes
-    bytes = Math.max(bytes, unfinished)
+    const bytes = Math.max(this.socket.readableLength + (this.input?.heldBytes ?? 0), this.#unfinishedBytes)
     const more = bytes - this.#unreadBytes
-    this.#measuredAtBytes = bytesRead
     this.#unreadBytes = bytes
     return more
   }
 
-  /** Whether `checkFrames` has something to find out. */
-  get needsCheck(): boolean {
-    return this.#unfinishedBytes > 0 && !this.#isPinging
+  needsPing(nowMs: number, pingMs: number): boolean {
+    if (this.#pingedAtMs !== undefined) return false
+    return this.#unfinishedBytes > 0 || nowMs - this.#answeredAtMs >= pingMs
+  }
+
+  isUnresponsive(nowMs: number, pingMs: number): boolean {
+    return (
+      this.#pingedAtMs !== undefined &&
+      nowMs > Math.max(this.#pingedAtMs, this.#answeredAtMs + pingMs) + pingMs
+    )
   }
 
   /**
-   * Finds out whether the frames that have arrived are finished. A client can't acknowledge a ping in the middle of a
-   * frame, or of a block of headers (RFC 9113, section 4.3).
+   * Finds out whether the client is still there, and whether the frames that have arrived are finished. A client can't
+   * acknowledge a ping in the middle of a frame, or of a block of headers (RFC 9113, section 4.3).
    */
-  checkFrames(): void {
-    if (!this.needsCheck || this.session?.destroyed !== false) return
+  ping(nowMs: number): void {
+    if (this.#pingedAtMs !== undefined || this.session?.destroyed !== false) return
     const { bytesRead } = this.socket
-    this.#isPinging = true
+    this.#pingedAtMs = nowMs
     this.session.ping((error) => {
-      this.#isPinging = false
+      this.#pingedAtMs = undefined
+      this.#answeredAtMs = nowMs
       if (error === null) this.#finishedBytes = Math.max(this.#finishedBytes, bytesRead)
     })
   }
@@ -147,6 +140,7 @@ export class PortConnection {
   /** Stops or resumes reading the socket. */
   setReading(isReading: boolean): void {
     setReading(this.socket, isReading)
+    this.input?.setReading(isReading)
   }
 
   /** Accepts no new calls. Open calls continue. */

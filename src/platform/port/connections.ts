@@ -98,15 +98,20 @@ export class Connections {
     this.#byState.silent.add(connection)
     this.#countByAddress.set(connection.address, (this.#countByAddress.get(connection.address) ?? 0) + 1)
     socket.once('close', () => this.#remove(connection))
-    // Before HTTP/2 or TLS listens, so that the time which it takes is measured.
+    this.watch(connection, socket)
+    return connection
+  }
+
+  /** To be called before HTTP/2 or TLS listens to the socket of the connection, or to the one that decrypts it. */
+  watch(connection: PortConnection, socket: Socket): void {
     socket.on('data', () => this.hasRead(connection))
     // This ends its calls now, in a turn whose length is limited, and not together with those of other closed sockets.
+    // Node.js also fails an assertion if a session that reads in pieces writes after it has seen the end.
     const onEnd = (): void => {
       this.hasRead(connection)
       connection.session?.destroy()
     }
     socket.once('end', onEnd).once('error', onEnd)
-    return connection
   }
 
   /** A piece of data is about to be handled, or calls have ended. */

@@ -15,13 +15,14 @@ export interface GrpcConnectionsOptions extends ConnectionsOptions {
 
 /** All clients together can send some 50 MB in this time, which does no harm. */
 const MEASURE_MS = 50
-const MEASURE_BYTES = 64 * 1024
 /** What gRPC and the service do with the first message of a piece takes up to a millisecond. */
 const STEPS_PER_PIECE = 64
 /** These may be several messages, for each of which gRPC creates objects. */
 const UNREAD_BYTES_PER_STEP = 32
 /** What gRPC and HTTP/2 do right after other steps, such as ending a stream, takes some 100 µs. */
 const STEPS_PER_ACTION = 4
+/** After this many replies were written, what follows the next ones waits for its turn. */
+const WRITTEN_AT_ONCE = 64
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
 
@@ -37,6 +38,7 @@ export class GrpcConnections extends Connections implements CallMeter {
   readonly #shares: CallShares
   #nextMeasuring: { cancel(): void }
   #callsRefused = 0
+  #written = 0
 
   constructor(options: GrpcConnectionsOptions) {
     super(options)
@@ -88,6 +90,17 @@ export class GrpcConnections extends Connections implements CallMeter {
     })
   }
 
+  afterWrite(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void {
+    if (this.#written === WRITTEN_AT_ONCE) return this.schedule(connection, stream, action)
+    if (++this.#written === WRITTEN_AT_ONCE)
+      this.work.add(this, () => {
+        this.work.spend(WRITTEN_AT_ONCE * STEPS_PER_ACTION)
+        this.#written = 0
+        return false
+      })
+    action()
+  }
+
   onCallOpened(connection: PortConnection, call: PortCall): void {
     connection.calls.add(call)
     if (!call.isRefused) this.#countAccepted(connection, 1)
@@ -134,11 +147,14 @@ export class GrpcConnections extends Connections implements CallMeter {
   }
 
   protected override onSwept(connection: PortConnection): void {
-    const { idleMsMax, messageMsMax, untakenMsMax } = this.#limits
+    const { idleMsMax, messageMsMax, untakenMsMax, pingMs } = this.#limits
     connection.cancelledEarly = 0
-    this.#measure(connection, 0)
-    if (connection.needsCheck) this.#afterSweep(connection, () => connection.checkFrames())
-    if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax)
+    this.#measure(connection)
+    if (connection.needsPing(this.nowMs, pingMs))
+      this.#afterSweep(connection, () => connection.ping(this.nowMs))
+    if (connection.isUnresponsive(this.nowMs, pingMs))
+      this.closeAbusive(connection, `it has not acknowledged a ping within ${pingMs} ms`)
+    else if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax)
       this.#afterSweep(connection, () => connection.end())
     else if (connection.waitingBytes > UNTAKEN_BYTES_FREE && this.nowMs - connection.takenAtMs > untakenMsMax)
       this.closeAbusive(connection, `it has accepted no replies for ${untakenMsMax} ms`)
@@ -172,11 +188,11 @@ export class GrpcConnections extends Connections implements CallMeter {
   #measureSoon(): { cancel(): void } {
     return this.#options.clock.after(MEASURE_MS, () => {
       this.#nextMeasuring = this.#measureSoon()
-      for (const connection of this.reading.active) this.#measure(connection, MEASURE_BYTES)
+      for (const connection of this.reading.active) this.#measure(connection)
     })
   }
 
-  #measure(connection: PortConnection, afterBytes: number): void {
-    this.countReceived(connection, connection.measureUnread(afterBytes))
+  #measure(connection: PortConnection): void {
+    this.countReceived(connection, connection.measureUnread())
   }
 }

@@ -1,9 +1,4 @@
-import {
-  constants,
-  type IncomingHttpHeaders,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from 'node:http2'
+import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import {
   type ConnectionInjector,
@@ -19,9 +14,11 @@ import {
 } from '@grpc/grpc-js'
 import type { CertificateOwner } from '../../tls/certificate-names.js'
 import type { CredentialFiles } from '../../tls/credential-files.js'
+import { Fifo } from '../fifo.js'
 import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
-import { readHeaders } from './call-headers.js'
+import { type CallHeaders, readHeaders } from './call-headers.js'
+import { CallInput } from './call-input.js'
 import type { PortConnection } from './connection.js'
 import { GrpcConnections, type GrpcConnectionsOptions, stepsToRead } from './grpc-connections.js'
 import {
@@ -34,6 +31,7 @@ import {
 } from './internals.js'
 import { METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
+import { PacedInput } from './paced-input.js'
 
 export interface GrpcPortOptions extends GrpcConnectionsOptions {
   readonly server: ServerOptions
@@ -45,6 +43,9 @@ export interface GrpcPortOptions extends GrpcConnectionsOptions {
    */
   readonly refusalWithoutCertificate?: () => GrpcStatus | undefined
 }
+
+/** A call that has arrived, but has not been passed to gRPC. */
+type ArrivedCall = Pick<NewCall, 'stream' | 'connection' | 'headers' | 'input'>
 
 /** In place of a client whose connection is closed: its name is not that of another client. */
 const CLOSED: CertificateOwner = { name: 'a closed connection', roles: [] }
@@ -62,7 +63,7 @@ const HEADERS_BYTES_MAX = 2 * METADATA_BYTES_MAX
 
 /**
  * A gRPC server with limits on connections, calls and buffered data. It accepts the sockets itself, so it can refuse a
- * connection before HTTP/2 handles it. Accepted sockets are passed to gRPC unchanged, without overhead.
+ * connection before HTTP/2 handles it.
  */
 export class GrpcPort {
   readonly connections: GrpcConnections
@@ -76,7 +77,7 @@ export class GrpcPort {
   /** Passes a stream to gRPC. */
   readonly #startCall: StartCall
   /** The call that is being passed to gRPC. */
-  #starting: Pick<NewCall, 'stream' | 'connection' | 'headers'> | undefined
+  #starting: ArrivedCall | undefined
   readonly #sessions = new Set<ServerHttp2Session>()
   /** The connection for which HTTP/2 is about to begin a session. */
   #opening: PortConnection | undefined
@@ -166,7 +167,9 @@ export class GrpcPort {
 
   #open(connection: PortConnection, socket: Socket): void {
     limitReads(connection.socket)
-    if (socket === connection.socket) readInPieces(socket)
+    if (socket !== connection.socket) this.connections.watch(connection, socket)
+    connection.input = new PacedInput(socket)
+    readInPieces(socket)
     this.#opening = connection
     this.#injector.injectConnection(socket)
     this.#opening = undefined
@@ -179,38 +182,48 @@ export class GrpcPort {
     setPeerAddress(session, connection.socket)
     connection.session = session
     endWithoutErrors(session)
-    session.on('stream', (stream, headers) => this.#enqueue(connection, stream, headers))
+    const waiting = new Fifo<ArrivedCall>()
+    session.on('stream', (stream, headers, _flags, namesAndValues?: string[]) => {
+      const call = this.#receive(connection, stream, readHeaders(headers, namesAndValues!))
+      if (call === undefined) return
+      // It is passed to gRPC at the end of this turn, or in a later one.
+      if (waiting.first === undefined) this.connections.work.add(connection, () => this.#startNext(waiting))
+      waiting.push(call)
+    })
   }
 
-  /** Queues a new call. It is passed to gRPC at the end of this turn, or in a later one. */
-  #enqueue(connection: PortConnection, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+  /** Undefined if the call is over already. */
+  #receive(
+    connection: PortConnection,
+    stream: ServerHttp2Stream,
+    headers: CallHeaders,
+  ): ArrivedCall | undefined {
     // gRPC listens for errors once it has the call. Until then, an error is followed by 'close', which is handled.
     stream.on('error', () => undefined)
-    if (stream.closed) return this.connections.cancelledEarly(connection)
-    const callHeaders = readHeaders(headers)
-    if (callHeaders.bytes > HEADERS_BYTES_MAX)
-      return this.connections.closeAbusive(connection, `headers of more than ${HEADERS_BYTES_MAX} bytes`)
-    this.connections.countReceived(connection, callHeaders.bytes + WAITING_CALL_BYTES)
-    const { waitingCalls } = connection
-    const isFirst = waitingCalls.first === undefined
-    waitingCalls.push({ stream, headers: callHeaders })
-    if (isFirst) this.connections.work.add(connection, () => this.#startNext(connection))
+    const count = (bytes: number): void => this.connections.countReceived(connection, bytes)
+    if (stream.closed) this.connections.cancelledEarly(connection)
+    else if (headers.bytes > HEADERS_BYTES_MAX)
+      this.connections.closeAbusive(connection, `headers of more than ${HEADERS_BYTES_MAX} bytes`)
+    else {
+      count(headers.bytes + WAITING_CALL_BYTES)
+      return { stream, connection, headers, input: new CallInput(stream, connection, count) }
+    }
+    return undefined
   }
 
   /**
    * Passes the next waiting call to gRPC. Returns whether more are waiting. Calls that the client has cancelled are
    * skipped.
    */
-  #startNext(connection: PortConnection): boolean {
-    const { waitingCalls } = connection
+  #startNext(waitingCalls: Fifo<ArrivedCall>): boolean {
     for (let next = waitingCalls.shift(); next !== undefined; next = waitingCalls.shift()) {
-      const { stream, headers } = next
+      const { stream, connection, headers } = next
       this.connections.countReceived(connection, -headers.bytes - WAITING_CALL_BYTES)
       if (stream.closed || stream.destroyed) {
         this.connections.cancelledEarly(connection)
         continue
       }
-      this.#starting = { stream, connection, headers }
+      this.#starting = next
       this.#startCall(stream, headers.forGrpc)
       this.connections.work.spend(stepsToRead(stream))
       // If the method doesn't exist, gRPC has refused the call, and does not wait for the client to end it.
@@ -240,10 +253,7 @@ export class GrpcPort {
     return call
   }
 
-  #refusalOf(
-    { stream, connection, headers }: Pick<NewCall, 'stream' | 'connection' | 'headers'>,
-    path: string,
-  ): GrpcStatus | undefined {
+  #refusalOf({ stream, connection, headers }: ArrivedCall, path: string): GrpcStatus | undefined {
     if (headers.bytes > METADATA_BYTES_MAX)
       return this.connections.tooLarge('the headers', headers.bytes, METADATA_BYTES_MAX)
     if (headers.error !== undefined) return { code: status.INTERNAL, details: headers.error }

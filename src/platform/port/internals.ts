@@ -39,6 +39,16 @@ export function endWithoutErrors(session: ServerHttp2Session): void {
   session.destroy = () => destroy()
 }
 
+/**
+ * Passes each piece of data through `receive` when it arrives, and before the stream keeps or emits it. There is no event
+ * for data of a stream that is not being read. The pieces that were read together with the headers are kept as they are.
+ */
+export function onEachPiece(stream: ServerHttp2Stream, receive: (piece: Buffer) => Buffer): void {
+  const { push, readableBuffer } = stream as ServerHttp2Stream & { readableBuffer: Iterable<Buffer> }
+  for (const piece of readableBuffer) receive(piece)
+  stream.push = (piece: Buffer | null) => push.call(stream, piece?.length ? receive(piece) : piece)
+}
+
 /** All sockets share it: what is read is copied at once. */
 const readBuffer = new Uint8Array(READ_BYTES_MAX)
 

@@ -23,6 +23,8 @@ export interface PortLimits extends ConnectionLimits {
   readonly messageMsMax: number
   /** While replies wait: since the client last accepted one. */
   readonly untakenMsMax: number
+  /** From the acknowledgement of a ping to the next ping, and from that to its acknowledgement. */
+  readonly pingMs: number
 }
 
 /** Bytes of the headers of a call; 8 KiB is also the default limit of gRPC. */
@@ -43,7 +45,7 @@ export const CALL_BYTES = 24 * 1024
 export const WAITING_CALL_BYTES = 3 * 1024
 /**
  * One read of a socket. HTTP/2 handles all of it without a pause, and a client can start and reset a call with 28 bytes,
- * which takes some 40 µs. With TLS, HTTP/2 gets a whole record of up to 16 KiB.
+ * which takes some 40 µs.
  */
 export const READ_BYTES_MAX = 4 * 1024
 /** Replies of up to this size may wait forever. */

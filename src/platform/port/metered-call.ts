@@ -1,6 +1,7 @@
 import { constants, type ServerHttp2Stream } from 'node:http2'
 import { Metadata, ServerInterceptingCall, type ServerInterceptingCallInterface, status } from '@grpc/grpc-js'
 import type { CallHeaders } from './call-headers.js'
+import type { CallInput } from './call-input.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { CALL_BYTES, MESSAGE_BYTES, PIECE_BYTES } from './limits.js'
 import { MESSAGE_HEAD_BYTES, MessageEnds } from './message-ends.js'
@@ -17,6 +18,8 @@ export interface CallMeter {
   after(delayMs: number, action: () => void): { cancel(): void }
   /** Runs `action` in this turn of the event loop or a later one. Connections take turns. */
   schedule(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void
+  /** Runs `action` now, unless many replies were written in this turn: one frame can open the windows of all calls. */
+  afterWrite(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
   countReceived(connection: PortConnection, bytes: number): void
   /** Adds `bytes`, which may be negative, to the replies that wait for the client. */
@@ -35,6 +38,7 @@ export interface NewCall {
   readonly stream: ServerHttp2Stream
   readonly connection: PortConnection
   readonly headers: CallHeaders
+  readonly input: CallInput
   readonly messageBytesMax: number
   /** The client sends a stream of messages, and not a single request. */
   readonly isStreaming: boolean
@@ -43,7 +47,7 @@ export interface NewCall {
 }
 
 /** A message may arrive in this many pieces of any size. */
-const PIECES_FREE = 1_024
+const PIECES_FREE = 256
 /** gRPC creates objects for all messages of a piece at once. A piece may have this many of any size. */
 const MESSAGES_FREE = 512
 /** On average, in a piece with more messages. */
@@ -65,6 +69,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   readonly #refusal: GrpcStatus | undefined
   readonly #messageBytesMax: number
   readonly #headers: CallHeaders
+  readonly #input: CallInput
   readonly #deadline: { cancel(): void } | undefined
   /** The part of the next message that has arrived, and the number of its pieces. */
   #partBytes = 0
@@ -80,6 +85,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   #hasSentMetadata = false
   /** Messages read since the last piece arrived. Not reset while a reply waits. */
   #reads = 0
+  #arrivalsSeen = 0
+  #isTooLarge = false
   #isSending = false
   /** While a reply waits, no requests are read: otherwise the replies to thousands of them would be kept. */
   #readWhenSent = false
@@ -92,7 +99,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     super(base)
     this.#base = base
     this.#meter = meter
-    const { stream, connection, headers, messageBytesMax, isStreaming, refusal } = call
+    const { stream, connection, headers, input, messageBytesMax, isStreaming, refusal } = call
     this.#stream = stream
     this.#connection = connection
     this.#isStreaming = isStreaming
@@ -100,6 +107,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#messageBytesMax = messageBytesMax
     this.#awaitedSinceMs = meter.nowMs
     this.#headers = headers
+    this.#input = input
     meter.countReceived(connection, headers.bytes + CALL_BYTES)
     const { deadlineMs } = headers
     if (deadlineMs < Number.POSITIVE_INFINITY)
@@ -112,10 +120,6 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   get isRefused(): boolean {
     return this.#refusal !== undefined
-  }
-
-  get unreadBytes(): number {
-    return this.#stream.readableLength
   }
 
   override start(listener: CallListener): void {
@@ -165,11 +169,13 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     let bytes = 0
     this.#isSending = true
     this.#base.sendMessage(message, () => {
-      this.#isSending = false
       this.#countReply(-bytes)
-      // This may send the next reply.
-      callback()
-      if (!this.#isSending && this.#readWhenSent) this.#readLater()
+      this.#meter.afterWrite(this.#connection, this.#stream, () => {
+        this.#isSending = false
+        // This may send the next reply.
+        callback()
+        if (!this.#isSending && this.#readWhenSent) this.#readLater()
+      })
     })
     bytes = this.#stream.writableLength - before
     this.#countReply(bytes)
@@ -224,10 +230,12 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   }
 
   #receive(piece: Buffer): void {
-    this.#connection.countFinished(piece.length)
-    if (this.#isClosed) return
+    this.#input.onRead(piece)
+    if (this.#isClosed || this.#isCancelled) return
     const messages = this.#messageEnds.countIn(piece)
-    if (!this.#isSending) this.#reads = 0
+    // Thousands of pieces may have waited. Only those that arrive now are paced by the reads of the socket.
+    if (!this.#isSending && this.#input.arrivals > this.#arrivalsSeen) this.#reads = 0
+    this.#arrivalsSeen = this.#input.arrivals
     this.#messages += messages
     this.#partBytes += piece.length
     this.#pieces++
@@ -235,13 +243,15 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#meter.countReceived(this.#connection, piece.length + PIECE_BYTES + messages * MESSAGE_BYTES)
     const max = this.#messageBytesMax
     if (messages > MESSAGES_FREE && piece.length < messages * MESSAGE_BYTES_MIN)
-      this.#meter.closeAbusive(this.#connection, `${messages} messages in ${piece.length} bytes`)
+      this.#closeAbusive(`${messages} messages in ${piece.length} bytes`)
     else if (this.#pieces > PIECES_FREE && this.#partBytes < this.#pieces * PIECE_BYTES)
-      this.#meter.closeAbusive(
-        this.#connection,
-        `a message in ${this.#pieces} pieces of less than ${PIECE_BYTES} bytes`,
-      )
-    else if (this.#partBytes > max + MESSAGE_HEAD_BYTES) this.#tooLarge('a message', this.#partBytes, max)
+      this.#closeAbusive(`a message in ${this.#pieces} pieces of less than ${PIECE_BYTES} bytes`)
+    else if (this.#partBytes > max + MESSAGE_HEAD_BYTES && !this.#isTooLarge) this.#refuseTooLarge()
+  }
+
+  #closeAbusive(reason: string): void {
+    this.#stream.pause()
+    this.#meter.closeAbusive(this.#connection, reason)
   }
 
   /**
@@ -281,8 +291,9 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#meter.replyWaits(this.#connection, bytes)
   }
 
-  #tooLarge(what: string, bytes: number, max: number): void {
+  #refuseTooLarge(): void {
+    this.#isTooLarge = true
     this.#awaitedSinceMs = undefined
-    this.sendStatus(this.#meter.tooLarge(what, bytes, max))
+    this.sendStatus(this.#meter.tooLarge('a message', this.#partBytes, this.#messageBytesMax))
   }
 }

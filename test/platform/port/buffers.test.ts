@@ -166,7 +166,7 @@ describe('incomplete messages', TIMEOUT, () => {
     raw.write(...Array.from({ length: 2_000 }, () => frame(FRAME.data, 0, raw.stream, Buffer.alloc(1))))
     assert.equal(await raw.closed(10_000), true)
     await port.clock.pass(1_000)
-    assert.match(port.logged.join(), /a message in 1025 pieces of less than 128 bytes/)
+    assert.match(port.logged.join(), /a message in 257 pieces of less than 128 bytes/)
   })
 
   it('are refused if they are compressed, because their size is unknown', async () => {

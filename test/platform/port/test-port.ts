@@ -29,6 +29,7 @@ export const LIMITS: PortLimits = {
   idleMsMax: 60_000,
   messageMsMax: 10_000,
   untakenMsMax: 30_000,
+  pingMs: 600_000,
 }
 
 /** Buffers in which this many calls can wait for their requests. */
@@ -59,6 +60,8 @@ export class TestPort {
   onWait: (headers: Metadata) => void = () => undefined
   /** Called for each call of `Bytes`. */
   onBytes: () => void = () => undefined
+  /** Called for each call of `Listen`, whose handler is otherwise ready. */
+  onListen: (call: ServerDuplexStream<Buffer, Buffer>) => void = () => undefined
   /** Called when a client starts a call of `Listen`, and when it ends one. */
   onStart: () => void = () => undefined
   onEnd: () => void = () => undefined
@@ -92,6 +95,7 @@ export class TestPort {
         this.onEnd()
         call.end()
       })
+      this.onListen(call)
     }
     this.#port.addPublicService({ public: method('Public', true) }, { public: listen })
     this.#port.addService(service, {
@@ -235,8 +239,8 @@ export function portsForTests(): typeof TestPort.start {
   afterEach(async () => {
     await Promise.all(ports.splice(0).map((port) => port.stop()))
   })
-  return async (limits) => {
-    const port = await TestPort.start(limits)
+  return async (limits, security) => {
+    const port = await TestPort.start(limits, security)
     ports.push(port)
     return port
   }

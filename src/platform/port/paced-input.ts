@@ -1,0 +1,66 @@
+import type { Socket } from 'node:net'
+import { Fifo } from '../fifo.js'
+import { READ_BYTES_MAX } from './limits.js'
+
+/** Beyond this, the socket stops reading. */
+const HELD_BYTES_MAX = 4 * READ_BYTES_MAX
+
+/**
+ * Makes a socket emit `READ_BYTES_MAX` at a time, and the next piece only when the events of the last one are handled.
+ * Otherwise HTTP/2 would get a whole record of TLS, or all that has arrived while it was writing, without a pause.
+ */
+export class PacedInput {
+  heldBytes = 0
+  readonly #socket: Socket
+  readonly #push: (piece: Buffer | null) => boolean
+  /** Null is the end of the data. */
+  readonly #held = new Fifo<Buffer | null>()
+  #isReading = true
+  #isDue = false
+
+  constructor(socket: Socket) {
+    this.#socket = socket
+    this.#push = socket.push.bind(socket)
+    socket.push = (data: Buffer | null) => this.#receive(data)
+    socket.on('resume', () => this.#emitSoon())
+  }
+
+  setReading(isReading: boolean): void {
+    this.#isReading = isReading
+    this.#emitSoon()
+  }
+
+  /** Returns whether the socket may read more. */
+  #receive(data: Buffer | null): boolean {
+    if (data === null || data.length <= READ_BYTES_MAX) this.#held.push(data)
+    else
+      for (let at = 0; at < data.length; at += READ_BYTES_MAX)
+        this.#held.push(data.subarray(at, at + READ_BYTES_MAX))
+    this.heldBytes += data?.length ?? 0
+    if (!this.#isDue) this.#emit()
+    return this.heldBytes < HELD_BYTES_MAX
+  }
+
+  #emit(): void {
+    if (!this.#canEmit) return
+    const piece = this.#held.shift() as Buffer | null
+    this.heldBytes -= piece?.length ?? 0
+    this.#push(piece)
+    this.#emitSoon()
+  }
+
+  #emitSoon(): void {
+    if (this.#isDue || !this.#canEmit) return
+    this.#isDue = true
+    process.nextTick(() => {
+      this.#isDue = false
+      this.#emit()
+    })
+  }
+
+  get #canEmit(): boolean {
+    return (
+      this.#held.first !== undefined && this.#isReading && !this.#socket.isPaused() && !this.#socket.destroyed
+    )
+  }
+}

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { rm } from 'node:fs/promises'
+import { Duplex } from 'node:stream'
+import { describe, it } from 'node:test'
+import { connect as connectTls } from 'node:tls'
+import {
+  FRAME,
+  frame,
+  openSocket,
+  openWindows,
+  RawHttp2,
+  repeatedNames,
+  whole,
+} from '../../../scripts/attack/raw-http2.js'
+import { Connections } from '../../../src/platform/port/connections.js'
+import { PIECE_BYTES, READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
+import { CredentialFiles } from '../../../src/tls/credential-files.js'
+import { until } from '../../api/one-node.js'
+import { TestCertificates } from '../../tls/certificates.js'
+import { portsForTests, roomFor } from './test-port.js'
+
+const TIMEOUT = { timeout: 30_000 }
+const LISTEN = '/test.Port/Listen'
+const MESSAGE = whole(Buffer.from('1'))
+const portWith = portsForTests()
+const turn = (): Promise<void> => new Promise(setImmediate)
+
+/** Waits until `count` is `all`, and returns by how much it has grown at most in one turn. */
+async function largestStep(count: () => number, all: number): Promise<number> {
+  let largest = 0
+  for (let before = count(); before < all; before = count()) {
+    await turn()
+    largest = Math.max(largest, count() - before)
+  }
+  return largest
+}
+
+/** A call whose service has stopped reading, and whose further frames are therefore kept by HTTP/2. */
+async function pausedCall() {
+  const port = await portWith()
+  const raw = await RawHttp2.open(port.address)
+  const service = { messages: 0, resume: (): unknown => undefined }
+  port.onListen = (call) => {
+    service.resume = () => call.resume()
+    call.removeAllListeners('data').on('data', () => service.messages++)
+    call.pause()
+  }
+  raw.write(raw.call(LISTEN), frame(FRAME.data, 0, raw.stream, Buffer.concat(Array(40).fill(MESSAGE))))
+  await until(() => port.figures.calls === 1)
+  return { port, raw, service }
+}
+
+describe('tiny pieces of a call that is not being read', TIMEOUT, () => {
+  it('count more than their bytes, until the call ends', async () => {
+    const { port, raw } = await pausedCall()
+    raw.write(...Array(3_000).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
+    await until(() => port.figures.bufferedBytes > 3_000 * PIECE_BYTES)
+    raw.write(frame(FRAME.reset, 0, raw.stream, Buffer.from([0, 0, 0, 8])))
+    await until(() => port.figures.bufferedBytes === 0)
+  })
+
+  it('are read in many turns', async () => {
+    const { port, raw, service } = await pausedCall()
+    raw.write(...Array(3_000).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
+    await until(() => port.figures.bufferedBytes > 3_000 * PIECE_BYTES)
+    const most = largestStep(() => service.messages, 3_040)
+    service.resume()
+    assert.ok((await most) < 300, `${await most} messages in one turn`)
+  })
+})
+
+it('a tiny piece does not keep the rest of its read in memory', TIMEOUT, async () => {
+  const port = await portWith()
+  const raw = await RawHttp2.open(port.address)
+  const kept: number[] = []
+  port.onListen = (call) => {
+    const { stream } = (call as unknown as { call: { nextCall: { stream: NodeJS.EventEmitter } } }).call
+      .nextCall
+    stream.on('data', (piece: Buffer) => kept.push(piece.buffer.byteLength))
+  }
+  raw.write(raw.call(LISTEN))
+  await until(() => port.figures.calls === 1)
+  const ignored = frame(0x77, 0, 0, Buffer.alloc(1_000))
+  raw.write(frame(FRAME.data, 0, raw.stream, MESSAGE), ignored)
+  await until(() => kept.length > 0)
+  assert.deepEqual(kept, [MESSAGE.length])
+})
+
+it('replies for which one frame opens the windows are followed up in many turns', TIMEOUT, async () => {
+  const calls = 500
+  const port = await portWith({ callsMax: 4 * calls, callsPerConnectionMax: calls, ...roomFor(calls) })
+  const raw = await RawHttp2.open(port.address, 0)
+  let [sent, written] = [0, 0]
+  port.onListen = (call) => {
+    sent++
+    call.write(Buffer.from('1'), () => written++)
+  }
+  raw.write(...Array.from({ length: calls }, () => raw.call(LISTEN)))
+  await until(() => sent === calls)
+  raw.write(openWindows())
+  const most = await largestStep(() => written, calls)
+  assert.ok(most < calls / 2, `${most} of ${calls} in one turn`)
+})
+
+it('a client that does not acknowledge pings is closed, and one that does is not', TIMEOUT, async () => {
+  const port = await portWith({ pingMs: 2_000 })
+  const [deaf, other] = [await RawHttp2.open(port.address), await port.client()]
+  deaf.write(deaf.call('/test.Port/Wait', Buffer.from('1')))
+  await other.call('Bytes').send(Buffer.from('1')).end().read().status
+  await until(() => port.figures.calls === 1)
+  for (let second = 0; second < 8; second++) {
+    await port.clock.pass(1_000)
+    // A round trip, behind which the acknowledgement can't be.
+    for (const _ of [1, 2]) await other.call('Bytes').send(Buffer.from('1')).end().read().status
+  }
+  assert.equal(await deaf.closed(10_000), true)
+  assert.equal(other.isClosed, false)
+  assert.match(port.logged.join(), /it has not acknowledged a ping within 2000 ms/)
+})
+
+describe('a connection with TLS', TIMEOUT, () => {
+  async function secure() {
+    const certificates = await TestCertificates.create()
+    const credentials = new CredentialFiles(await certificates.issue())
+    const { ca } = credentials.current()
+    const port = await portWith(
+      { callsPerConnectionMax: 512 },
+      { credentials, refusalWithoutCertificate: () => undefined },
+    )
+    const below = (await openSocket(port.address)).on('error', () => undefined)
+    // The end of TLS does not end this socket.
+    const kept = new Duplex({ read() {}, write: (bytes, _, done) => below.write(bytes, done) })
+    below.on('data', (bytes) => kept.push(bytes)).on('close', () => kept.destroy())
+    const socket = connectTls({ socket: kept, host: '127.0.0.1', ca, ALPNProtocols: ['h2'] })
+    await once(socket, 'secureConnect')
+    await rm(certificates.root, { recursive: true })
+    return { port, raw: RawHttp2.over(socket) }
+  }
+
+  it('is closed in the middle of a record whose headers repeat a long name', async (t) => {
+    const { port, raw } = await secure()
+    const closing = t.mock.method(Connections.prototype, 'closeAbusive')
+    const [first, others] = repeatedNames(500)
+    raw.write(first)
+    await until(() => raw.receivedBytes > 60)
+    raw.write(others)
+    assert.equal(await raw.closed(10_000), true)
+    const reasons = closing.mock.calls.map(({ arguments: [, reason] }) => reason)
+    assert.match(reasons[0]!, /headers of more than 16384 bytes/)
+    assert.ok(reasons.length <= (500 * READ_BYTES_MAX) / others.length + 1, `${reasons.length} were read`)
+    await until(() => port.figures.connections === 0)
+  })
+
+  it('ends its calls when the client ends TLS, although TCP stays open', async () => {
+    const { port, raw } = await secure()
+    raw.write(raw.call(LISTEN), frame(FRAME.data, 0, raw.stream, MESSAGE))
+    await until(() => port.figures.calls === 1)
+    raw.socket.end(frame(FRAME.data, 0, raw.stream, MESSAGE))
+    await until(() => port.figures.connections === 0)
+  })
+})
