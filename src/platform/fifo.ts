@@ -16,10 +16,6 @@ export class Fifo<Item> {
     this.#tail = entry
   }
 
-  *[Symbol.iterator](): Generator<Item, void> {
-    for (let entry = this.#head; entry !== undefined; entry = entry.next) yield entry.item
-  }
-
   shift(): Item | undefined {
     const head = this.#head
     if (head === undefined) return undefined

@@ -18,7 +18,7 @@ const SLICE_INTERVAL_MS = { min: 4, max: 20 } as const
  * The remaining share is for writing it to disk. As PostgreSQL's `checkpoint_completion_target`.
  */
 const SHARE_OF_INTERVAL = 0.8
-/** A checkpoint is overdue when the log has grown by this many intervals since it began. */
+/** A checkpoint is overdue when the log has grown by this many intervals since one was last due. */
 const OVERDUE_INTERVALS = 16
 /** From an entry about members or disks to a checkpoint that contains it: other such entries often follow. */
 const MEMBERS_MS = 1_000

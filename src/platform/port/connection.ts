@@ -125,9 +125,11 @@ export class PortConnection {
     const { bytesRead } = this.socket
     this.#pingedAtMs = nowMs
     this.session.ping((error) => {
+      // A session that is closing can't ping, for example after a GOAWAY of its client.
+      if (error !== null) return
       this.#pingedAtMs = undefined
       this.#answeredAtMs = nowMs
-      if (error === null) this.#finishedBytes = Math.max(this.#finishedBytes, bytesRead)
+      this.#finishedBytes = Math.max(this.#finishedBytes, bytesRead)
     })
   }
 

@@ -18,7 +18,7 @@ export interface CallMeter {
   after(delayMs: number, action: () => void): { cancel(): void }
   /** Runs `action` in this turn of the event loop or a later one. Connections take turns. */
   schedule(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void
-  /** Runs `action` now, unless many replies were written in this turn: one frame can open the windows of all calls. */
+  /** Runs `action` now for some replies in a row, and then schedules it: one frame can open the windows of all calls. */
   afterWrite(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
   countReceived(connection: PortConnection, bytes: number): void
@@ -231,7 +231,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   #receive(piece: Buffer): void {
     this.#input.onRead(piece)
-    if (this.#isClosed || this.#isCancelled) return
+    // gRPC drops the data of such calls.
+    if (this.#isClosed || this.#isCancelled || this.isRefused) return
     const messages = this.#messageEnds.countIn(piece)
     // Thousands of pieces may have waited. Only those that arrive now are paced by the reads of the socket.
     if (!this.#isSending && this.#input.arrivals > this.#arrivalsSeen) this.#reads = 0

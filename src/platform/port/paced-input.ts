@@ -6,7 +6,7 @@ import { READ_BYTES_MAX } from './limits.js'
 const HELD_BYTES_MAX = 4 * READ_BYTES_MAX
 
 /**
- * Makes a socket emit `READ_BYTES_MAX` at a time, and the next piece only when the events of the last one are handled.
+ * Makes a socket emit `READ_BYTES_MAX` at a time, and what it has held back only when the events of the last piece are handled.
  * Otherwise HTTP/2 would get a whole record of TLS, or all that has arrived while it was writing, without a pause.
  */
 export class PacedInput {
@@ -22,6 +22,11 @@ export class PacedInput {
     this.#socket = socket
     this.#push = socket.push.bind(socket)
     socket.push = (data: Buffer | null) => this.#receive(data)
+    // The socket asks for more after each piece, and a record of TLS would bring four.
+    const read = socket._read.bind(socket)
+    socket._read = (size) => {
+      if (this.heldBytes < HELD_BYTES_MAX) read(size)
+    }
     socket.on('resume', () => this.#emitSoon())
   }
 

@@ -5,6 +5,7 @@ import { Duplex } from 'node:stream'
 import { describe, it } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import {
+  END_STREAM,
   FRAME,
   frame,
   openSocket,
@@ -119,6 +120,34 @@ it('a client that does not acknowledge pings is closed, and one that does is not
   assert.match(port.logged.join(), /it has not acknowledged a ping within 2000 ms/)
 })
 
+it('a client that goes silent after its GOAWAY is closed', TIMEOUT, async () => {
+  const port = await portWith({ pingMs: 2_000 })
+  const raw = await RawHttp2.open(port.address)
+  raw.write(raw.call('/test.Port/Wait', Buffer.from('1')))
+  await until(() => port.figures.calls === 1)
+  const { receivedBytes } = raw
+  raw.write(frame(FRAME.goAway, 0, 0, Buffer.alloc(8)))
+  await until(() => raw.receivedBytes > receivedBytes)
+  for (let second = 0; second < 8; second++) await Promise.all([port.clock.pass(1_000), turn().then(turn)])
+  assert.equal(port.figures.connections, 0)
+})
+
+it('the small messages of a refused call do not close its connection', TIMEOUT, async () => {
+  const port = await portWith({ callsPerConnectionMax: 1 })
+  const raw = await RawHttp2.open(port.address)
+  raw.write(raw.call(LISTEN))
+  await until(() => port.figures.calls === 1)
+  raw.write(raw.call(LISTEN), ...Array(300).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
+  await until(() => port.figures.callsRefused === 1)
+  let isEnded = false
+  port.onEnd = () => {
+    isEnded = true
+  }
+  raw.write(frame(FRAME.data, END_STREAM, 1, MESSAGE))
+  await until(() => isEnded || raw.isClosed)
+  assert.equal(port.figures.connectionsClosed, 0)
+})
+
 describe('a connection with TLS', TIMEOUT, () => {
   async function secure() {
     const certificates = await TestCertificates.create()
@@ -150,6 +179,22 @@ describe('a connection with TLS', TIMEOUT, () => {
     assert.match(reasons[0]!, /headers of more than 16384 bytes/)
     assert.ok(reasons.length <= (500 * READ_BYTES_MAX) / others.length + 1, `${reasons.length} were read`)
     await until(() => port.figures.connections === 0)
+  })
+
+  it('is read no faster than HTTP/2 takes its data', async (t) => {
+    const watch = t.mock.method(Connections.prototype, 'watch')
+    const { port, raw } = await secure()
+    let isReceived = false
+    port.onWait = () => {
+      isReceived = true
+    }
+    // HTTP/2 pauses while it writes each acknowledgement.
+    const piece = [frame(FRAME.ping, 0, 0, Buffer.alloc(8)), frame(0x77, 0, 0, Buffer.alloc(4_070))]
+    raw.write(...Array(200).fill(piece).flat(), raw.call('/test.Port/Wait', Buffer.from('1')))
+    const [connection] = watch.mock.calls[0]!.arguments
+    let most = 0
+    for (; !isReceived; await turn()) most = Math.max(most, connection.input?.heldBytes ?? 0)
+    assert.ok(most <= 10 * READ_BYTES_MAX, `${most} bytes were held`)
   })
 
   it('ends its calls when the client ends TLS, although TCP stays open', async () => {
