@@ -25,6 +25,7 @@ import type { ServiceContext } from './service-context.js'
 import { openingOf, resumptionOf } from './session-commands.js'
 import { boundKey } from './session-key.js'
 import type { SessionStreams } from './session-streams.js'
+import { StreamRequests } from './stream-requests.js'
 import { submit, tooManyInProgress } from './submit.js'
 
 /** The stream to one client, whatever carries it. */
@@ -78,16 +79,12 @@ export class AttachedStream implements RequestSource {
   readonly #rates: RequestRates
   readonly #client: ClientStream
   readonly #onOver: () => void
-  readonly #pending = new Set<PendingRequest>()
-  /** Claims of `#pending` that wait in a queue. */
-  readonly #queued = new Set<ClaimId>()
+  readonly #pending = new StreamRequests()
   readonly #welcomeTimeout: Timer
   readonly #frames = new ClientFrames()
   readonly #incomingBuffer: StreamBuffer
   readonly #outgoing: Outgoing
   readonly #outgoingBuffer: StreamBuffer
-  /** The number of renewals in `#pending`. */
-  #renewals = 0
   #hasHello = false
   /** Set with the welcome. */
   #session: SessionCredentials | undefined
@@ -157,18 +154,12 @@ export class AttachedStream implements RequestSource {
   }
 
   onQueued(request: PendingRequest, claim: ClaimId): void {
-    // A copy of a request that waits already: one reply is enough.
-    if (this.#queued.has(claim)) {
-      request.leave()
-      this.#pending.delete(request)
-    } else this.#queued.add(claim)
+    this.#pending.onQueued(request, claim)
     this.#processSoon()
   }
 
   onReply(request: PendingRequest, reply: FinalReply): void {
-    this.#pending.delete(request)
-    if (request.operation === 'keepAlive') this.#renewals--
-    if (request.claim !== undefined) this.#queued.delete(request.claim)
+    this.#pending.remove(request)
     this.#reply(request, this.#resultOf(request, reply))
     if (reply.kind === 'granted') this.#repeatLosses(reply.token)
     this.#processSoon()
@@ -182,14 +173,14 @@ export class AttachedStream implements RequestSource {
 
   /** A client that does not read its replies gets no more of them. */
   #mayProcess(): boolean {
-    const inProgress = this.#pending.size - this.#queued.size
+    const { inProgress } = this.#pending
     return (
       !this.#isClosing && inProgress < IN_PROGRESS_MAX && this.#mayRenew() && !this.#outgoingBuffer.isFull
     )
   }
 
   #mayRenew(): boolean {
-    return this.#renewals < RENEWALS_IN_PROGRESS_MAX
+    return this.#pending.renewals < RENEWALS_IN_PROGRESS_MAX
   }
 
   #processSome(): boolean {
@@ -308,7 +299,6 @@ export class AttachedStream implements RequestSource {
       : (this.#rates.refusalOf(operation.$case, this.principal) ?? submit(this.#context, command, request))
     if (refusal !== undefined) return this.#refuse(request, refusal)
     this.#pending.add(request)
-    if (request.operation === 'keepAlive') this.#renewals++
   }
 
   #refuse(request: PendingRequest, refusal: RefusalError | Refused): void {
@@ -425,20 +415,17 @@ export class AttachedStream implements RequestSource {
     this.#frames.clear()
     this.#incomingBuffer.bytes = 0
     this.#client.hold(0)
-    const pending = this.#pending.values()
-    this.#context.workQueue.add(this, () => this.#leaveSome(pending))
+    this.#context.workQueue.add(this, () => this.#leaveSome())
     this.#onOver()
   }
 
-  #leaveSome(pending: Iterator<PendingRequest, undefined>): boolean {
+  #leaveSome(): boolean {
     for (let k = 0; k < LEAVES_PER_STEP; k++) {
-      const next = pending.next()
-      if (next.done) {
-        this.#pending.clear()
-        return false
-      }
-      next.value.leave()
-      next.value.endAudit?.('CANCELLED')
+      const request = this.#pending.oldest
+      if (request === undefined) return false
+      this.#pending.remove(request)
+      request.leave()
+      request.endAudit?.('CANCELLED')
     }
     return true
   }

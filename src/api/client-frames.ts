@@ -1,3 +1,4 @@
+import { detached } from '../platform/detached.js'
 import { Fifo } from '../platform/fifo.js'
 import { ClientHello, NumberedRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { REQUEST_LIMITS } from '../protocol/request-limits.js'
@@ -47,7 +48,8 @@ export class ClientFrames {
   /** Adds a frame. With `takesRenewal`, its last renewal is returned, to be processed at once; `next()` then skips it. */
   push(bytes: Uint8Array, takesRenewal: boolean): NumberedRequest | undefined {
     const renewal = takesRenewal ? lastRenewalIn(bytes) : undefined
-    this.#frames.push({ reader: new RequestReader(bytes), renewalAt: renewal?.at })
+    const kept = this.isEmpty ? bytes : detached(bytes)
+    this.#frames.push({ reader: new RequestReader(kept), renewalAt: renewal?.at })
     this.#bytes += bytes.length + FRAME_COST_BYTES
     return renewal?.request
   }

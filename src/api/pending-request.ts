@@ -1,5 +1,6 @@
 import type { Attachments } from '../attachments/attachments.js'
 import type { ClaimId, CommandReply } from '../machine/commands/command.js'
+import type { ListLink } from '../machine/linked-list.js'
 import type { ReplyListener } from '../proposals/proposals.js'
 import type { EndAudit } from './audit.js'
 import type { FinalReply, OperationName } from './operations.js'
@@ -21,6 +22,8 @@ export class PendingRequest implements ReplyListener {
   #stopListening: (() => void) | undefined
   /** Set when it waits in a queue. */
   claim: ClaimId | undefined
+  /** Set while it is one of `StreamRequests`. */
+  link: ListLink<PendingRequest> | undefined
 
   constructor(
     attachments: Attachments,

@@ -47,15 +47,13 @@ export function nameState(
     },
     storedResult: storedResult && { token: storedResult.token, data: storedResult.data },
     storedResultLeftMs: leftMs(storedResult?.until, now),
-    interventions: machine.interventions.all
-      .filter((intervention) => intervention.name === name)
-      .map(({ kind, token, session, note, at }) => ({
-        kind: INTERVENTION_KINDS[kind],
-        token,
-        sessionId: session,
-        note,
-        agoMs: Math.max(0, now - at),
-      })),
+    interventions: machine.interventions.of(name).map(({ kind, token, session, note, at }) => ({
+      kind: INTERVENTION_KINDS[kind],
+      token,
+      sessionId: session,
+      note,
+      agoMs: Math.max(0, now - at),
+    })),
     usage: usage.of(name),
     revision: machine.revision,
   }

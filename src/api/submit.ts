@@ -20,11 +20,16 @@ export function submit(
   listener: ReplyListener,
 ): RefusalError | undefined {
   if (command.op === 'keepAlive') lateRenewals.onRenewal(command.session)
-  const { shortage, nearShortage } = reserves
+  const { shortage, nearShortage, ownShortage } = reserves
   if (shortage !== undefined && growsState(command, replica.machine))
     return new RefusalError(
       'BUSY',
       `nothing new is accepted because of ${shortage}. Releases and renewals are accepted; send the same request again later`,
+    )
+  if (ownShortage !== undefined && takesMemory(command, replica.machine))
+    return new RefusalError(
+      'BUSY',
+      `this node accepts nothing that takes memory because of ${ownShortage}. Send the same request again later, or to another node`,
     )
   if (nearShortage !== undefined && growsLargeSession(command, replica.machine))
     return new RefusalError(
@@ -62,8 +67,7 @@ function growsState(command: Command, { sessions, claims }: ReadonlyMachine): bo
   if (!('slot' in command)) return false
   const session = sessions.get(command.session)
   const seq = session?.slots.get(command.slot)?.seq
-  if (command.op === 'acquire') return command.seq > (seq ?? 0)
-  if (command.op === 'suspend') return !claims.queues.has(command.name)
+  if (command.op === 'acquire' || command.op === 'suspend') return command.seq > (seq ?? 0)
   if (command.op === 'update' && command.data.length > (claims.withToken(command.token)?.data.length ?? 0))
     return true
   if (command.op === 'release' && leavesMore(command, claims.withToken(command.token))) return true
@@ -71,6 +75,16 @@ function growsState(command: Command, { sessions, claims }: ReadonlyMachine): bo
   return (
     seq === undefined && session !== undefined && session.slots.size > 2 * session.claims.size + SPARE_SLOTS
   )
+}
+
+/** What `growsState` lets pass adds up too: spare slots, and a waiting request for each copy of an acquire. */
+function takesMemory(command: Command, machine: ReadonlyMachine): boolean {
+  if (growsState(command, machine)) return true
+  if (!('slot' in command)) return false
+  const slots = machine.sessions.get(command.session)?.slots
+  if (slots === undefined) return false
+  const reply = slots.get(command.slot)?.reply
+  return reply === undefined || (command.op === 'acquire' && reply.kind === 'queued')
 }
 
 /** Whether the cooldowns and the result that a release leaves take more memory than the claim that it ends. */

@@ -2,7 +2,6 @@ type ListenerSet<Value> = Set<(value: Value) => void>
 
 /** What is needed of a Map. */
 interface ListenersByKey<Key, Value> {
-  readonly size: number
   get(key: Key): ListenerSet<Value> | undefined
   set(key: Key, listeners: ListenerSet<Value>): unknown
   delete(key: Key): unknown
@@ -12,24 +11,28 @@ interface ListenersByKey<Key, Value> {
 /** Functions that are called when something happens to a key. */
 export class Listeners<Key, Value> {
   readonly #byKey: ListenersByKey<Key, Value>
+  #size = 0
 
   /** `byKey`: an empty map. A Map is too slow to rehash if there can be hundreds of thousands of keys. */
   constructor(byKey: ListenersByKey<Key, Value> = new Map()) {
     this.#byKey = byKey
   }
 
-  /** The number of keys that have a listener. */
+  /** The number of listeners, of all keys. */
   get size(): number {
-    return this.#byKey.size
+    return this.#size
   }
 
   /** Returns a function that removes the listener. */
   add(key: Key, listener: (value: Value) => void): () => void {
     const listeners = this.#byKey.get(key) ?? new Set()
+    if (!listeners.has(listener)) this.#size++
     this.#byKey.set(key, listeners.add(listener))
     return () => {
-      listeners.delete(listener)
-      if (listeners.size === 0 && this.#byKey.get(key) === listeners) this.#byKey.delete(key)
+      if (listeners.delete(listener) && this.#byKey.get(key) === listeners) {
+        this.#size--
+        if (listeners.size === 0) this.#byKey.delete(key)
+      }
     }
   }
 
@@ -43,6 +46,7 @@ export class Listeners<Key, Value> {
     const listeners = this.#byKey.get(key)
     if (listeners === undefined) return
     this.#byKey.delete(key)
+    this.#size -= listeners.size
     for (const listener of listeners) listener(value)
   }
 

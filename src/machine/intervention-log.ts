@@ -10,6 +10,8 @@ export class InterventionLog implements Bookkeeping {
   dirty: DirtyLink | undefined = undefined
   readonly #dirtyRecords: ChangeTracker<InterventionLog>
   #all: readonly Intervention[] = []
+  /** Made when it is read. */
+  #byName: Map<string, Intervention[]> | undefined
 
   constructor(dirtyRecords: ChangeTracker<InterventionLog>) {
     this.#dirtyRecords = dirtyRecords
@@ -19,13 +21,25 @@ export class InterventionLog implements Bookkeeping {
     return this.#all
   }
 
+  /** Those of one name, in order. */
+  of(name: string): readonly Intervention[] {
+    if (this.#byName === undefined) {
+      this.#byName = new Map()
+      for (const each of this.#all)
+        this.#byName.set(each.name, [...(this.#byName.get(each.name) ?? []), each])
+    }
+    return this.#byName.get(name) ?? []
+  }
+
   add(intervention: Intervention): void {
     this.#dirtyRecords.touch(this)
     this.#all = [...this.#all, intervention].slice(-LIMITS.interventionsMax)
+    this.#byName = undefined
   }
 
   restore(all: readonly Intervention[]): void {
     this.#all = all
+    this.#byName = undefined
     this.isRecorded = true
   }
 }

@@ -20,7 +20,6 @@ export class LinkedList<T> {
   /** The link must not be in a list. */
   append(link: ListLink<T>): void {
     link.previous = this.#last
-    link.next = undefined
     if (this.#last === undefined) this.#first = link
     else this.#last.next = link
     this.#last = link
@@ -28,7 +27,11 @@ export class LinkedList<T> {
   }
 
   /** The link must be in this list. */
-  remove({ previous, next }: ListLink<T>): void {
+  remove(link: ListLink<T>): void {
+    const { previous, next } = link
+    // As garbage in the old generation, it would keep its neighbours alive, and they theirs.
+    link.previous = undefined
+    link.next = undefined
     if (previous === undefined) this.#first = next
     else previous.next = next
     if (next === undefined) this.#last = previous

@@ -212,10 +212,6 @@ export class Queues {
     return this.#byName.get(name)
   }
 
-  has(name: string): boolean {
-    return this.#byName.get(name) !== undefined
-  }
-
   /** In no particular order. */
   values(): IterableIterator<Queue> {
     return this.#byName.values()

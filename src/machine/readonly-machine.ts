@@ -32,7 +32,7 @@ export interface ReadonlyMachine
   readonly members: Readonly<Pick<Machine['members'], 'all' | 'get' | 'revision'>>
   readonly disks: Readonly<Pick<Machine['disks'], 'all' | 'revision'>>
   readonly access: Readonly<Pick<Machine['access'], 'policy' | 'revision' | 'rules'>>
-  readonly interventions: Pick<Machine['interventions'], 'all'>
+  readonly interventions: Pick<Machine['interventions'], 'all' | 'of'>
   readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id'>>
 }
 
@@ -59,7 +59,7 @@ interface ReadonlyClaims {
   readonly size: number
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
   readonly nextToken: Token
-  readonly queues: { readonly size: number; has(name: string): boolean }
+  readonly queues: { readonly size: number }
   get(id: number): ReadonlyClaim | undefined
   withToken(token: Token): ReadonlyClaim | undefined
 }

@@ -113,6 +113,14 @@ export class Reserves {
     return this.#hasMajorityWithout((id) => reports.has(id)) ? undefined : describe('memory', reports)
   }
 
+  /** Like `shortage`, but of this node alone: half of its reserve of memory is used up too. */
+  get ownShortage(): string | undefined {
+    const { self } = this.#parts
+    const report = this.#low.memory.get(self)
+    if (report === undefined || report.item.freeBytes >= report.item.reserveBytes / 2) return undefined
+    return describe('memory', new Map([[self, report]]))
+  }
+
   /** Also true if there is no majority at all: then the missing majority is the problem to report. */
   #hasMajorityWithout(isLow: (id: NodeId) => boolean): boolean {
     const { self, replica, transport } = this.#parts

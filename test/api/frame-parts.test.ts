@@ -93,3 +93,13 @@ describe('the parts of a frame', () => {
     }
   })
 })
+
+it('a small frame that waits behind others does not keep the rest of its buffer in memory', () => {
+  const frames = new ClientFrames()
+  const frame = frameWith(names(1))
+  const pool = Buffer.alloc(8_192, frame)
+  for (const _ of [1, 2]) frames.push(pool.subarray(0, frame.length), false)
+  while (frames.next()?.kind !== 'end');
+  pool.fill(0xff)
+  assert.equal(frames.next()?.kind, 'request')
+})

@@ -6,7 +6,7 @@ import { PendingRequest } from '../../src/api/pending-request.js'
 import { submit } from '../../src/api/submit.js'
 import type { Command, Release } from '../../src/machine/commands/command.js'
 import { acquire as claim, options, release } from '../machine/commands.js'
-import { HandDrivenNode, open, RESERVE_BYTES } from '../replica/hand-driven.js'
+import { HandDrivenNode, keepAlive, open, RESERVE_BYTES } from '../replica/hand-driven.js'
 
 const NOTICED_MS = 1_500
 
@@ -68,11 +68,10 @@ describe('while the disks are low on space (fault 29)', () => {
       key: 1,
       slot: 2,
       seq: 2,
-      name: 'new',
       note: '',
       forMs: undefined,
     }
-    assert.deepEqual(ask(node, suspend as Command), ['BUSY'])
+    for (const name of ['new', 'a']) assert.deepEqual(ask(node, { ...suspend, name } as Command), ['BUSY'])
     const released = ask(node, release(1, 1, { key: 1, slot: 2, seq: 2 }))
     await node.clock.pass(100)
     assert.deepEqual(released, ['released'])
@@ -120,5 +119,23 @@ describe('while memory is near its reserve', () => {
     node.freeHeapBytes = RESERVE_BYTES - 1
     await node.clock.pass(NOTICED_MS)
     assert.deepEqual(ask(node, lock(2, 1)), ['BUSY'])
+  })
+})
+
+describe('when a node has used up half of its reserve of memory', () => {
+  it('it refuses copies of waiting requests and new slots, but not renewals or releases in known slots', async () => {
+    const node = await HandDrivenNode.leading()
+    node.submit(open(1), open(2), acquire(1, 0), acquire(2, 0))
+    node.freeHeapBytes = RESERVE_BYTES / 2 - 1
+    await node.clock.pass(NOTICED_MS)
+    assert.deepEqual(ask(node, acquire(2, 0)), ['BUSY'])
+    assert.deepEqual(ask(node, { op: 'cancel', session: 1, key: 1, slot: 1, seq: 1 }), ['BUSY'])
+    const replies = [keepAlive(1, 1), release(1, 1, { key: 1, slot: 0, seq: 2 })].map((each) =>
+      ask(node, each),
+    )
+    await node.clock.pass(100)
+    const granted = ask(node, acquire(2, 0))
+    await node.clock.pass(100)
+    assert.deepEqual([...replies, granted].flat(), ['renewed', 'released', 'granted'])
   })
 })

@@ -21,6 +21,17 @@ describe('attachments', () => {
     assert.deepEqual(events, ['a granted', 'b granted'])
   })
 
+  it('count the memory of each copy of a waiting request', () => {
+    const attachments = new Attachments()
+    const remove = attachments.onDecided(5, () => undefined)
+    const one = attachments.heldBytes
+    attachments.onDecided(5, () => undefined)
+    assert.equal(attachments.heldBytes, 2 * one)
+    attachments.onEvents([DECIDED])
+    remove()
+    assert.equal(attachments.heldBytes, 0)
+  })
+
   it('keep waiting requests in small Maps, because a large one is rehashed in one turn', () => {
     const attachments = new Attachments()
     const largest = largestMapIn(() => {

@@ -1,4 +1,5 @@
 import type { ServerHttp2Stream } from 'node:http2'
+import { detached } from '../detached.js'
 import type { PortConnection } from './connection.js'
 import { onEachPiece } from './internals.js'
 import { PIECE_BYTES } from './limits.js'
@@ -37,12 +38,4 @@ export class CallInput {
     this.#unreadBytes += bytes
     this.#count(bytes)
   }
-}
-
-/** A piece is a view of all that was read with it, and keeps that in memory. So a small part of a read is copied. */
-function detached(piece: Buffer): Buffer {
-  if (piece.buffer.byteLength <= 2 * piece.length + PIECE_BYTES) return piece
-  const copy = Buffer.allocUnsafeSlow(piece.length)
-  piece.copy(copy)
-  return copy
 }

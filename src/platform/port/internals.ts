@@ -43,7 +43,7 @@ export function endWithoutErrors(session: ServerHttp2Session): void {
  * Passes each piece of data through `receive` when it arrives, and before the stream keeps or emits it. There is no event
  * for data of a stream that is not being read. The pieces that were read together with the headers are kept as they are.
  */
-export function onEachPiece(stream: ServerHttp2Stream, receive: (piece: Buffer) => Buffer): void {
+export function onEachPiece(stream: ServerHttp2Stream, receive: (piece: Buffer) => Uint8Array): void {
   const { push, readableBuffer } = stream as ServerHttp2Stream & { readableBuffer: Iterable<Buffer> }
   for (const piece of readableBuffer) receive(piece)
   stream.push = (piece: Buffer | null) => push.call(stream, piece?.length ? receive(piece) : piece)

@@ -1,0 +1,56 @@
+import type { ClaimId } from '../machine/commands/command.js'
+import { LinkedList } from '../machine/linked-list.js'
+import { PagedMap } from '../machine/paged-map.js'
+import type { PendingRequest } from './pending-request.js'
+
+/** The requests of a stream that have no reply yet. Not in Sets: one log entry could make those of all streams grow. */
+export class StreamRequests {
+  readonly #all = new LinkedList<PendingRequest>()
+  /** The claims that wait in a queue, by slot. */
+  readonly #queued = new PagedMap<ClaimId>()
+  #renewals = 0
+
+  get size(): number {
+    return this.#all.size
+  }
+
+  /** The number of those that don't wait in a queue. */
+  get inProgress(): number {
+    return this.#all.size - this.#queued.size
+  }
+
+  get renewals(): number {
+    return this.#renewals
+  }
+
+  get oldest(): PendingRequest | undefined {
+    const [oldest] = this.#all
+    return oldest
+  }
+
+  add(request: PendingRequest): void {
+    request.link = { item: request, previous: undefined, next: undefined }
+    this.#all.append(request.link)
+    if (request.operation === 'keepAlive') this.#renewals++
+  }
+
+  /** If it is a copy of a request that waits already, it is dropped: one reply is enough. */
+  onQueued(request: PendingRequest, claim: ClaimId): void {
+    if (this.#queued.get(request.slot) !== claim) return this.#queued.set(request.slot, claim)
+    request.leave()
+    this.#unlink(request)
+  }
+
+  remove(request: PendingRequest): void {
+    const { slot, claim } = request
+    if (claim !== undefined && this.#queued.get(slot) === claim) this.#queued.delete(slot)
+    this.#unlink(request)
+  }
+
+  #unlink(request: PendingRequest): void {
+    if (request.link === undefined) return
+    this.#all.remove(request.link)
+    request.link = undefined
+    if (request.operation === 'keepAlive') this.#renewals--
+  }
+}
