@@ -21,12 +21,18 @@ export class CallInput {
       this.#add(piece.length + PIECE_BYTES)
       return detached(piece)
     })
-    stream.once('close', () => {
+  }
+
+  /** The call no longer waits in the queue of its connection, which kept its data even if the stream was closed. */
+  countUntilClosed(stream: ServerHttp2Stream): void {
+    const end = (): void => {
       this.#add(-this.#unreadBytes)
       this.#isClosed = true
       // gRPC would now read what is left, piece by piece, and all calls of a connection may close in one turn.
       stream.resume = () => stream
-    })
+    }
+    if (stream.destroyed) end()
+    else stream.once('close', end)
   }
 
   onRead(piece: Buffer): void {

@@ -1,5 +1,5 @@
-import type { ServerHttp2Stream } from 'node:http2'
 import { CallShares } from './call-shares.js'
+import { type CallSteps, STEPS_PER_ACTION } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { Connections, type ConnectionsOptions } from './connections.js'
 import { type PortFigures, type PortLimits, UNTAKEN_BYTES_FREE } from './limits.js'
@@ -15,21 +15,10 @@ export interface GrpcConnectionsOptions extends ConnectionsOptions {
 
 /** All clients together can send some 50 MB in this time, which does no harm. */
 const MEASURE_MS = 50
-/** What gRPC and the service do with the first message of a piece takes up to a millisecond. */
-const STEPS_PER_PIECE = 64
-/** These may be several messages, for each of which gRPC creates objects. */
-const UNREAD_BYTES_PER_STEP = 32
-/** What gRPC and HTTP/2 do right after other steps, such as ending a stream, takes some 100 µs. */
-const STEPS_PER_ACTION = 4
 /** After this many replies were written, what follows the next ones waits for its turn. */
 const WRITTEN_AT_ONCE = 64
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
-
-/** What a step that starts to read a stream counts as: the data that has arrived is handled right after it. */
-export function stepsToRead({ readableLength }: Pick<ServerHttp2Stream, 'readableLength'>): number {
-  return Math.max(STEPS_PER_PIECE, readableLength / UNREAD_BYTES_PER_STEP)
-}
 
 /** Connections that carry gRPC calls. Also enforces the limits on calls. */
 export class GrpcConnections extends Connections implements CallMeter {
@@ -80,18 +69,16 @@ export class GrpcConnections extends Connections implements CallMeter {
     return this.#options.clock.after(delayMs, action)
   }
 
-  schedule(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void {
+  schedule(connection: PortConnection, steps: CallSteps, action: () => void): void {
+    steps.push(action)
     this.work.add(connection, () => {
-      const isRead = (): boolean => stream.readableFlowing === true
-      const wasRead = isRead()
-      action()
-      this.work.spend(!wasRead && isRead() ? stepsToRead(stream) : STEPS_PER_ACTION)
+      this.work.spend(steps.runNext())
       return false
     })
   }
 
-  afterWrite(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void {
-    if (this.#written === WRITTEN_AT_ONCE) return this.schedule(connection, stream, action)
+  afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void {
+    if (this.#written === WRITTEN_AT_ONCE) return this.schedule(connection, steps, action)
     if (++this.#written === WRITTEN_AT_ONCE)
       this.work.add(this, () => {
         this.work.spend(WRITTEN_AT_ONCE * STEPS_PER_ACTION)

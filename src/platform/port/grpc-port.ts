@@ -19,8 +19,9 @@ import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { type CallHeaders, readHeaders } from './call-headers.js'
 import { CallInput } from './call-input.js'
+import { stepsToRead } from './call-steps.js'
 import type { PortConnection } from './connection.js'
-import { GrpcConnections, type GrpcConnectionsOptions, stepsToRead } from './grpc-connections.js'
+import { GrpcConnections, type GrpcConnectionsOptions } from './grpc-connections.js'
 import {
   endWithoutErrors,
   interceptSessions,
@@ -219,6 +220,7 @@ export class GrpcPort {
     for (let next = waitingCalls.shift(); next !== undefined; next = waitingCalls.shift()) {
       const { stream, connection, headers } = next
       this.connections.countReceived(connection, -headers.bytes - WAITING_CALL_BYTES)
+      next.input.countUntilClosed(stream)
       if (stream.closed || stream.destroyed) {
         this.connections.cancelledEarly(connection)
         continue

@@ -2,6 +2,7 @@ import { constants, type ServerHttp2Stream } from 'node:http2'
 import { Metadata, ServerInterceptingCall, type ServerInterceptingCallInterface, status } from '@grpc/grpc-js'
 import type { CallHeaders } from './call-headers.js'
 import type { CallInput } from './call-input.js'
+import { CallSteps } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { CALL_BYTES, MESSAGE_BYTES, PIECE_BYTES } from './limits.js'
 import { MESSAGE_HEAD_BYTES, MessageEnds } from './message-ends.js'
@@ -16,10 +17,10 @@ export interface CallMeter {
   /** As of the last sweep. */
   readonly nowMs: number
   after(delayMs: number, action: () => void): { cancel(): void }
-  /** Runs `action` in this turn of the event loop or a later one. Connections take turns. */
-  schedule(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void
+  /** Runs `action` in this turn of the event loop or a later one, unless the call is closed by then. Connections take turns. */
+  schedule(connection: PortConnection, steps: CallSteps, action: () => void): void
   /** Runs `action` now for some replies in a row, and then schedules it: one frame can open the windows of all calls. */
-  afterWrite(connection: PortConnection, stream: ServerHttp2Stream, action: () => void): void
+  afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
   countReceived(connection: PortConnection, bytes: number): void
   /** Adds `bytes`, which may be negative, to the replies that wait for the client. */
@@ -70,6 +71,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   readonly #messageBytesMax: number
   readonly #headers: CallHeaders
   readonly #input: CallInput
+  readonly #steps: CallSteps
   readonly #deadline: { cancel(): void } | undefined
   /** The part of the next message that has arrived, and the number of its pieces. */
   #partBytes = 0
@@ -108,6 +110,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#awaitedSinceMs = meter.nowMs
     this.#headers = headers
     this.#input = input
+    this.#steps = new CallSteps(stream)
     meter.countReceived(connection, headers.bytes + CALL_BYTES)
     const { deadlineMs } = headers
     if (deadlineMs < Number.POSITIVE_INFINITY)
@@ -134,7 +137,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
         this.#endSilence()
         this.#awaitedSinceMs = undefined
         // One read of the socket may end hundreds of calls, and the service handles the request or ends the stream.
-        this.#meter.schedule(this.#connection, this.#stream, () => this.#deliverEnd(listener))
+        this.#meter.schedule(this.#connection, this.#steps, () => this.#deliverEnd(listener))
       },
       onCancel: () => {
         this.#isCancelled = true
@@ -170,7 +173,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#isSending = true
     this.#base.sendMessage(message, () => {
       this.#countReply(-bytes)
-      this.#meter.afterWrite(this.#connection, this.#stream, () => {
+      this.#meter.afterWrite(this.#connection, this.#steps, () => {
         this.#isSending = false
         // This may send the next reply.
         callback()
@@ -194,7 +197,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#endedMs ??= nowMs
     if (nowMs - this.#endedMs <= END_MS) return
     this.#endedMs = Number.POSITIVE_INFINITY
-    this.#meter.schedule(this.#connection, this.#stream, () => this.#stream.close(constants.NGHTTP2_NO_ERROR))
+    this.#meter.schedule(this.#connection, this.#steps, () => this.#stream.close(constants.NGHTTP2_NO_ERROR))
   }
 
   onClosed(): void {
@@ -204,19 +207,20 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#endSilence()
     this.#countReply(-this.#untakenBytes)
     this.#deadline?.cancel()
+    this.#steps.close()
     this.#isClosed = true
   }
 
   /** Not at once, because many calls may end at the same time. */
   #endLate(details: string): void {
-    this.#meter.schedule(this.#connection, this.#stream, () => {
-      if (!this.#isCancelled && !this.#isClosed) this.sendStatus({ code: status.DEADLINE_EXCEEDED, details })
+    this.#meter.schedule(this.#connection, this.#steps, () => {
+      if (!this.#isCancelled) this.sendStatus({ code: status.DEADLINE_EXCEEDED, details })
     })
   }
 
   #readLater(): void {
     this.#readWhenSent = false
-    this.#meter.schedule(this.#connection, this.#stream, () => this.#base.startRead())
+    this.#meter.schedule(this.#connection, this.#steps, () => this.#base.startRead())
   }
 
   /**
@@ -224,7 +228,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
    * closed.
    */
   #deliverEnd(listener: CallListener): void {
-    if (this.#isCancelled || this.#isClosed) return
+    if (this.#isCancelled) return
     if (this.#isStreaming) this.#keepPart(0)
     listener.onReceiveHalfClose()
   }

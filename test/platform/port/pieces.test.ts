@@ -15,9 +15,16 @@ import {
   whole,
 } from '../../../scripts/attack/raw-http2.js'
 import { Connections } from '../../../src/platform/port/connections.js'
-import { PIECE_BYTES, READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
+import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
+import {
+  CALL_BYTES,
+  PIECE_BYTES,
+  READ_BYTES_MAX,
+  WAITING_CALL_BYTES,
+} from '../../../src/platform/port/limits.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
 import { until } from '../../api/one-node.js'
+import { heapBytes } from '../../heap-bytes.js'
 import { TestCertificates } from '../../tls/certificates.js'
 import { portsForTests, roomFor } from './test-port.js'
 
@@ -68,6 +75,45 @@ describe('tiny pieces of a call that is not being read', TIMEOUT, () => {
     const most = largestStep(() => service.messages, 3_040)
     service.resume()
     assert.ok((await most) < 300, `${await most} messages in one turn`)
+  })
+})
+
+describe('calls that are reset while the port is busy', TIMEOUT, () => {
+  const RESET = Buffer.from([0, 0, 0, 8])
+
+  it('count with their data for as long as they wait to be passed to gRPC', async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    port.crowd(100_000)
+    const calls = Array.from({ length: 10 }, () => raw.call(LISTEN))
+    raw.write(...calls, raw.call(LISTEN), frame(FRAME.data, 0, raw.stream, Buffer.alloc(16_000)))
+    await until(() => port.figures.bufferedBytes > 11 * WAITING_CALL_BYTES + 16_000)
+    const { bufferedBytes } = port.figures
+    raw.write(frame(FRAME.reset, 0, raw.stream, RESET), raw.call(LISTEN))
+    await until(() => port.figures.bufferedBytes !== bufferedBytes)
+    for (let turns = 0; turns < 5; turns++) await turn()
+    const ofCalls = port.figures.calls * (CALL_BYTES - WAITING_CALL_BYTES) + 12 * WAITING_CALL_BYTES
+    assert.ok(port.figures.bufferedBytes > ofCalls + 16_000, `${port.figures.bufferedBytes} bytes`)
+  })
+
+  it('are not kept in memory by the steps that were left for them', async (t) => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    let call: WeakRef<object> | undefined
+    port.onListen = (started) => {
+      call = new WeakRef(started)
+    }
+    raw.write(raw.call(LISTEN))
+    await until(() => call !== undefined)
+    const scheduled = t.mock.method(GrpcConnections.prototype, 'schedule')
+    port.crowd(100_000)
+    raw.write(frame(FRAME.data, END_STREAM, raw.stream, Buffer.alloc(0)))
+    await until(() => scheduled.mock.callCount() > 0)
+    scheduled.mock.resetCalls()
+    raw.write(frame(FRAME.reset, 0, raw.stream, RESET))
+    await until(() => port.figures.calls === 0)
+    for (let turns = 0; turns < 5; turns++) await turn().then(heapBytes)
+    assert.equal(call!.deref(), undefined)
   })
 })
 

@@ -121,14 +121,14 @@ export class TestPort {
     return this.#port.figures
   }
 
-  /** Until it stops, the port has so much work for others that a connection gets one turn in a hundred. */
-  crowd(): void {
+  /** Until it stops, the port has so much work for others that a connection gets one turn in `others`. */
+  crowd(others = 100): void {
     const { work } = this.#port.connections
     let isStopped = false
     this.#closing.push(() => {
       isStopped = true
     })
-    for (let owner = 0; owner < 100; owner++) {
+    for (let owner = 0; owner < others; owner++) {
       work.add(owner, () => {
         work.spend(STEPS_PER_TURN_MAX)
         return !isStopped
