@@ -151,7 +151,10 @@ export class Node {
     const { replica, proposals, attachments, reserves, reconciler, fencing, api } = this.parts
     const { clock, directoryCheck, heap, transport } = this.#ports
     this.#stopDirectoryCheck = directoryCheck.watch(clock, (error) => fail(this.#ports, error))
-    heap.start(() => replica.machine.heldBytes + proposals.heldBytes + attachments.heldBytes)
+    heap.start(
+      () => replica.machine.heldBytes + proposals.heldBytes + attachments.heldBytes,
+      () => replica.machine.claims.promisedBytes,
+    )
     replica.start(this.#replicaHandlers())
     // The transport dials and accepts peers by the directory, so it needs one before it starts.
     reconciler.onApplied()

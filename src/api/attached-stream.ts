@@ -64,6 +64,8 @@ const UNREAD_MS = 10_000
 const IN_PROGRESS_MAX = 2_048
 /** Of those, renewals. They overtake the requests of all other clients, and a session needs only one at a time. */
 const RENEWALS_IN_PROGRESS_MAX = 8
+/** Their numbers take as much memory as the rest of the reply. */
+const SMALL_GRANT_PERMITS_MAX = 16
 const REQUESTS_PER_STEP = 4
 const LEAVES_PER_STEP = 64
 const CLUSTER_ID = /^[\w.-]{1,64}$/
@@ -313,12 +315,12 @@ export class AttachedStream implements RequestSource {
   }
 
   /**
-   * A stored result goes to all its waiters at once, which may be more than can be buffered. They are then refused with `BUSY`, and get it
-   * when they repeat the request.
+   * A stored result goes to all its waiters at once, and one release can grant thousands of permits. That may be more than can be
+   * buffered. The requests are then refused with `BUSY`, and get their replies when they are repeated.
    */
   #resultOf({ operation }: PendingRequest, reply: FinalReply): OperationResult {
     const { isFull, isNodeFull } = this.#outgoingBuffer
-    if (reply.kind !== 'storedResult' || !isFull || !isNodeFull) return toResult(operation!, reply)
+    if (!isFull || !isNodeFull || !isLarge(reply)) return toResult(operation!, reply)
     return { $case: 'refusal', value: toRefusal(TOO_MUCH_UNREAD) }
   }
 
@@ -342,7 +344,8 @@ export class AttachedStream implements RequestSource {
   }
 
   #sendSoon(): void {
-    if (this.#isSending && this.#outgoingBuffer.isFull) this.#watchReader()
+    const { isFull, isNodeFull } = this.#outgoingBuffer
+    if (this.#isSending && (isFull || isNodeFull)) this.#watchReader()
     if (this.#isSendDue || this.#isSending) return
     this.#isSendDue = true
     this.#context.workQueue.add(this.#outgoing, () => this.#sendNext())
@@ -446,6 +449,11 @@ const TOO_MUCH_UNREAD = new RefusalError(
   'BUSY',
   'too many replies of this node are unread; send the same request again later',
 )
+
+function isLarge(reply: FinalReply): boolean {
+  if (reply.kind === 'granted') return (reply.permitNumbers?.length ?? 0) > SMALL_GRANT_PERMITS_MAX
+  return reply.kind === 'storedResult'
+}
 
 function invalid(message: string): RefusalError {
   return new RefusalError('INVALID', message)

@@ -31,16 +31,21 @@ export class StreamBuffer {
    * so each one that is stopped has something buffered, and continues as that gets less.
    */
   get isFull(): boolean {
+    if (this.#isNodeOverflowing) return this.#bytes >= API_LIMITS.streamBufferBytesLeast
     const isPressed = this.isNodeFull || this.#isCrowded()
     return this.#bytes >= (isPressed ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
   }
 
-  /** This stream is full, and the node has buffered twice its limit: something has come that could not be stopped. */
+  /** This stream has much, and the node has buffered twice its limit: something has come that could not be stopped. */
   get isOverflowing(): boolean {
-    return this.isFull && this.#node.bytes >= 2 * API_LIMITS.nodeBufferBytesMax
+    return this.#isNodeOverflowing && this.#bytes >= API_LIMITS.streamBufferBytesMin
   }
 
   get isNodeFull(): boolean {
     return this.#node.bytes >= API_LIMITS.nodeBufferBytesMax
+  }
+
+  get #isNodeOverflowing(): boolean {
+    return this.#node.bytes >= 2 * API_LIMITS.nodeBufferBytesMax
   }
 }

@@ -20,7 +20,7 @@ import { LIMITS } from './commands/limits.js'
 import { limitReached, otherUse } from './commands/refusals.js'
 import type { Deadlines } from './deadlines.js'
 import { isGrantable, useOf } from './grant-rule.js'
-import { BYTES, claimBytes, textBytes } from './held-bytes.js'
+import { BYTES, claimBytes, promisedBytes, textBytes } from './held-bytes.js'
 import { IdMap } from './id-map.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
@@ -52,6 +52,7 @@ export class Claims {
   readonly #byToken = new IdMap<Claim>()
   #dataLength = 0
   #heldBytes = 0
+  #promisedBytes = 0
   /** All of them wait. */
   #candidates = new Set<Claim>()
   /** The candidates that are being decided, the next one last. Some may have left or been granted. */
@@ -75,6 +76,11 @@ export class Claims {
   /** Estimated memory of claims and names: see `BYTES`. */
   get heldBytes(): number {
     return this.#heldBytes + this.queues.size * BYTES.queue
+  }
+
+  /** The part of `heldBytes` that waiting claims will take when they are granted. */
+  get promisedBytes(): number {
+    return this.#promisedBytes
   }
 
   get(id: ClaimId): Claim | undefined {
@@ -243,6 +249,7 @@ export class Claims {
     this.#byId.delete(claim.id)
     this.#dataLength -= claim.data.length
     this.#heldBytes -= claimBytes(claim)
+    this.#promisedBytes -= promisedBytes(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
     for (const place of claim.places) {
       if (claim.mode.kind === 'permits' && claim.token !== undefined) returnPermits(place.queue, claim)
@@ -280,6 +287,7 @@ export class Claims {
     this.#byId.add(claim.id, claim)
     this.#dataLength += claim.data.length
     this.#heldBytes += claimBytes(claim)
+    this.#promisedBytes += promisedBytes(claim)
   }
 
   #hold(claim: Claim, token: Token): void {
@@ -287,6 +295,7 @@ export class Claims {
       place.queue.waiting.remove(place)
       if (claim.mode.kind === 'permits') takePermits(place.queue, claim, claim.mode)
     }
+    this.#promisedBytes -= promisedBytes(claim)
     claim.token = token
     this.#candidates.delete(claim)
     this.#byToken.add(token, claim)

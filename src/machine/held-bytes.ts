@@ -47,6 +47,11 @@ export function claimBytes({ names, label, options, data, mode }: Claim): number
   return bytes + BYTES.options + textBytes(owner) + textBytes(fingerprint) + textBytes(traceParent)
 }
 
+/** The part of `claimBytes` that is allocated only when the claim is granted, which nothing can refuse. */
+export function promisedBytes({ mode, token }: Claim): number {
+  return mode.kind === 'permits' && token === undefined ? mode.permits * BYTES.permit : 0
+}
+
 /** The frequent refusals are shared by all slots, and none of them has a longer message. */
 const SHARED_MESSAGE_MAX = 140
 

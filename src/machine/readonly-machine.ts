@@ -59,6 +59,7 @@ interface ReadonlyClaims {
   readonly size: number
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
   readonly nextToken: Token
+  readonly promisedBytes: number
   readonly queues: { readonly size: number }
   get(id: number): ReadonlyClaim | undefined
   withToken(token: Token): ReadonlyClaim | undefined

@@ -26,8 +26,9 @@ export class Heap {
   /** The largest heap that V8 allows; beyond it, V8 ends the process. Fixed when the process starts. */
   readonly limitBytes = heapLimitBytes()
   readonly #observer: PerformanceObserver
-  #heldBytes: () => number = () => 0
-  /** Live bytes that `heldBytes` does not count. At first, those of an idle node. */
+  #allocatedBytes: () => number = () => 0
+  #promisedBytes: () => number = () => 0
+  /** Live bytes that `allocatedBytes` does not count. At first, those of an idle node. */
   #otherBytes = 48 * 1024 * 1024
 
   constructor() {
@@ -37,15 +38,19 @@ export class Heap {
     })
   }
 
-  /** `heldBytes` returns the size of the node's state, as the node counts it. It must take constant time. */
-  start(heldBytes: () => number): void {
-    this.#heldBytes = heldBytes
+  /**
+   * `heldBytes` returns the size of the node's state, as the node counts it, and `promisedBytes` the part of that which is
+   * not allocated yet. Both must take constant time.
+   */
+  start(heldBytes: () => number, promisedBytes: () => number): void {
+    this.#allocatedBytes = () => heldBytes() - promisedBytes()
+    this.#promisedBytes = promisedBytes
     this.#observer.observe({ entryTypes: ['gc'] })
   }
 
   get freeBytes(): number {
-    const live = Math.min(getHeapStatistics().used_heap_size, this.#heldBytes() + this.#otherBytes)
-    return Math.max(0, this.limitBytes - live)
+    const live = Math.min(getHeapStatistics().used_heap_size, this.#allocatedBytes() + this.#otherBytes)
+    return Math.max(0, this.limitBytes - live - this.#promisedBytes())
   }
 
   stop(): void {
@@ -53,6 +58,6 @@ export class Heap {
   }
 
   #uncountedBytes(): number {
-    return getHeapStatistics().used_heap_size - this.#heldBytes()
+    return getHeapStatistics().used_heap_size - this.#allocatedBytes()
   }
 }

@@ -12,6 +12,7 @@ import {
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 import { OneNode, until } from './one-node.js'
+import { PLAIN_CLAIM } from './plain.js'
 import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from './raw-stream.js'
 
 /** Refused by the front end itself. Ten bytes, with a reply of about sixty. */
@@ -83,7 +84,7 @@ describe('stored results that are large together', () => {
 })
 
 /** A stream of a client that takes a frame only when the test says so. */
-async function streamByHand(node: HandDrivenNode) {
+async function streamByHand(node: HandDrivenNode, welcomeMs = 100) {
   const sent: AttachResponse[] = []
   const state: {
     isReading: boolean
@@ -122,7 +123,7 @@ async function streamByHand(node: HandDrivenNode) {
     await node.clock.pass(1)
   }
   send(helloOf({ id: 0, key: newKey() }))
-  await node.clock.pass(100)
+  await node.clock.pass(welcomeMs)
   await take()
   const answers = (): number => sent.reduce((sum, frame) => sum + frame.replies.length, 0)
   return { sent, state, send, take, answers }
@@ -222,6 +223,49 @@ describe('a stream whose client reads nothing', () => {
       )
       assert.equal(ended.length, 1)
     })
+
+  it('buffers next to nothing, and is ended, once many others have filled the node with their minimum', async () => {
+    const node = await HandDrivenNode.leading()
+    const streams = []
+    for (let k = 0; k < 1_300; k++) streams.push(await streamByHand(node, 1))
+    for (const { send } of streams) {
+      send(frameOf(Array<NumberedRequest>(4).fill(REFUSED)))
+      await node.clock.turn()
+      send(frameOf(Array<NumberedRequest>(330).fill(REFUSED)))
+      await node.clock.pass(2)
+    }
+    const { state } = streams.at(-1)!
+    await node.clock.pass(11_000)
+    const unread = Number(/left (\d+) bytes unread for 10000 ms/.exec(state.ending?.message ?? '')?.[1])
+    assert.ok(unread < 4_096, state.ending?.message)
+    assert.equal(streams[800]!.state.ending?.code, 'BUSY', 'one that stays below its minimum is ended too')
+  })
+
+  it('gets no more large grants than the node can buffer', async () => {
+    const node = await HandDrivenNode.leading()
+    const { send, take, answers, sent } = await streamByHand(node)
+    const claims = 5_000
+    const value = { ...PLAIN_CLAIM, session: undefined, slot: 0, seq: 0, names: ['held'] }
+    send(
+      frameOf(
+        Array.from({ length: claims + 1 }, (_, slot) => ({
+          slot,
+          seq: 1,
+          operation: { $case: 'acquire', value },
+        })),
+      ),
+    )
+    await node.clock.pass(1_000)
+    const permitNumbers = Array.from({ length: 1_024 }, (_, k) => k)
+    for (let claim = 2; claim <= claims + 1; claim++) {
+      const outcome = { kind: 'granted', claim, token: claim, permitNumbers } as const
+      node.attachments.onEvents([{ kind: 'decided', claim, outcome }])
+    }
+    for (let k = 0; k < 1_000 && answers() <= claims; k++) await take()
+    const refused = sent.flatMap(({ replies }) => replies.filter(({ result }) => result?.$case === 'refusal'))
+    assert.equal(answers(), claims + 1)
+    assert.ok(refused.length > 500 && refused.length < 1_500, `${refused.length} were refused`)
+  })
 
   it('takes a renewal before earlier requests that wait', async () => {
     const node = await HandDrivenNode.leading()

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { it } from 'node:test'
+import { Heap } from '../../src/platform/heap.js'
 
 const HEAP_MODULE = new URL('../../src/platform/heap.js', import.meta.url)
 
@@ -16,4 +17,16 @@ it('does not count the young generation as room for state', () => {
 
 it('prefers the heap size on the command line to that in NODE_OPTIONS, like Node.js', () => {
   assert.equal(limitMibWith('--max-old-space-size=160', '--max_old_space_size=200'), 200)
+})
+
+it('does not count memory as free that is promised, although the heap does not show it', () => {
+  const heap = new Heap()
+  const promised = heap.limitBytes / 2
+  heap.start(
+    () => promised,
+    () => promised,
+  )
+  const { freeBytes } = heap
+  heap.stop()
+  assert.ok(freeBytes < promised, `${freeBytes} bytes are free`)
 })

@@ -5,7 +5,14 @@
 import { assert } from '../../../raft/assert.js'
 import { UserUsages } from '../access/user-usage.js'
 import { isGrantable, useOf } from '../grant-rule.js'
-import { BYTES, claimBytes, nameAttributeBytes, sessionBytes, slotBytes } from '../held-bytes.js'
+import {
+  BYTES,
+  claimBytes,
+  nameAttributeBytes,
+  promisedBytes,
+  sessionBytes,
+  slotBytes,
+} from '../held-bytes.js'
 import type { Machine } from '../machine.js'
 import type { Claim, LinkedClaims, NameAttribute, Queue, QueuePlace } from '../queues.js'
 import { isOver, type Session } from '../sessions.js'
@@ -276,6 +283,10 @@ function checkNameAttribute(machine: Machine, attribute: NameAttribute): void {
 }
 
 function checkHeldBytes({ claims, sessions, nameAttributes, heldBytes }: Machine): void {
+  const promised = [...claims.values()].reduce((sum, claim) => sum + promisedBytes(claim), 0)
+  assert(claims.promisedBytes === promised, 'the memory promised to waiters is the sum of its parts', {
+    promised,
+  })
   let expected = claims.queues.size * BYTES.queue
   for (const claim of claims.values()) expected += claimBytes(claim)
   for (const session of sessions.values()) {
