@@ -1,6 +1,5 @@
 import type { Attachments } from '../attachments/attachments.js'
 import type { ClaimId, CommandReply } from '../machine/commands/command.js'
-import type { ListLink } from '../machine/linked-list.js'
 import type { ReplyListener } from '../proposals/proposals.js'
 import type { EndAudit } from './audit.js'
 import type { FinalReply, OperationName } from './operations.js'
@@ -22,8 +21,9 @@ export class PendingRequest implements ReplyListener {
   #stopListening: (() => void) | undefined
   /** Set when it waits in a queue. */
   claim: ClaimId | undefined
-  /** Set while it is one of `StreamRequests`. */
-  link: ListLink<PendingRequest> | undefined
+  /** Its neighbours in `StreamRequests`. */
+  previous: PendingRequest | undefined
+  next: PendingRequest | undefined
 
   constructor(
     attachments: Attachments,

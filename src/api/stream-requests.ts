@@ -24,13 +24,11 @@ export class StreamRequests {
   }
 
   get oldest(): PendingRequest | undefined {
-    const [oldest] = this.#all
-    return oldest
+    return this.#all.oldest
   }
 
   add(request: PendingRequest): void {
-    request.link = { item: request, previous: undefined, next: undefined }
-    this.#all.append(request.link)
+    this.#all.append(request)
     if (request.operation === 'keepAlive') this.#renewals++
   }
 
@@ -48,9 +46,8 @@ export class StreamRequests {
   }
 
   #unlink(request: PendingRequest): void {
-    if (request.link === undefined) return
-    this.#all.remove(request.link)
-    request.link = undefined
+    if (!this.#all.has(request)) return
+    this.#all.remove(request)
     if (request.operation === 'keepAlive') this.#renewals--
   }
 }

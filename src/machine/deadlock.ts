@@ -10,6 +10,7 @@ import { LIMITS } from './commands/limits.js'
 import { quoted, refuse } from './commands/refusals.js'
 import { isGrantable } from './grant-rule.js'
 import type { Claim, Queue } from './queues.js'
+import { claimsAt } from './tasks.js'
 
 /** The length of the message is limited because it is stored as the reply of the request. */
 const STEPS_NAMED = 4
@@ -165,7 +166,8 @@ class Search {
    * releases.
    */
   #waitsOf(blocker: Claim): Iterable<Claim> {
-    return blocker.taskPlace?.task.waiting ?? (blocker.token === undefined ? [blocker] : [])
+    if (blocker.taskPlace !== undefined) return claimsAt(blocker.taskPlace.task.waiting)
+    return blocker.token === undefined ? [blocker] : []
   }
 
   /** The first path that leads to the task of the origin; otherwise `OTHER_CYCLE` if there is one. */

@@ -1,37 +1,48 @@
-export interface ListLink<T> {
-  readonly item: T
-  previous: ListLink<T> | undefined
-  next: ListLink<T> | undefined
+import { assert } from '../../raft/assert.js'
+
+/** Only the list that has the item writes these. */
+export interface Linked<T> {
+  previous: T | undefined
+  next: T | undefined
 }
 
 /**
- * Items in the order of insertion; the caller keeps their links. Unlike a Set, it is never rehashed, and its first items
- * are read in constant time: a Set keeps deleted entries until it is three quarters empty, and each iteration skips them.
+ * A list whose items hold its links, so each can be in one list. Unlike a Set, it is never rehashed, and its first items are
+ * read in constant time: a Set keeps deleted entries until it is three quarters empty, and each iteration skips them.
  */
-export class LinkedList<T> {
-  #first: ListLink<T> | undefined
-  #last: ListLink<T> | undefined
+export class LinkedList<T extends Linked<T>> {
+  #first: T | undefined
+  #last: T | undefined
   #size = 0
 
   get size(): number {
     return this.#size
   }
 
-  /** The link must not be in a list. */
-  append(link: ListLink<T>): void {
-    link.previous = this.#last
-    if (this.#last === undefined) this.#first = link
-    else this.#last.next = link
-    this.#last = link
+  get oldest(): T | undefined {
+    return this.#first
+  }
+
+  /** The item must not be in another list. */
+  has(item: T): boolean {
+    return item.previous !== undefined || item === this.#first
+  }
+
+  /** The item must not be in a list. */
+  append(item: T): void {
+    item.previous = this.#last
+    if (this.#last === undefined) this.#first = item
+    else this.#last.next = item
+    this.#last = item
     this.#size++
   }
 
-  /** The link must be in this list. */
-  remove(link: ListLink<T>): void {
-    const { previous, next } = link
+  remove(item: T): void {
+    assert(this.has(item), 'an item is removed only from its own list')
+    const { previous, next } = item
     // As garbage in the old generation, it would keep its neighbours alive, and they theirs.
-    link.previous = undefined
-    link.next = undefined
+    item.previous = undefined
+    item.next = undefined
     if (previous === undefined) this.#first = next
     else previous.next = next
     if (next === undefined) this.#last = previous
@@ -39,8 +50,8 @@ export class LinkedList<T> {
     this.#size--
   }
 
-  /** The list must not change during the iteration. */
+  /** No item may be removed during the iteration. */
   *[Symbol.iterator](): Generator<T, void> {
-    for (let link = this.#first; link !== undefined; link = link.next) yield link.item
+    for (let item = this.#first; item !== undefined; item = item.next) yield item
   }
 }

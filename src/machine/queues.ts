@@ -7,7 +7,7 @@
 import type { AcquireOptions, ClaimId, Mode, SessionId, Token } from './commands/command.js'
 import type { Deadline } from './deadlines.js'
 import { LinearHashMap } from './linear-hash-map.js'
-import type { LinkedList, ListLink } from './linked-list.js'
+import type { Linked, LinkedList } from './linked-list.js'
 import { OrderedKeys } from './ordered-keys.js'
 import type { PermitNumbers } from './permit-numbers.js'
 import { RankMap } from './rank-map.js'
@@ -44,20 +44,22 @@ export interface Claim extends Bookkeeping {
   since: number
   /** Set while it waits with a limit. */
   waitLimit: Deadline | undefined
-  /** Links of `SessionClaims`. */
-  previousOfSession: Claim | undefined
-  nextOfSession: Claim | undefined
+  /** Its neighbours in `SessionClaims`. Those in a queue are in `places`. */
+  previous: Claim | undefined
+  next: Claim | undefined
   /** Undefined if it has no owner. */
   taskPlace: TaskPlace | undefined
 }
 
 /** The claims of one owner in one session. */
 export interface Task {
-  readonly held: LinkedList<Claim>
-  readonly waiting: LinkedList<Claim>
+  readonly held: LinkedList<TaskPlace>
+  readonly waiting: LinkedList<TaskPlace>
 }
 
-interface TaskPlace extends ListLink<Claim> {
+/** The place of a claim in its task. */
+export interface TaskPlace extends Linked<TaskPlace> {
+  readonly claim: Claim
   readonly task: Task
 }
 

@@ -25,6 +25,7 @@ import { isGrantable, useOf } from './grant-rule.js'
 import type { InterventionHandler } from './intervention-handler.js'
 import type { Claim, Queue } from './queues.js'
 import type { RequestSlot, Session } from './sessions.js'
+import { claimsAt } from './tasks.js'
 
 /** To compare this many names takes as long as to look at one claim in a search for deadlocks. */
 const NAMES_PER_LOOK = 16
@@ -252,7 +253,7 @@ export class Requests {
     const held = this.#lifecycle.sessions.tasks.get(session.id, owner)?.held
     if (granted === undefined || held === undefined) return []
     if (Math.min(granted.count, held.size) > LIMITS.reentrantSearchMax) return []
-    return held.size < granted.count ? held : granted
+    return held.size < granted.count ? claimsAt(held) : granted
   }
 
   #release(session: Session, { token, successor, cooldownMs, result }: Release): CommandReply {

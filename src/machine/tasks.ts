@@ -1,7 +1,7 @@
 import type { SessionId } from './commands/command.js'
 import { LinearHashMap } from './linear-hash-map.js'
 import { LinkedList } from './linked-list.js'
-import type { Claim, Task } from './queues.js'
+import type { Claim, Task, TaskPlace } from './queues.js'
 
 /**
  * The claims of each owner in each session. Claims without an owner are in no task. All sessions share one map, because one log
@@ -28,7 +28,7 @@ export class Tasks {
     const { owner } = claim.options
     if (owner === '') return
     const task = this.get(claim.session, owner) ?? this.#create(claim.session, owner)
-    claim.taskPlace = { item: claim, task, previous: undefined, next: undefined }
+    claim.taskPlace = { claim, task, previous: undefined, next: undefined }
     task.waiting.append(claim.taskPlace)
   }
 
@@ -49,10 +49,14 @@ export class Tasks {
   }
 
   #create(session: SessionId, owner: string): Task {
-    const task = { held: new LinkedList<Claim>(), waiting: new LinkedList<Claim>() }
+    const task = { held: new LinkedList<TaskPlace>(), waiting: new LinkedList<TaskPlace>() }
     this.#byKey.set(keyOf(session, owner), task)
     return task
   }
+}
+
+export function* claimsAt(places: Iterable<TaskPlace>): Generator<Claim, void> {
+  for (const { claim } of places) yield claim
 }
 
 function keyOf(session: SessionId, owner: string): string {

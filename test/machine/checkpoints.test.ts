@@ -112,7 +112,7 @@ describe('a checkpoint', () => {
     for (const slot of [11, 12]) machine.do(acquire(1, { slot, names: [`name ${slot}`], options: owned }))
     machine.do(release(2, 1))
     const heldBy = ({ sessions }: Machine): number[] =>
-      [...sessions.tasks.get(1, 'o')!.held].map(({ id }) => id)
+      [...sessions.tasks.get(1, 'o')!.held].map(({ claim }) => claim.id)
     assert.deepEqual(heldBy(machine), [3, 4, 2])
     const shelf = new Shelf()
     shelf.put(checkpoint(machine))

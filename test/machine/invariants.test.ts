@@ -63,7 +63,7 @@ function forgetClaimOfSession(machine: Machine): void {
 /** The list of the claims of session 1 ends before the newer one. */
 function unlink(machine: Machine): void {
   machine.apply({ at: 1_000, commands: [acquire(1, { slot: 2, names: ['gate'] })] })
-  machine.claims.get(1)!.nextOfSession = undefined
+  machine.claims.get(1)!.next = undefined
 }
 
 function setBack(machine: Machine, counters: { nextId?: number; nextToken?: number }): void {

@@ -440,7 +440,9 @@ export function portrait(machine: Machine): object {
   const claims = [...machine.claims.values()].sort((a, b) => a.id - b.id)
   const ranks = claims.map(({ id, rank, options }) => [id, rank, options])
   const tasks = [...machine.sessions.tasks.values()]
-    .map(({ held, waiting }) => [held, waiting].map((list) => [...list].map(({ id }) => id)).join(' | '))
+    .map(({ held, waiting }) =>
+      [held, waiting].map((list) => [...list].map(({ claim }) => claim.id)).join(' | '),
+    )
     .sort()
   const { views, more } = machine.names(namesQuery('', '', 100))
   const names = { views: [...views], more }

@@ -172,7 +172,7 @@ function checkTasks({ claims, sessions: { tasks } }: Machine): void {
     for (const list of [task.held, task.waiting]) {
       assert([...list].length === list.size, 'the number of claims of a task is right')
       count += list.size
-      for (const claim of list) {
+      for (const { claim } of list) {
         const { id, session, options, token, taskPlace } = claim
         const isOwn = tasks.get(session, options.owner) === task && taskPlace?.task === task
         const isInPlace = claims.get(id) === claim && (token === undefined) === (list === task.waiting)
@@ -205,7 +205,7 @@ function checkSession(machine: Machine, session: Session): void {
     assert(claim.session === id && machine.claims.get(claim.id) === claim, 'the claims of a session exist', {
       id,
     })
-    assert(claim.previousOfSession === claims[k - 1], 'the claims of a session are linked both ways', {
+    assert(claim.previous === claims[k - 1], 'the claims of a session are linked both ways', {
       id,
       claim: claim.id,
     })
