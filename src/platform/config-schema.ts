@@ -18,6 +18,9 @@ const section = <Shape extends z.ZodRawShape>(shape: Shape, form: string) =>
         : expect(form).error(issue),
   })
 
+const between = (min: number, max: number, form: ReturnType<typeof expect>) =>
+  z.int(form).min(min, form).max(max, form)
+
 const address = (example: string) => {
   const form = expect(`host:port, for example ${example}`)
   return z
@@ -65,10 +68,7 @@ const listen = section({ peer: listenAddress, client: listenAddress }, 'peer and
 
 const node = section(
   {
-    id: z
-      .int(NODE_ID)
-      .min(1, NODE_ID)
-      .max(NUMBERS - 1, NODE_ID),
+    id: between(1, NUMBERS - 1, NODE_ID),
     peer: address('10.0.0.1:7201'),
     client: address('10.0.0.1:7101'),
     data: z.string(DATA).min(1, DATA),
@@ -87,7 +87,7 @@ export const DEFAULT_TIMING = { tickMs: 10, heartbeatTicks: 6, electionTicks: 60
 
 const timing = section(
   {
-    tickMs: z.int(TICK_MS).min(1, TICK_MS).max(100, TICK_MS).default(DEFAULT_TIMING.tickMs),
+    tickMs: between(1, 100, TICK_MS).default(DEFAULT_TIMING.tickMs),
     heartbeatTicks: z.int(TICKS).min(1, TICKS).default(DEFAULT_TIMING.heartbeatTicks),
     electionTicks: z.int(TICKS).min(1, TICKS).default(DEFAULT_TIMING.electionTicks),
   },
@@ -99,11 +99,7 @@ export const DEFAULT_STORAGE = { checkpointMiB: 2 } as const
 
 const storage = section(
   {
-    checkpointMiB: z
-      .int(CHECKPOINT_MIB)
-      .min(1, CHECKPOINT_MIB)
-      .max(16, CHECKPOINT_MIB)
-      .default(DEFAULT_STORAGE.checkpointMiB),
+    checkpointMiB: between(1, 16, CHECKPOINT_MIB).default(DEFAULT_STORAGE.checkpointMiB),
   },
   'checkpointMiB, or leave it out',
 )
@@ -113,11 +109,7 @@ export const DEFAULT_CLIENTS = { connectionsMax: 2_048 } as const
 
 const clients = section(
   {
-    connectionsMax: z
-      .int(CONNECTIONS_MAX)
-      .min(16, CONNECTIONS_MAX)
-      .max(16_384, CONNECTIONS_MAX)
-      .default(DEFAULT_CLIENTS.connectionsMax),
+    connectionsMax: between(16, 16_384, CONNECTIONS_MAX).default(DEFAULT_CLIENTS.connectionsMax),
   },
   'connectionsMax, or leave it out',
 )
