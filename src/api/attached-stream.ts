@@ -64,7 +64,7 @@ const UNREAD_MS = 10_000
 const IN_PROGRESS_MAX = 2_048
 /** Of those, renewals. They overtake the requests of all other clients, and a session needs only one at a time. */
 const RENEWALS_IN_PROGRESS_MAX = 8
-/** Their numbers take as much memory as the rest of the reply. */
+/** The numbers of this many permits take as much memory as the rest of a reply. */
 const SMALL_GRANT_PERMITS_MAX = 16
 const REQUESTS_PER_STEP = 4
 const LEAVES_PER_STEP = 64

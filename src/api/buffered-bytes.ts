@@ -31,7 +31,7 @@ export class StreamBuffer {
    * so each one that is stopped has something buffered, and continues as that gets less.
    */
   get isFull(): boolean {
-    if (this.#isNodeOverflowing) return this.#bytes >= API_LIMITS.streamBufferBytesLeast
+    if (this.#isNodeOverflowing) return this.#bytes >= API_LIMITS.streamBufferBytesIfOverflowing
     const isPressed = this.isNodeFull || this.#isCrowded()
     return this.#bytes >= (isPressed ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
   }

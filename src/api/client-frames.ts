@@ -1,5 +1,5 @@
-import { detached } from '../platform/detached.js'
 import { Fifo } from '../platform/fifo.js'
+import { copyIfSmallView } from '../platform/small-views.js'
 import { ClientHello, NumberedRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { REQUEST_LIMITS } from '../protocol/request-limits.js'
 import { RequestReader } from './request-reader.js'
@@ -48,7 +48,7 @@ export class ClientFrames {
   /** Adds a frame. With `takesRenewal`, its last renewal is returned, to be processed at once; `next()` then skips it. */
   push(bytes: Uint8Array, takesRenewal: boolean): NumberedRequest | undefined {
     const renewal = takesRenewal ? lastRenewalIn(bytes) : undefined
-    const kept = this.isEmpty ? bytes : detached(bytes)
+    const kept = this.isEmpty ? bytes : copyIfSmallView(bytes)
     this.#frames.push({ reader: new RequestReader(kept), renewalAt: renewal?.at })
     this.#bytes += bytes.length + FRAME_COST_BYTES
     return renewal?.request

@@ -11,8 +11,8 @@ export const API_LIMITS = {
   nodeBufferBytesMax: 32 * 1024 * 1024,
   /** Beyond `nodeBufferBytesMax`, streams with more than this are not read from. */
   streamBufferBytesMin: 64 * 1024,
-  /** The same beyond twice `nodeBufferBytesMax`: thousands of streams may each have their minimum. */
-  streamBufferBytesLeast: 2 * 1024,
+  /** Replaces the minimum beyond twice `nodeBufferBytesMax`, because the minimums of thousands of streams add up. */
+  streamBufferBytesIfOverflowing: 2 * 1024,
   /** Requests of one stream that have no reply yet. */
   requestsPerStreamMax: 262_144,
   /** Streams of one node; all calls in progress, with its streams; and those of one connection. */

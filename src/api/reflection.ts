@@ -26,7 +26,7 @@ export function addReflection(port: GrpcPort): void {
   service.addToServer({ addService } as Server)
 }
 
-/** The service would answer all questions at once, although the client does not take the replies. */
+/** Adds backpressure: the service would reply to all requests at once, even if the client reads nothing. */
 function oneAtATime(call: ReflectionCall): ReflectionCall {
   const write = call.write.bind(call)
   call.write = (reply: unknown): boolean => {

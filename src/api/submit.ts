@@ -20,16 +20,16 @@ export function submit(
   listener: ReplyListener,
 ): RefusalError | undefined {
   if (command.op === 'keepAlive') lateRenewals.onRenewal(command.session)
-  const { shortage, nearShortage, ownShortage } = reserves
+  const { shortage, nearShortage, criticalShortage } = reserves
   if (shortage !== undefined && growsState(command, replica.machine))
     return new RefusalError(
       'BUSY',
       `nothing new is accepted because of ${shortage}. Releases and renewals are accepted; send the same request again later`,
     )
-  if (ownShortage !== undefined && takesMemory(command, replica.machine))
+  if (criticalShortage !== undefined && takesMemory(command, replica.machine))
     return new RefusalError(
       'BUSY',
-      `this node accepts nothing that takes memory because of ${ownShortage}. Send the same request again later, or to another node`,
+      `this node accepts nothing that takes memory because of ${criticalShortage}. Send the same request again later, or to another node`,
     )
   if (nearShortage !== undefined && growsLargeSession(command, replica.machine))
     return new RefusalError(

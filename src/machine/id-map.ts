@@ -73,7 +73,7 @@ export class IdMap<V extends object> {
     return chunk
   }
 
-  /** Not where an id was deleted: a client could then make each deletion of a log entry cause a merge. */
+  /** One step. Merging where an id was deleted would let a client cause a merge with each deletion of a log entry. */
   #sweep(): void {
     const chunks = this.#chunks
     const at = this.#sweptAt

@@ -11,7 +11,7 @@ interface HashEntry<V> {
 type BucketPage<V> = (HashEntry<V> | undefined)[]
 
 /**
- * A map for millions of keys that clients choose, in which every operation takes constant time. It grows by one bucket at a
+ * A map for millions of keys that clients choose, in which every operation takes expected constant time. It grows by one bucket at a
  * time (linear hashing, Litwin 1980), and keeps its buckets, 8 bytes each, when it shrinks.
  *
  * A Map can't do this. It is rehashed as a whole, which takes a tenth of a second for a million entries. And it keeps deleted
@@ -81,7 +81,7 @@ export class LinearHashMap<V> {
     this.#setFirst(bucket, entry)
   }
 
-  /** Adds a bucket, which takes its entries from the one that has stood in for it. */
+  /** Adds a bucket, which takes its entries from the one whose number lacks its highest bit. */
   #splitBucket(): void {
     const added = this.#buckets++
     if (added === this.#span) this.#span *= 2

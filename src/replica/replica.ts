@@ -167,6 +167,7 @@ export class Replica {
     return this.#applier.machine
   }
 
+  /** See `Checkpointer.isOverdue`. */
   get isCheckpointOverdue(): boolean {
     return this.#checkpoints.isOverdue
   }

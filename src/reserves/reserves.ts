@@ -114,7 +114,7 @@ export class Reserves {
   }
 
   /** Like `shortage`, but of this node alone: half of its reserve of memory is used up too. */
-  get ownShortage(): string | undefined {
+  get criticalShortage(): string | undefined {
     const { self } = this.#parts
     const report = this.#low.memory.get(self)
     if (report === undefined || report.item.freeBytes >= report.item.reserveBytes / 2) return undefined

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Attack } from '../attack.js'
 import { openWindows, RawHttp2 } from '../raw-http2.js'
-import { askReflection } from '../reflection.js'
+import { callReflection } from '../reflection.js'
 
 const CONNECTIONS = 11
 const CALLS = 500
@@ -15,7 +15,7 @@ export const attack: Attack = {
       const raws = await Promise.all(Array.from({ length: CONNECTIONS }, () => RawHttp2.open(address, 0)))
       for (const raw of raws) raw.acknowledgePings()
       for (let calls = 0; calls < CALLS; calls += AT_ONCE) {
-        for (const raw of raws) for (let k = 0; k < AT_ONCE; k++) askReflection(raw)
+        for (const raw of raws) for (let k = 0; k < AT_ONCE; k++) callReflection(raw)
         await sleep(700)
       }
       raws.forEach(end)

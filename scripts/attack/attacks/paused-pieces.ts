@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Attack } from '../attack.js'
 import { FRAME, frame, openWindows, RawHttp2, whole } from '../raw-http2.js'
-import { askReflection } from '../reflection.js'
+import { callReflection } from '../reflection.js'
 
 const CALLS = 100
 const PIECES = 60_000
@@ -11,7 +11,7 @@ export const attack: Attack = {
   run: async (cluster) => {
     const raw = await RawHttp2.open(cluster.clientAddress((await cluster.leader()).id), 0)
     raw.acknowledgePings()
-    const streams = Array.from({ length: CALLS }, () => askReflection(raw))
+    const streams = Array.from({ length: CALLS }, () => callReflection(raw))
     await sleep(700)
     for (const stream of streams) {
       const piece = frame(FRAME.data, 0, stream, Buffer.alloc(1))

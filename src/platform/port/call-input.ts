@@ -1,7 +1,7 @@
 import type { ServerHttp2Stream } from 'node:http2'
-import { detached } from '../detached.js'
+import { copyIfSmallView } from '../small-views.js'
 import type { PortConnection } from './connection.js'
-import { onEachPiece } from './internals.js'
+import { neverResume, onEachPiece } from './internals.js'
 import { PIECE_BYTES } from './limits.js'
 
 /** Counts the data of a call from its arrival until gRPC reads it. HTTP/2 keeps an object for each piece, however small. */
@@ -19,17 +19,16 @@ export class CallInput {
       this.arrivals++
       connection.countFinished(piece.length)
       this.#add(piece.length + PIECE_BYTES)
-      return detached(piece)
+      return copyIfSmallView(piece)
     })
   }
 
-  /** The call no longer waits in the queue of its connection, which kept its data even if the stream was closed. */
+  /** To be called when the call leaves the queue of its connection. Until then its data counts even if the stream is closed. */
   countUntilClosed(stream: ServerHttp2Stream): void {
     const end = (): void => {
       this.#add(-this.#unreadBytes)
       this.#isClosed = true
-      // gRPC would now read what is left, piece by piece, and all calls of a connection may close in one turn.
-      stream.resume = () => stream
+      neverResume(stream)
     }
     if (stream.destroyed) end()
     else stream.once('close', end)

@@ -50,7 +50,7 @@ export class PortConnection {
   /** Of the ping that is not acknowledged yet. */
   #pingedAtMs: number | undefined
   /** When the last ping was sent that the client has acknowledged. */
-  #answeredAtMs: number
+  #acknowledgedPingAtMs: number
   /** Replies that the client has not accepted. */
   waitingBytes = 0
   /** When the client last accepted a reply, or the first one began to wait. */
@@ -72,7 +72,7 @@ export class PortConnection {
     this.key = `${socket.remoteAddress}:${socket.remotePort}`
     this.address = socket.remoteAddress ?? ''
     this.sinceMs = nowMs
-    this.#answeredAtMs = nowMs
+    this.#acknowledgedPingAtMs = nowMs
   }
 
   /** The client has shown this certificate. */
@@ -106,13 +106,13 @@ export class PortConnection {
 
   needsPing(nowMs: number, pingMs: number): boolean {
     if (this.#pingedAtMs !== undefined) return false
-    return this.#unfinishedBytes > 0 || nowMs - this.#answeredAtMs >= pingMs
+    return this.#unfinishedBytes > 0 || nowMs - this.#acknowledgedPingAtMs >= pingMs
   }
 
   isUnresponsive(nowMs: number, pingMs: number): boolean {
     return (
       this.#pingedAtMs !== undefined &&
-      nowMs > Math.max(this.#pingedAtMs, this.#answeredAtMs + pingMs) + pingMs
+      nowMs > Math.max(this.#pingedAtMs, this.#acknowledgedPingAtMs + pingMs) + pingMs
     )
   }
 
@@ -128,7 +128,7 @@ export class PortConnection {
       // A session that is closing can't ping, for example after a GOAWAY of its client.
       if (error !== null) return
       this.#pingedAtMs = undefined
-      this.#answeredAtMs = nowMs
+      this.#acknowledgedPingAtMs = nowMs
       this.#finishedBytes = Math.max(this.#finishedBytes, bytesRead)
     })
   }

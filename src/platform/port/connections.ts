@@ -98,12 +98,15 @@ export class Connections {
     this.#byState.silent.add(connection)
     this.#countByAddress.set(connection.address, (this.#countByAddress.get(connection.address) ?? 0) + 1)
     socket.once('close', () => this.#remove(connection))
-    this.watch(connection, socket)
+    this.observe(connection, socket)
     return connection
   }
 
-  /** To be called before HTTP/2 or TLS listens to the socket of the connection, or to the one that decrypts it. */
-  watch(connection: PortConnection, socket: Socket): void {
+  /**
+   * Charges the reads and the end of `socket` to the reading turn. It is that of the connection, or the one that decrypts it.
+   * To be called before HTTP/2 or TLS listens to it.
+   */
+  observe(connection: PortConnection, socket: Socket): void {
     socket.on('data', () => this.hasRead(connection))
     // This ends its calls now, in a turn whose length is limited, and not together with those of other closed sockets.
     // Node.js also fails an assertion if a session that reads in pieces writes after it has seen the end.

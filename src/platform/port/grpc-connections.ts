@@ -15,7 +15,7 @@ export interface GrpcConnectionsOptions extends ConnectionsOptions {
 
 /** All clients together can send some 50 MB in this time, which does no harm. */
 const MEASURE_MS = 50
-/** After this many replies were written, what follows the next ones waits for its turn. */
+/** Completed writes that are handled at once. Further ones go through the work queue, until its next turn. */
 const WRITTEN_AT_ONCE = 64
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256

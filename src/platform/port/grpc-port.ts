@@ -168,7 +168,7 @@ export class GrpcPort {
 
   #open(connection: PortConnection, socket: Socket): void {
     limitReads(connection.socket)
-    if (socket !== connection.socket) this.connections.watch(connection, socket)
+    if (socket !== connection.socket) this.connections.observe(connection, socket)
     connection.input = new PacedInput(socket)
     readInPieces(socket)
     this.#opening = connection

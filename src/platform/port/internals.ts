@@ -49,6 +49,11 @@ export function onEachPiece(stream: ServerHttp2Stream, receive: (piece: Buffer) 
   stream.push = (piece: Buffer | null) => push.call(stream, piece?.length ? receive(piece) : piece)
 }
 
+/** gRPC resumes a closed stream, to drop its data piece by piece. All calls of a connection may close in one turn. */
+export function neverResume(stream: ServerHttp2Stream): void {
+  stream.resume = () => stream
+}
+
 /** All sockets share it: what is read is copied at once. */
 const readBuffer = new Uint8Array(READ_BYTES_MAX)
 

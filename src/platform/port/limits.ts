@@ -23,7 +23,7 @@ export interface PortLimits extends ConnectionLimits {
   readonly messageMsMax: number
   /** While replies wait: since the client last accepted one. */
   readonly untakenMsMax: number
-  /** From the acknowledgement of a ping to the next ping, and from that to its acknowledgement. */
+  /** Between two pings. A client has at least as long to acknowledge one. */
   readonly pingMs: number
 }
 

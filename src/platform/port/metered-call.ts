@@ -19,7 +19,7 @@ export interface CallMeter {
   after(delayMs: number, action: () => void): { cancel(): void }
   /** Runs `action` in this turn of the event loop or a later one, unless the call is closed by then. Connections take turns. */
   schedule(connection: PortConnection, steps: CallSteps, action: () => void): void
-  /** Runs `action` now for some replies in a row, and then schedules it: one frame can open the windows of all calls. */
+  /** Runs `action` now, or schedules it if many writes have completed: one frame can open the windows of all calls. */
   afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
   countReceived(connection: PortConnection, bytes: number): void

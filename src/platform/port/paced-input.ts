@@ -6,7 +6,7 @@ import { READ_BYTES_MAX } from './limits.js'
 const HELD_BYTES_MAX = 4 * READ_BYTES_MAX
 
 /**
- * Makes a socket emit `READ_BYTES_MAX` at a time, and what it has held back only when the events of the last piece are handled.
+ * Makes a socket emit at most `READ_BYTES_MAX` at a time. The rest follows when the events of that piece are handled.
  * Otherwise HTTP/2 would get a whole record of TLS, or all that has arrived while it was writing, without a pause.
  */
 export class PacedInput {

@@ -228,7 +228,7 @@ describe('a connection with TLS', TIMEOUT, () => {
   })
 
   it('is read no faster than HTTP/2 takes its data', async (t) => {
-    const watch = t.mock.method(Connections.prototype, 'watch')
+    const observe = t.mock.method(Connections.prototype, 'observe')
     const { port, raw } = await secure()
     let isReceived = false
     port.onWait = () => {
@@ -237,7 +237,7 @@ describe('a connection with TLS', TIMEOUT, () => {
     // HTTP/2 pauses while it writes each acknowledgement.
     const piece = [frame(FRAME.ping, 0, 0, Buffer.alloc(8)), frame(0x77, 0, 0, Buffer.alloc(4_070))]
     raw.write(...Array(200).fill(piece).flat(), raw.call('/test.Port/Wait', Buffer.from('1')))
-    const [connection] = watch.mock.calls[0]!.arguments
+    const [connection] = observe.mock.calls[0]!.arguments
     let most = 0
     for (; !isReceived; await turn()) most = Math.max(most, connection.input?.heldBytes ?? 0)
     assert.ok(most <= 10 * READ_BYTES_MAX, `${most} bytes were held`)
