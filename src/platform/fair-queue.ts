@@ -12,24 +12,25 @@ interface Flow<T> {
   readonly id: unknown
   readonly queued: Fifo<Queued<T>>
   bytes: number
-  /**
-   * What it may still take in this turn. After a large item it is negative, and the flow skips turns until it is
-   * positive again.
-   */
+  /** What it may still take in its next turn, or in this one. Positive. */
   deficit: number
 }
 
 /**
  * A bounded queue that many flows share. Items of one flow keep their order. The flows take turns by bytes (deficit
- * round robin, Shreedhar and Varghese 1996), so a small flow does not wait for the backlog of another.
+ * round robin, Shreedhar and Varghese 1996), so a small flow does not wait for the backlog of another. After a large
+ * item, a flow skips rounds without being visited in them, so `take` is fast however many flows there are.
  *
  * A flow may hold as much as is free (dynamic thresholds, Choudhury and Hahne 1998). So one flow never has more than
  * half of the queue, n greedy flows leave room for one more such share, and small flows are refused last.
  */
 export class FairQueue<T> {
   readonly #bytesMax: number
-  /** The flows that have items, in the order of their turns. */
+  /** The flows that have items. */
   readonly #flows = new Map<unknown, Flow<T>>()
+  /** The same flows by the round of their next turn, in the order of their turns. */
+  readonly #byRound = new Map<number, Fifo<Flow<T>>>()
+  #round = 0
   #bytes = 0
 
   constructor(bytesMax: number) {
@@ -45,13 +46,14 @@ export class FairQueue<T> {
     return this.#bytes
   }
 
-  /** Returns false, and does not add the item, if the flow already has its share. `bytes` must be at least 1. */
+  /** Returns false, and does not add the item, if the flow already has its share. `bytes`: a whole number, at least 1. */
   push(id: unknown, item: T, bytes: number): boolean {
     let flow = this.#flows.get(id)
     if ((flow?.bytes ?? 0) + bytes > this.#bytesMax - this.#bytes) return false
     if (flow === undefined) {
       flow = { id, queued: new Fifo(), bytes: 0, deficit: QUANTUM_BYTES }
       this.#flows.set(id, flow)
+      this.#schedule(flow, 1)
     }
     flow.queued.push({ item, bytes })
     flow.bytes += bytes
@@ -61,28 +63,41 @@ export class FairQueue<T> {
 
   /** Removes and returns the next item with its bytes. */
   take(): Queued<T> | undefined {
-    for (const flow of this.#flows.values()) {
-      if (flow.deficit > 0) return this.#takeFrom(flow)
-      flow.deficit += QUANTUM_BYTES
-      // The flow moves to the end of the map and is visited again, so the loop ends with the first flow that may take a
-      // turn.
-      this.#flows.delete(flow.id)
-      this.#flows.set(flow.id, flow)
-    }
-    return undefined
-  }
-
-  clear(): void {
-    this.#flows.clear()
-    this.#bytes = 0
-  }
-
-  #takeFrom(flow: Flow<T>): Queued<T> {
+    if (this.isEmpty) return undefined
+    const turns = this.#nextTurns()
+    const flow = turns.first!
     const queued = flow.queued.shift()!
     this.#bytes -= queued.bytes
     flow.bytes -= queued.bytes
     flow.deficit -= queued.bytes
-    if (flow.queued.first === undefined) this.#flows.delete(flow.id)
+    if (flow.bytes === 0) this.#flows.delete(turns.shift()!.id)
+    else if (flow.deficit <= 0) {
+      const rounds = 1 + Math.floor(-flow.deficit / QUANTUM_BYTES)
+      flow.deficit += rounds * QUANTUM_BYTES
+      this.#schedule(turns.shift()!, rounds)
+    }
     return queued
+  }
+
+  clear(): void {
+    this.#flows.clear()
+    this.#byRound.clear()
+    this.#bytes = 0
+  }
+
+  /** Its next turn is the last one of the round that is this many after the present one. */
+  #schedule(flow: Flow<T>, rounds: number): void {
+    const turns = this.#byRound.get(this.#round + rounds) ?? new Fifo()
+    turns.push(flow)
+    this.#byRound.set(this.#round + rounds, turns)
+  }
+
+  /** Goes on to the first round in which a flow has a turn. The queue must not be empty. */
+  #nextTurns(): Fifo<Flow<T>> {
+    for (;;) {
+      const turns = this.#byRound.get(this.#round)
+      if (turns?.first !== undefined) return turns
+      this.#byRound.delete(this.#round++)
+    }
   }
 }

@@ -54,6 +54,31 @@ describe('a fair queue', () => {
     assert.deepEqual(take(queue), ['first', 'second'])
   })
 
+  it('does not visit the flows that skip a round', (t) => {
+    const queue = new FairQueue<string>(1_000_000_000)
+    const flows = 1_000
+    for (const item of ['first', 'second'])
+      for (let flow = 0; flow < flows; flow++) queue.push(flow, item, 100_000)
+    assert(take(queue, flows).every((item) => item === 'first'))
+    const visits = [t.mock.method(Map.prototype, 'get'), t.mock.method(Map.prototype, 'set')]
+    const items = take(queue, 1)
+    const count = visits.reduce((sum, { mock }) => sum + mock.callCount(), 0)
+    t.mock.restoreAll()
+    assert.deepEqual(items, ['second'])
+    assert(count < flows, `${count} steps for one item`)
+  })
+
+  it('serves a flow with a backlog, although new flows keep coming', () => {
+    const queue = new FairQueue<string>(1_000_000)
+    for (let k = 0; k < 10; k++) queue.push('old', 'old', 4_096)
+    const items: string[] = []
+    for (let flow = 0; flow < 30; flow++) {
+      queue.push(flow, 'new', 100)
+      items.push(...take(queue, 1))
+    }
+    assert(items.filter((item) => item === 'old').length >= 5, items.join())
+  })
+
   it('limits each flow to as many bytes as are free, so that others have room too', () => {
     const queue = new FairQueue<string>(1_000)
     const fill = (flow: number): number => {
