@@ -111,7 +111,7 @@ export class AttachedStream implements RequestSource {
     this.#onOver = onOver
     this.#incomingBuffer = new StreamBuffer(incoming, () => client.isCrowded)
     this.#outgoingBuffer = new StreamBuffer(outgoing, () => false)
-    this.#outgoing = new Outgoing(this.#outgoingBuffer)
+    this.#outgoing = new Outgoing(this.#outgoingBuffer, service.replica.machine.hashSeed)
     this.#welcomeTimeout = service.clock.after(WELCOME_MS, () => this.#notWelcomedInTime())
   }
 

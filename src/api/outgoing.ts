@@ -1,3 +1,4 @@
+import { LinearHashMap } from '../machine/linear-hash-map.js'
 import { Fifo } from '../platform/fifo.js'
 import {
   AttachResponse,
@@ -14,7 +15,7 @@ import type { StreamBuffer } from './buffered-bytes.js'
 const FRAME_BYTES = 128 * 1024
 /** What a reply or a notice takes in memory, in addition to its texts. */
 const REST_BYTES = 128
-/** Half of the claims that a session may have. A greater Map would take too long to grow. */
+/** Half of the claims that a session may have. */
 const NOTICES_MAX = 65_536
 const EMPTY: AttachResponse = {
   welcome: undefined,
@@ -22,6 +23,13 @@ const EMPTY: AttachResponse = {
   topology: undefined,
   sessionEnded: undefined,
   notices: [],
+}
+
+/** The newest notice of a kind and token replaces the one before it. Not a Map: those of many streams could grow in one turn. */
+interface UnsentNotices {
+  /** In the order in which they are sent. */
+  readonly keys: Fifo<string>
+  readonly byKey: LinearHashMap<ClaimNotice>
 }
 
 /**
@@ -32,25 +40,28 @@ const EMPTY: AttachResponse = {
  */
 export class Outgoing {
   readonly #buffer: StreamBuffer
-  readonly #replies = new Fifo<NumberedReply>()
-  /** By kind and token: the newest notice of each kind replaces those before it. */
-  readonly #notices = new Map<string, ClaimNotice>()
+  #replies = new Fifo<NumberedReply>()
+  readonly #hashSeed: number
+  /** Undefined while there are none, as on most streams. */
+  #notices: UnsentNotices | undefined
   #welcome: Welcome | undefined
   #topology: Uint8Array | undefined
 
-  constructor(buffer: StreamBuffer) {
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(buffer: StreamBuffer, hashSeed: number) {
     this.#buffer = buffer
+    this.#hashSeed = hashSeed
   }
 
   get isEmpty(): boolean {
     const { first } = this.#replies
     const isIdle = this.#welcome === undefined && this.#topology === undefined
-    return first === undefined && isIdle && this.#notices.size === 0
+    return first === undefined && isIdle && this.#notices === undefined
   }
 
   /** Unlike replies, notices are caused by others, and still come when the requests of the client are no longer read. */
   get hasRoomForNotice(): boolean {
-    return this.#notices.size < NOTICES_MAX && !this.#buffer.isOverflowing
+    return (this.#notices?.byKey.size ?? 0) < NOTICES_MAX && !this.#buffer.isOverflowing
   }
 
   /** Sent before everything else. */
@@ -65,8 +76,11 @@ export class Outgoing {
 
   notice(notice: ClaimNotice): void {
     const key = `${notice.kind} ${notice.token}`
-    const before = this.#notices.get(key)
-    this.#notices.set(key, notice)
+    this.#notices ??= { keys: new Fifo(), byKey: new LinearHashMap(this.#hashSeed) }
+    const { keys, byKey } = this.#notices
+    const before = byKey.get(key)
+    byKey.set(key, notice)
+    if (before === undefined) keys.push(key)
     this.#buffer.bytes += bytesOfNotice(notice) - (before === undefined ? 0 : bytesOfNotice(before))
   }
 
@@ -94,8 +108,8 @@ export class Outgoing {
   }
 
   clear(): void {
-    while (this.#replies.shift() !== undefined);
-    this.#notices.clear()
+    this.#replies = new Fifo()
+    this.#notices = undefined
     this.#topology = undefined
     this.#buffer.bytes = 0
   }
@@ -113,9 +127,12 @@ export class Outgoing {
 
   #takeNotices(isFull: () => boolean): ClaimNotice[] {
     const notices: ClaimNotice[] = []
-    for (const [key, notice] of this.#notices) {
-      if (isFull()) break
-      this.#notices.delete(key)
+    while (this.#notices !== undefined && !isFull()) {
+      const { keys, byKey } = this.#notices
+      const key = keys.shift()!
+      const notice = byKey.get(key)!
+      byKey.delete(key)
+      if (byKey.size === 0) this.#notices = undefined
       this.#buffer.bytes -= bytesOfNotice(notice)
       notices.push(notice)
     }

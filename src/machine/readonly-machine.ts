@@ -13,6 +13,7 @@ export interface ReadonlyMachine
     Machine,
     | 'at'
     | 'digest'
+    | 'hashSeed'
     | 'hasWorkLeft'
     | 'heldBytes'
     | 'level'
