@@ -244,7 +244,7 @@ export class Checkpointer {
   #sliceLater(checkpoint: CheckpointInProgress): void {
     this.#clock.after(this.#sliceIntervalMs(checkpoint), () => {
       if (this.#stopped || this.#inProgress !== checkpoint) return
-      if (this.#paused) this.#sliceLater(checkpoint)
+      if (this.#paused || checkpoint.draft.isFull) this.#sliceLater(checkpoint)
       else this.#slice(checkpoint)
     })
   }

@@ -62,6 +62,7 @@ export class MemoryRecordStore implements RecordStore {
     })
     const rows = new Map(this.#disk.checkpoint?.rows)
     const draft: CheckpointDraft = {
+      isFull: false,
       put: (changes) => {
         assert(this.#draft === draft, 'a checkpoint that a snapshot has replaced is not continued', { start })
         for (const { key, value } of changes) {

@@ -211,6 +211,18 @@ describe('checkpoints', () => {
     assert(largest > 0 && largest < 100, `${largest} records in a slice, every other one of 16 KB`)
   })
 
+  it('take no further records while the disk is behind with the earlier ones', async () => {
+    const node = await holding()
+    node.isDraftFull = true
+    const { length } = node.checkpoints
+    await cycles(node, 1, 100)
+    assert(node.machine.dirtyRecords.untaken > 0)
+    assert.equal(node.checkpoints.length, length)
+    node.isDraftFull = false
+    await node.clock.pass(100)
+    assert(node.checkpoints.length > length)
+  })
+
   it('take most of the time until the next one, so that requests never pay for much at once', async () => {
     const { node, writtenAtMs } = await loaded({ until: 6 })
     for (const k of [2, 3, 4, 5]) {

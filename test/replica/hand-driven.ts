@@ -100,6 +100,8 @@ export class HandDrivenNode {
   /** How many snapshots of peers were installed. */
   restored = 0
   diskStalled = false
+  /** The disk is behind with the changes of the checkpoint in progress. */
+  isDraftFull = false
   /** Free space on the disk. */
   freeBytes = Number.POSITIVE_INFINITY
   /** Free memory in its heap. */
@@ -347,7 +349,11 @@ export class HandDrivenNode {
         load: (take) => records.load(take),
         begin: (start) => {
           const draft = records.begin(start)
+          const isFull = (): boolean => this.isDraftFull
           return {
+            get isFull() {
+              return isFull()
+            },
             put: (changes) => draft.put(changes),
             write: async () => {
               isCheckpointing = true

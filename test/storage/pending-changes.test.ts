@@ -4,11 +4,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, it } from 'node:test'
 import { FailedDiskError } from '../../src/replica/ports/disk-errors.js'
+import { Checksums } from '../../src/storage/checkpoints/checksums.js'
+import { LevelDraft } from '../../src/storage/checkpoints/draft.js'
 import { encodeCheckpoint, encodeRecord, PENDING_ROWS } from '../../src/storage/checkpoints/format.js'
 import { loadRecords } from '../../src/storage/checkpoints/load.js'
+import { BATCH_BYTES_MAX } from '../../src/storage/checkpoints/pending.js'
 import { NO_RECORDS, plus } from '../../src/storage/checkpoints/totals.js'
 import { checksumOf } from '../../src/storage/leveldb/checksum.js'
 import { type Database, openLevel } from '../../src/storage/leveldb/database.js'
+import { until } from '../api/one-node.js'
 import { startAt } from '../suites/log-store-suite.js'
 
 let directory: string
@@ -47,4 +51,15 @@ it('a disk without room for pending changes has failed, and is not damaged (faul
   const keys: string[] = []
   await loadRecords(database, (records) => keys.push(...records.map(({ key }) => key)))
   assert.deepEqual(keys, ['a'])
+})
+
+it('a draft is full while a batch waits for the disk behind another one', async () => {
+  const draft = new LevelDraft(database, new Checksums(), startAt(3, 1))
+  const value = Buffer.alloc(BATCH_BYTES_MAX)
+  draft.put([{ key: 'a', value }])
+  assert.equal(draft.isFull, false)
+  draft.put([{ key: 'b', value }])
+  assert.equal(draft.isFull, true)
+  await until(() => !draft.isFull)
+  await draft.write()
 })

@@ -24,6 +24,8 @@ export interface RecordStore {
 
 /** A checkpoint that is being prepared. Nothing of it is on disk yet. */
 export interface CheckpointDraft {
+  /** Changes come faster than the disk takes them. Further ones should wait: they would pile up in memory. */
+  readonly isFull: boolean
   /** Changes to the newest checkpoint. Each takes some microseconds. */
   put(changes: readonly StateRecordChange[]): void
   /**

@@ -31,6 +31,10 @@ export class LevelDraft implements CheckpointDraft {
     this.#checksums = checksums
   }
 
+  get isFull(): boolean {
+    return this.#pending?.isFull ?? false
+  }
+
   put(changes: readonly StateRecordChange[]): void {
     for (const { key, value } of changes) {
       const checksummed = value && encodeRecord(key, value)

@@ -87,7 +87,13 @@ export class LevelRecordStore implements RecordStore {
     assert(this.#checksums !== undefined, 'the records are loaded before they are written', { start })
     const draft = new LevelDraft(this.#database, this.#checksums, start)
     this.#draft = draft
-    return { put: (changes) => draft.put(changes), write: () => this.#write(draft) }
+    return {
+      get isFull() {
+        return draft.isFull
+      },
+      put: (changes) => draft.put(changes),
+      write: () => this.#write(draft),
+    }
   }
 
   async openSnapshot(): Promise<SnapshotSource> {

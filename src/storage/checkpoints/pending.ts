@@ -26,9 +26,15 @@ export class PendingChanges {
   #bytes = 0
   /** One at a time: the log of the node needs the threads that write, too. */
   #written: Promise<void> = Promise.resolve()
+  #unwrittenBatches = 0
 
   constructor(database: Database) {
     this.#database = database
+  }
+
+  /** A full batch waits for the one that is being written. */
+  get isFull(): boolean {
+    return this.#unwrittenBatches > 1
   }
 
   /** `checksummed`: the new value of the record; undefined: it is deleted. */
@@ -48,7 +54,10 @@ export class PendingChanges {
   #writeBatch(): void {
     const batch = this.#batch
     if (batch === undefined) return
-    this.#written = this.#written.then(() => batch.write({ sync: true }))
+    this.#unwrittenBatches++
+    this.#written = this.#written
+      .then(() => batch.write({ sync: true }))
+      .finally(() => this.#unwrittenBatches--)
     // `write` reports it.
     this.#written.catch(() => undefined)
     this.#batch = undefined
