@@ -215,9 +215,11 @@ async function openPorts(
     random,
     logger,
   })
+  const heap = new Heap()
   const sockets = {
     descriptorsMax: descriptors,
     connectionsMax: places.clients,
+    heapLimitBytes: heap.limitBytes,
     credentials: own.client,
     certificateExpiresMs: () => Math.min(expiryOf(own.peer), expiryOf(own.client)),
     peerFigures: () => transport.figures,
@@ -231,7 +233,7 @@ async function openPorts(
     identity: await IdentityFile.open(data, disk.identity.disk),
     directoryCheck: await DirectoryCheck.of(data),
     freeDiskBytes: () => freeBytes(data),
-    heap: new Heap(),
+    heap,
     transport,
     createApi: (frontEnd) => createApi(frontEnd, { sockets, jwt, randomKey }),
   }

@@ -1,13 +1,16 @@
-import type { PortLimits } from '../platform/port/index.js'
+import { CALL_BYTES, type PortLimits } from '../platform/port/index.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { API_LIMITS } from './limits.js'
 
+/** Of the heap, for calls in progress. Streams and watches stay open, and the state may take half of the heap. */
+const CALLS_SHARE = 1 / 4
+
 /** The limits of the port for clients. `connectionsMax` follows from the configuration and the descriptors. */
-export function clientPortLimits(connectionsMax: number): PortLimits {
+export function clientPortLimits(connectionsMax: number, heapLimitBytes: number): PortLimits {
   return {
     connectionsMax,
     connectionsPerAddressMax: Math.ceil(connectionsMax * API_LIMITS.connectionsPerAddressPart),
-    callsMax: API_LIMITS.callsMax,
+    callsMax: Math.min(API_LIMITS.callsMax, Math.floor((heapLimitBytes * CALLS_SHARE) / CALL_BYTES)),
     callsPerConnectionMax: API_LIMITS.callsPerConnectionMax,
     bufferedBytesMax: API_LIMITS.bufferedBytesMax,
     bufferedBytesPerConnectionMax: API_LIMITS.bufferedBytesPerConnectionMax,

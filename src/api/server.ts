@@ -55,6 +55,8 @@ interface Sockets {
   readonly descriptorsMax: number
   /** Of clients. */
   readonly connectionsMax: number
+  /** Calls in progress are limited to a part of it. */
+  readonly heapLimitBytes: number
   /** Of this node, for clients; undefined: without TLS. */
   readonly credentials?: CredentialFiles | undefined
   /** Of this node, the first; 0 without TLS. */
@@ -102,7 +104,7 @@ export class ApiServer {
     this.#service = new Service(frontEnd, randomKey, () => this.portsStatus, diagnose)
     this.#port = new GrpcPort({
       server: OPTIONS,
-      limits: clientPortLimits(sockets.connectionsMax),
+      limits: clientPortLimits(sockets.connectionsMax, sockets.heapLimitBytes),
       credentials: sockets.credentials,
       refusalWithoutCertificate: () => {
         const refusal = this.#authentication.refusalWithoutCertificate()

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
+import { connect } from 'node:http2'
 import { after, before, describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2, whole } from '../../scripts/attack/raw-http2.js'
 import { API_LIMITS } from '../../src/api/limits.js'
+import { clientPortLimits } from '../../src/api/port-limits.js'
 import { DEFAULT_CLIENTS } from '../../src/platform/config.js'
 import { connectionLimits } from '../../src/platform/port/index.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
@@ -47,24 +49,28 @@ describe('the sockets of a node', () => {
 
   it('buffer incomplete frames up to a limit, without an effect on others', async () => {
     const session = await node.openSession()
-    const raw = await RawHttp2.open(node.address)
-    const part = frame(FRAME.data, 0, 0, whole(Buffer.alloc(16_000), API_LIMITS.frameBytesMax))
-    const more = frame(FRAME.data, 0, 0, Buffer.alloc(16_384))
-    for (let k = 0; k < 300 && !raw.isClosed; k++) {
-      raw.write(raw.call(ATTACH))
-      for (const each of [part, more, more, more]) {
-        const bytes = Buffer.from(each)
-        bytes.writeUInt32BE(raw.stream, 5)
-        raw.write(bytes)
-      }
-    }
+    // Unlike a raw client it keeps to the windows of flow control, so HTTP/2 has no reason of its own to close the connection.
+    const client = connect(`http://${node.address}`).on('error', () => undefined)
+    const part = whole(Buffer.alloc(64_000), API_LIMITS.frameBytesMax)
+    const headers = { ':method': 'POST', ':path': ATTACH, 'content-type': 'application/grpc' }
+    for (let k = 0; k < 300; k++)
+      client
+        .request(headers)
+        .on('error', () => undefined)
+        .resume()
+        .write(part)
     const claim = { ...PLAIN_CLAIM, session, slot: 1, seq: 1, names: ['a'], waitMs: 0 }
     assert.notEqual((await node.call('acquire', claim)).token, 0)
-    assert.equal(await raw.closed(20_000), true)
+    await until(() => client.destroyed)
     await until(async () => (await clientPort()).connections === 1)
     await until(async () => (await clientPort()).bufferedBytes < 10_000)
     assert.ok((await clientPort()).connectionsClosed >= 1)
   })
+})
+
+it('a node with a small heap allows fewer calls in progress', () => {
+  const calls = [160, 256, 768, 1_536, 4_096].map((mib) => clientPortLimits(2_048, mib * 2 ** 20).callsMax)
+  assert.deepEqual(calls, [1_706, 2_730, 8_192, 16_384, 16_384])
 })
 
 describe('the descriptors of a process', () => {

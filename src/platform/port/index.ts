@@ -5,5 +5,11 @@ export { connectionLimits, descriptorsMax } from './descriptors.js'
 export { logGrpcTo } from './grpc-logger.js'
 export { GrpcPort } from './grpc-port.js'
 export { clientOf, HttpPort, type HttpPortOptions, isEncrypted } from './http-port.js'
-export type { ConnectionFigures, ConnectionLimits, PortFigures, PortLimits } from './limits.js'
+export {
+  CALL_BYTES,
+  type ConnectionFigures,
+  type ConnectionLimits,
+  type PortFigures,
+  type PortLimits,
+} from './limits.js'
 export { ListenError, tryListening } from './listen.js'
