@@ -191,4 +191,15 @@ describe('the list of interventions', () => {
     assert.equal(losses.length, LIMITS.lossesPerSessionMax)
     assert.equal(losses.at(-1)?.note, `${count - 1}`)
   })
+
+  it('is searched for a name once, and again only after it has changed', () => {
+    const machine = machineWith(2)
+    const forceOnce = (seq: number) =>
+      machine.apply({ at: 1_000, commands: [acquire(2, { seq }), force(seq, { seq })] })
+    forceOnce(1)
+    const { name } = machine.interventions.all[0]!
+    assert.equal(machine.interventions.of(name), machine.interventions.of(name))
+    forceOnce(2)
+    assert.equal(machine.interventions.of(name).length, 2)
+  })
 })

@@ -40,6 +40,17 @@ describe('incomplete messages', TIMEOUT, () => {
     assert.match(await call.status, /^UNAVAILABLE LIMIT: a message of \d+ bytes or more; the limit is 500000/)
   })
 
+  it('are refused once, however many pieces follow', async () => {
+    const port = await portWith({ messageBytesMax: () => 1_000 })
+    const raw = await RawHttp2.open(port.address)
+    const pieces = [whole(Buffer.alloc(1_100), 50_000), ...Array<Buffer>(10).fill(Buffer.alloc(200))]
+    raw.write(raw.call('/test.Port/Bytes'), ...pieces.map((piece) => frame(FRAME.data, 0, raw.stream, piece)))
+    await until(() => port.figures.callsRefused > 0)
+    await isServed(await port.client())
+    assert.equal(port.figures.callsRefused, 1)
+    raw.close()
+  })
+
   it('end their call after a timeout, and so do calls without a request', async () => {
     const port = await portWith()
     const client = await port.client()
