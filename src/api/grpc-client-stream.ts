@@ -2,6 +2,7 @@ import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
 import type { ClientStream } from './attached-stream.js'
 import type { BeginAudit } from './audit.js'
 import type { ClientIdentity } from './client-identity.js'
+import { readingSwitch } from './reading-switch.js'
 import { grpcStatus, type RefusalError, toRefusal } from './refusal.js'
 import { statusDetails } from './status-details.js'
 
@@ -19,22 +20,15 @@ export interface SharedConnection {
 
 /** One Attach call of gRPC. */
 export class GrpcClientStream implements ClientStream {
+  readonly setReading: (isWanted: boolean) => void
   readonly #call: AttachCall
-  readonly #read: () => void
   readonly #connection: SharedConnection
   #held = 0
-  #isReading = true
-  #isReadDue = false
 
   constructor(call: AttachCall, connection: SharedConnection) {
     this.#call = call
     this.#connection = connection
-    // A stream that is paused reads 16 messages ahead, which may be 64 MiB; this one does not read at all.
-    this.#read = call._read.bind(call, 1)
-    call._read = () => {
-      this.#isReadDue = true
-      this.#readIfWanted()
-    }
+    this.setReading = readingSwitch(call)
   }
 
   get principal(): ClientIdentity {
@@ -55,11 +49,6 @@ export class GrpcClientStream implements ClientStream {
     this.#held = bytes
   }
 
-  setReading(isWanted: boolean): void {
-    this.#isReading = isWanted
-    this.#readIfWanted()
-  }
-
   send(frame: Uint8Array, onWritten: () => void): void {
     const { buffer, byteOffset, byteLength } = frame
     this.#call.write(Buffer.from(buffer, byteOffset, byteLength), onWritten)
@@ -68,12 +57,6 @@ export class GrpcClientStream implements ClientStream {
   end(refusal?: RefusalError): void {
     if (refusal === undefined) this.#call.end()
     else this.#call.emit('error', grpcError(refusal))
-  }
-
-  #readIfWanted(): void {
-    if (!this.#isReading || !this.#isReadDue) return
-    this.#isReadDue = false
-    this.#read()
   }
 }
 

@@ -29,4 +29,4 @@ const MESSAGE_BYTES_MAX = new Map<string, number>([
   [LockkeeperService.attach.path, API_LIMITS.frameBytesMax],
 ])
 /** For health and reflection, which decode a message as it comes: it only has a name. */
-const OTHER_BYTES_MAX = 4 * 1024
+const OTHER_BYTES_MAX = 1024

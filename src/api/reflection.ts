@@ -4,6 +4,7 @@ import type { Server, ServerDuplexStream } from '@grpc/grpc-js'
 import { ReflectionService } from '@grpc/reflection'
 import type { GrpcPort } from '../platform/port/index.js'
 import { DESCRIPTORS } from './descriptors.js'
+import { readingSwitch } from './reading-switch.js'
 
 type ReflectionCall = ServerDuplexStream<unknown, unknown>
 
@@ -29,9 +30,10 @@ export function addReflection(port: GrpcPort): void {
 /** Adds backpressure: the service would reply to all requests at once, even if the client reads nothing. */
 function oneAtATime(call: ReflectionCall): ReflectionCall {
   const write = call.write.bind(call)
+  const setReading = readingSwitch(call)
   call.write = (reply: unknown): boolean => {
-    call.pause()
-    return write(reply, () => call.resume())
+    setReading(false)
+    return write(reply, () => setReading(true))
   }
   return call
 }

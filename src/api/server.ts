@@ -25,7 +25,6 @@ import type { FrontEnd } from './front-end.js'
 import { type AttachCall, GrpcClientStream, grpcError } from './grpc-client-stream.js'
 import { Health } from './health.js'
 import type { PortsStatus } from './inspection.js'
-import { API_LIMITS } from './limits.js'
 import { decodedLazily, type Undecoded } from './malformed.js'
 import type { RequestTo, StreamingMethod, UnaryMethod } from './methods.js'
 import { clientPortLimits } from './port-limits.js'
@@ -35,10 +34,6 @@ import { Service } from './service.js'
 
 /** Between the end of the streams and of the connections: the last replies are still delivered. */
 const DRAIN_MS = 1_000
-
-const OPTIONS = {
-  'grpc.max_receive_message_length': API_LIMITS.frameBytesMax,
-}
 
 const asItIs = (bytes: Buffer): Buffer => bytes
 /** Large messages are decoded and encoded elsewhere, in steps that are measured. */
@@ -103,7 +98,6 @@ export class ApiServer {
     this.#sockets = sockets
     this.#service = new Service(frontEnd, randomKey, () => this.portsStatus, diagnose)
     this.#port = new GrpcPort({
-      server: OPTIONS,
       limits: clientPortLimits(sockets.connectionsMax, sockets.heapLimitBytes),
       credentials: sockets.credentials,
       refusalWithoutCertificate: () => {

@@ -17,7 +17,6 @@ it('the health service notifies many watchers one after the other, and only of t
   const clock = new FakeClock()
   const health = new Health(new WorkQueue(clock, 0))
   const port = new GrpcPort({
-    server: {},
     limits: LIMITS,
     refused: (_, details) => ({ code: status.UNAVAILABLE, details }),
     clock,

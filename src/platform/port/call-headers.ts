@@ -29,13 +29,9 @@ const BEARER = /^Bearer [\w.~+/-]+=*$/i
  * would set a timer of its own, and so end all calls with the same deadline in one turn of the event loop.
  */
 export function readHeaders(headers: IncomingHttpHeaders, namesAndValues: readonly string[]): CallHeaders {
-  const { ':path': path, 'content-type': type, 'grpc-encoding': encoding, 'grpc-timeout': timeout } = headers
-  const { authorization } = headers
+  const { ':path': path, 'content-type': type, 'grpc-timeout': timeout, authorization } = headers
   const forGrpc: IncomingHttpHeaders = { ':path': path }
   if (type?.startsWith(GRPC)) forGrpc['content-type'] = GRPC
-  // The size of a compressed message is known too late. gRPC refuses an unknown encoding.
-  if ((encoding ?? 'identity') !== 'identity')
-    forGrpc['grpc-encoding'] = 'other than identity (compression is not supported)'
   if (authorization !== undefined)
     forGrpc.authorization = BEARER.test(authorization) ? authorization : 'invalid'
   const timeoutMs = timeout === undefined ? Number.POSITIVE_INFINITY : parseTimeout(String(timeout))

@@ -1,46 +1,103 @@
 import type { ServerHttp2Stream } from 'node:http2'
-import { copyIfSmallView } from '../small-views.js'
 import type { PortConnection } from './connection.js'
-import { neverResume, onEachPiece } from './internals.js'
-import { PIECE_BYTES } from './limits.js'
+import { divertData } from './internals.js'
+import { MessageBuffer, type MessageHead } from './message-buffer.js'
 
-/** Counts the data of a call from its arrival until gRPC reads it. HTTP/2 keeps an object for each piece, however small. */
+/** What a call reads next. `unacceptable`: a message that is compressed or too large, and may not have arrived yet. */
+export type CallRead =
+  | { readonly kind: 'message'; readonly bytes: Buffer }
+  | ({ readonly kind: 'unacceptable' } & MessageHead)
+  | { readonly kind: 'end' }
+
+const END: CallRead = { kind: 'end' }
+
+/**
+ * Receives the messages of a call, and counts their data from its arrival until it is read. gRPC never sees it: it would keep
+ * an object for each piece, decode all messages of a piece at once, and keep the last message until another one begins.
+ *
+ * The client gets room to send more only while a read waits for data.
+ */
 export class CallInput {
-  /** The pieces that have arrived so far. */
-  arrivals = 0
+  readonly #messageBytesMax: number
   readonly #count: (bytes: number) => void
-  #unreadBytes = 0
-  #isClosed = false
+  readonly #wantData: () => void
+  /** Undefined when data is discarded. */
+  #buffer: MessageBuffer | undefined = new MessageBuffer()
+  #countedBytes = 0
+  #isEnded = false
+  #onReadable: (() => void) | undefined
 
   /** `count` adds bytes, which may be negative, to the received data of the connection. */
-  constructor(stream: ServerHttp2Stream, connection: PortConnection, count: (bytes: number) => void) {
+  constructor(
+    stream: ServerHttp2Stream,
+    connection: PortConnection,
+    messageBytesMax: number,
+    count: (bytes: number) => void,
+  ) {
+    this.#messageBytesMax = messageBytesMax
     this.#count = count
-    onEachPiece(stream, (piece) => {
-      this.arrivals++
+    this.#wantData = divertData(stream, (piece) => {
       connection.countFinished(piece.length)
-      this.#add(piece.length + PIECE_BYTES)
-      return copyIfSmallView(piece)
+      this.#buffer?.push(piece)
+      this.#recount()
+      this.#wakeReader()
+      return this.#buffer === undefined || this.#onReadable !== undefined
+    })
+    stream.once('close', () => this.discard())
+    stream.once('end', () => {
+      this.#isEnded = true
+      this.#wakeReader()
     })
   }
 
-  /** To be called when the call leaves the queue of its connection. Until then its data counts even if the stream is closed. */
-  countUntilClosed(stream: ServerHttp2Stream): void {
-    const end = (): void => {
-      this.#add(-this.#unreadBytes)
-      this.#isClosed = true
-      neverResume(stream)
+  /** Whether a read waits for the rest of a message. */
+  get isInMessage(): boolean {
+    return this.#onReadable !== undefined && this.#countedBytes > 0
+  }
+
+  /**
+   * Undefined if more data must arrive first: `onReadable` is then called when it has, after HTTP/2 has handled what it has
+   * read. Also undefined, for good, after `discard`.
+   */
+  read(onReadable: () => void): CallRead | undefined {
+    if (this.#buffer === undefined) return undefined
+    const head = this.#unacceptableHead
+    if (head !== undefined) return { kind: 'unacceptable', ...head }
+    if (this.#buffer.hasMessage) {
+      const bytes = this.#buffer.shift()
+      this.#recount()
+      return { kind: 'message', bytes }
     }
-    if (stream.destroyed) end()
-    else stream.once('close', end)
+    if (this.#isEnded) return END
+    this.#onReadable = onReadable
+    this.#wantData()
+    return undefined
   }
 
-  onRead(piece: Buffer): void {
-    this.#add(-piece.length - PIECE_BYTES)
+  /** Drops the data that has arrived, and all that follows. */
+  discard(): void {
+    if (this.#buffer === undefined) return
+    this.#buffer = undefined
+    this.#onReadable = undefined
+    this.#recount()
+    if (!this.#isEnded) this.#wantData()
   }
 
-  #add(bytes: number): void {
-    if (this.#isClosed) return
-    this.#unreadBytes += bytes
-    this.#count(bytes)
+  get #unacceptableHead(): MessageHead | undefined {
+    const head = this.#buffer?.head
+    return head !== undefined && (head.isCompressed || head.length > this.#messageBytesMax) ? head : undefined
+  }
+
+  #wakeReader(): void {
+    if (this.#onReadable === undefined) return
+    if (!this.#isEnded && !this.#buffer?.hasMessage && this.#unacceptableHead === undefined) return
+    queueMicrotask(this.#onReadable)
+    this.#onReadable = undefined
+  }
+
+  #recount(): void {
+    const bytes = this.#buffer?.heldBytes ?? 0
+    if (bytes !== this.#countedBytes) this.#count(bytes - this.#countedBytes)
+    this.#countedBytes = bytes
   }
 }

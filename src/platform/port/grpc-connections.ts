@@ -69,10 +69,15 @@ export class GrpcConnections extends Connections implements CallMeter {
     return this.#options.clock.after(delayMs, action)
   }
 
-  schedule(connection: PortConnection, steps: CallSteps, action: () => void): void {
+  schedule(
+    connection: PortConnection,
+    steps: CallSteps,
+    action: () => void,
+    countsAs = STEPS_PER_ACTION,
+  ): void {
     steps.push(action)
     this.work.add(connection, () => {
-      this.work.spend(steps.runNext())
+      if (steps.runNext()) this.work.spend(countsAs)
       return false
     })
   }
@@ -125,7 +130,7 @@ export class GrpcConnections extends Connections implements CallMeter {
 
   tooLarge(what: string, bytes: number, max: number): GrpcStatus {
     this.#callsRefused++
-    return this.#options.refused('LIMIT', `${what} of ${bytes} bytes or more; the limit is ${max} bytes`)
+    return this.#options.refused('LIMIT', `${what} of ${bytes} bytes; the limit is ${max} bytes`)
   }
 
   override close(): void {

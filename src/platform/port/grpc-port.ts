@@ -7,7 +7,6 @@ import {
   type ServerInterceptingCall,
   type ServerInterceptingCallInterface,
   type ServerMethodDefinition,
-  type ServerOptions,
   type ServiceDefinition,
   status,
   type UntypedServiceImplementation,
@@ -19,7 +18,7 @@ import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { type CallHeaders, readHeaders } from './call-headers.js'
 import { CallInput } from './call-input.js'
-import { stepsToRead } from './call-steps.js'
+import { STEPS_PER_READING } from './call-steps.js'
 import type { PortConnection } from './connection.js'
 import { GrpcConnections, type GrpcConnectionsOptions } from './grpc-connections.js'
 import {
@@ -35,7 +34,6 @@ import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 import { PacedInput } from './paced-input.js'
 
 export interface GrpcPortOptions extends GrpcConnectionsOptions {
-  readonly server: ServerOptions
   /** Of this node. Without them, anyone can connect, and read along. */
   readonly credentials?: CredentialFiles | undefined
   /**
@@ -46,7 +44,7 @@ export interface GrpcPortOptions extends GrpcConnectionsOptions {
 }
 
 /** A call that has arrived, but has not been passed to gRPC. */
-type ArrivedCall = Pick<NewCall, 'stream' | 'connection' | 'headers' | 'input'>
+type ArrivedCall = Pick<NewCall, 'stream' | 'connection' | 'headers' | 'input' | 'messageBytesMax'>
 
 /** In place of a client whose connection is closed: its name is not that of another client. */
 const CLOSED: CertificateOwner = { name: 'a closed connection', roles: [] }
@@ -88,7 +86,6 @@ export class GrpcPort {
     this.connections = new GrpcConnections(options)
     this.#anonymousStreams = new AnonymousStreams(Math.ceil(options.limits.connectionsMax * ANONYMOUS_PART))
     this.#server = new Server({
-      ...options.server,
       // Otherwise it counts every message, for statistics that are not used.
       'grpc.enable_channelz': 0,
       'grpc.max_concurrent_streams': options.limits.callsPerConnectionMax + REFUSALS_PER_CONNECTION,
@@ -207,7 +204,9 @@ export class GrpcPort {
       this.connections.closeAbusive(connection, `headers of more than ${HEADERS_BYTES_MAX} bytes`)
     else {
       count(headers.bytes + WAITING_CALL_BYTES)
-      return { stream, connection, headers, input: new CallInput(stream, connection, count) }
+      const messageBytesMax = this.#options.limits.messageBytesMax(headers.forGrpc[':path'] ?? '')
+      const input = new CallInput(stream, connection, messageBytesMax, count)
+      return { stream, connection, headers, input, messageBytesMax }
     }
     return undefined
   }
@@ -220,16 +219,15 @@ export class GrpcPort {
     for (let next = waitingCalls.shift(); next !== undefined; next = waitingCalls.shift()) {
       const { stream, connection, headers } = next
       this.connections.countReceived(connection, -headers.bytes - WAITING_CALL_BYTES)
-      next.input.countUntilClosed(stream)
       if (stream.closed || stream.destroyed) {
         this.connections.cancelledEarly(connection)
         continue
       }
       this.#starting = next
       this.#startCall(stream, headers.forGrpc)
-      this.connections.work.spend(stepsToRead(stream))
+      this.connections.work.spend(STEPS_PER_READING)
       // If the method doesn't exist, gRPC has refused the call, and does not wait for the client to end it.
-      if (this.#starting !== undefined) stream.resume().close(constants.NGHTTP2_NO_ERROR)
+      if (this.#starting !== undefined) stream.close(constants.NGHTTP2_NO_ERROR)
       this.#starting = undefined
       return waitingCalls.first !== undefined
     }
@@ -246,8 +244,7 @@ export class GrpcPort {
     this.#starting = undefined
     const call = new MeteredCall(base, this.connections, {
       ...starting,
-      isStreaming: method.requestStream,
-      messageBytesMax: this.#options.limits.messageBytesMax(method.path),
+      method,
       refusal: this.#refusalOf(starting, method.path),
     })
     this.connections.onCallOpened(connection, call)

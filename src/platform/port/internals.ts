@@ -40,18 +40,17 @@ export function endWithoutErrors(session: ServerHttp2Session): void {
 }
 
 /**
- * Passes each piece of data through `receive` when it arrives, and before the stream keeps or emits it. There is no event
- * for data of a stream that is not being read. The pieces that were read together with the headers are kept as they are.
+ * Passes each piece of data to `receive` when it arrives. The stream stays empty, and only emits 'end'. There is no event for
+ * data of a stream that is not being read. If `receive` returns false, the client gets no room to send more until the returned
+ * function is called.
  */
-export function onEachPiece(stream: ServerHttp2Stream, receive: (piece: Buffer) => Uint8Array): void {
-  const { push, readableBuffer } = stream as ServerHttp2Stream & { readableBuffer: Iterable<Buffer> }
-  for (const piece of readableBuffer) receive(piece)
-  stream.push = (piece: Buffer | null) => push.call(stream, piece?.length ? receive(piece) : piece)
-}
-
-/** gRPC resumes a closed stream, to drop its data piece by piece. All calls of a connection may close in one turn. */
-export function neverResume(stream: ServerHttp2Stream): void {
-  stream.resume = () => stream
+export function divertData(stream: ServerHttp2Stream, receive: (piece: Buffer) => boolean): () => void {
+  const { push } = stream
+  stream.push = (piece: Buffer | null) => (piece === null ? push.call(stream, null) : receive(piece))
+  // These were read together with the headers.
+  const early: Buffer | null = stream.read()
+  if (early !== null) receive(early)
+  return () => stream._read(0)
 }
 
 /** All sockets share it: what is read is copied at once. */

@@ -30,13 +30,6 @@ export interface PortLimits extends ConnectionLimits {
 /** Bytes of the headers of a call; 8 KiB is also the default limit of gRPC. */
 export const METADATA_BYTES_MAX = 8 * 1024
 /**
- * Approximate memory for each piece in which a message arrives, in addition to its bytes. A client may send single
- * bytes.
- */
-export const PIECE_BYTES = 128
-/** Approximate memory for a complete message until the service reads it, in addition to its bytes. */
-export const MESSAGE_BYTES = 512
-/**
  * Approximate memory of a call in gRPC and HTTP/2. It counts as received data until its first request is complete: a client
  * can start a call with 20 bytes, without a credential or a session.
  */

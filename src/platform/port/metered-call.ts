@@ -1,11 +1,17 @@
 import { constants, type ServerHttp2Stream } from 'node:http2'
-import { Metadata, ServerInterceptingCall, type ServerInterceptingCallInterface, status } from '@grpc/grpc-js'
+import {
+  Metadata,
+  ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
+  type ServerMethodDefinition,
+  status,
+} from '@grpc/grpc-js'
 import type { CallHeaders } from './call-headers.js'
 import type { CallInput } from './call-input.js'
-import { CallSteps } from './call-steps.js'
+import { CallSteps, STEPS_PER_READING } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
-import { CALL_BYTES, MESSAGE_BYTES, PIECE_BYTES } from './limits.js'
-import { MESSAGE_HEAD_BYTES, MessageEnds } from './message-ends.js'
+import { CALL_BYTES } from './limits.js'
+import type { MessageHead } from './message-buffer.js'
 
 type BaseCall = ServerInterceptingCallInterface
 type CallListener = Parameters<BaseCall['start']>[0]
@@ -17,8 +23,11 @@ export interface CallMeter {
   /** As of the last sweep. */
   readonly nowMs: number
   after(delayMs: number, action: () => void): { cancel(): void }
-  /** Runs `action` in this turn of the event loop or a later one, unless the call is closed by then. Connections take turns. */
-  schedule(connection: PortConnection, steps: CallSteps, action: () => void): void
+  /**
+   * Runs `action` in this turn of the event loop or a later one, unless the call is closed by then. Connections take turns.
+   * `countsAs`: that many steps of the turn.
+   */
+  schedule(connection: PortConnection, steps: CallSteps, action: () => void, countsAs?: number): void
   /** Runs `action` now, or schedules it if many writes have completed: one frame can open the windows of all calls. */
   afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
@@ -27,8 +36,6 @@ export interface CallMeter {
   replyWaits(connection: PortConnection, bytes: number): void
   /** A complete message has arrived. */
   messageReceived(connection: PortConnection): void
-  /** Closes the connection, because its client can only mean harm. */
-  closeAbusive(connection: PortConnection, reason: string): void
   tooLarge(what: string, bytes: number, max: number): GrpcStatus
   /** Returns why the connection can't get a reply now, or undefined. */
   replyRefusal(connection: PortConnection): GrpcStatus | undefined
@@ -41,59 +48,53 @@ export interface NewCall {
   readonly headers: CallHeaders
   readonly input: CallInput
   readonly messageBytesMax: number
-  /** The client sends a stream of messages, and not a single request. */
-  readonly isStreaming: boolean
+  readonly method: ServerMethodDefinition<unknown, unknown>
   /** If defined, the call is refused with this status. */
   readonly refusal: GrpcStatus | undefined
 }
 
-/** A message may arrive in this many pieces of any size. */
-const PIECES_FREE = 256
-/** gRPC creates objects for all messages of a piece at once. A piece may have this many of any size. */
-const MESSAGES_FREE = 512
-/** On average, in a piece with more messages. */
-const MESSAGE_BYTES_MIN = 16
-/**
- * Messages of a piece that are read at once. A piece may have thousands, and so may those of a thousand other calls.
- */
+/** Messages that are read one after the other. Thousands may have arrived, and as many for a thousand other calls. */
 const READS_AT_ONCE = 16
 /** After the server has ended a call, the client has this long to end it too. */
 const END_MS = 2_000
+const COMPRESSED: GrpcStatus = {
+  code: status.UNIMPLEMENTED,
+  details: 'compression is not supported; send the request without it',
+}
+const UNREADABLE: GrpcStatus = { code: status.INTERNAL, details: "the request can't be read" }
 
-/** Counts the memory that a call uses. Ends the call if that exceeds the limits, or is used for too long. */
+/**
+ * Passes the messages of a call to its service, and counts the memory that the call uses. Ends the call if that exceeds the
+ * limits, or is used for too long.
+ */
 export class MeteredCall extends ServerInterceptingCall implements PortCall {
   readonly #base: BaseCall
   readonly #meter: CallMeter
   readonly #stream: ServerHttp2Stream
   readonly #connection: PortConnection
-  readonly #isStreaming: boolean
+  readonly #method: NewCall['method']
   readonly #refusal: GrpcStatus | undefined
   readonly #messageBytesMax: number
   readonly #headers: CallHeaders
   readonly #input: CallInput
   readonly #steps: CallSteps
   readonly #deadline: { cancel(): void } | undefined
-  /** The part of the next message that has arrived, and the number of its pieces. */
-  #partBytes = 0
-  #pieces = 0
-  readonly #messageEnds = new MessageEnds()
-  /** Complete messages that the service has not read. */
-  #messages = 0
+  #listener: CallListener | undefined
+  /** Of a request that is not a stream: gRPC keeps it until the call is closed. */
+  #requestBytes = 0
   /** Since when the rest of a message or of the request is awaited; undefined if none is. */
   #awaitedSinceMs: number | undefined
   /** 0 once the request, or the first message of a stream, is complete. */
   #silentCallBytes = CALL_BYTES
   #untakenBytes = 0
   #hasSentMetadata = false
-  /** Messages read since the last piece arrived. Not reset while a reply waits. */
+  /** Messages that were read one after the other. Not reset while a reply waits. */
   #reads = 0
-  #arrivalsSeen = 0
-  #isTooLarge = false
   #isSending = false
   /** While a reply waits, no requests are read: otherwise the replies to thousands of them would be kept. */
   #readWhenSent = false
   #endedMs: number | undefined
-  /** The client cancelled the call. */
+  /** The client has cancelled the call, or its status is sent. */
   #isCancelled = false
   #isClosed = false
 
@@ -101,24 +102,22 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     super(base)
     this.#base = base
     this.#meter = meter
-    const { stream, connection, headers, input, messageBytesMax, isStreaming, refusal } = call
+    const { stream, connection, headers, input, messageBytesMax, method, refusal } = call
     this.#stream = stream
     this.#connection = connection
-    this.#isStreaming = isStreaming
+    this.#method = method
     this.#refusal = refusal
     this.#messageBytesMax = messageBytesMax
     this.#awaitedSinceMs = meter.nowMs
     this.#headers = headers
     this.#input = input
-    this.#steps = new CallSteps(stream)
+    this.#steps = new CallSteps()
     meter.countReceived(connection, headers.bytes + CALL_BYTES)
     const { deadlineMs } = headers
     if (deadlineMs < Number.POSITIVE_INFINITY)
       this.#deadline = meter.after(Math.max(0, deadlineMs - Date.now()), () =>
         this.#endLate('the deadline of the call has passed'),
       )
-    // Before gRPC's own listener, so that data is counted before it is delivered.
-    stream.prependListener('data', (piece: Buffer) => this.#receive(piece))
   }
 
   get isRefused(): boolean {
@@ -127,29 +126,20 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   override start(listener: CallListener): void {
     if (this.#refusal !== undefined) return this.sendStatus(this.#refusal)
+    this.#listener = listener
+    // gRPC gets no data, so it reports neither messages nor their end.
     this.#base.start({
-      onReceiveMetadata: (metadata) => listener.onReceiveMetadata(metadata),
-      onReceiveMessage: (message) => {
-        this.#messageDelivered(message)
-        listener.onReceiveMessage(message)
-      },
-      onReceiveHalfClose: () => {
-        this.#endSilence()
-        this.#awaitedSinceMs = undefined
-        // One read of the socket may end hundreds of calls, and the service handles the request or ends the stream.
-        this.#meter.schedule(this.#connection, this.#steps, () => this.#deliverEnd(listener))
-      },
+      ...listener,
       onCancel: () => {
         this.#isCancelled = true
+        this.#input.discard()
         listener.onCancel()
       },
     })
   }
 
-  /** Messages that are not read stay in the socket, so no timeout applies to them. */
   override startRead(): void {
-    if (this.#partBytes > 0) this.#awaitedSinceMs ??= this.#meter.nowMs
-    if (++this.#reads <= READS_AT_ONCE) this.#base.startRead()
+    if (++this.#reads <= READS_AT_ONCE) queueMicrotask(this.#read)
     else if (this.#isSending) this.#readWhenSent = true
     else this.#readLater()
   }
@@ -185,10 +175,13 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   }
 
   override sendStatus(status: GrpcStatus): void {
+    this.#input.discard()
     this.#base.sendStatus(status)
   }
 
   sweep(nowMs: number, messageMsMax: number): void {
+    // Messages that the service does not read have no timeout: the client can't send them.
+    if (this.#input.isInMessage) this.#awaitedSinceMs ??= nowMs
     if (this.#awaitedSinceMs !== undefined && nowMs - this.#awaitedSinceMs > messageMsMax) {
       this.#awaitedSinceMs = undefined
       this.#endLate(`the request was not complete after ${messageMsMax} ms; try again`)
@@ -201,9 +194,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   }
 
   onClosed(): void {
-    this.#keepPart(0)
-    const messageBytes = this.#messages * MESSAGE_BYTES
-    this.#meter.countReceived(this.#connection, -this.#headers.bytes - messageBytes)
+    this.#meter.countReceived(this.#connection, -this.#headers.bytes - this.#requestBytes)
     this.#endSilence()
     this.#countReply(-this.#untakenBytes)
     this.#deadline?.cancel()
@@ -220,60 +211,60 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   #readLater(): void {
     this.#readWhenSent = false
-    this.#meter.schedule(this.#connection, this.#steps, () => this.#base.startRead())
+    this.#meter.schedule(this.#connection, this.#steps, this.#readAgain, STEPS_PER_READING)
   }
 
-  /**
-   * The request is complete. If it is not a stream, the service gets it now, and gRPC keeps it until the call is
-   * closed.
-   */
-  #deliverEnd(listener: CallListener): void {
-    if (this.#isCancelled) return
-    if (this.#isStreaming) this.#keepPart(0)
-    listener.onReceiveHalfClose()
+  /** In a step of its own, or after data has arrived. Both are paced. */
+  readonly #readAgain = (): void => {
+    if (!this.#isSending) this.#reads = 0
+    this.#read()
   }
 
-  #receive(piece: Buffer): void {
-    this.#input.onRead(piece)
-    // gRPC drops the data of such calls.
-    if (this.#isClosed || this.#isCancelled || this.isRefused) return
-    const messages = this.#messageEnds.countIn(piece)
-    // Thousands of pieces may have waited. Only those that arrive now are paced by the reads of the socket.
-    if (!this.#isSending && this.#input.arrivals > this.#arrivalsSeen) this.#reads = 0
-    this.#arrivalsSeen = this.#input.arrivals
-    this.#messages += messages
-    this.#partBytes += piece.length
-    this.#pieces++
-    this.#awaitedSinceMs ??= this.#meter.nowMs
-    this.#meter.countReceived(this.#connection, piece.length + PIECE_BYTES + messages * MESSAGE_BYTES)
-    const max = this.#messageBytesMax
-    if (messages > MESSAGES_FREE && piece.length < messages * MESSAGE_BYTES_MIN)
-      this.#closeAbusive(`${messages} messages in ${piece.length} bytes`)
-    else if (this.#pieces > PIECES_FREE && this.#partBytes < this.#pieces * PIECE_BYTES)
-      this.#closeAbusive(`a message in ${this.#pieces} pieces of less than ${PIECE_BYTES} bytes`)
-    else if (this.#partBytes > max + MESSAGE_HEAD_BYTES && !this.#isTooLarge) this.#refuseTooLarge()
+  readonly #read = (): void => {
+    if (this.#stream.closed || this.#stream.destroyed) return
+    const read = this.#input.read(this.#readAgain)
+    if (read?.kind === 'message') this.#deliver(read.bytes)
+    else if (read?.kind === 'unacceptable') this.#refuseMessage(read)
+    else if (read?.kind === 'end') this.#deliverEnd()
   }
 
-  #closeAbusive(reason: string): void {
-    this.#stream.pause()
-    this.#meter.closeAbusive(this.#connection, reason)
-  }
-
-  /**
-   * If messages are passed as bytes, the rest of the last piece is known, and belongs to the next message. Else it
-   * counts as 0.
-   */
-  #messageDelivered(message: unknown): void {
-    // The service may begin to read when the call has ended, and no longer counts.
-    if (this.#isClosed) return
+  #deliver(bytes: Buffer): void {
     this.#meter.messageReceived(this.#connection)
-    const isBytes = message instanceof Uint8Array
-    this.#messages--
-    this.#meter.countReceived(this.#connection, -MESSAGE_BYTES)
-    if (!this.#isStreaming) return
-    this.#endSilence()
-    this.#keepPart(isBytes ? Math.max(0, this.#partBytes - message.length - MESSAGE_HEAD_BYTES) : 0)
+    if (this.#method.requestStream) this.#endWaiting()
+    else {
+      this.#requestBytes += bytes.buffer.byteLength
+      this.#meter.countReceived(this.#connection, bytes.buffer.byteLength)
+    }
+    let message: unknown
+    try {
+      message = this.#method.requestDeserialize(bytes)
+    } catch {
+      return this.sendStatus(UNREADABLE)
+    }
+    this.#listener!.onReceiveMessage(message)
+  }
+
+  /** Not at once: one read of the socket may end hundreds of calls, and the service handles the request or ends the stream. */
+  #deliverEnd(): void {
+    this.#endWaiting()
+    // The client may have ended in the middle of a message.
+    this.#input.discard()
+    this.#meter.schedule(this.#connection, this.#steps, () => {
+      if (!this.#isCancelled) this.#listener!.onReceiveHalfClose()
+    })
+  }
+
+  #refuseMessage({ isCompressed, length }: MessageHead): void {
     this.#awaitedSinceMs = undefined
+    this.sendStatus(
+      isCompressed ? COMPRESSED : this.#meter.tooLarge('a message', length, this.#messageBytesMax),
+    )
+  }
+
+  /** The request, or a message of a stream, is complete. */
+  #endWaiting(): void {
+    this.#awaitedSinceMs = undefined
+    this.#endSilence()
   }
 
   #endSilence(): void {
@@ -281,24 +272,9 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#silentCallBytes = 0
   }
 
-  /** Of the data that has arrived, `partBytes` are left: the beginning of the next message, in one piece. */
-  #keepPart(partBytes: number): void {
-    const pieces = partBytes > 0 ? 1 : 0
-    const fewer = this.#partBytes - partBytes + PIECE_BYTES * (this.#pieces - pieces)
-    this.#partBytes = partBytes
-    this.#pieces = pieces
-    this.#meter.countReceived(this.#connection, -fewer)
-  }
-
   #countReply(bytes: number): void {
     if (this.#isClosed || bytes === 0) return
     this.#untakenBytes += bytes
     this.#meter.replyWaits(this.#connection, bytes)
-  }
-
-  #refuseTooLarge(): void {
-    this.#isTooLarge = true
-    this.#awaitedSinceMs = undefined
-    this.sendStatus(this.#meter.tooLarge('a message', this.#partBytes, this.#messageBytesMax))
   }
 }

@@ -34,10 +34,10 @@ describe('calls without a request', TIMEOUT, () => {
 })
 
 describe('incomplete messages', TIMEOUT, () => {
-  it('are refused as soon as they exceed the limit', async () => {
+  it('are refused as soon as they announce more than the limit', async () => {
     const client = await (await portWith()).client()
-    const call = client.call('Bytes').send(Buffer.alloc(600_000), 1_000_000).read()
-    assert.match(await call.status, /^UNAVAILABLE LIMIT: a message of \d+ bytes or more; the limit is 500000/)
+    const call = client.call('Bytes').send(Buffer.alloc(0), 500_001).read()
+    assert.match(await call.status, /^UNAVAILABLE LIMIT: a message of \d+ bytes; the limit is 500000/)
   })
 
   it('are refused once, however many pieces follow', async () => {
@@ -146,7 +146,7 @@ describe('incomplete messages', TIMEOUT, () => {
       return raw.stream
     })
     // Some messages of each stream are not read, because a reply waits.
-    await until(() => port.figures.calls === 30 && port.figures.bufferedBytes > 100_000)
+    await until(() => port.figures.calls === 30 && port.messages >= 30)
     const part = Buffer.concat([whole(Buffer.alloc(0), 400_000), Buffer.alloc(14_000)])
     for (const stream of [...streams, ...streams, ...streams]) raw.write(frame(FRAME.data, 0, stream, part))
     const beganMs = port.clock.nowMs()
@@ -158,26 +158,31 @@ describe('incomplete messages', TIMEOUT, () => {
     assert.ok(tookMs < 500, `${tookMs} ms`)
   })
 
-  it('count more than their bytes if they arrive in small pieces', async () => {
-    const port = await portWith()
-    const client = await port.client()
-    const call = client.call('Bytes').send(Buffer.alloc(0), 400_000)
-    for (let k = 0; k < 100; k++) {
-      const before = port.figures.bufferedBytes
-      call.stream.write(Buffer.alloc(1))
-      await until(() => port.figures.bufferedBytes > before)
-    }
-    assert.ok(port.figures.bufferedBytes > 10_000)
+  it('stay refused if a reply waits, although the call can then not be ended', async () => {
+    const port = await portWith({ messageBytesMax: () => 1_000 })
+    const raw = await RawHttp2.open(port.address, 0)
+    const send = (bytes: number): void =>
+      raw.write(frame(FRAME.data, 0, raw.stream, whole(Buffer.alloc(bytes))))
+    raw.write(raw.call('/test.Port/Listen'))
+    for (const bytes of [1, 10_000, 10_000, 1]) send(bytes)
+    raw.write(raw.call('/test.Port/Listen'))
+    await until(() => port.figures.calls === 2)
+    send(1)
+    await until(() => port.messages >= 2)
+    assert.deepEqual([port.messages, port.figures.callsRefused], [2, 1])
+    raw.close()
   })
 
-  it('in thousands of tiny pieces close the connection', async () => {
+  it('are dropped if the client ends its side of the call', async () => {
     const port = await portWith()
-    const raw = await RawHttp2.open(port.address)
-    raw.write(raw.call('/test.Port/Bytes'), frame(FRAME.data, 0, raw.stream, whole(Buffer.alloc(0), 400_000)))
-    raw.write(...Array.from({ length: 2_000 }, () => frame(FRAME.data, 0, raw.stream, Buffer.alloc(1))))
-    assert.equal(await raw.closed(10_000), true)
-    await port.clock.pass(1_000)
-    assert.match(port.logged.join(), /a message in 257 pieces of less than 128 bytes/)
+    const call = (await port.client()).call('Listen').send(Buffer.alloc(300_000), 400_000)
+    let bufferedBytes: number | undefined
+    port.onEnd = () => {
+      bufferedBytes = port.figures.bufferedBytes
+    }
+    assert.match(await call.end().read().status, /^OK/)
+    assert.ok(bufferedBytes! < 10_000, `${bufferedBytes} bytes`)
+    assert.equal(port.messages, 0)
   })
 
   it('are refused if they are compressed, because their size is unknown', async () => {
@@ -200,7 +205,7 @@ describe('headers', TIMEOUT, () => {
       .end()
     await until(() => port.figures.bufferedBytes >= 5_000)
     const call = client.call('Wait', { 'x-header': 'x'.repeat(10_000) }).read()
-    assert.match(await call.status, /LIMIT: the headers of \d+ bytes or more; the limit is 8192 bytes/)
+    assert.match(await call.status, /LIMIT: the headers of \d+ bytes; the limit is 8192 bytes/)
   })
 
   it('are not passed to gRPC, except for a valid token, because it makes thousands of objects of some and logs others', async () => {

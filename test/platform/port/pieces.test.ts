@@ -14,14 +14,10 @@ import {
   repeatedNames,
   whole,
 } from '../../../scripts/attack/raw-http2.js'
+import { readingSwitch } from '../../../src/api/reading-switch.js'
 import { Connections } from '../../../src/platform/port/connections.js'
 import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
-import {
-  CALL_BYTES,
-  PIECE_BYTES,
-  READ_BYTES_MAX,
-  WAITING_CALL_BYTES,
-} from '../../../src/platform/port/limits.js'
+import { CALL_BYTES, READ_BYTES_MAX, WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
 import { until } from '../../api/one-node.js'
 import { heapBytes } from '../../heap-bytes.js'
@@ -44,7 +40,7 @@ async function largestStep(count: () => number, all: number): Promise<number> {
   return largest
 }
 
-/** A call whose service has stopped reading, and whose further frames are therefore kept by HTTP/2. */
+/** A call whose service has stopped reading, and whose further frames are therefore kept by the port. */
 async function pausedCall() {
   const port = await portWith()
   const raw = await RawHttp2.open(port.address)
@@ -60,10 +56,10 @@ async function pausedCall() {
 }
 
 describe('tiny pieces of a call that is not being read', TIMEOUT, () => {
-  it('count more than their bytes, until the call ends', async () => {
+  it('are counted until the call ends', async () => {
     const { port, raw } = await pausedCall()
     raw.write(...Array(3_000).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
-    await until(() => port.figures.bufferedBytes > 3_000 * PIECE_BYTES)
+    await until(() => port.figures.bufferedBytes > 3_000 * MESSAGE.length)
     raw.write(frame(FRAME.reset, 0, raw.stream, Buffer.from([0, 0, 0, 8])))
     await until(() => port.figures.bufferedBytes === 0)
   })
@@ -71,29 +67,59 @@ describe('tiny pieces of a call that is not being read', TIMEOUT, () => {
   it('are read in many turns', async () => {
     const { port, raw, service } = await pausedCall()
     raw.write(...Array(3_000).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
-    await until(() => port.figures.bufferedBytes > 3_000 * PIECE_BYTES)
+    await until(() => port.figures.bufferedBytes > 3_000 * MESSAGE.length)
     const most = largestStep(() => service.messages, 3_040)
     service.resume()
     assert.ok((await most) < 300, `${await most} messages in one turn`)
+  })
+
+  it('take no more memory than their bytes', async () => {
+    const { port, raw } = await pausedCall()
+    const pieces = 60_000
+    const before = heapBytes()
+    raw.write(Buffer.alloc(10 * pieces, frame(FRAME.data, 0, raw.stream, Buffer.alloc(1))))
+    await until(() => raw.socket.writableLength === 0)
+    raw.write(raw.call(LISTEN))
+    await until(() => port.figures.calls === 2)
+    assert.ok(port.figures.bufferedBytes > pieces)
+    const more = heapBytes() - before
+    assert.ok(more < 25 * pieces, `${more} bytes`)
+  })
+
+  it('use up the window of the client, which is opened again when they are read', async () => {
+    const port = await portWith()
+    const client = await port.client()
+    let resume = (): unknown => undefined
+    port.onListen = (call) => {
+      const setReading = readingSwitch(call)
+      setReading(false)
+      resume = () => setReading(true)
+    }
+    const call = client.call('Listen').read()
+    for (let k = 0; k < 500; k++) call.send(Buffer.alloc(1_000))
+    await until(() => port.figures.bufferedBytes > 60_000 + CALL_BYTES)
+    for (let k = 0; k < 20; k++) await client.call('Bytes').send(Buffer.from('1')).end().read().status
+    assert.ok(port.figures.bufferedBytes < 200_000, `${port.figures.bufferedBytes} bytes`)
+    resume()
+    await until(() => port.messages === 500)
   })
 })
 
 describe('calls that are reset while the port is busy', TIMEOUT, () => {
   const RESET = Buffer.from([0, 0, 0, 8])
 
-  it('count with their data for as long as they wait to be passed to gRPC', async () => {
+  it('drop their data while they wait to be passed to gRPC', async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)
     port.crowd(100_000)
     const calls = Array.from({ length: 10 }, () => raw.call(LISTEN))
     raw.write(...calls, raw.call(LISTEN), frame(FRAME.data, 0, raw.stream, Buffer.alloc(16_000)))
     await until(() => port.figures.bufferedBytes > 11 * WAITING_CALL_BYTES + 16_000)
-    const { bufferedBytes } = port.figures
-    raw.write(frame(FRAME.reset, 0, raw.stream, RESET), raw.call(LISTEN))
-    await until(() => port.figures.bufferedBytes !== bufferedBytes)
-    for (let turns = 0; turns < 5; turns++) await turn()
-    const ofCalls = port.figures.calls * (CALL_BYTES - WAITING_CALL_BYTES) + 12 * WAITING_CALL_BYTES
-    assert.ok(port.figures.bufferedBytes > ofCalls + 16_000, `${port.figures.bufferedBytes} bytes`)
+    raw.write(frame(FRAME.reset, 0, raw.stream, RESET))
+    const ofCalls = (): number =>
+      port.figures.calls * (CALL_BYTES - WAITING_CALL_BYTES) + 11 * WAITING_CALL_BYTES
+    await until(() => port.figures.bufferedBytes < ofCalls() + 16_000)
+    assert.ok(port.figures.calls < 10)
   })
 
   it('are not kept in memory by the steps that were left for them', async (t) => {
@@ -117,21 +143,33 @@ describe('calls that are reset while the port is busy', TIMEOUT, () => {
   })
 })
 
-it('a tiny piece does not keep the rest of its read in memory', TIMEOUT, async () => {
+it('a tiny message does not keep the rest of its read in memory', TIMEOUT, async () => {
   const port = await portWith()
   const raw = await RawHttp2.open(port.address)
   const kept: number[] = []
-  port.onListen = (call) => {
-    const { stream } = (call as unknown as { call: { nextCall: { stream: NodeJS.EventEmitter } } }).call
-      .nextCall
-    stream.on('data', (piece: Buffer) => kept.push(piece.buffer.byteLength))
-  }
+  port.onListen = (call) => call.on('data', (message: Buffer) => kept.push(message.buffer.byteLength))
   raw.write(raw.call(LISTEN))
   await until(() => port.figures.calls === 1)
   const ignored = frame(0x77, 0, 0, Buffer.alloc(1_000))
   raw.write(frame(FRAME.data, 0, raw.stream, MESSAGE), ignored)
   await until(() => kept.length > 0)
-  assert.deepEqual(kept, [MESSAGE.length])
+  assert.ok(kept[0]! <= MESSAGE.length, `${kept} bytes`)
+})
+
+it('a stream does not keep its last message in memory', TIMEOUT, async () => {
+  const port = await portWith()
+  const client = await port.client()
+  const keptBytes = async (): Promise<number> => {
+    for (let turns = 0; turns < 5; turns++) await turn().then(heapBytes)
+    return process.memoryUsage().arrayBuffers
+  }
+  const before = await keptBytes()
+  for (let k = 1; k <= 20; k++) {
+    client.call('Listen').send(Buffer.alloc(400_000)).read()
+    await until(() => port.messages === k)
+  }
+  const more = (await keptBytes()) - before
+  assert.ok(more < 2_000_000, `${more} bytes`)
 })
 
 it('replies for which one frame opens the windows are followed up in many turns', TIMEOUT, async () => {

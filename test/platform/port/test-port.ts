@@ -56,6 +56,8 @@ export class TestPort {
   readonly clock = new FakeClock()
   readonly logged: string[] = []
   readonly address: string
+  /** Those that calls of `Listen` have received. */
+  messages = 0
   /** Called for each call of `Wait`, which gets no reply. */
   onWait: (headers: Metadata) => void = () => undefined
   /** Called for each call of `Bytes`. */
@@ -72,7 +74,6 @@ export class TestPort {
   private constructor(address: string, limits: Partial<PortLimits>, security: PortSecurity) {
     this.address = address
     this.#port = new GrpcPort({
-      server: {},
       limits: { ...LIMITS, ...limits },
       ...security,
       refused: (code, reason) => ({ code: status.UNAVAILABLE, details: `${code}: ${reason}` }),
@@ -89,7 +90,10 @@ export class TestPort {
     }
     const listen = (call: ServerDuplexStream<Buffer, Buffer>): void => {
       this.onStart()
-      call.on('data', (message: Buffer) => call.write(Buffer.from(String(message.length))))
+      call.on('data', (message: Buffer) => {
+        this.messages++
+        call.write(Buffer.from(String(message.length)))
+      })
       call.on('error', () => undefined)
       call.on('end', () => {
         this.onEnd()

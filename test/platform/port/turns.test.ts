@@ -2,11 +2,9 @@ import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
 import { systemClock } from '../../../src/platform/clock.js'
-import { stepsToRead } from '../../../src/platform/port/call-steps.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
 import { WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { RESUMED_PER_TURN_MAX, ReadingTurn } from '../../../src/platform/port/reading-turn.js'
-import { STEPS_PER_TURN_MAX } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
 import { LIMITS, portsForTests, roomFor, TestPort } from './test-port.js'
 
@@ -148,17 +146,12 @@ describe('work of many connections at once', { timeout: 60_000 }, () => {
   it('is done in many turns when messages arrive in pieces of one byte', async () => {
     await connections()
     const parts = Buffer.concat([
-      frame(FRAME.data, 0, 1, whole(Buffer.alloc(0), 400_000)),
+      frame(FRAME.data, 0, 1, whole(Buffer.alloc(0), PIECES)),
       ...Array.from({ length: PIECES }, () => frame(FRAME.data, 0, 1, Buffer.alloc(1))),
     ])
     for (const raw of raws) raw.write(parts)
-    let largest = 0
-    while (port.figures.connectionsClosed < CONNECTIONS) {
-      const before = port.figures.connectionsClosed
-      await turn()
-      largest = Math.max(largest, port.figures.connectionsClosed - before)
-    }
-    assert.ok(largest < CONNECTIONS / 2, `${largest} of ${CONNECTIONS} connections were read in one turn`)
+    const most = await largestStep(() => CONNECTIONS - port.messages)
+    assert.ok(most < CONNECTIONS / 2, `${most} of ${CONNECTIONS} connections were read in one turn`)
   })
 
   it('costs nothing for quiet connections, and is done for them too when they all wake up', async (t) => {
@@ -225,12 +218,13 @@ describe('small messages', { timeout: 60_000 }, () => {
     await port.stop()
   })
 
-  it('are counted with their overhead, and not read while a reply waits', async () => {
+  it('are counted, and not read while a reply waits', async () => {
     await connections(1, 0)
     send(raws[0]!, MESSAGE, MESSAGES)
-    await until(() => port.figures.bufferedBytes > 80_000)
+    await until(() => port.messages > 0)
     for (let k = 0; k < 3_000; k++) await turn()
-    assert.ok(port.figures.bufferedBytes > 80_000, `${port.figures.bufferedBytes} bytes wait`)
+    assert.ok(port.messages <= 32, `${port.messages} were read`)
+    assert.ok(port.figures.bufferedBytes > (MESSAGES - 32) * MESSAGE.length)
   })
 
   it('are not read while a reply waits, even if they arrive in many pieces', async () => {
@@ -254,25 +248,19 @@ describe('small messages', { timeout: 60_000 }, () => {
     await until(() => raws[0]!.receivedBytes > MESSAGES * 16 && port.figures.bufferedBytes < 1_000)
   })
 
-  it('close the connection if there are too many in one piece', async () => {
-    await connections(1)
-    send(raws[0]!, whole(Buffer.alloc(1)), 2_000)
-    assert.equal(await raws[0]!.closed(10_000), true)
-    await port.clock.pass(1_000)
-    assert.match(port.logged.join(), /\d+ messages in \d+ bytes/)
-  })
-
   it('of many streams are read in many turns', async () => {
-    await connections(CONNECTIONS, 0)
-    for (const raw of raws) send(raw, MESSAGE, MESSAGES)
-    const all = CONNECTIONS * (MESSAGES - 50) * 512
+    await connections(CONNECTIONS)
+    const messages = 3_000
+    const all = CONNECTIONS * messages
+    port.onListen = (call) => call.removeAllListeners('data').on('data', () => port.messages++)
+    for (const raw of raws) send(raw, whole(Buffer.alloc(0)), messages)
     let largest = 0
-    while (port.figures.bufferedBytes < all) {
-      const before = port.figures.bufferedBytes
+    while (port.messages < all) {
+      const before = port.messages
       await turn()
-      largest = Math.max(largest, port.figures.bufferedBytes - before)
+      largest = Math.max(largest, port.messages - before)
     }
-    assert.ok(largest < all / 4, `${largest} bytes of ${all} in one turn`)
+    assert.ok(largest < 500, `${largest} of ${all} in one turn`)
   })
 })
 
@@ -325,11 +313,6 @@ describe('calls that wait to be passed to gRPC', { timeout: 60_000 }, () => {
     }
     assert.ok(largest < (calls * WAITING_CALL_BYTES) / 2, `${largest} bytes in one turn`)
     assert.ok(port.figures.calls < 100, `${port.figures.calls} calls were passed`)
-  })
-
-  it('are passed one in a turn if much data waits for each', () => {
-    assert.ok(stepsToRead({ readableLength: 16 * 1024 }) >= STEPS_PER_TURN_MAX)
-    assert.ok(stepsToRead({ readableLength: 100 }) < STEPS_PER_TURN_MAX)
   })
 
   it('close their connection without waiting for its turn if many are reset at once', async () => {

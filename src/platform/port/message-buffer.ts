@@ -1,0 +1,74 @@
+import { copyIfSmallView } from '../small-views.js'
+
+/** gRPC's prefix of each message: a byte for the compression, and the length. */
+const HEAD_BYTES = 5
+/** What the flow control of HTTP/2 still lets through after a stream is no longer read. */
+const WINDOW_BYTES = 64 * 1024
+const EMPTY: Buffer = Buffer.alloc(0)
+
+/** What precedes a message. */
+export interface MessageHead {
+  readonly isCompressed: boolean
+  readonly length: number
+}
+
+/**
+ * The unread data of a gRPC call, in one buffer. A client may send it in pieces of one byte, or as thousands of empty
+ * messages, so there is no object for either.
+ */
+export class MessageBuffer {
+  /** Begins with the next message. After the data, it has room for more. */
+  #buffer = EMPTY
+  #length = 0
+
+  /** The memory that it keeps. It grows with the data that has arrived, not with the length that a head announces. */
+  get heldBytes(): number {
+    return this.#buffer.buffer.byteLength
+  }
+
+  /** Of the next message; undefined if it has not arrived. */
+  get head(): MessageHead | undefined {
+    if (this.#length < HEAD_BYTES) return undefined
+    return { isCompressed: this.#buffer[0] !== 0, length: this.#buffer.readUInt32BE(1) }
+  }
+
+  get hasMessage(): boolean {
+    return this.#length >= this.#messageEnd
+  }
+
+  push(piece: Buffer): void {
+    const length = this.#length + piece.length
+    if (this.#length === 0) this.#buffer = copyIfSmallView(piece)
+    else {
+      if (length > this.#buffer.length) this.#grow(length)
+      this.#buffer.set(piece, this.#length)
+    }
+    this.#length = length
+  }
+
+  /** Removes the next message, which must be complete, and returns it without its head. */
+  shift(): Buffer {
+    const end = this.#messageEnd
+    const message = copyIfSmallView(this.#buffer.subarray(HEAD_BYTES, end))
+    this.#length -= end
+    this.#buffer = this.#length === 0 ? EMPTY : this.#buffer.subarray(end)
+    if (this.#length < this.heldBytes / 4) this.#resize(this.#length)
+    return message
+  }
+
+  get #messageEnd(): number {
+    return HEAD_BYTES + (this.#length < HEAD_BYTES ? 0 : this.#buffer.readUInt32BE(1))
+  }
+
+  /** To twice the length, or less if that is enough for a large message. */
+  #grow(length: number): void {
+    const enough = this.#messageEnd + WINDOW_BYTES
+    this.#resize(length > enough ? 2 * length : Math.min(2 * length, enough))
+  }
+
+  #resize(bytes: number): void {
+    const resized = Buffer.allocUnsafeSlow(bytes)
+    this.#buffer.copy(resized, 0, 0, this.#length)
+    this.#buffer = resized
+  }
+}

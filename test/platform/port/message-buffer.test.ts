@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { whole } from '../../../scripts/attack/raw-http2.js'
+import { MessageBuffer } from '../../../src/platform/port/message-buffer.js'
+
+function* piecesOf(data: Buffer, bytes: number): Generator<Buffer> {
+  for (let at = 0; at < data.length; at += bytes) yield data.subarray(at, at + bytes)
+}
+
+describe('the buffer of a call', () => {
+  it('returns the messages as they were sent, however they are divided and whenever they are read', () => {
+    const sent = [0, 1, 300, 0, 0, 70_000, 5, 4_091, 200_000, 2].map((length, k) =>
+      Buffer.alloc(length, `${k}abc`),
+    )
+    const data = Buffer.concat(sent.map((message) => whole(message)))
+    for (const pieceBytes of [1, 3, 5, 6, 1_000, 4_096, 16_384, data.length])
+      for (const readEvery of [1, 7, 1_000]) {
+        const buffer = new MessageBuffer()
+        const received: Buffer[] = []
+        for (const [k, piece] of [...piecesOf(data, pieceBytes)].entries()) {
+          buffer.push(piece)
+          if (k % readEvery === 0 && buffer.hasMessage) received.push(buffer.shift())
+        }
+        while (buffer.hasMessage) received.push(buffer.shift())
+        assert.deepEqual(received, sent)
+        assert.equal(buffer.heldBytes, 0)
+      }
+  })
+
+  it('grows with the data of a large message, and to little more than its length', () => {
+    const buffer = new MessageBuffer()
+    const sizes = new Set<number>()
+    let length = 0
+    for (const piece of piecesOf(whole(Buffer.alloc(3_000_000)), 1_000)) {
+      buffer.push(piece)
+      length += piece.length
+      assert.ok(buffer.heldBytes <= 2 * length)
+      sizes.add(buffer.heldBytes)
+    }
+    assert.ok(buffer.heldBytes < 3_100_000)
+    assert.ok(sizes.size < 20, `it was copied ${sizes.size} times`)
+  })
+
+  it('does not keep a large message for the few bytes that follow it', () => {
+    const buffer = new MessageBuffer()
+    buffer.push(Buffer.concat([whole(Buffer.alloc(100_000)), Buffer.alloc(3)]))
+    buffer.shift()
+    assert.equal(buffer.heldBytes, 3)
+  })
+})
