@@ -96,7 +96,7 @@ export class CallInput {
   }
 
   #recount(): void {
-    const bytes = this.#buffer?.heldBytes ?? 0
+    const bytes = this.#buffer?.length ?? 0
     if (bytes !== this.#countedBytes) this.#count(bytes - this.#countedBytes)
     this.#countedBytes = bytes
   }

@@ -2,8 +2,8 @@ import { copyIfSmallView } from '../small-views.js'
 
 /** gRPC's prefix of each message: a byte for the compression, and the length. */
 const HEAD_BYTES = 5
-/** What the flow control of HTTP/2 still lets through after a stream is no longer read. */
-const WINDOW_BYTES = 64 * 1024
+/** A full buffer grows by this factor. It shrinks when it is half empty. */
+const GROWTH = 1.5
 const EMPTY: Buffer = Buffer.alloc(0)
 
 /** What precedes a message. */
@@ -21,9 +21,9 @@ export class MessageBuffer {
   #buffer = EMPTY
   #length = 0
 
-  /** The memory that it keeps. It grows with the data that has arrived, not with the length that a head announces. */
-  get heldBytes(): number {
-    return this.#buffer.buffer.byteLength
+  /** Of the data. It keeps up to twice as much memory, whatever length a head announces. */
+  get length(): number {
+    return this.#length
   }
 
   /** Of the next message; undefined if it has not arrived. */
@@ -40,7 +40,7 @@ export class MessageBuffer {
     const length = this.#length + piece.length
     if (this.#length === 0) this.#buffer = copyIfSmallView(piece)
     else {
-      if (length > this.#buffer.length) this.#grow(length)
+      if (length > this.#buffer.length) this.#resize(Math.ceil(GROWTH * length))
       this.#buffer.set(piece, this.#length)
     }
     this.#length = length
@@ -52,18 +52,12 @@ export class MessageBuffer {
     const message = copyIfSmallView(this.#buffer.subarray(HEAD_BYTES, end))
     this.#length -= end
     this.#buffer = this.#length === 0 ? EMPTY : this.#buffer.subarray(end)
-    if (this.#length < this.heldBytes / 4) this.#resize(this.#length)
+    if (this.#length < this.#buffer.buffer.byteLength / 2) this.#resize(this.#length)
     return message
   }
 
   get #messageEnd(): number {
     return HEAD_BYTES + (this.#length < HEAD_BYTES ? 0 : this.#buffer.readUInt32BE(1))
-  }
-
-  /** To twice the length, or less if that is enough for a large message. */
-  #grow(length: number): void {
-    const enough = this.#messageEnd + WINDOW_BYTES
-    this.#resize(length > enough ? 2 * length : Math.min(2 * length, enough))
   }
 
   #resize(bytes: number): void {

@@ -232,8 +232,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#meter.messageReceived(this.#connection)
     if (this.#method.requestStream) this.#endWaiting()
     else {
-      this.#requestBytes += bytes.buffer.byteLength
-      this.#meter.countReceived(this.#connection, bytes.buffer.byteLength)
+      this.#requestBytes += bytes.length
+      this.#meter.countReceived(this.#connection, bytes.length)
     }
     let message: unknown
     try {

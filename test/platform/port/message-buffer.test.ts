@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { whole } from '../../../scripts/attack/raw-http2.js'
 import { MessageBuffer } from '../../../src/platform/port/message-buffer.js'
+import { heapBytes } from '../../heap-bytes.js'
 
 function* piecesOf(data: Buffer, bytes: number): Generator<Buffer> {
   for (let at = 0; at < data.length; at += bytes) yield data.subarray(at, at + bytes)
@@ -23,28 +24,27 @@ describe('the buffer of a call', () => {
         }
         while (buffer.hasMessage) received.push(buffer.shift())
         assert.deepEqual(received, sent)
-        assert.equal(buffer.heldBytes, 0)
+        assert.equal(buffer.length, 0)
       }
   })
 
-  it('grows with the data of a large message, and to little more than its length', () => {
+  it('grows with the data of a large message, and is copied only a few times', (t) => {
     const buffer = new MessageBuffer()
-    const sizes = new Set<number>()
-    let length = 0
-    for (const piece of piecesOf(whole(Buffer.alloc(3_000_000)), 1_000)) {
+    const data = whole(Buffer.alloc(3_000_000))
+    buffer.push(data.subarray(0, 1_000))
+    const { mock } = t.mock.method(Buffer, 'allocUnsafeSlow')
+    for (const piece of piecesOf(data.subarray(1_000), 1_000)) {
       buffer.push(piece)
-      length += piece.length
-      assert.ok(buffer.heldBytes <= 2 * length)
-      sizes.add(buffer.heldBytes)
+      assert.ok(mock.calls.at(-1)!.arguments[0] <= 2 * buffer.length)
     }
-    assert.ok(buffer.heldBytes < 3_100_000)
-    assert.ok(sizes.size < 20, `it was copied ${sizes.size} times`)
+    assert.ok(mock.callCount() < 30, `it was copied ${mock.callCount()} times`)
   })
 
-  it('does not keep a large message for the few bytes that follow it', () => {
+  it('does not keep a large message for the few bytes that follow it', async () => {
     const buffer = new MessageBuffer()
     buffer.push(Buffer.concat([whole(Buffer.alloc(100_000)), Buffer.alloc(3)]))
-    buffer.shift()
-    assert.equal(buffer.heldBytes, 3)
+    const memory = new WeakRef(buffer.shift().buffer)
+    await new Promise(setImmediate).then(heapBytes)
+    assert.deepEqual([memory.deref(), buffer.length], [undefined, 3])
   })
 })
