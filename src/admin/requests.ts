@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { API_LIMITS } from '../api/limits.js'
 import type { HttpClient } from '../api/server.js'
 import { clientOf, isEncrypted } from '../platform/port/index.js'
+import { copyIfSmallView } from '../platform/small-views.js'
 
 /** JSON takes about twice as much as protobuf. */
 export const REQUEST_BYTES_MAX = 2 * API_LIMITS.unaryRequestBytesMax
@@ -57,15 +58,17 @@ export async function bodyOf(request: IncomingMessage): Promise<Buffer | undefin
   const timeout = setTimeout(() => request.destroy(), REQUEST_MS_MAX)
   // Otherwise the client would get no reply that says so.
   const body: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false })
-  const pieces: Buffer[] = []
+  // One buffer, because the pieces may be single bytes.
+  const whole = Buffer.allocUnsafeSlow(
+    Math.min(REQUEST_BYTES_MAX, Number(request.headers['content-length'] ?? REQUEST_BYTES_MAX)),
+  )
   let bytes = 0
   try {
     for await (const piece of body) {
-      bytes += piece.length
-      if (bytes > REQUEST_BYTES_MAX) return undefined
-      pieces.push(piece)
+      if (bytes + piece.length > whole.length) return undefined
+      bytes += piece.copy(whole, bytes)
     }
-    return Buffer.concat(pieces)
+    return copyIfSmallView(whole.subarray(0, bytes))
   } catch {
     return undefined
   } finally {

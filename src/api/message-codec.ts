@@ -13,6 +13,7 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { LIMITS } from '../machine/commands/limits.js'
 import { LockkeeperService, Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { parseBounded } from './bounded-json.js'
 import { DESCRIPTORS } from './descriptors.js'
 import { decodeBounded, fieldsMaxOf } from './malformed.js'
 import type { RequestTo, UnaryMethod } from './methods.js'
@@ -72,14 +73,8 @@ export function encodeResponse(method: UnaryMethod, format: MessageFormat, respo
 }
 
 function fromJsonText(descriptor: DescMessage, json: string, fieldsMax: number): Buffer {
-  let fields = 0
-  const counted = (_: string, value: unknown): unknown => {
-    if (++fields > fieldsMax) throw new RangeError(`too many fields; the limit in JSON is ${fieldsMax}`)
-    if (typeof value === 'string' && value.length > JSON_TEXT_MAX)
-      throw new RangeError(`a string has ${value.length} characters; the limit in JSON is ${JSON_TEXT_MAX}`)
-    return value
-  }
-  const message = fromJson(descriptor, JSON.parse(json === '' ? '{}' : json, counted) as JsonValue)
+  const limits = { valuesMax: fieldsMax, textLengthMax: JSON_TEXT_MAX }
+  const message = fromJson(descriptor, json === '' ? {} : parseBounded(json, limits))
   return Buffer.from(toBinary(descriptor, message))
 }
 

@@ -3,14 +3,14 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
+import { Server, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { describe, it, type TestContext } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import { pino } from 'pino'
 import { adminCall, rawSocket } from '../../scripts/attack/raw-http1.js'
 import { keyUpdates } from '../../scripts/attack/raw-tls.js'
-import { httpClient } from '../../src/admin/requests.js'
+import { bodyOf, httpClient } from '../../src/admin/requests.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../src/client/index.js'
 import { systemClock } from '../../src/platform/clock.js'
@@ -22,6 +22,7 @@ import {
 } from '../../src/platform/port/http-port.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { OneNode, until } from '../api/one-node.js'
+import { heapBytes } from '../heap-bytes.js'
 import { TestCertificates } from '../tls/certificates.js'
 import { ask } from './operator.js'
 
@@ -52,7 +53,7 @@ async function startPort(t: TestContext, credentials?: CredentialFiles) {
     const [request, response] = received.pop()!
     return { socket, request, response }
   }
-  return { port, address, get }
+  return { port, address, get, received }
 }
 
 async function startSecurePort(t: TestContext) {
@@ -141,6 +142,59 @@ describe('the port for operators', { timeout: 120_000 }, () => {
       await once(response, 'close')
     }
     assert.ok((await buffer(slow.socket)).length > large.length)
+  })
+
+  it('handles a request when the response before it is written', async (t) => {
+    const { port, get, received } = await startPort(t)
+    const { socket, request, response } = await get('keep-alive')
+    socket.pause()
+    port.respond(request, response, Buffer.alloc(UNSENT_BYTES_MAX / 2))
+    let isParsed = false
+    const onRequest = (): void => {
+      isParsed = true
+    }
+    subscribe('http.server.request.start', onRequest)
+    t.after(() => unsubscribe('http.server.request.start', onRequest))
+    socket.write('GET / HTTP/1.1\r\nhost: localhost\r\nexpect: more\r\n\r\n')
+    await until(() => isParsed)
+    assert.equal(received.length, 0)
+    socket.resume()
+    await until(() => received.length === 1)
+  })
+
+  it('keeps no object for each piece of a request', async (t) => {
+    const { address, received } = await startPort(t)
+    const head = 'POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 20001\r\n\r\n'
+    await send(t, address, Buffer.from(head))
+    await until(() => received.length === 1)
+    const [request] = received[0]!
+    const body = bodyOf(request)
+    const before = heapBytes()
+    for (let k = 0; k < 20_000; k++) {
+      request.push(Buffer.from('x'))
+      await new Promise(setImmediate)
+    }
+    const more = heapBytes() - before
+    request.push(null)
+    assert.equal((await body)?.toString(), 'x'.repeat(20_000))
+    assert.ok(more < 1_000_000, `${more} bytes`)
+  })
+
+  it('stops reading a request that nobody reads', async (t) => {
+    const { address, received } = await startPort(t)
+    const head = 'POST / HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked\r\n\r\n'
+    await send(t, address, Buffer.from(head + '1\r\nx\r\n'.repeat(20_000)))
+    await until(() => received.length === 1)
+    for (let turns = 0; turns < 100; turns++) await new Promise(setImmediate)
+    const [{ readableLength: pieces }] = received[0]!
+    assert.ok(pieces < 1_000, `${pieces} pieces`)
+  })
+
+  it('goes on if the system fails to accept a connection', async (t) => {
+    const listen = t.mock.method(Server.prototype, 'listen')
+    const { get } = await startPort(t)
+    ;(listen.mock.calls.at(-1)!.this as Server).emit('error', new Error('accept ENOBUFS'))
+    assert.equal((await get()).request.method, 'GET')
   })
 
   it('ends a call whose client has left before the call began to wait', async (t) => {

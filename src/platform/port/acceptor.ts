@@ -2,6 +2,7 @@ import type { Server, Socket } from 'node:net'
 import type { PortConnection } from './connection.js'
 import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
+import { stopReadingAhead } from './internals.js'
 import { listenAt } from './listen.js'
 import { HANDSHAKE_BYTES_MAX } from './tls-input.js'
 
@@ -31,6 +32,7 @@ export class Acceptor {
             return false
           }),
         onSecure: (connection, socket) => {
+          stopReadingAhead(socket)
           // Not what the socket has read: frames may have arrived together with the end of the handshake.
           connection.countFinished(HANDSHAKE_BYTES_MAX)
           connection.identify(socket.getPeerX509Certificate())
@@ -45,6 +47,9 @@ export class Acceptor {
   /** Rejects with a `ListenError`. */
   async listen(address: string, listensFor: string): Promise<void> {
     this.#listening = await listenAt(address, listensFor, (socket) => this.#accept(socket))
+    // The system could not accept a connection, for example for lack of memory. The server goes on listening.
+    for (const server of this.#listening)
+      server.on('error', ({ message }) => this.#connections.countReason(message))
   }
 
   /** Open connections continue. */
@@ -56,6 +61,7 @@ export class Acceptor {
   #accept(socket: Socket): void {
     // An error is followed by 'close', which is handled.
     socket.on('error', () => undefined)
+    stopReadingAhead(socket)
     const connection = this.#connections.accept(socket)
     if (connection === undefined) socket.destroy()
     else if (this.#handshakes === undefined) this.#onOpen(connection, socket)

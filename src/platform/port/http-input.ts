@@ -24,7 +24,8 @@ export class HttpInput extends Duplex {
 
   /** `source`: the socket, or the one that decrypts it. */
   constructor(connection: PortConnection, source: Socket, work: WorkQueue) {
-    super()
+    // See `stopReadingAhead`. Requests get the same limit.
+    super({ readableHighWaterMark: 1 })
     const { socket } = connection
     this.connection = connection
     this.isEncrypted = source !== socket

@@ -59,6 +59,8 @@ export class HttpPort {
     this.#server = createServer({ maxHeaderSize: HEADERS_BYTES_MAX }, (request, response) =>
       this.#request(request, response),
     )
+    // Otherwise Node.js responds by itself, to any number of requests.
+    this.#server.on('checkExpectation', (request, response) => this.#request(request, response))
     this.#server.timeout = SILENT_MS_MAX
     this.#acceptor = new Acceptor(
       this.#connections,
@@ -117,7 +119,10 @@ export class HttpPort {
     if (this.#last.get(input)?.writableEnded === false) return void input.destroy()
     this.#last.set(input, response)
     if (input.connection.state === 'silent') this.#connections.enter(input.connection, 'idle')
-    this.#options.onRequest(request, response)
+    const handle = (): void => this.#options.onRequest(request, response)
+    // Until the response before it is written, a response does not learn that its client has left.
+    if (response.socket === null) response.once('socket', () => process.nextTick(handle))
+    else handle()
   }
 }
 

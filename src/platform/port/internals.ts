@@ -53,6 +53,14 @@ export function divertData(stream: ServerHttp2Stream, receive: (piece: Buffer) =
   return () => stream._read(0)
 }
 
+/**
+ * Makes a socket stop at the first piece that it can't emit. Otherwise it reads 16 KiB ahead, which may be as many objects of
+ * one byte each. The option `highWaterMark` would also apply to writing.
+ */
+export function stopReadingAhead(socket: Socket): void {
+  ;(socket as unknown as { _readableState: { highWaterMark: number } })._readableState.highWaterMark = 1
+}
+
 /** All sockets share it: what is read is copied at once. */
 const readBuffer = new Uint8Array(READ_BYTES_MAX)
 

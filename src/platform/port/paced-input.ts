@@ -2,8 +2,8 @@ import type { Socket } from 'node:net'
 import { Fifo } from '../fifo.js'
 import { READ_BYTES_MAX } from './limits.js'
 
-/** Beyond this, the socket stops reading. */
-const HELD_BYTES_MAX = 4 * READ_BYTES_MAX
+/** With this many, the socket stops reading. They may be single bytes. */
+const HELD_PIECES_MAX = 4
 
 /**
  * Makes a socket emit at most `READ_BYTES_MAX` at a time. The rest follows when the events of that piece are handled.
@@ -15,6 +15,7 @@ export class PacedInput {
   readonly #push: (piece: Buffer | null) => boolean
   /** Null is the end of the data. */
   readonly #held = new Fifo<Buffer | null>()
+  #heldPieces = 0
   #isReading = true
   #isDue = false
 
@@ -25,7 +26,7 @@ export class PacedInput {
     // The socket asks for more after each piece, and a record of TLS would bring four.
     const read = socket._read.bind(socket)
     socket._read = (size) => {
-      if (this.heldBytes < HELD_BYTES_MAX) read(size)
+      if (this.#heldPieces < HELD_PIECES_MAX) read(size)
     }
     socket.on('resume', () => this.#emitSoon())
   }
@@ -37,18 +38,24 @@ export class PacedInput {
 
   /** Returns whether the socket may read more. */
   #receive(data: Buffer | null): boolean {
-    if (data === null || data.length <= READ_BYTES_MAX) this.#held.push(data)
+    if (data === null || data.length <= READ_BYTES_MAX) this.#hold(data)
     else
       for (let at = 0; at < data.length; at += READ_BYTES_MAX)
-        this.#held.push(data.subarray(at, at + READ_BYTES_MAX))
-    this.heldBytes += data?.length ?? 0
+        this.#hold(data.subarray(at, at + READ_BYTES_MAX))
     if (!this.#isDue) this.#emit()
-    return this.heldBytes < HELD_BYTES_MAX
+    return this.#heldPieces < HELD_PIECES_MAX
+  }
+
+  #hold(piece: Buffer | null): void {
+    this.#held.push(piece)
+    this.#heldPieces++
+    this.heldBytes += piece?.length ?? 0
   }
 
   #emit(): void {
     if (!this.#canEmit) return
     const piece = this.#held.shift() as Buffer | null
+    this.#heldPieces--
     this.heldBytes -= piece?.length ?? 0
     this.#push(piece)
     this.#emitSoon()

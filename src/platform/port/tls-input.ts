@@ -30,7 +30,8 @@ export class TlsInput extends Duplex {
   #isSecure = false
 
   constructor(connection: PortConnection, socket: Socket, handlers: TlsInputHandlers) {
-    super()
+    // See `stopReadingAhead`.
+    super({ readableHighWaterMark: 1 })
     this.connection = connection
     this.#socket = socket
     this.#handlers = handlers

@@ -11,8 +11,10 @@ import {
   readInPieces,
   setPeerAddress,
   setReading,
+  stopReadingAhead,
 } from '../../../src/platform/port/internals.js'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
+import { PacedInput } from '../../../src/platform/port/paced-input.js'
 
 describe('the internals of gRPC and Node.js', () => {
   it('still have an HTTP/2 server with one listener for streams', () => {
@@ -70,6 +72,34 @@ describe('the internals of gRPC and Node.js', () => {
       accepted.destroy()
       setReading(accepted, true)
     })
+
+    const limits: [string, () => () => number][] = [
+      [
+        'by itself',
+        () => {
+          stopReadingAhead(accepted)
+          return () => accepted.readableLength
+        },
+      ],
+      [
+        'for HTTP/2',
+        () => {
+          const input = new PacedInput(accepted)
+          return () => input.heldBytes
+        },
+      ],
+    ]
+    for (const [how, limit] of limits)
+      it(`still let it keep only a few tiny pieces while it is paused, ${how}`, async () => {
+        const keptBytes = limit()
+        let count = 0
+        accepted.on('data', ({ length }: Buffer) => (count += length)).pause()
+        client.setNoDelay()
+        for (let k = 0; k < 200; k++) await new Promise((resolve) => client.write('x', resolve)).then(turn)
+        assert.ok(keptBytes() < 50, `${keptBytes()} bytes`)
+        accepted.resume()
+        while (count < 200) await turn()
+      })
 
     it('still let it be read in small pieces, to its end', async () => {
       const sent = randomBytes(1_000_000)
