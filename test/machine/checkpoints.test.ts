@@ -5,6 +5,7 @@ import { LIMITS } from '../../src/machine/commands/limits.js'
 import { checkMachine } from '../../src/machine/inspection/invariants.js'
 import { Machine } from '../../src/machine/machine.js'
 import type { RecordChange } from '../../src/machine/records/dirty-records.js'
+import { heapBytes } from '../heap-bytes.js'
 import { acquire, CheckedMachine, machineWith, options, release } from './commands.js'
 import { entriesWith, portrait } from './stories.js'
 import { appliedInWords } from './twin-words.js'
@@ -151,6 +152,18 @@ describe('a checkpoint', () => {
     shelf.put(checkpoint(machine))
     assert.deepEqual([...shelf.records.keys()], ['summary'])
     assert.equal(shelf.restore().claims.nextToken, 2)
+  })
+
+  it('does not keep the claims in memory whose records it will delete', async () => {
+    const machine = machineWith(1)
+    machine.do(acquire(1))
+    const claim = new WeakRef(machine.claims.get(1)!)
+    checkpoint(machine)
+    machine.pass(1_000_000)
+    machine.pass(1_000_001)
+    await new Promise(setImmediate).then(heapBytes)
+    assert.equal(claim.deref(), undefined)
+    assert.ok(checkpoint(machine).some(({ key, fields }) => key === 'claim/1' && fields === undefined))
   })
 
   it('of another format is refused, not guessed at', () => {

@@ -36,9 +36,12 @@ export class DirtyLink<Thing = unknown> {
   previous: DirtyLink<Thing> = this
   next: DirtyLink<Thing> = this
 
-  /** `checkpoint`: the one that is to have the thing, numbered from 0. The head of the list has no thing. */
+  /**
+   * `change`: the thing, or the deletion of one that is gone, which may have been large. The head of the list has neither.
+   * `checkpoint`: the one that is to have it, numbered from 0.
+   */
   constructor(
-    readonly thing: Thing | undefined,
+    public change: Thing | RecordChange | undefined,
     readonly checkpoint: number,
   ) {}
 }
@@ -76,16 +79,20 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
 
   touch(thing: Thing): void {
     if (thing.dirty?.checkpoint === this.#checkpoint) return
-    if (thing.dirty !== undefined) this.#record(thing)
+    if (thing.dirty !== undefined) this.#record(thing.dirty as DirtyLink<Thing>)
     this.#append(thing)
   }
 
   remove(thing: Thing): void {
     this.touch(thing)
     thing.isGone = true
-    if (thing.isRecorded) return
-    unlink(thing)
-    this.#size--
+    const link = thing.dirty!
+    thing.dirty = undefined
+    if (thing.isRecorded) link.change = this.#changeOf(thing)
+    else {
+      unlink(link)
+      this.#size--
+    }
   }
 
   /** All that is dirty now belongs to the next checkpoint, as it is now. */
@@ -98,7 +105,7 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
 
   /** Up to `max` changes of the frozen moment; none: that was all. Each record has one, so their order doesn't matter. */
   take(max: number): readonly RecordChange[] {
-    while (this.#written.length < max && this.#frozen > 0) this.#record(this.#head.next.thing!)
+    while (this.#written.length < max && this.#frozen > 0) this.#record(this.#head.next)
     // From the end: the others would be moved, and there may be a million.
     return this.#written.splice(-max)
   }
@@ -114,20 +121,21 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
   }
 
   /** It is frozen. */
-  #record(thing: Thing): void {
-    unlink(thing)
+  #record(link: DirtyLink<Thing>): void {
+    const change = link.change!
+    unlink(link)
     this.#frozen--
-    this.#written.push(this.#changeOf(thing))
-    thing.isRecorded = !thing.isGone
+    if (!('isGone' in change)) return void this.#written.push(change)
+    this.#written.push(this.#changeOf(change))
+    change.dirty = undefined
+    change.isRecorded = true
   }
 }
 
-function unlink(thing: Bookkeeping): void {
-  const link = thing.dirty!
+function unlink(link: DirtyLink): void {
   link.previous.next = link.next
   link.next.previous = link.previous
   // As garbage in the old generation, it would keep its neighbours alive, and they theirs.
   link.previous = link
   link.next = link
-  thing.dirty = undefined
 }
