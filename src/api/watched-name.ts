@@ -1,3 +1,4 @@
+import type { ChangedRevisions } from '../attachments/history.js'
 import type { AccessRules } from '../machine/access/access-rules.js'
 import type { Principal } from '../machine/commands/command.js'
 import { emptyView } from '../machine/inspection/views.js'
@@ -60,7 +61,7 @@ export class WatchedName {
     readonly viewer: Principal,
   ) {
     this.#context = context
-    this.#stopListening = context.attachments.history.watch(name, (revision) => this.#wake(revision))
+    this.#stopListening = context.attachments.history.watch(name, (changed) => this.#wake(changed))
     this.#reminder = this.#remindLater()
   }
 
@@ -141,13 +142,13 @@ export class WatchedName {
     return encoded({ state: undefined, changes, revision: replica.machine.revision }, undefined)
   }
 
-  /** The name has changed at this revision; undefined: there were many changes of other names. */
-  #wake(revision: number | undefined): void {
+  /** Undefined: there were many changes of other names. */
+  #wake(changed: ChangedRevisions | undefined): void {
     const { first, last, isReminder } = this.#nextRound ?? { first: undefined, last: 0, isReminder: false }
     this.#nextRound =
-      revision === undefined
+      changed === undefined
         ? { first, last, isReminder: true }
-        : { first: first ?? revision, last: revision, isReminder }
+        : { first: first ?? changed.first, last: changed.last, isReminder }
     if (this.#isInRound) return
     this.#isInRound = true
     this.#context.readQueue.add(this, this.#rounds())

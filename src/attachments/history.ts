@@ -6,11 +6,14 @@ export const CHANGES_MAX = 8_192
 /** Characters of data in those changes. No quota counts them, and a single claim that is updated can fill the history. */
 export const DATA_LENGTH_MAX = 8 * 1024 * 1024
 
-/**
- * Gets the revision of a change of the name. Undefined if other names have changed so often that a watcher should
- * report its progress.
- */
-export type Wake = (revision: number | undefined) => void
+/** The revisions of the first and the last change of a name in one log entry. */
+export interface ChangedRevisions {
+  readonly first: number
+  readonly last: number
+}
+
+/** Gets undefined if other names have changed so often that a watcher should report its progress. */
+export type Wake = (changed: ChangedRevisions | undefined) => void
 
 /**
  * The latest changes of all names that this node has applied, for watches. There is never a gap: if the state machine
@@ -19,7 +22,7 @@ export type Wake = (revision: number | undefined) => void
 export class ChangeHistory {
   /** A change is at its revision modulo the size of the ring. */
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
-  readonly #watchers = new Listeners<string, number | undefined>()
+  readonly #watchers = new Listeners<string, ChangedRevisions | undefined>()
   #oldest = 1
   #newest = 0
   /** Characters of data in all changes of the ring. */
@@ -31,7 +34,7 @@ export class ChangeHistory {
     const before = this.#newest
     if (changes[0]!.revision !== this.#newest + 1) this.#restartAt(changes[0]!.revision)
     for (const change of changes) this.#append(change)
-    for (const { name, revision } of changes) this.#watchers.notify(name, revision)
+    if (this.#watchers.size > 0) this.#wakeWatchersOf(changes)
     if (half(before) !== half(this.#newest)) this.#watchers.notifyAll(undefined)
   }
 
@@ -51,6 +54,15 @@ export class ChangeHistory {
   /** Calls `wake` when there is something to report. Returns a function that ends the watch. */
   watch(name: string, wake: Wake): () => void {
     return this.#watchers.add(name, wake)
+  }
+
+  /** Once for each name: it may have thousands of changes, and as many watchers. */
+  #wakeWatchersOf(changes: readonly NameChange[]): void {
+    const byName = new Map<string, ChangedRevisions>()
+    for (const { name, revision } of changes)
+      if (this.#watchers.has(name))
+        byName.set(name, { first: byName.get(name)?.first ?? revision, last: revision })
+    for (const [name, changed] of byName) this.#watchers.notify(name, changed)
   }
 
   #append(change: NameChange): void {

@@ -23,6 +23,10 @@ export class Listeners<Key, Value> {
     return this.#size
   }
 
+  has(key: Key): boolean {
+    return this.#byKey.get(key) !== undefined
+  }
+
   /** Returns a function that removes the listener. */
   add(key: Key, listener: (value: Value) => void): () => void {
     const listeners = this.#byKey.get(key) ?? new Set()
