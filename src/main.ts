@@ -7,6 +7,7 @@ import { checksOf } from './admin/checks.js'
 import { ConnectCalls } from './api/connect-calls.js'
 import type { Diagnose } from './api/debug-calls.js'
 import type { FrontEnd } from './api/front-end.js'
+import { RefusalError } from './api/refusal.js'
 import { ApiServer, type ApiServerParts } from './api/server.js'
 import { AuditFiles } from './audit/audit-files.js'
 import { AuditLog } from './audit/audit-log.js'
@@ -72,7 +73,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
     const admin = await processPorts.admin
     const audit = auditOf(config, processPorts.logger)
     const diagnose: Diagnose = async (profileMs, signal) => ({
-      cpuProfile: profileMs === 0 ? '' : await cpuProfile(profileMs, signal),
+      cpuProfile: profileMs === 0 ? '' : await profileIfAllowed(config, profileMs, signal),
       config: JSON.stringify({ ...versions, config }, undefined, 2),
       metrics: await node.parts.metrics.registry.metrics(),
       log: tailOf(processPorts.logger),
@@ -172,6 +173,13 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     workBudgetMs: TURN_BUDGET_MS,
     metricsPrefixes,
   }
+}
+
+/** V8 goes through the whole heap when a profile begins, in one pause. */
+async function profileIfAllowed({ clients }: NodeConfig, ms: number, signal: AbortSignal): Promise<string> {
+  if (clients.mayProfile) return await cpuProfile(ms, signal)
+  const remedy = 'set clients.mayProfile to true in its configuration, and restart it'
+  throw new RefusalError('UNSUPPORTED', `this node takes no CPU profiles, because they pause it; ${remedy}`)
 }
 
 function auditOf({ audit }: NodeConfig, logger: Logger): ApiServerParts['audit'] {

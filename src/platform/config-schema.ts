@@ -105,13 +105,14 @@ const storage = section(
 )
 
 /** A connection takes 22 KiB of memory, and some 100 KiB with TLS. Anyone who reaches the port can open one. */
-export const DEFAULT_CLIENTS = { connectionsMax: 2_048 } as const
+export const DEFAULT_CLIENTS = { connectionsMax: 2_048, mayProfile: false } as const
 
 const clients = section(
   {
     connectionsMax: between(16, 16_384, CONNECTIONS_MAX).default(DEFAULT_CLIENTS.connectionsMax),
+    mayProfile: z.boolean(expect('true or false (false is the default)')).default(DEFAULT_CLIENTS.mayProfile),
   },
-  'connectionsMax, or leave it out',
+  'any of connectionsMax, mayProfile, or leave it out',
 )
 
 const text = (form: string) => z.string(expect(form)).min(1, expect(form))

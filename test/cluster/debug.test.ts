@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
@@ -14,6 +14,7 @@ describe('lockkeeper debug, with one node of three and no leader', { timeout: 18
   let cluster: LocalCluster
   before(async () => {
     cluster = await LocalCluster.create()
+    appendFileSync(join(cluster.directory, 'node-1.yaml'), 'clients: { mayProfile: true }\n')
     await cluster.nodes[0]!.start()
   })
   after(async () => {
@@ -65,5 +66,12 @@ describe('lockkeeper debug, with one node of three and no leader', { timeout: 18
     await assert.rejects(diagnose(1), { code: 'BUSY' })
     await node!.stop()
     await refused
+  })
+
+  it('takes no profile unless the configuration allows it', async () => {
+    await cluster.nodes[1]!.start()
+    const { code, stderr } = await debug('bundle', join(cluster.directory, 'refused'), '--profile', '100ms')
+    assert.notEqual(code, 0)
+    assert.match(stderr, /node 2: .*set clients.mayProfile to true/)
   })
 })

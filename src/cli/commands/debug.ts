@@ -38,7 +38,8 @@ Examples:
 
 It has no private keys, tokens or environment variables. It has addresses, and
 the log may have names of locks and clients: read it before you share it.
-Chrome DevTools and speedscope open the profile.
+A profile pauses the node, and needs "clients.mayProfile: true" in its
+configuration. Chrome DevTools and speedscope open it.
 
 ${EXIT_CODES}`
 
