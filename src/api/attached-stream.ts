@@ -99,6 +99,8 @@ export class AttachedStream implements RequestSource {
   #unreadTimer: Timer | undefined
   /** Sent after everything else; no more requests are processed. */
   #ending: { readonly frame?: Uint8Array; readonly refusal?: RefusalError } | undefined
+  /** No more requests are processed. */
+  #isHalted = false
   #isClosing = false
 
   constructor(parts: StreamParts, client: ClientStream, onOver: () => void) {
@@ -139,6 +141,11 @@ export class AttachedStream implements RequestSource {
     this.#discardUnsent()
   }
 
+  /** To be followed by `refuse`, which takes too long to be called for thousands of streams in one turn. */
+  halt(): void {
+    this.#isHalted = true
+  }
+
   /** Ends the stream with a refusal, after the replies that wait to be sent. */
   refuse(refusal: RefusalError): void {
     if (this.#isClosing) return
@@ -175,14 +182,11 @@ export class AttachedStream implements RequestSource {
 
   /** A client that does not read its replies gets no more of them. */
   #mayProcess(): boolean {
-    const { inProgress } = this.#pending
-    return (
-      !this.#isClosing && inProgress < IN_PROGRESS_MAX && this.#mayRenew() && !this.#outgoingBuffer.isFull
-    )
+    return this.#mayRenew() && this.#pending.inProgress < IN_PROGRESS_MAX && !this.#outgoingBuffer.isFull
   }
 
   #mayRenew(): boolean {
-    return this.#pending.renewals < RENEWALS_IN_PROGRESS_MAX
+    return !this.#isHalted && this.#pending.renewals < RENEWALS_IN_PROGRESS_MAX
   }
 
   #processSome(): boolean {
@@ -413,6 +417,7 @@ export class AttachedStream implements RequestSource {
   #stopReceiving(): void {
     if (this.#isClosing) return
     this.#isClosing = true
+    this.halt()
     this.#welcomeTimeout.cancel()
     for (const stop of this.#stopListening) stop()
     this.#frames.clear()

@@ -12,13 +12,15 @@ export interface ClientIdentity extends Principal {
 /** A client without a credential. */
 export const ANONYMOUS: ClientIdentity = { name: '', roles: [], tokenHash: '' }
 
+/** Made once: thousands of streams may have the same token. */
+const REVOKED = new RefusalError('UNAUTHENTICATED', 'this token has been revoked')
+
 /** `UNAUTHENTICATED` if the client has shown a static token that is revoked by now. */
 export function revocationOf(
   { name, tokenHash }: ClientIdentity,
   { access }: Pick<ReadonlyMachine, 'access'>,
 ): RefusalError | undefined {
-  if (tokenHash === '' || access.rules.userOfToken(tokenHash) === name) return undefined
-  return new RefusalError('UNAUTHENTICATED', 'this token has been revoked')
+  return tokenHash === '' || access.rules.userOfToken(tokenHash) === name ? undefined : REVOKED
 }
 
 /** What the log has of it. Codecs recognize the constant for clients without a credential. */

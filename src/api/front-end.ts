@@ -142,10 +142,7 @@ export class FrontEnd {
     this.#refuseCalls(
       ({ principal, isWatch = false }) => revocationOf(principal, machine) ?? (isWatch ? changed : undefined),
     )
-    for (const stream of this.#streams) {
-      const revocation = revocationOf(stream.principal, machine)
-      if (revocation !== undefined) stream.refuse(revocation)
-    }
+    this.#refuseStreams(({ principal }) => revocationOf(principal, machine))
   }
 
   /** This node has installed a snapshot: what its clients wait for may have taken effect unseen, so they repeat their requests. */
@@ -181,20 +178,34 @@ export class FrontEnd {
   }
 
   #refuseAll(refusal: RefusalError): void {
-    // Streams are over at once; their clients are notified in slices.
-    for (const stream of this.#streams) stream.refuse(refusal)
+    this.#refuseStreams(() => refusal)
     this.#refuseCalls(() => refusal)
   }
 
+  /** They process no request from now on. */
+  #refuseStreams(refusalOf: (stream: AttachedStream) => RefusalError | undefined): void {
+    for (const { target } of this.#refuseInSteps(this.#streams, refusalOf)) target.halt()
+  }
+
   #refuseCalls(refusalOf: (call: OpenCall) => RefusalError | undefined): void {
-    const refused = [...this.#calls].flatMap((call) => {
-      const refusal = refusalOf(call)
-      return refusal === undefined ? [] : { call, refusal }
-    })
-    if (refused.length === 0) return
-    this.context.workQueue.addEach(this, refused, ({ call, refusal }) => {
-      if (this.#calls.has(call)) call.refuse(refusal)
-    })
+    this.#refuseInSteps(this.#calls, refusalOf)
+  }
+
+  /** Returns those that will be refused, unless they end before. */
+  #refuseInSteps<Target extends Pick<OpenCall, 'refuse'>>(
+    open: ReadonlySet<Target>,
+    refusalOf: (target: Target) => RefusalError | undefined,
+  ): readonly { readonly target: Target }[] {
+    const refused: { readonly target: Target; readonly refusal: RefusalError }[] = []
+    for (const target of open) {
+      const refusal = refusalOf(target)
+      if (refusal !== undefined) refused.push({ target, refusal })
+    }
+    if (refused.length > 0)
+      this.context.workQueue.addEach(open, refused, ({ target, refusal }) => {
+        if (open.has(target)) target.refuse(refusal)
+      })
+    return refused
   }
 }
 

@@ -63,17 +63,19 @@ export class Inspection {
       return LockkeeperService.getName.responseSerialize({ name: state })
     })
 
-  readonly listNames = (request: ListNamesRequest, caller: Caller): Promise<Buffer> => {
-    const { prefix, after } = request
-    const { principal } = caller
-    return this.#page(
-      caller,
-      (machine) => machine.names({ prefix, after, limit: pageSizeOf(request), principal }),
-      (views, hasMore) =>
-        ListNamesResponse.encode({ names: views.map((view) => this.#nameState(view, caller)), hasMore }),
-      ({ holders, waiters, members }) =>
-        [holders, waiters, members].flat().reduce((sum, { names }) => sum + names.length, 0),
-    )
+  /** A page is empty only if no name follows, because its last name is where the next one begins. */
+  readonly listNames = async (request: ListNamesRequest, caller: Caller): Promise<Buffer> => {
+    const query = { prefix: request.prefix, limit: pageSizeOf(request), principal: caller.principal }
+    let after: string | undefined = request.after
+    const pageIn = (machine: ReadonlyMachine): ViewPage<NameView> => {
+      const page = machine.names({ ...query, after: after! })
+      after = page.skippedTo
+      return page
+    }
+    for (;;) {
+      const response = await this.#pageOfNames(caller, pageIn)
+      if (after === undefined) return response
+    }
   }
 
   readonly listClaims = async (request: ListClaimsRequest, caller: Caller): Promise<Buffer> => {
@@ -158,6 +160,17 @@ export class Inspection {
     const { replica } = this.#frontEnd.context
     return this.#reads.read(caller, () =>
       encodedPage(pageIn(replica.machine), (shown, more) => encode(shown, more).finish(), namesIn),
+    )
+  }
+
+  #pageOfNames(caller: Caller, pageIn: (machine: ReadonlyMachine) => ViewPage<NameView>): Promise<Buffer> {
+    return this.#page(
+      caller,
+      pageIn,
+      (views, hasMore) =>
+        ListNamesResponse.encode({ names: views.map((view) => this.#nameState(view, caller)), hasMore }),
+      ({ holders, waiters, members }) =>
+        [holders, waiters, members].flat().reduce((sum, { names }) => sum + names.length, 0),
     )
   }
 

@@ -3,15 +3,30 @@ import { tokenId } from '../machine/commands/policy.js'
 
 /** What a new access policy removes ('- …') and adds ('+ …'). */
 export function policyChanges(before: Policy, after: Policy): string[] {
-  const old = new Set(statementsOf(before))
-  const now = new Set(statementsOf(after))
   return [
-    ...[...old].filter((statement) => !now.has(statement)).map((statement) => `- ${statement}`),
-    ...[...now].filter((statement) => !old.has(statement)).map((statement) => `+ ${statement}`),
+    ...onlyIn(before, after).map((each) => `- ${each}`),
+    ...onlyIn(after, before).map((each) => `+ ${each}`),
   ]
 }
 
-function statementsOf({ isEnabled, roles, users, tokens }: Policy): string[] {
+/** One statement for all roles of a user: thousands of users may have several each. */
+function onlyIn(policy: Policy, other: Policy): string[] {
+  const without = (statementsOf: (policy: Policy) => string[]): string[] => {
+    const others = new Set(statementsOf(other))
+    return [...new Set(statementsOf(policy))].filter((statement) => !others.has(statement))
+  }
+  const otherRoles = new Map(other.users.map(({ name, roles }) => [name, roles]))
+  const users = policy.users.flatMap(({ name, roles }) => {
+    const others = otherRoles.get(name) ?? []
+    const own = roles.filter((role) => !others.includes(role))
+    return own.length === 0
+      ? []
+      : `user '${name}': ${own.length === 1 ? 'role' : 'roles'} '${own.join("', '")}'`
+  })
+  return [...without(rulesOf), ...users, ...without(tokensOf)]
+}
+
+function rulesOf({ isEnabled, roles }: Policy): string[] {
   return [
     `access control is ${isEnabled ? 'enabled' : 'disabled'}`,
     ...roles.flatMap(({ name, rules, quota }) => [
@@ -21,7 +36,9 @@ function statementsOf({ isEnabled, roles, users, tokens }: Policy): string[] {
       ),
       ...rules.map(({ effect, verb, prefix }) => `role '${name}': ${effect} ${verb} '${prefix}'`),
     ]),
-    ...users.flatMap(({ name, roles: has }) => has.map((role) => `user '${name}': role '${role}'`)),
-    ...tokens.map(({ hash, user }) => `token ${tokenId(hash)} of '${user}'`),
   ]
+}
+
+function tokensOf({ tokens }: Policy): string[] {
+  return tokens.map(({ hash, user }) => `token ${tokenId(hash)} of '${user}'`)
 }

@@ -5,7 +5,7 @@
  */
 import { assert } from '../../raft/assert.js'
 import type { AccessControl } from './access/access-control.js'
-import { Budget, examinationOf, workOf } from './budget.js'
+import { Budget, examinationOf, workOf, workOfName } from './budget.js'
 import type { Claims } from './claims.js'
 import type {
   Acquire,
@@ -28,7 +28,7 @@ import { isOver, type Session, type Sessions } from './sessions.js'
 
 /** Claims of one session. */
 const RECHECKED_AT_ONCE_MAX = 100
-/** To look at the first waiter of a name, in units of the budget. */
+/** To look at the first waiter of a short name, in units of the budget. */
 const RECHECK_WORK = 1 / 16
 
 export class ClaimLifecycle {
@@ -140,7 +140,7 @@ export class ClaimLifecycle {
     for (const name of queues.names.from(this.recheckedUpTo)) {
       if (name === this.recheckedUpTo) continue
       if (this.budget.isSpent) return
-      this.budget.spend(RECHECK_WORK)
+      this.budget.spend(RECHECK_WORK * workOfName(name))
       this.claims.reconsider(queues.get(name)!)
       this.recheckedUpTo = name
     }

@@ -247,7 +247,7 @@ export class Machine {
   }
 
   /** Ordered by code units. */
-  names(query: views.NamesQuery): views.ViewPage<views.NameView> {
+  names(query: views.NamesQuery): views.NamesPage {
     return views.viewNames(this.claims.queues, this.sessions, query, this.access.rules)
   }
 

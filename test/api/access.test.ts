@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { AttachedStream } from '../../src/api/attached-stream.js'
 import { ANONYMOUS, type ClientIdentity } from '../../src/api/client-identity.js'
 import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from '../../src/api/methods.js'
 import { Permission } from '../../src/api/permissions.js'
@@ -12,6 +13,7 @@ import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { PolicyVerb } from '../../src/machine/commands/policy.js'
 import { Machine } from '../../src/machine/machine.js'
+import { Proposals } from '../../src/proposals/proposals.js'
 import {
   AccessVerb,
   AttachRequest,
@@ -28,6 +30,7 @@ import {
 import { NO_PORTS } from '../../src/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE } from './plain.js'
+import { KEEP_ALIVE } from './raw-stream.js'
 
 const ROOT: ClientIdentity = { ...ANONYMOUS, name: 'root', roles: ['admin'] }
 const ANN: ClientIdentity = { ...ANONYMOUS, name: 'ann' }
@@ -96,12 +99,26 @@ class GuardedNode {
   }
 
   async setRules(...rules: PolicyRule[]): Promise<void> {
-    const roles = [{ name: 'role', rules, quota: this.quota }]
-    const policy: Policy = { isEnabled: true, roles, users: [{ name: 'ann', roles: ['role'] }], tokens: [] }
-    const { revision: ifRevision } = this.#node.replica.machine.access
-    const replies = this.#node.submit({ op: 'setAccessPolicy', by: ROOT, ifRevision, policy })
+    await this.setRoles([rules])
+  }
+
+  /** The rules of each role. */
+  async setRoles(all: readonly PolicyRule[][]): Promise<void> {
+    const replies = this.submitRoles(all)
     await this.#node.clock.pass(10)
     assert.equal(replies[0]?.kind, 'done')
+  }
+
+  submitRoles(all: readonly PolicyRule[][]) {
+    const roles = all.map((rules, k) => ({ name: k === 0 ? 'role' : `role ${k}`, rules, quota: this.quota }))
+    const users = [{ name: 'ann', roles: roles.map(({ name }) => name) }]
+    const policy: Policy = { isEnabled: true, roles, users, tokens: [] }
+    const { revision: ifRevision } = this.#node.replica.machine.access
+    return this.#node.submit({ op: 'setAccessPolicy', by: ROOT, ifRevision, policy })
+  }
+
+  turn(): Promise<void> {
+    return this.#node.clock.nextTurn()
   }
 
   metrics(): Promise<string> {
@@ -140,6 +157,21 @@ class GuardedNode {
   /** An Attach stream that continues session 1. Returns the codes with which it ends. */
   async attach(principal: ClientIdentity): Promise<readonly (string | undefined)[]> {
     const ends: (string | undefined)[] = []
+    this.#attach(principal, SESSION, ends)
+    await this.#node.clock.pass(10)
+    return ends
+  }
+
+  /** Each with a new session. Returns the last one. */
+  async attachMany(count: number, principal: ClientIdentity): Promise<AttachedStream> {
+    const streams = Array.from({ length: count }, (_, k) =>
+      this.#attach(principal, { id: 0, key: 1_000 + k }, []),
+    )
+    await this.#node.clock.pass(100)
+    return streams.at(-1)!
+  }
+
+  #attach(principal: ClientIdentity, session: typeof SESSION, ends: (string | undefined)[]): AttachedStream {
     const stream = this.#node.frontEnd.attach({
       principal,
       send: (_, onWritten) => onWritten(),
@@ -148,10 +180,9 @@ class GuardedNode {
       hold: () => undefined,
       setReading: () => undefined,
     })
-    const hello = { session: SESSION, ttlMs: 60_000, label: '', clusterId: '' }
+    const hello = { session, ttlMs: 60_000, label: '', clusterId: '' }
     stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
-    await this.#node.clock.pass(10)
-    return ends
+    return stream
   }
 
   /** What the watches of `ann` share. */
@@ -299,6 +330,28 @@ describe('a client sees only names that it may read', () => {
     assert.deepEqual(all.name?.holders[0]?.names, ['own', 'secret'])
   })
 
+  it('in several steps if there are hidden names between many rules, and no page is empty', async (t) => {
+    const node = await GuardedNode.start(allow('acquire'))
+    const ids = Array.from({ length: 5 * 256 }, (_, k) => `${1_000 + k}`)
+    const all = [...ids.map((id) => `${id}/secret`), '1010/own', `${ids.at(-1)}/own`]
+    for (let slot = 0; 64 * slot < all.length; slot++)
+      await node.call('acquire', {
+        ...secretAndOwn,
+        slot: 10 + slot,
+        names: all.slice(64 * slot, 64 * slot + 64),
+      })
+    const rules = ids.map((id) => allow('read', `${id}/own`))
+    await node.setRoles([0, 1, 2, 3, 4].map((k) => rules.slice(256 * k, 256 * k + 256)))
+    const steps = t.mock.method(Machine.prototype, 'names')
+    const pageAfter = async (after: string) => {
+      const response = await node.call('listNames', { ...CALLS.listNames[0], prefix: '', after })
+      const { names, hasMore } = ListNamesResponse.decode(response)
+      return [names.map(({ name }) => name), hasMore, steps.mock.callCount()]
+    }
+    assert.deepEqual(await pageAfter(''), [['1010/own'], true, 1])
+    assert.deepEqual(await pageAfter('1010/own'), [[all.at(-1)], false, 4])
+  })
+
   it('in changes, even if a response of a moment ago had more', async () => {
     const node = await GuardedNode.start(allow('acquire'), allow('read'))
     await node.call('acquire', secretAndOwn)
@@ -417,5 +470,23 @@ describe('the access policy', () => {
     const [ofToken, ofCertificate] = [await node.attach({ ...ANN, tokenHash: 'ab' }), await node.attach(ANN)]
     await node.setRules(allow('read'))
     assert.deepEqual([ofToken, ofCertificate], [['UNAUTHENTICATED'], []])
+  })
+
+  it('ends many streams in several turns, and processes none of their requests meanwhile', async (t) => {
+    const node = await GuardedNode.start()
+    const { mock } = t.mock.method(AttachedStream.prototype, 'refuse')
+    const last = await node.attachMany(1_000, { ...ANN, tokenHash: 'ab' })
+    node.submitRoles([[allow('acquire')]])
+    while (mock.callCount() === 0) await node.turn()
+    assert.ok(mock.callCount() < 1_000)
+    const submitted = t.mock.method(Proposals.prototype, 'submit')
+    last.receive(
+      AttachRequest.encode({
+        hello: undefined,
+        requests: [{ slot: 0, seq: 0, operation: KEEP_ALIVE }],
+      }).finish(),
+    )
+    while (mock.callCount() < 1_000) await node.turn()
+    assert.equal(submitted.mock.callCount(), 0)
   })
 })

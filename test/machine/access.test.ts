@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { AccessRules } from '../../src/machine/access/access-rules.js'
+import { NameRanges } from '../../src/machine/access/name-ranges.js'
 import type {
   Command,
   CommandReply,
@@ -210,6 +211,36 @@ describe('access control', () => {
     assert.equal(machine.name('a')?.holders[0]?.session, 4)
   })
 
+  it('is refused if its users have too many roles together', () => {
+    const roles = Array.from({ length: 16 }, (_, k) => ({
+      name: `${k}`,
+      rules: [],
+      quota: DEFAULT_USER_QUOTA,
+    }))
+    const outcomeWith = (count: number): string => {
+      const users = Array.from({ length: count }, (_, k) => ({
+        name: `${k}`,
+        roles: roles.map(({ name }) => name),
+      }))
+      const policy = { ...NOTHING, roles, users }
+      return outcome(new CheckedMachine().do({ op: 'setAccessPolicy', by: ROOT, ifRevision: 0, policy }))
+    }
+    assert.deepEqual([outcomeWith(1_000).split(' ')[0], outcomeWith(1_001)], ['done', 'LIMIT'])
+  })
+
+  it('checks fewer names in an entry if they are long', () => {
+    const entriesFor = (length: number): number => {
+      const machine = new GuardedMachine({ ann: [allow('acquire', '')] }, 1)
+      for (let slot = 0; slot < 200; slot++)
+        machine.do(acquire(2, { slot, names: [`${slot}`.padEnd(length, 'x')] }))
+      machine.setRules({ ann: [] })
+      let entries = 0
+      for (; machine.hasWorkLeft; entries++) machine.apply({ at: 1_000, commands: [] })
+      return entries
+    }
+    assert.ok(entriesFor(512) > 4 * entriesFor(16))
+  })
+
   it('checks the waiters of many names over several entries, also after a restart', () => {
     const all = { ann: [allow('acquire', '')], ben: [allow('acquire', '')] }
     const machine = new GuardedMachine(all, 1)
@@ -410,6 +441,39 @@ describe('the names that a client may read', () => {
         },
       ),
     )
+  })
+
+  it('are the same if the rules are spread over several roles', () => {
+    fc.assert(
+      fc.property(fc.array(anyRules, { maxLength: 4 }), anyRules, letters, (own, ofOthers, name) => {
+        const roles = [ofOthers, ...own].map((rules, k) => ({
+          name: `${k}`,
+          rules,
+          quota: DEFAULT_USER_QUOTA,
+        }))
+        const principal = { name: 'ann', roles: own.map((_, k) => `${k + 1}`) }
+        const rules = new AccessRules({ ...NOTHING, roles })
+        assert.equal(rules.authorize(principal, 'read', name).isAllowed, mayRead(own.flat(), name))
+        const next = rules.readableBy(principal)(name)
+        assert.ok(next === undefined || next >= name)
+        assert.equal(next === name, mayRead(own.flat(), name))
+      }),
+      { numRuns: 2_000 },
+    )
+  })
+
+  it('are compared with prefixes in one search, however many roles the client has', (t) => {
+    const roles = Array.from({ length: 16 }, (_, k) => ({
+      name: `${k}`,
+      rules: [allow('read', `${k}/`), deny('read', `${k}/secret`)],
+      quota: DEFAULT_USER_QUOTA,
+    }))
+    const rules = new AccessRules({ ...NOTHING, roles })
+    const searches = t.mock.method(NameRanges.prototype, 'rangeOf')
+    assert.ok(
+      rules.authorize({ name: 'ann', roles: roles.map(({ name }) => name) }, 'read', '15/a').isAllowed,
+    )
+    assert.equal(searches.mock.callCount(), 1)
   })
 
   it('are found without a look at those between', () => {

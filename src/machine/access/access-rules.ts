@@ -2,6 +2,7 @@ import type { Policy, PolicyRole, PolicyRule, Principal, Refused, UserQuota } fr
 import { DEFAULT_USER_QUOTA } from '../commands/generated.js'
 import { ADMIN_ROLE, NODE_ROLE, POLICY_VERBS, type PolicyVerb } from '../commands/policy.js'
 import { nameOfUser, permissionDenied, refuse } from '../commands/refusals.js'
+import { NameRanges } from './name-ranges.js'
 import { RoleRules } from './role-rules.js'
 import { type AccessDecision, RoleSet } from './role-set.js'
 
@@ -13,6 +14,7 @@ export class AccessRules {
   readonly #roles: ReadonlyMap<string, RoleRules>
   readonly #rolesByUser: ReadonlyMap<string, readonly string[]>
   readonly #userByToken: ReadonlyMap<string, string>
+  readonly #rangesByVerb = new Map<PolicyVerb, NameRanges>()
   readonly #roleSets = new WeakMap<Principal, RoleSet>()
 
   constructor(readonly policy: Policy) {
@@ -66,9 +68,23 @@ export class AccessRules {
     const known = this.#roleSets.get(principal)
     if (known !== undefined) return known
     const names = new Set([...principal.roles, ...(this.#rolesByUser.get(principal.name) ?? [])])
-    const roleSet = new RoleSet([...names].flatMap((name) => this.#roles.get(name) ?? []))
+    const roleSet = new RoleSet(
+      [...names].flatMap((name) => this.#roles.get(name) ?? []),
+      this.#rangesOf,
+    )
     this.#roleSets.set(principal, roleSet)
     return roleSet
+  }
+
+  readonly #rangesOf = (verb: PolicyVerb): NameRanges => {
+    const known = this.#rangesByVerb.get(verb)
+    if (known !== undefined) return known
+    const all = [...BUILT_IN, ...this.policy.roles].flatMap(({ rules }) =>
+      rules.filter((rule) => rule.verb === verb),
+    )
+    const ranges = new NameRanges(all.map(({ prefix }) => prefix))
+    this.#rangesByVerb.set(verb, ranges)
+    return ranges
   }
 }
 

@@ -1,4 +1,5 @@
 import type { PolicyRule } from '../commands/command.js'
+import { countUpTo, type NameRanges } from './name-ranges.js'
 
 /** A rule, and the role that has it. */
 export interface RoleRule {
@@ -6,46 +7,31 @@ export interface RoleRule {
   readonly rule: PolicyRule
 }
 
-/** Rules about names with some prefixes. To find the one for a name takes a few steps, however many there are. */
+/** Rules about names with some prefixes. To find the one for a range of names takes a few steps, however many there are. */
 export class PrefixRules {
-  /** In the order of their prefixes, by code units. No prefix begins with another one. */
-  readonly #rules: readonly RoleRule[]
+  /** In the order of their ranges, which do not overlap: of two nested prefixes, the shorter one is kept. */
+  readonly #rules: { readonly found: RoleRule; readonly to: number }[] = []
+  /** The first range of each. */
+  readonly #starts: number[] = []
 
-  constructor(rules: readonly RoleRule[]) {
-    const sorted = [...rules].sort((a, b) => compare(a.rule.prefix, b.rule.prefix))
-    const kept: RoleRule[] = []
-    for (const each of sorted) {
-      const last = kept.at(-1)
-      if (last === undefined || !each.rule.prefix.startsWith(last.rule.prefix)) kept.push(each)
+  constructor(rules: readonly RoleRule[], ranges: NameRanges) {
+    const all = rules.map((found) => ({ found, ...ranges.rangesOf(found.rule.prefix) }))
+    for (const { found, from, to } of all.sort((a, b) => a.from - b.from)) {
+      if (from < (this.#rules.at(-1)?.to ?? 0)) continue
+      this.#rules.push({ found, to })
+      this.#starts.push(from)
     }
-    this.#rules = kept
   }
 
-  /** The rule for this name. */
-  find(name: string): RoleRule | undefined {
-    const last = this.#rules[this.#countUpTo(name) - 1]
-    return last !== undefined && name.startsWith(last.rule.prefix) ? last : undefined
+  find(range: number): RoleRule | undefined {
+    const count = countUpTo(this.#starts, range)
+    if (count === 0) return undefined
+    const { found, to } = this.#rules[count - 1]!
+    return range < to ? found : undefined
   }
 
-  /** The first prefix after this text. */
-  prefixAfter(text: string): string | undefined {
-    return this.#rules[this.#countUpTo(text)]?.rule.prefix
+  /** The first range of the first rule that begins after this range; infinite if there is none. */
+  startAfter(range: number): number {
+    return this.#starts[countUpTo(this.#starts, range)] ?? Number.POSITIVE_INFINITY
   }
-
-  /** The number of prefixes that are not greater than this text. */
-  #countUpTo(text: string): number {
-    let low = 0
-    let high = this.#rules.length
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (this.#rules[middle]!.rule.prefix <= text) low = middle + 1
-      else high = middle
-    }
-    return low
-  }
-}
-
-function compare(a: string, b: string): number {
-  if (a === b) return 0
-  return a < b ? -1 : 1
 }

@@ -1,5 +1,6 @@
 import type { PolicyRole, PolicyRule } from '../commands/command.js'
 import type { PolicyVerb } from '../commands/policy.js'
+import type { NameRanges } from './name-ranges.js'
 import { PrefixRules } from './prefix-rules.js'
 
 interface VerbRules {
@@ -20,13 +21,15 @@ export class RoleRules {
     return this.#role.quota
   }
 
-  of(verb: PolicyVerb): VerbRules {
+  /** `ranges`: those of all rules of the policy with this verb. */
+  of(verb: PolicyVerb, ranges: NameRanges): VerbRules {
     const known = this.#byVerb.get(verb)
     if (known !== undefined) return known
     const { name: role, rules } = this.#role
     const rulesThat = (effect: PolicyRule['effect']): PrefixRules =>
       new PrefixRules(
         rules.filter((rule) => rule.verb === verb && rule.effect === effect).map((rule) => ({ role, rule })),
+        ranges,
       )
     const found = { allowed: rulesThat('allow'), denied: rulesThat('deny') }
     this.#byVerb.set(verb, found)

@@ -1,6 +1,7 @@
 import type { UserQuota } from '../commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../commands/generated.js'
 import type { PolicyVerb } from '../commands/policy.js'
+import type { NameRanges } from './name-ranges.js'
 import type { RoleRule } from './prefix-rules.js'
 import type { RoleRules } from './role-rules.js'
 
@@ -12,59 +13,48 @@ export interface AccessDecision {
 
 /** What the roles of one client allow together. */
 export class RoleSet {
+  /** The smallest limits of all roles. */
+  readonly quota: UserQuota
   readonly #roles: readonly RoleRules[]
+  readonly #rangesOf: (verb: PolicyVerb) => NameRanges
 
-  constructor(roles: readonly RoleRules[]) {
+  constructor(roles: readonly RoleRules[], rangesOf: (verb: PolicyVerb) => NameRanges) {
+    this.quota = roles.map(({ quota }) => quota).reduce(smallest, DEFAULT_USER_QUOTA)
     this.#roles = roles
+    this.#rangesOf = rangesOf
   }
 
   get isEmpty(): boolean {
     return this.#roles.length === 0
   }
 
-  /** The smallest limits of all roles. */
-  get quota(): UserQuota {
-    return this.#roles.map(({ quota }) => quota).reduce(smallest, DEFAULT_USER_QUOTA)
-  }
-
   /** A rule that denies it wins over all that allow it. */
   authorize(verb: PolicyVerb, name: string): AccessDecision {
-    const denial = this.#find(verb, 'denied', name)
-    const decidedBy = denial ?? this.#find(verb, 'allowed', name)
-    return { isAllowed: denial === undefined && decidedBy !== undefined, decidedBy }
+    const ranges = this.#rangesOf(verb)
+    const range = ranges.rangeOf(name)
+    let allowance: RoleRule | undefined
+    for (const role of this.#roles) {
+      const { allowed, denied } = role.of(verb, ranges)
+      const denial = denied.find(range)
+      if (denial !== undefined) return { isAllowed: false, decidedBy: denial }
+      allowance ??= allowed.find(range)
+    }
+    return { isAllowed: allowance !== undefined, decidedBy: allowance }
   }
 
   /**
-   * The first position from `from` on at which names may be read, in the order of code units; undefined: there is none.
-   * So a listing looks at none of the names that it leaves out, of which there may be millions.
+   * The name itself if it may be read. Otherwise a later position, in the order of code units, up to which no name may be
+   * read; undefined: none may. So a listing looks at few of the names that it leaves out, of which there may be millions.
    */
-  nextReadable(from: string): string | undefined {
-    let position: string | undefined = from
-    while (position !== undefined) {
-      const at: string = position
-      const denial = this.#find('read', 'denied', at)
-      if (denial !== undefined) position = endOf(denial.rule.prefix)
-      else if (this.#find('read', 'allowed', at) !== undefined) return at
-      else position = this.#nextAllowed(at)
-    }
-    return undefined
-  }
-
-  #find(verb: PolicyVerb, effect: 'allowed' | 'denied', name: string): RoleRule | undefined {
-    for (const role of this.#roles) {
-      const found = role.of(verb)[effect].find(name)
-      if (found !== undefined) return found
-    }
-    return undefined
-  }
-
-  #nextAllowed(position: string): string | undefined {
-    let first: string | undefined
-    for (const role of this.#roles) {
-      const next = role.of('read').allowed.prefixAfter(position)
-      if (next !== undefined && (first === undefined || next < first)) first = next
-    }
-    return first
+  nextReadable(name: string): string | undefined {
+    const { isAllowed, decidedBy: denial } = this.authorize('read', name)
+    if (isAllowed) return name
+    const ranges = this.#rangesOf('read')
+    if (denial !== undefined) return ranges.startOf(ranges.rangesOf(denial.rule.prefix).to)
+    const range = ranges.rangeOf(name)
+    return ranges.startOf(
+      Math.min(...this.#roles.map((role) => role.of('read', ranges).allowed.startAfter(range))),
+    )
   }
 }
 
@@ -78,13 +68,4 @@ function smallest(a: UserQuota, b: UserQuota): UserQuota {
     watches: of('watches'),
     requestsPerSecond: of('requestsPerSecond'),
   }
-}
-
-/** The first text that comes after all those with this prefix. Undefined: there is none. */
-function endOf(prefix: string): string | undefined {
-  for (let last = prefix.length - 1; last >= 0; last--) {
-    const unit = prefix.charCodeAt(last)
-    if (unit < 0xffff) return prefix.slice(0, last) + String.fromCharCode(unit + 1)
-  }
-  return undefined
 }

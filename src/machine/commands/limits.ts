@@ -66,6 +66,8 @@ export const LIMITS = {
   rulesPerRoleMax: 256,
   /** Of one user, or of one credential. */
   rolesPerUserMax: 16,
+  /** Of all users together. Every node checks and copies them in one turn. */
+  userRolesMax: 16_000,
   /** Bytes of the whole access policy, as JSON in UTF-8. */
   policyBytesMax: 384 * 1024,
   /** Nodes whose addresses are known. */
@@ -80,6 +82,8 @@ export const LIMITS = {
   pageMax: 1_000,
   /** Sessions that are over and therefore left out of one page. */
   sessionsSkippedMax: 5_000,
+  /** Gaps of hidden names that one step of a listing skips. */
+  namesSkippedMax: 500,
   /** Claims shown of one list. Their full count is always shown. */
   claimsShownMax: 100,
 } as const

@@ -6,6 +6,9 @@ import { ADMIN_ROLE, NODE_ROLE } from './policy.js'
 import { beyond, type Refused, refuse } from './refusals.js'
 
 export function validatePolicy({ roles, users, tokens }: Policy): Refused | undefined {
+  const { userRolesMax, policyBytesMax } = LIMITS
+  if (users.reduce((count, user) => count + user.roles.length, 0) > userRolesMax)
+    return beyond(userRolesMax, `all users together can have at most ${userRolesMax} roles`)
   const known = new Set([ADMIN_ROLE, NODE_ROLE])
   for (const { name } of roles) {
     if (known.has(name)) return refuse('INVALID', `the role '${name}' exists already; choose another name`)
@@ -26,7 +29,6 @@ export function validatePolicy({ roles, users, tokens }: Policy): Refused | unde
     return refuse('INVALID', `'${owner.user}' can't have a token without a role: give it one first`)
   if (new Set(tokens.map(({ hash }) => hash)).size < tokens.length)
     return refuse('INVALID', 'tokens must be distinct; name each once')
-  const { policyBytesMax } = LIMITS
   if (utf8Bytes(JSON.stringify({ roles, users, tokens })) <= policyBytesMax) return undefined
   return beyond(policyBytesMax, `the policy can have at most ${policyBytesMax} bytes`)
 }

@@ -109,14 +109,28 @@ export interface NamesQuery {
   readonly principal: Principal
 }
 
+export interface NamesPage extends ViewPage<NameView> {
+  /** Defined if the page is empty although more may follow. The search is to be continued after this name, which is hidden. */
+  readonly skippedTo: string | undefined
+}
+
+/** A client may have thousands of rules with hidden names between them: beyond `LIMITS.namesSkippedMax`, the search ends. */
 export function viewNames(
   queues: Queues,
   sessions: Sessions,
   query: NamesQuery,
   rules: AccessRules,
-): ViewPage<NameView> {
-  const nextReadable = rules.readableBy(query.principal)
-  return pageOf(queuesAfter(queues, query, nextReadable), query.limit, (queue) => viewName(queue, sessions))
+): NamesPage {
+  const count = Math.min(query.limit, LIMITS.pageMax)
+  const shown: Queue[] = []
+  const views = viewsOf(shown, (queue) => viewName(queue, sessions))
+  let skipped = 0
+  for (const { name, isHidden } of namesAfter(queues, query, rules.readableBy(query.principal))) {
+    if (!isHidden && shown.length < count) shown.push(queues.get(name)!)
+    else if (!isHidden || ++skipped > LIMITS.namesSkippedMax)
+      return { views, more: true, skippedTo: shown.length === 0 ? name : undefined }
+  }
+  return { views, more: false, skippedTo: undefined }
 }
 
 /**
@@ -156,23 +170,23 @@ export function viewClaims(
   return pageOf(claimsFrom(place.next), limit, viewIn(sessions))
 }
 
-function* queuesAfter(
+/** Of the hidden names that follow each other, only the first. */
+function* namesAfter(
   queues: Queues,
   { prefix, after }: NamesQuery,
-  nextReadable: (from: string) => string | undefined,
-): Generator<Queue, void> {
-  let from = nextReadable(after > prefix ? after : prefix)
+  nextReadable: (name: string) => string | undefined,
+): Generator<{ readonly name: string; readonly isHidden: boolean }, void> {
+  let from: string | undefined = after > prefix ? after : prefix
   while (from !== undefined) {
     const start: string = from
     from = undefined
     for (const name of queues.names.from(start)) {
       if (!name.startsWith(prefix)) return
       const readable = nextReadable(name)
-      if (readable !== name) {
-        from = readable
-        break
-      }
-      if (name !== after) yield queues.get(name)!
+      if (name !== after) yield { name, isHidden: readable !== name }
+      if (readable === name) continue
+      from = readable
+      break
     }
   }
 }
