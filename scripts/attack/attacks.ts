@@ -14,6 +14,7 @@ import { attack as locksWithoutEnd } from './attacks/locks-without-end.js'
 import { attack as manyCalls } from './attacks/many-calls.js'
 import { attack as manyConnections } from './attacks/many-connections.js'
 import { attack as openedWindows } from './attacks/opened-windows.js'
+import { attack as oversizedMessages } from './attacks/oversized-messages.js'
 import { attack as pageFlood } from './attacks/page-flood.js'
 import { attack as pausedPieces } from './attacks/paused-pieces.js'
 import { attack as peerFrames } from './attacks/peer-frames.js'
@@ -62,4 +63,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'paused-pieces': pausedPieces,
   'opened-windows': openedWindows,
   'repeated-refusals': repeatedRefusals,
+  'oversized-messages': oversizedMessages,
 }

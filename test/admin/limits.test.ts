@@ -14,12 +14,14 @@ import { bodyOf, httpClient } from '../../src/admin/requests.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../src/client/index.js'
 import { systemClock } from '../../src/platform/clock.js'
+import type { HttpInput } from '../../src/platform/port/http-input.js'
 import {
   HttpPort,
   SERVED_MAX,
   SERVED_PER_ADDRESS_MAX,
   UNSENT_BYTES_MAX,
 } from '../../src/platform/port/http-port.js'
+import { READ_BYTES_MAX } from '../../src/platform/port/limits.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { OneNode, until } from '../api/one-node.js'
 import { heapBytes } from '../heap-bytes.js'
@@ -186,8 +188,10 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     await send(t, address, Buffer.from(head + '1\r\nx\r\n'.repeat(20_000)))
     await until(() => received.length === 1)
     for (let turns = 0; turns < 100; turns++) await new Promise(setImmediate)
-    const [{ readableLength: pieces }] = received[0]!
+    const [{ readableLength: pieces, socket }] = received[0]!
     assert.ok(pieces < 1_000, `${pieces} pieces`)
+    const { readableLength: bytes } = (socket as unknown as HttpInput).connection.socket
+    assert.ok(bytes <= READ_BYTES_MAX, `${bytes} bytes were read ahead`)
   })
 
   it('goes on if the system fails to accept a connection', async (t) => {

@@ -173,18 +173,6 @@ describe('incomplete messages', TIMEOUT, () => {
     raw.close()
   })
 
-  it('are dropped if the client ends its side of the call', async () => {
-    const port = await portWith()
-    const call = (await port.client()).call('Listen').send(Buffer.alloc(300_000), 400_000)
-    let bufferedBytes: number | undefined
-    port.onEnd = () => {
-      bufferedBytes = port.figures.bufferedBytes
-    }
-    assert.match(await call.end().read().status, /^OK/)
-    assert.ok(bufferedBytes! < 10_000, `${bufferedBytes} bytes`)
-    assert.equal(port.messages, 0)
-  })
-
   it('are refused if they are compressed, because their size is unknown', async () => {
     const client = await (await portWith()).client()
     const call = client

@@ -92,14 +92,15 @@ describe('tiny pieces of a call that is not being read', TIMEOUT, () => {
     let resume = (): unknown => undefined
     port.onListen = (call) => {
       const setReading = readingSwitch(call)
-      setReading(false)
+      call.once('data', () => setReading(false))
       resume = () => setReading(true)
     }
     const call = client.call('Listen').read()
+    await until(() => port.figures.calls === 1)
     for (let k = 0; k < 500; k++) call.send(Buffer.alloc(1_000))
-    await until(() => port.figures.bufferedBytes > 60_000 + CALL_BYTES)
+    await until(() => port.figures.bufferedBytes > 30_000)
     for (let k = 0; k < 20; k++) await client.call('Bytes').send(Buffer.from('1')).end().read().status
-    assert.ok(port.figures.bufferedBytes < 200_000, `${port.figures.bufferedBytes} bytes`)
+    assert.ok(port.figures.bufferedBytes < 80_000, `${port.figures.bufferedBytes} bytes`)
     resume()
     await until(() => port.messages === 500)
   })
@@ -156,21 +157,28 @@ it('a tiny message does not keep the rest of its read in memory', TIMEOUT, async
   assert.ok(kept[0]! <= MESSAGE.length, `${kept} bytes`)
 })
 
-it('a stream does not keep its last message in memory', TIMEOUT, async () => {
-  const port = await portWith()
-  const client = await port.client()
-  const keptBytes = async (): Promise<number> => {
-    for (let turns = 0; turns < 5; turns++) await turn().then(heapBytes)
-    return process.memoryUsage().arrayBuffers
-  }
-  const before = await keptBytes()
-  for (let k = 1; k <= 20; k++) {
-    client.call('Listen').send(Buffer.alloc(400_000)).read()
-    await until(() => port.messages === k)
-  }
-  const more = (await keptBytes()) - before
-  assert.ok(more < 2_000_000, `${more} bytes`)
-})
+for (const [what, announcedBytes] of [
+  ['its last message', 400_000],
+  ['an incomplete message after which the client has ended it', 400_001],
+] as const)
+  it(`a stream does not keep ${what} in memory`, TIMEOUT, async () => {
+    const port = await portWith()
+    const client = await port.client()
+    let ends = 0
+    port.onListen = (call) => call.removeAllListeners('end').on('end', () => ends++)
+    const keptBytes = async (): Promise<number> => {
+      for (let turns = 0; turns < 5; turns++) await turn().then(heapBytes)
+      return process.memoryUsage().arrayBuffers
+    }
+    const before = await keptBytes()
+    for (let k = 1; k <= 20; k++) {
+      client.call('Listen').send(Buffer.alloc(400_000), announcedBytes).end().read()
+      await until(() => ends === k)
+    }
+    const more = (await keptBytes()) - before
+    assert.ok(more < 2_000_000, `${more} bytes`)
+    assert.ok(port.figures.bufferedBytes < 100_000)
+  })
 
 it('replies for which one frame opens the windows are followed up in many turns', TIMEOUT, async () => {
   const calls = 500
