@@ -97,11 +97,11 @@ export class AttachedStream implements RequestSource {
   /** How many frames the client has read. */
   #readFrames = 0
   #unreadTimer: Timer | undefined
-  /** Sent after everything else; no more requests are processed. */
+  /** Sent after everything else. */
   #ending: { readonly frame?: Uint8Array; readonly refusal?: RefusalError } | undefined
-  /** No more requests are processed. */
-  #isHalted = false
+  /** No more requests are processed, and those in progress get no reply. */
   #isClosing = false
+  #hasStoppedReceiving = false
 
   constructor(parts: StreamParts, client: ClientStream, onOver: () => void) {
     const { service, topology, sessionStreams, rates, incoming, outgoing } = parts
@@ -141,14 +141,14 @@ export class AttachedStream implements RequestSource {
     this.#discardUnsent()
   }
 
-  /** To be followed by `refuse`, which takes too long to be called for thousands of streams in one turn. */
+  /** From now on it does nothing for its client. To be followed by `refuse`, which takes too long for thousands of streams at once. */
   halt(): void {
-    this.#isHalted = true
+    this.#isClosing = true
   }
 
   /** Ends the stream with a refusal, after the replies that wait to be sent. */
   refuse(refusal: RefusalError): void {
-    if (this.#isClosing) return
+    if (this.#hasStoppedReceiving) return
     // Later refusals, such as when a token expires, are of no attempt.
     if (this.#session === undefined) this.#client.audit?.('attach', {})(refusal.code)
     this.#stopReceiving()
@@ -182,11 +182,14 @@ export class AttachedStream implements RequestSource {
 
   /** A client that does not read its replies gets no more of them. */
   #mayProcess(): boolean {
-    return this.#mayRenew() && this.#pending.inProgress < IN_PROGRESS_MAX && !this.#outgoingBuffer.isFull
+    const { inProgress } = this.#pending
+    return (
+      !this.#isClosing && inProgress < IN_PROGRESS_MAX && this.#mayRenew() && !this.#outgoingBuffer.isFull
+    )
   }
 
   #mayRenew(): boolean {
-    return !this.#isHalted && this.#pending.renewals < RENEWALS_IN_PROGRESS_MAX
+    return this.#pending.renewals < RENEWALS_IN_PROGRESS_MAX
   }
 
   #processSome(): boolean {
@@ -413,11 +416,10 @@ export class AttachedStream implements RequestSource {
     else this.refuse(invalid(`no hello came within ${WELCOME_MS} ms; send it in the first frame`))
   }
 
-  /** No more requests are processed, and those in progress get no reply. */
   #stopReceiving(): void {
-    if (this.#isClosing) return
+    if (this.#hasStoppedReceiving) return
+    this.#hasStoppedReceiving = true
     this.#isClosing = true
-    this.halt()
     this.#welcomeTimeout.cancel()
     for (const stop of this.#stopListening) stop()
     this.#frames.clear()

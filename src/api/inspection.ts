@@ -63,7 +63,7 @@ export class Inspection {
       return LockkeeperService.getName.responseSerialize({ name: state })
     })
 
-  /** A page is empty only if no name follows, because its last name is where the next one begins. */
+  /** A page is empty only if no readable name follows, because its last name is where the next one begins. */
   readonly listNames = async (request: ListNamesRequest, caller: Caller): Promise<Buffer> => {
     const query = { prefix: request.prefix, limit: pageSizeOf(request), principal: caller.principal }
     let after: string | undefined = request.after

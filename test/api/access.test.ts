@@ -479,6 +479,7 @@ describe('the access policy', () => {
     node.submitRoles([[allow('acquire')]])
     while (mock.callCount() === 0) await node.turn()
     assert.ok(mock.callCount() < 1_000)
+    assert.ok(last.isGone, 'its requests in progress get no reply')
     const submitted = t.mock.method(Proposals.prototype, 'submit')
     last.receive(
       AttachRequest.encode({

@@ -22,7 +22,7 @@ export class NameRanges {
   }
 
   /** The first range of one of the prefixes, and the first one after them. */
-  rangesOf(prefix: string): { readonly from: number; readonly to: number } {
+  spanOf(prefix: string): { readonly from: number; readonly to: number } {
     const end = endOf(prefix)
     const to = end === undefined ? this.#starts.length + 1 : this.#byStart.get(end)!
     return { from: this.#byStart.get(prefix)!, to }

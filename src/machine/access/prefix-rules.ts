@@ -15,7 +15,7 @@ export class PrefixRules {
   readonly #starts: number[] = []
 
   constructor(rules: readonly RoleRule[], ranges: NameRanges) {
-    const all = rules.map((found) => ({ found, ...ranges.rangesOf(found.rule.prefix) }))
+    const all = rules.map((found) => ({ found, ...ranges.spanOf(found.rule.prefix) }))
     for (const { found, from, to } of all.sort((a, b) => a.from - b.from)) {
       if (from < (this.#rules.at(-1)?.to ?? 0)) continue
       this.#rules.push({ found, to })

@@ -50,7 +50,7 @@ export class RoleSet {
     const { isAllowed, decidedBy: denial } = this.authorize('read', name)
     if (isAllowed) return name
     const ranges = this.#rangesOf('read')
-    if (denial !== undefined) return ranges.startOf(ranges.rangesOf(denial.rule.prefix).to)
+    if (denial !== undefined) return ranges.startOf(ranges.spanOf(denial.rule.prefix).to)
     const range = ranges.rangeOf(name)
     return ranges.startOf(
       Math.min(...this.#roles.map((role) => role.of('read', ranges).allowed.startAfter(range))),

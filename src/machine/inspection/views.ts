@@ -110,7 +110,7 @@ export interface NamesQuery {
 }
 
 export interface NamesPage extends ViewPage<NameView> {
-  /** Defined if the page is empty although more may follow. The search is to be continued after this name, which is hidden. */
+  /** Defined if the page is empty although more may follow. The search continues after this name, which the client must not see. */
   readonly skippedTo: string | undefined
 }
 

@@ -37,11 +37,11 @@ export class DirtyLink<Thing = unknown> {
   next: DirtyLink<Thing> = this
 
   /**
-   * `change`: the thing, or the deletion of one that is gone, which may have been large. The head of the list has neither.
+   * `item`: the thing, or the deletion of one that is gone, which may have been large. The head of the list has neither.
    * `checkpoint`: the one that is to have it, numbered from 0.
    */
   constructor(
-    public change: Thing | RecordChange | undefined,
+    public item: Thing | RecordChange | undefined,
     readonly checkpoint: number,
   ) {}
 }
@@ -88,7 +88,7 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
     thing.isGone = true
     const link = thing.dirty!
     thing.dirty = undefined
-    if (thing.isRecorded) link.change = this.#changeOf(thing)
+    if (thing.isRecorded) link.item = this.#changeOf(thing)
     else {
       unlink(link)
       this.#size--
@@ -122,13 +122,13 @@ export class DirtyRecords<Thing extends Bookkeeping> implements ChangeTracker<Th
 
   /** It is frozen. */
   #record(link: DirtyLink<Thing>): void {
-    const change = link.change!
+    const item = link.item!
     unlink(link)
     this.#frozen--
-    if (!('isGone' in change)) return void this.#written.push(change)
-    this.#written.push(this.#changeOf(change))
-    change.dirty = undefined
-    change.isRecorded = true
+    if (!('isGone' in item)) return void this.#written.push(item)
+    this.#written.push(this.#changeOf(item))
+    item.dirty = undefined
+    item.isRecorded = true
   }
 }
 

@@ -2,7 +2,7 @@ import { Fifo } from '../fifo.js'
 
 /** What gRPC and HTTP/2 do right after a step, such as ending a stream, takes some 100 µs. */
 export const STEPS_PER_ACTION = 4
-/** What the service does right after a step that starts to read a call takes up to a millisecond. */
+/** What the service does right after a step that starts a call, or reads its next messages, takes up to a millisecond. */
 export const STEPS_PER_READING = 64
 
 /**

@@ -7,7 +7,7 @@ import { READ_BYTES_MAX } from './limits.js'
 
 /**
  * The only file that depends on undocumented internals, of @grpc/grpc-js and of Node.js.
- * `test/platform/port/internals.test.ts` fails if a later version changes them.
+ * The tests in `test/platform/port` fail if a later version changes them.
  */
 
 export type StartCall = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void
@@ -47,8 +47,8 @@ export function endWithoutErrors(session: ServerHttp2Session): void {
 export function divertData(stream: ServerHttp2Stream, receive: (piece: Buffer) => boolean): () => void {
   const { push } = stream
   stream.push = (piece: Buffer | null) => (piece === null ? push.call(stream, null) : receive(piece))
-  // These were read together with the headers.
-  const early: Buffer | null = stream.read()
+  // These were read together with the headers. Without a length, newer versions of Node.js return only the first piece.
+  const early: Buffer | null = stream.read(stream.readableLength)
   if (early !== null) receive(early)
   return () => stream._read(0)
 }

@@ -60,6 +60,7 @@ const END_MS = 2_000
 const COMPRESSED: GrpcStatus = {
   code: status.UNIMPLEMENTED,
   details: 'compression is not supported; send the request without it',
+  metadata: withoutCompression(new Metadata()),
 }
 const UNREADABLE: GrpcStatus = { code: status.INTERNAL, details: "the request can't be read" }
 
@@ -91,11 +92,11 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   /** Messages that were read one after the other. Not reset while a reply waits. */
   #reads = 0
   #isSending = false
-  /** While a reply waits, no requests are read: otherwise the replies to thousands of them would be kept. */
+  /** While a reply waits, only a few requests are read: otherwise the replies to thousands of them would be kept. */
   #readWhenSent = false
   #endedMs: number | undefined
   /** The client has cancelled the call, or its status is sent. */
-  #isCancelled = false
+  #isOver = false
   #isClosed = false
 
   constructor(base: BaseCall, meter: CallMeter, call: NewCall) {
@@ -131,7 +132,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#base.start({
       ...listener,
       onCancel: () => {
-        this.#isCancelled = true
+        this.#isOver = true
         this.#input.discard()
         listener.onCancel()
       },
@@ -150,8 +151,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   override sendMetadata(metadata: Metadata): void {
     this.#hasSentMetadata = true
-    metadata.set('grpc-accept-encoding', 'identity')
-    this.#base.sendMetadata(metadata)
+    this.#base.sendMetadata(withoutCompression(metadata))
   }
 
   override sendMessage(message: unknown, callback: () => void): void {
@@ -205,7 +205,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   /** Not at once, because many calls may end at the same time. */
   #endLate(details: string): void {
     this.#meter.schedule(this.#connection, this.#steps, () => {
-      if (!this.#isCancelled) this.sendStatus({ code: status.DEADLINE_EXCEEDED, details })
+      if (!this.#isOver) this.sendStatus({ code: status.DEADLINE_EXCEEDED, details })
     })
   }
 
@@ -250,7 +250,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     // The client may have ended in the middle of a message.
     this.#input.discard()
     this.#meter.schedule(this.#connection, this.#steps, () => {
-      if (!this.#isCancelled) this.#listener!.onReceiveHalfClose()
+      if (!this.#isOver) this.#listener!.onReceiveHalfClose()
     })
   }
 
@@ -277,4 +277,10 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#untakenBytes += bytes
     this.#meter.replyWaits(this.#connection, bytes)
   }
+}
+
+/** Tells the client which encodings it may use. */
+function withoutCompression(metadata: Metadata): Metadata {
+  metadata.set('grpc-accept-encoding', 'identity')
+  return metadata
 }

@@ -144,6 +144,20 @@ describe('calls that are reset while the port is busy', TIMEOUT, () => {
   })
 })
 
+it('frames that arrive together with the headers of their call are all read', TIMEOUT, async () => {
+  const port = await portWith()
+  const raw = await RawHttp2.open(port.address)
+  const received: string[] = []
+  port.onListen = (call) => call.on('data', (message: Buffer) => received.push(`${message}`))
+  port.onEnd = () => received.push('end')
+  const frameOf = (text: string, flags = 0): Buffer => frame(FRAME.data, flags, 1, whole(Buffer.from(text)))
+  raw.write(raw.call(LISTEN), frameOf('a'), frameOf('b'))
+  await until(() => received.length > 0)
+  raw.write(frameOf('c', END_STREAM))
+  await until(() => received.includes('end'))
+  assert.deepEqual(received, ['a', 'b', 'c', 'end'])
+})
+
 it('a tiny message does not keep the rest of its read in memory', TIMEOUT, async () => {
   const port = await portWith()
   const raw = await RawHttp2.open(port.address)

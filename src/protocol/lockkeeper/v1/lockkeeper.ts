@@ -541,7 +541,7 @@ export interface ListNamesRequest {
 
 export interface ListNamesResponse {
   names: NameState[];
-  /** There are more names after these. */
+  /** More names may follow. If the client may read none of them, the next page is empty, and the last one. */
   hasMore: boolean;
 }
 
