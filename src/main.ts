@@ -117,6 +117,7 @@ export async function openAdminServer(config: NodeConfig, logger: Logger): Promi
   const credentials = credentialsOf(config, 'client', logger)
   const admin = new AdminServer({
     credentials,
+    connectionsMax: connectionLimits(descriptorsMax(), config.clients.connectionsMax).operators,
     clock: systemClock,
     logger,
     otherNodes: adminNodesOf(config.nodes.filter(({ id }) => id !== config.id)),

@@ -20,7 +20,8 @@ export interface ObservedNode {
   readonly connectCalls: ConnectCalls
 }
 
-interface AdminServerOptions extends Pick<HttpPortOptions, 'credentials' | 'clock' | 'logger'> {
+interface AdminServerOptions
+  extends Pick<HttpPortOptions, 'credentials' | 'connectionsMax' | 'clock' | 'logger'> {
   /** For the web page, which can also show and use them. */
   readonly otherNodes: readonly AdminNode[]
   /** Of all nodes: see `isRebound`. */
@@ -109,7 +110,7 @@ export class AdminServer {
       }
       default:
         return (
-          (await pageFile(path)) ??
+          pageFile(path) ??
           text(404, `this port has a web page at /, and /livez, /readyz, /metrics and ${SERVICE_PATH}…\n`)
         )
     }

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
 import type { HttpResponse } from '../api/connect-calls.js'
 import type { AdminNode } from './admin-nodes.js'
 
@@ -14,11 +14,16 @@ const FILES: ReadonlyMap<string, { readonly file: string; readonly contentType: 
   ['/main.css', { file: 'main.css', contentType: 'text/css; charset=utf-8' }],
 ])
 
+/** By file. Each is read once: anybody can ask for it, and descriptors are limited. */
+const contents = new Map<string, Buffer>()
+
 /** The file at this path, of a web page or of the contract; undefined if there is none. */
-export async function pageFile(path: string): Promise<HttpResponse | undefined> {
+export function pageFile(path: string): HttpResponse | undefined {
   const found = FILES.get(path)
   if (found === undefined) return undefined
-  return { status: 200, contentType: found.contentType, body: await readFile(new URL(found.file, DIRECTORY)) }
+  const body = contents.get(found.file) ?? readFileSync(new URL(found.file, DIRECTORY))
+  contents.set(found.file, body)
+  return { status: 200, contentType: found.contentType, body }
 }
 
 /** The page may run its own scripts and no others, talk to nodes only, and not be shown inside of another page. */

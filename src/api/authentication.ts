@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Clock, Timer } from '../platform/clock.js'
 import { FairQueue } from '../platform/fair-queue.js'
 import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
+import type { WorkQueue } from '../platform/work-queue.js'
 import type { CertificateOwner } from '../tls/certificate-names.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
 import { RefusalError } from './refusal.js'
@@ -12,7 +13,9 @@ const JWT = /^[^.]*\.[^.]*\.[^.]*$/
 /** Verified at the same time: that is done by the threads which also write to the disk. */
 const IN_PROGRESS_MAX = 2
 /** Of tokens that wait for that. */
-const WAITING_BYTES_MAX = 1024 * 1024
+const WAITING_BYTES_MAX = 2 * 1024 * 1024
+/** What a token counts in addition to its length. Each keeps its call in memory, even if that is cancelled. */
+const WAITING_TOKEN_BYTES = 2 * 1024
 /** Timers can't be longer than 24 days, and the clock may be set meanwhile. */
 const TIMER_MS_MAX = 60 * 60 * 1_000
 
@@ -44,6 +47,7 @@ export interface AuthenticationOptions {
   readonly isUpToDate: () => boolean
   /** Whether clients need a name. */
   readonly isRequired: boolean
+  readonly workQueue: WorkQueue
 }
 
 /** Finds out who the client of a call is: by its token, or else by its certificate. */
@@ -109,7 +113,7 @@ export class Authentication {
   #inTurn<T>(address: string, bytes: number, verify: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const run = (): Promise<void> => verify().then(resolve, (error) => reject(toRefusal(error)))
-      if (!this.#waiting.push(address, run, bytes))
+      if (!this.#waiting.push(address, run, bytes + WAITING_TOKEN_BYTES))
         throw new RefusalError('BUSY', 'too many tokens wait to be verified; try again later')
       this.#verifyNext()
     })
@@ -120,7 +124,8 @@ export class Authentication {
     const next = this.#waiting.take()
     if (next === undefined) return
     this.#inProgress++
-    void next.item().then(() => {
+    // A malformed or remembered token needs no thread, so all of them would be done in one turn.
+    void this.#options.workQueue.run(this, next.item).then(() => {
       this.#inProgress--
       this.#verifyNext()
     })

@@ -92,7 +92,14 @@ export class ApiServer {
     const isRequired = sockets.credentials !== undefined
     const hasStaticTokens = () => replica.machine.access.policy.tokens.length > 0
     const isUpToDate = () => replica.status.leader !== 0 && replica.hasAppliedTerm
-    this.#authentication = new Authentication({ jwt, hasStaticTokens, userOfToken, isUpToDate, isRequired })
+    this.#authentication = new Authentication({
+      jwt,
+      hasStaticTokens,
+      userOfToken,
+      isUpToDate,
+      isRequired,
+      workQueue,
+    })
     this.#audit = audit && new Audit(frontEnd.context, audit.log, audit.operations)
     this.#frontEnd = frontEnd
     this.#sockets = sockets

@@ -15,18 +15,17 @@ import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../src/client/index.js'
 import { systemClock } from '../../src/platform/clock.js'
 import type { HttpInput } from '../../src/platform/port/http-input.js'
-import {
-  HttpPort,
-  SERVED_MAX,
-  SERVED_PER_ADDRESS_MAX,
-  UNSENT_BYTES_MAX,
-} from '../../src/platform/port/http-port.js'
+import { HttpPort, UNSENT_BYTES_MAX } from '../../src/platform/port/http-port.js'
 import { READ_BYTES_MAX } from '../../src/platform/port/limits.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { OneNode, until } from '../api/one-node.js'
 import { heapBytes } from '../heap-bytes.js'
 import { TestCertificates } from '../tls/certificates.js'
 import { ask } from './operator.js'
+
+/** Of a node with 2,048 descriptors or more. */
+const SERVED_MAX = 224
+const SERVED_PER_ADDRESS_MAX = 192
 
 async function send(t: TestContext, address: string, request: Buffer, from?: string): Promise<Socket> {
   const socket = await rawSocket(address, from)
@@ -41,6 +40,7 @@ async function startPort(t: TestContext, credentials?: CredentialFiles) {
   const received: [IncomingMessage, ServerResponse][] = []
   const port = new HttpPort({
     credentials,
+    connectionsMax: 256,
     clock: systemClock,
     logger: pino({ level: 'silent' }),
     listensFor: 'operators',

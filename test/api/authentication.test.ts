@@ -5,8 +5,10 @@ import { after, before, describe, it } from 'node:test'
 import { type JWTPayload, SignJWT, UnsecuredJWT } from 'jose'
 import { Authentication } from '../../src/api/authentication.js'
 import type { RefusalError } from '../../src/api/refusal.js'
+import { systemClock } from '../../src/platform/clock.js'
 import { JwtVerifier } from '../../src/platform/jwt/verifier.js'
 import { createLogger } from '../../src/platform/logger.js'
+import { WorkQueue } from '../../src/platform/work-queue.js'
 import { CredentialsError } from '../../src/tls/credential-files.js'
 import { secondsFromNow, TestIssuer } from '../platform/jwt/issuer.js'
 import { until } from './one-node.js'
@@ -32,6 +34,7 @@ describe('authentication', () => {
       hasStaticTokens: () => true,
       isUpToDate: () => true,
       isRequired,
+      workQueue: new WorkQueue(systemClock),
     })
 
   const shown = (
@@ -136,6 +139,19 @@ describe('authentication', () => {
       assert.throws(() => withKeys(own), CredentialsError)
     }
     await own.remove()
+  })
+
+  it('refuses malformed tokens in many turns, and lets only some hundreds of them wait', async () => {
+    const codes: string[] = []
+    for (let k = 0; k < 1_000; k++) shown('..').catch(({ code }: RefusalError) => codes.push(code))
+    const count = (): number => codes.filter((code) => code === 'UNAUTHENTICATED').length
+    let most = 0
+    while (codes.length < 1_000) {
+      const before = count()
+      await new Promise(setImmediate)
+      most = Math.max(most, count() - before)
+    }
+    assert.ok(most < 50 && count() < 600, `${most} of ${count()} in one turn`)
   })
 
   it('lets clients take turns if there is much to verify, and refuses those that ask for too much', async () => {

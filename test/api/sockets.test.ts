@@ -75,9 +75,9 @@ it('a node with a small heap allows fewer calls in progress', () => {
 
 describe('the descriptors of a process', () => {
   const cases: [number, ReturnType<typeof connectionLimits>][] = [
-    [150, { peers: 18, clients: 59 }],
-    [1_024, { peers: 128, clients: 768 }],
-    [65_536, { peers: 256, clients: 2_048 }],
+    [150, { peers: 18, operators: 18, clients: 41 }],
+    [1_024, { peers: 128, operators: 128, clients: 640 }],
+    [65_536, { peers: 256, operators: 256, clients: 2_048 }],
   ]
   for (const [descriptors, places] of cases) {
     it(`are shared out: ${descriptors} of them`, () => {

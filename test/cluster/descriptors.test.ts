@@ -19,7 +19,7 @@ it('connections never take the descriptors that a node needs for its log (ulimit
   const node = cluster.node(1)
   await node.start()
   await cluster.leader()
-  const ports = [...cluster.clientAddresses, ...cluster.peerAddresses]
+  const ports = [...cluster.clientAddresses, ...cluster.peerAddresses, ...cluster.adminAddresses]
   const silent: Socket[] = []
   for (let k = 0; k < SILENT_PER_PORT; k++) {
     const opened = await Promise.allSettled(ports.map(openSocket))

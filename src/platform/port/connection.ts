@@ -125,7 +125,7 @@ export class PortConnection {
     const { bytesRead } = this.socket
     this.#pingedAtMs = nowMs
     this.session.ping((error) => {
-      // A session that is closing can't ping, for example after a GOAWAY of its client.
+      // A session that is closed can't ping.
       if (error !== null) return
       this.#pingedAtMs = undefined
       this.#acknowledgedPingAtMs = nowMs
@@ -148,7 +148,7 @@ export class PortConnection {
   /** Accepts no new calls. Open calls continue. */
   end(): void {
     if (this.session === undefined) this.socket.destroy()
-    else if (!this.session.closed) this.session.close()
+    else this.session.close()
   }
 
   /**

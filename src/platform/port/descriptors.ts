@@ -4,7 +4,7 @@ const UNKNOWN = 65_536
  * For the node itself: log and records, which LevelDB maps into memory, checkpoints, backups, and what Node.js needs.
  */
 const OWN = 64
-/** Connections from other nodes. */
+/** Connections from other nodes, and as many again from operators. */
 const PEERS_MAX = 256
 const PEERS_SHARE = 1 / 8
 /** Connections to other nodes. The rest is for clients. */
@@ -15,6 +15,7 @@ const CLIENTS_MIN = 16
 export interface ConnectionsByPort {
   readonly clients: number
   readonly peers: number
+  readonly operators: number
 }
 
 /** How many files and sockets this process may have open. Node.js raises the limit as far as it may when it starts. */
@@ -32,6 +33,6 @@ export function descriptorsMax(): number {
 /** Divides the descriptors so that connections never use up those that the node needs to write its log. */
 export function connectionLimits(descriptors: number, clientsMax: number): ConnectionsByPort {
   const peers = Math.min(PEERS_MAX, Math.floor(descriptors * PEERS_SHARE))
-  const left = descriptors - OWN - peers - Math.floor(descriptors * OUTBOUND_SHARE)
-  return { peers, clients: Math.max(CLIENTS_MIN, Math.min(clientsMax, left)) }
+  const left = descriptors - OWN - 2 * peers - Math.floor(descriptors * OUTBOUND_SHARE)
+  return { peers, operators: peers, clients: Math.max(CLIENTS_MIN, Math.min(clientsMax, left)) }
 }

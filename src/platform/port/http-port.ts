@@ -14,6 +14,8 @@ import type { ConnectionLimits } from './limits.js'
 export interface HttpPortOptions {
   /** Of this node; undefined: without TLS. Clients can connect without a certificate. */
   readonly credentials: CredentialFiles | undefined
+  /** When there are more, one that is not served is closed. */
+  readonly connectionsMax: number
   readonly clock: Clock
   readonly logger: Logger
   /** Those who connect, for messages: "operators". */
@@ -21,23 +23,23 @@ export interface HttpPortOptions {
   readonly onRequest: (request: IncomingMessage, response: ServerResponse) => void
 }
 
-/** When there are more, one that is not served is closed. */
-const CONNECTIONS_MAX = 256
-/** Connections whose client may wait for long. The others are left for health checks, metrics and short calls. */
-export const SERVED_MAX = 224
-export const SERVED_PER_ADDRESS_MAX = 192
+/** Of the connections, those whose client may wait for long. The others are left for health checks, metrics and short calls. */
+const SERVED_PART = 7 / 8
+const SERVED_PER_ADDRESS_PART = 3 / 4
 /** Of responses that clients have not accepted. Beyond this, the connection with the most of them is closed. */
 export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
 /** Until the first request, and later without anything received or sent. */
 const SILENT_MS_MAX = 10_000
 const HEADERS_BYTES_MAX = 8 * 1024
 
-const LIMITS: ConnectionLimits = {
-  connectionsMax: CONNECTIONS_MAX,
-  connectionsPerAddressMax: CONNECTIONS_MAX,
-  bufferedBytesMax: UNSENT_BYTES_MAX,
-  bufferedBytesPerConnectionMax: UNSENT_BYTES_MAX,
-  silentMsMax: SILENT_MS_MAX,
+function limitsOf(connectionsMax: number): ConnectionLimits {
+  return {
+    connectionsMax,
+    connectionsPerAddressMax: connectionsMax,
+    bufferedBytesMax: UNSENT_BYTES_MAX,
+    bufferedBytesPerConnectionMax: UNSENT_BYTES_MAX,
+    silentMsMax: SILENT_MS_MAX,
+  }
 }
 
 /** An HTTP server for a few clients. It accepts the sockets itself, so that handshakes and requests take turns. */
@@ -54,7 +56,7 @@ export class HttpPort {
   constructor(options: HttpPortOptions) {
     const { credentials: files, clock } = options
     this.#options = options
-    this.#connections = new Connections({ ...options, limits: LIMITS })
+    this.#connections = new Connections({ ...options, limits: limitsOf(options.connectionsMax) })
     // It never listens: connections are passed to it.
     this.#server = createServer({ maxHeaderSize: HEADERS_BYTES_MAX }, (request, response) =>
       this.#request(request, response),
@@ -80,9 +82,10 @@ export class HttpPort {
    */
   serve(request: IncomingMessage, response: ServerResponse): boolean {
     const connection = connectionOf(request)
-    if (connection === undefined || this.#served.size >= SERVED_MAX) return false
+    const { connectionsMax } = this.#options
+    if (connection === undefined || this.#served.size >= connectionsMax * SERVED_PART) return false
     const fromAddress = [...this.#served].filter(({ address }) => address === connection.address)
-    if (fromAddress.length >= SERVED_PER_ADDRESS_MAX) return false
+    if (fromAddress.length >= connectionsMax * SERVED_PER_ADDRESS_PART) return false
     connection.socket.setTimeout(0)
     this.#served.add(connection)
     this.#connections.enter(connection, 'busy')

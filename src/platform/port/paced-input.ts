@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net'
 import { Fifo } from '../fifo.js'
-import { READ_BYTES_MAX } from './limits.js'
+import { FrameScanner } from './frame-scanner.js'
 
 /** With this many, the socket stops reading. They may be single bytes. */
 const HELD_PIECES_MAX = 4
 
 /**
- * Makes a socket emit at most `READ_BYTES_MAX` at a time. The rest follows when the events of that piece are handled.
+ * Makes a socket emit one piece of the `FrameScanner` at a time. The rest follows when the events of that piece are handled.
  * Otherwise HTTP/2 would get a whole record of TLS, or all that has arrived while it was writing, without a pause.
  */
 export class PacedInput {
@@ -15,7 +15,9 @@ export class PacedInput {
   readonly #push: (piece: Buffer | null) => boolean
   /** Null is the end of the data. */
   readonly #held = new Fifo<Buffer | null>()
+  readonly #scanner = new FrameScanner()
   #heldPieces = 0
+  #isDiscarding = false
   #isReading = true
   #isDue = false
 
@@ -36,12 +38,20 @@ export class PacedInput {
     this.#emitSoon()
   }
 
+  /** From now on the socket emits only its end. */
+  discard(): void {
+    this.#isDiscarding = true
+  }
+
   /** Returns whether the socket may read more. */
   #receive(data: Buffer | null): boolean {
-    if (data === null || data.length <= READ_BYTES_MAX) this.#hold(data)
+    if (data === null) this.#hold(null)
     else
-      for (let at = 0; at < data.length; at += READ_BYTES_MAX)
-        this.#hold(data.subarray(at, at + READ_BYTES_MAX))
+      for (let at = 0; at < data.length; ) {
+        const piece = this.#scanner.nextPiece(at === 0 ? data : data.subarray(at))
+        this.#hold(piece)
+        at += piece.length
+      }
     if (!this.#isDue) this.#emit()
     return this.#heldPieces < HELD_PIECES_MAX
   }
@@ -57,7 +67,8 @@ export class PacedInput {
     const piece = this.#held.shift() as Buffer | null
     this.#heldPieces--
     this.heldBytes -= piece?.length ?? 0
-    this.#push(piece)
+    // An empty piece makes the socket ask for more.
+    this.#push(this.#isDiscarding && piece !== null ? piece.subarray(0, 0) : piece)
     this.#emitSoon()
   }
 

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
+import type { ServerHttp2Session } from 'node:http2'
 import { Duplex } from 'node:stream'
-import { describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import {
   END_STREAM,
@@ -226,16 +227,53 @@ it('a client that does not acknowledge pings is closed, and one that does is not
   assert.match(port.logged.join(), /it has not acknowledged a ping within 2000 ms/)
 })
 
-it('a client that goes silent after its GOAWAY is closed', TIMEOUT, async () => {
-  const port = await portWith({ pingMs: 2_000 })
-  const raw = await RawHttp2.open(port.address)
-  raw.write(raw.call('/test.Port/Wait', Buffer.from('1')))
-  await until(() => port.figures.calls === 1)
-  const { receivedBytes } = raw
-  raw.write(frame(FRAME.goAway, 0, 0, Buffer.alloc(8)))
-  await until(() => raw.receivedBytes > receivedBytes)
-  for (let second = 0; second < 8; second++) await Promise.all([port.clock.pass(1_000), turn().then(turn)])
-  assert.equal(port.figures.connections, 0)
+describe('a session never reads a frame when it is closed', TIMEOUT, () => {
+  /** The session of the next connection. */
+  function nextSession(t: TestContext): () => ServerHttp2Session {
+    const { mock } = t.mock.method(Connections.prototype, 'observe')
+    return () => mock.calls[0]!.arguments[0].session!
+  }
+
+  it('so the GOAWAY of a client has no effect', async (t) => {
+    const [port, session] = [await portWith(), nextSession(t)]
+    const raw = await RawHttp2.open(port.address)
+    const goAway = (code: number): Buffer =>
+      frame(FRAME.goAway, 0, 0, Buffer.from([0, 0, 0, 0, 0, 0, 0, code]))
+    raw.write(raw.call(LISTEN), goAway(0), raw.call(LISTEN), goAway(2), raw.call(LISTEN))
+    await until(() => port.figures.calls === 3)
+    assert.equal(session().closed, false)
+  })
+
+  it('so it is closed after its last call, and starts no others meanwhile', async (t) => {
+    const [port, session] = [await portWith(), nextSession(t)]
+    const raw = await RawHttp2.open(port.address)
+    let started = 0
+    port.onStart = () => started++
+    raw.write(raw.call(LISTEN))
+    await until(() => started === 1)
+    raw.write(raw.call(LISTEN), frame(FRAME.data, 0, 1, MESSAGE))
+    session().close()
+    await until(() => port.messages === 1)
+    assert.deepEqual([session().closed, started], [false, 1])
+    raw.write(frame(FRAME.data, END_STREAM, 1, MESSAGE))
+    assert.equal(await raw.closed(10_000), true)
+    await until(() => port.figures.connections === 0)
+  })
+
+  it('so it discards what arrives afterwards', async (t) => {
+    const [port, session] = [await portWith(), nextSession(t)]
+    const raw = await RawHttp2.open(port.address)
+    raw.write(raw.call('/test.Port/Bytes', Buffer.from('1')))
+    await until(() => raw.receivedBytes > 60 && port.figures.calls === 0)
+    const { mock } = t.mock.method(Connections.prototype, 'hasRead')
+    raw.socket.pause()
+    raw.write(...Array.from({ length: 2_000 }, () => raw.call(LISTEN)))
+    session().close()
+    raw.socket.end()
+    await until(() => port.figures.connections === 0)
+    assert.ok(mock.callCount() <= 1, 'only the end was read')
+    raw.close()
+  })
 })
 
 it('the small messages of a refused call do not close its connection', TIMEOUT, async () => {

@@ -1,0 +1,57 @@
+import { READ_BYTES_MAX } from './limits.js'
+
+/**
+ * Of encoded headers in one piece. Each byte can refer to an invalid header of 4 KiB, which HTTP/2 checks again and then
+ * ignores: some 17 µs.
+ */
+export const HEADER_BYTES_PER_PIECE = 256
+
+/** RFC 9113, sections 3.4, 4.1 and 6. Frames of an unknown type are ignored. */
+const PREFACE_BYTES = 24
+const HEAD = { typeAt: 3, bytes: 9 } as const
+const TYPE = { headers: 1, goAway: 7, continuation: 9, unknown: 0xff } as const
+
+/**
+ * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
+ *
+ * It also hides `GOAWAY` from HTTP/2, which would end the session in the middle of a read: see `SessionEnd`. The frame means
+ * nothing to a server that starts no streams, and the client closes the connection when it is done.
+ */
+export class FrameScanner {
+  /** Of the head of the next frame. */
+  #headBytes = 0
+  #length = 0
+  #isHeaders = false
+  /** Of the payload. */
+  #leftBytes = PREFACE_BYTES
+
+  /** Returns the first piece of the data, which must follow the piece before it. */
+  nextPiece(data: Buffer): Buffer {
+    const end = Math.min(data.length, READ_BYTES_MAX)
+    let headerRoom = HEADER_BYTES_PER_PIECE
+    let at = 0
+    while (at < end && headerRoom > 0) {
+      if (this.#leftBytes === 0) this.#scanHead(data, at++)
+      else {
+        const bytes = Math.min(this.#leftBytes, end - at, this.#isHeaders ? headerRoom : end)
+        if (this.#isHeaders) headerRoom -= bytes
+        this.#leftBytes -= bytes
+        at += bytes
+      }
+    }
+    return at === data.length ? data : data.subarray(0, at)
+  }
+
+  #scanHead(data: Buffer, at: number): void {
+    const byte = data[at]!
+    if (this.#headBytes < HEAD.typeAt) this.#length = this.#length * 256 + byte
+    else if (this.#headBytes === HEAD.typeAt) {
+      this.#isHeaders = byte === TYPE.headers || byte === TYPE.continuation
+      if (byte === TYPE.goAway) data[at] = TYPE.unknown
+    }
+    if (++this.#headBytes < HEAD.bytes) return
+    this.#leftBytes = this.#length
+    this.#headBytes = 0
+    this.#length = 0
+  }
+}

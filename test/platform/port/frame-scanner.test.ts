@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { FRAME, frame } from '../../../scripts/attack/raw-http2.js'
+import { FrameScanner, HEADER_BYTES_PER_PIECE } from '../../../src/platform/port/frame-scanner.js'
+import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
+
+const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
+const HEADER_BYTE = 0xbe
+
+/** The pieces of these frames, if the socket reads `readBytes` at a time. */
+function piecesOf(frames: readonly Buffer[], readBytes: number): Buffer[] {
+  const data = Buffer.concat([PREFACE, ...frames])
+  const scanner = new FrameScanner()
+  const pieces: Buffer[] = []
+  for (let at = 0; at < data.length; at += pieces.at(-1)!.length)
+    pieces.push(scanner.nextPiece(data.subarray(at, at + readBytes - (at % readBytes))))
+  return pieces
+}
+
+describe('the frames of a client', () => {
+  it('are divided into pieces with few bytes of headers, in however many frames these are', () => {
+    const headers = (kind: number, bytes: number): Buffer =>
+      frame(kind, 0, 1, Buffer.alloc(bytes, HEADER_BYTE))
+    const frames = [
+      frame(FRAME.data, 0, 1, Buffer.alloc(16_000)),
+      headers(FRAME.headers, 16_000),
+      headers(FRAME.continuation, 16_000),
+      ...Array<Buffer>(300).fill(headers(FRAME.headers, 50)),
+    ]
+    const pieces = piecesOf(frames, 16_384)
+    assert.deepEqual(Buffer.concat(pieces), Buffer.concat([PREFACE, ...frames]))
+    assert.equal(Math.max(...pieces.map(({ length }) => length)), READ_BYTES_MAX)
+    const headerBytes = pieces.map((piece) => piece.filter((byte) => byte === HEADER_BYTE).length)
+    assert.equal(Math.max(...headerBytes), HEADER_BYTES_PER_PIECE)
+  })
+
+  it('stay as they are except for the type of a GOAWAY, wherever the reads end', () => {
+    const goAway = (kind: number): Buffer => frame(kind, 0, 0, Buffer.alloc(8))
+    const others = [
+      frame(FRAME.settings, 0, 0, Buffer.alloc(0)),
+      frame(FRAME.data, 0, 7, goAway(FRAME.goAway)),
+    ]
+    for (let readBytes = 1; readBytes < 40; readBytes++)
+      assert.deepEqual(
+        Buffer.concat(piecesOf([...others, goAway(FRAME.goAway), ...others], readBytes)),
+        Buffer.concat([PREFACE, ...others, goAway(0xff), ...others]),
+      )
+  })
+})
