@@ -434,6 +434,7 @@ function createFrontEnd(
     clock,
     workQueue: new WorkQueue(clock, workBudgetMs),
     readQueue: new WorkQueue(clock, workBudgetMs),
+    watchQueue: new WorkQueue(clock, workBudgetMs),
     lateRenewals: new LateRenewals(served.replica),
     connected: () => transport.connected(),
     fencedOff: () => fencing.reason,

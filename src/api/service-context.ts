@@ -23,8 +23,10 @@ export interface ServiceContext {
   readonly clock: Clock
   /** For requests and their replies. */
   readonly workQueue: WorkQueue
-  /** For pages and watches, whose steps take longer: requests do not wait behind them. */
+  /** For pages, whose steps take longer: requests do not wait behind them. */
   readonly readQueue: WorkQueue
+  /** For watches. One client may have thousands, each of which gets its turn: pages do not wait behind them. */
+  readonly watchQueue: WorkQueue
   readonly lateRenewals: LateRenewals
   /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<number>

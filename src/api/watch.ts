@@ -63,7 +63,7 @@ export class Watch implements NameWatcher {
 
   #sendSoon(): void {
     this.#isBusy = true
-    this.#context.readQueue.add(this, () => {
+    this.#context.watchQueue.add(this, () => {
       this.#isBusy = false
       this.#send()
       return false

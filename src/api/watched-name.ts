@@ -7,7 +7,7 @@ import { type ClaimChange, WatchResponse } from '../protocol/lockkeeper/v1/lockk
 import type { ServiceContext } from './service-context.js'
 import { bytesMaxOf, changeState, nameState } from './state-messages.js'
 
-export type WatchContext = Pick<ServiceContext, 'attachments' | 'clock' | 'replica' | 'readQueue'>
+export type WatchContext = Pick<ServiceContext, 'attachments' | 'clock' | 'replica' | 'watchQueue'>
 
 /** An encoded `WatchResponse`, with everything up to `revision`. */
 export interface EncodedResponse {
@@ -50,6 +50,8 @@ export class WatchedName {
   #state: { readonly response: EncodedResponse; readonly index: number } | undefined
   /** Runs while a response is kept. */
   #keeping: Timer | undefined
+  /** The name has not changed after this revision. */
+  #changedAt: number
   #nextRound: NotificationRound | undefined
   #isInRound = false
   #reminder: Timer
@@ -61,6 +63,7 @@ export class WatchedName {
     readonly viewer: Principal,
   ) {
     this.#context = context
+    this.#changedAt = context.replica.machine.revision
     this.#stopListening = context.attachments.history.watch(name, (changed) => this.#wake(changed))
     this.#reminder = this.#remindLater()
   }
@@ -131,7 +134,7 @@ export class WatchedName {
     const now = replica.clusterNow()
     const changes: ClaimChange[] = []
     let bytes = 0
-    for (const change of attachments.history.of(this.name, from)) {
+    for (const change of from > this.#changedAt ? [] : attachments.history.of(this.name, from)) {
       if (bytes > RESPONSE_BYTES_MAX)
         return encoded({ state: undefined, changes, revision: change.revision - 1 }, change.revision)
       const message = changeState(change, replica.machine, now, this.#isShown)
@@ -144,6 +147,7 @@ export class WatchedName {
 
   /** Undefined: there were many changes of other names. */
   #wake(changed: ChangedRevisions | undefined): void {
+    this.#changedAt = changed?.last ?? this.#changedAt
     const { first, last, isReminder } = this.#nextRound ?? { first: undefined, last: 0, isReminder: false }
     this.#nextRound =
       changed === undefined
@@ -151,7 +155,7 @@ export class WatchedName {
         : { first: first ?? changed.first, last: changed.last, isReminder }
     if (this.#isInRound) return
     this.#isInRound = true
-    this.#context.readQueue.add(this, this.#rounds())
+    this.#context.watchQueue.add(this, this.#rounds())
   }
 
   /** Watchers may come and go meanwhile. Those that know more than this round ignore it. */

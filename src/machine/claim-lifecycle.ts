@@ -122,10 +122,10 @@ export class ClaimLifecycle {
 
   /**
    * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked in their
-   * turn.
+   * turn, and so are all if the budget is spent: candidates would pile up.
    */
   recheckWaitersOf({ claims }: Session): void {
-    if (!this.access.policy.isEnabled || claims.size === claims.heldCount) return
+    if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
     let left = RECHECKED_AT_ONCE_MAX
     for (const claim of claims) {
       if (left-- === 0) return
@@ -248,13 +248,19 @@ export class ClaimLifecycle {
    * that steal.
    */
   endUpgradeIn(name: string): void {
+    const upgrade = this.upgradeIn(name)
+    if (upgrade !== undefined) this.#endUpgrade(upgrade)
+  }
+
+  /** The upgrade that waits for this name. There is at most one, and it is first. */
+  upgradeIn(name: string): Claim | undefined {
     const first = this.claims.queues.get(name)?.waiting.first?.claim
-    if (first !== undefined && first.options.upgradeToken > 0) this.#endUpgrade(first)
+    return first !== undefined && first.options.upgradeToken > 0 ? first : undefined
   }
 
   #endUpgrade(upgrade: Claim): void {
     if (this.isOver(upgrade)) return this.expire(upgrade)
-    this.budget.spend(upgrade.names.length)
+    this.budget.spend(workOf(upgrade))
     this.endWait(upgrade, refusals.BASE_GONE, 'cancelled')
   }
 

@@ -22,8 +22,9 @@ import type { Deadlines } from './deadlines.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { BYTES, claimBytes, promisedBytes, textBytes } from './held-bytes.js'
 import { IdMap } from './id-map.js'
+import { LinkedList } from './linked-list.js'
 import { PermitNumbers } from './permit-numbers.js'
-import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
+import { type CandidatePlace, type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
 import type { ClaimRecord, SummaryRecord } from './records/generated.js'
 import { forEach, type Steps, sorted, sortedById } from './steps.js'
@@ -53,8 +54,8 @@ export class Claims {
   #dataLength = 0
   #heldBytes = 0
   #promisedBytes = 0
-  /** All of them wait. */
-  #candidates = new Set<Claim>()
+  /** All of them wait. There may be hundreds of thousands. */
+  readonly #candidates = new LinkedList<CandidatePlace>()
   /** The candidates that are being decided, the next one last. Some may have left or been granted. */
   #round: Claim[] = []
 
@@ -215,13 +216,15 @@ export class Claims {
 
   /** The rest of this round, the next one last, and the candidates of the next round. */
   get candidates(): Candidates {
-    const idOf = ({ id }: Claim): ClaimId => id
-    return { round: this.#round.map(idOf), candidates: [...this.#candidates].map(idOf) }
+    return {
+      round: this.#round.map(({ id }) => id),
+      candidates: Array.from(this.#candidates, ({ claim }) => claim.id),
+    }
   }
 
   restoreCandidates({ round, candidates }: Candidates): void {
     this.#round = round.map((id) => this.#byId.get(id)!)
-    this.#candidates = new Set(candidates.map((id) => this.#byId.get(id)!))
+    for (const id of candidates) this.consider(this.#byId.get(id)!)
   }
 
   /**
@@ -234,18 +237,20 @@ export class Claims {
 
   /** There may be something to decide about this claim, which waits. */
   consider(claim: Claim): void {
-    this.#candidates.add(claim)
+    if (claim.candidatePlace !== undefined) return
+    claim.candidatePlace = { claim, previous: undefined, next: undefined }
+    this.#candidates.append(claim.candidatePlace)
   }
 
   /** The first waiter of the queue may be grantable now. */
   reconsider(queue: Queue): void {
-    if (queue.waiting.first !== undefined) this.#candidates.add(queue.waiting.first.claim)
+    if (queue.waiting.first !== undefined) this.consider(queue.waiting.first.claim)
   }
 
   leave(claim: Claim): void {
     this.#dirtyRecords.remove(claim)
     this.#endWait(claim)
-    this.#candidates.delete(claim)
+    this.#dropCandidate(claim)
     this.#byId.delete(claim.id)
     this.#dataLength -= claim.data.length
     this.#heldBytes -= claimBytes(claim)
@@ -274,12 +279,17 @@ export class Claims {
   }
 
   #beginRound(): void {
-    for (const claim of this.#candidates) {
-      if (this.#round.length === ROUND_MAX) break
+    while (this.#candidates.oldest !== undefined && this.#round.length < ROUND_MAX) {
+      const { claim } = this.#candidates.oldest
       this.#round.push(claim)
-      this.#candidates.delete(claim)
+      this.#dropCandidate(claim)
     }
     this.#round.sort((a, b) => b.id - a.id)
+  }
+
+  #dropCandidate(claim: Claim): void {
+    if (claim.candidatePlace !== undefined) this.#candidates.remove(claim.candidatePlace)
+    claim.candidatePlace = undefined
   }
 
   #add(claim: Claim): void {
@@ -297,7 +307,7 @@ export class Claims {
     }
     this.#promisedBytes -= promisedBytes(claim)
     claim.token = token
-    this.#candidates.delete(claim)
+    this.#dropCandidate(claim)
     this.#byToken.add(token, claim)
     for (const place of claim.places) place.queue.listOf(claim).append(place)
   }
@@ -360,6 +370,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     previous: undefined,
     next: undefined,
     taskPlace: undefined,
+    candidatePlace: undefined,
     isRecorded: false,
     isGone: false,
     dirty: undefined,

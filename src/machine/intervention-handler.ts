@@ -108,9 +108,15 @@ export class InterventionHandler {
 
   /**
    * The number is limited because all evictions are in one record of a checkpoint. A name without holders needs none.
+   * Upgrades are ended at once, whatever is left of the budget, so an entry that has overdrawn it ends no more.
    */
   #checkEvictions(names: readonly string[]): Refused | undefined {
-    const { queues } = this.#lifecycle.claims
+    const {
+      budget,
+      claims: { queues },
+    } = this.#lifecycle
+    if (budget.isOverdrawn && names.some((name) => this.#lifecycle.upgradeIn(name) !== undefined))
+      return refusals.refuse('LIMIT', 'too many claims are ending at this moment; try again')
     const held = names.filter((name) => queues.get(name)?.granted.first !== undefined)
     if (held.length === 0 || this.#evictions.size + held.length <= LIMITS.evictionsMax) return undefined
     return refusals.limitReached(

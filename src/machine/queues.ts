@@ -49,6 +49,12 @@ export interface Claim extends Bookkeeping {
   next: Claim | undefined
   /** Undefined if it has no owner. */
   taskPlace: TaskPlace | undefined
+  /** Set while it is a candidate of the next round: see `Claims`. */
+  candidatePlace: CandidatePlace | undefined
+}
+
+export interface CandidatePlace extends Linked<CandidatePlace> {
+  readonly claim: Claim
 }
 
 /** The claims of one owner in one session. */

@@ -1,14 +1,20 @@
 const LINES_MAX = 2_000
 const LINE_LENGTH_MAX = 4_096
+/** Of all lines, which are encoded in one step. Clients choose the names that many of them contain. */
+const LENGTH_MAX = 512 * 1024
 
 /** The newest lines of a log. */
 export class LogTail {
   readonly #lines: string[] = []
+  #length = 0
 
   /** `line` ends with a newline. */
   add(line: string): void {
-    this.#lines.push(line.length > LINE_LENGTH_MAX ? `${line.slice(0, LINE_LENGTH_MAX)}…\n` : line)
-    if (this.#lines.length > LINES_MAX) this.#lines.shift()
+    const kept = line.length > LINE_LENGTH_MAX ? `${line.slice(0, LINE_LENGTH_MAX)}…\n` : line
+    this.#lines.push(kept)
+    this.#length += kept.length
+    while (this.#lines.length > LINES_MAX || this.#length > LENGTH_MAX)
+      this.#length -= this.#lines.shift()!.length
   }
 
   get text(): string {

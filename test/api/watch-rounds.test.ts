@@ -14,13 +14,13 @@ it('a reminder of the current revision does not skip changes that wait for the n
   await node.clock.turn()
   const { attachments, clock, replica } = node
   const watched = new WatchedName(
-    { attachments, clock, replica, readQueue: new WorkQueue(clock) },
+    { attachments, clock, replica, watchQueue: new WorkQueue(clock) },
     'door',
     DEFAULT_PRINCIPAL,
   )
   const parts: WatchResponse[] = []
   const put = async (part: Buffer): Promise<void> => void parts.push(WatchResponse.decode(part))
-  const context = { attachments, clock, replica, readQueue: new WorkQueue(clock) }
+  const context = { attachments, clock, replica, watchQueue: new WorkQueue(clock) }
   const watch = new Watch(context, watched, undefined, put, (error) => assert.fail(String(error)))
   await clock.turn()
   attachments.history.watch('door', () => watch.notify({ first: undefined, last: 0, isReminder: true }))
@@ -47,7 +47,7 @@ it('a response with changes is small, whatever makes the changes large', async (
   }
   const { attachments, clock, replica } = node
   const watched = new WatchedName(
-    { attachments, clock, replica, readQueue: new WorkQueue(clock) },
+    { attachments, clock, replica, watchQueue: new WorkQueue(clock) },
     'door',
     DEFAULT_PRINCIPAL,
   )
@@ -65,7 +65,7 @@ it('responses are kept for other watchers, but not as long as the name is watche
   const { attachments, clock, replica } = node
   const { revision } = replica.machine
   const watched = new WatchedName(
-    { attachments, clock, replica, readQueue: new WorkQueue(clock) },
+    { attachments, clock, replica, watchQueue: new WorkQueue(clock) },
     'door',
     DEFAULT_PRINCIPAL,
   )
@@ -75,5 +75,24 @@ it('responses are kept for other watchers, but not as long as the name is watche
   await clock.pass(100)
   assert.equal(clock.timers, timers)
   assert.deepEqual([watched.state() === state, watched.changes(1, revision) === changes], [false, false])
+  watched.stop()
+})
+
+it('a reminder of a quiet name does not search the history, and reads do not wait for it', async (t) => {
+  const node = await HandDrivenNode.leading()
+  node.submit(open(101))
+  await node.clock.turn()
+  const { context } = node.frontEnd
+  const watched = new WatchedName(context, 'quiet', DEFAULT_PRINCIPAL)
+  const revisions: number[] = []
+  const put = async (part: Buffer): Promise<void> => void revisions.push(WatchResponse.decode(part).revision)
+  const reads = t.mock.method(context.readQueue, 'add')
+  const searches = t.mock.method(context.attachments.history, 'of')
+  new Watch(context, watched, undefined, put, (error) => assert.fail(String(error)))
+  await node.clock.turn()
+  node.submit(acquire(1))
+  await node.clock.pass(10_100)
+  assert.equal(revisions.length, 2)
+  assert.deepEqual([searches.mock.callCount(), reads.mock.callCount()], [0, 0])
   watched.stop()
 })

@@ -1,70 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
-import { AccessRules } from '../../src/machine/access/access-rules.js'
-import { NameRanges } from '../../src/machine/access/name-ranges.js'
-import type {
-  Command,
-  CommandReply,
-  Policy,
-  PolicyRule,
-  Principal,
-} from '../../src/machine/commands/command.js'
-import { DEFAULT_PRINCIPAL, DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
-import type { PolicyVerb } from '../../src/machine/commands/policy.js'
+import type { Command, PolicyRule } from '../../src/machine/commands/command.js'
+import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { Machine } from '../../src/machine/machine.js'
-import {
-  acquire,
-  CheckedMachine,
-  EXCLUSIVE,
-  namesQuery,
-  open,
-  options,
-  outcome,
-  release,
-  SHARED,
-} from './commands.js'
-
-const ROOT: Principal = { name: 'root', roles: ['admin'] }
-const NOTHING: Policy = { isEnabled: true, roles: [], users: [], tokens: [] }
-
-function allow(verb: PolicyVerb, prefix: string): PolicyRule {
-  return { effect: 'allow', verb, prefix }
-}
-
-function deny(verb: PolicyVerb, prefix: string): PolicyRule {
-  return { effect: 'deny', verb, prefix }
-}
-
-/** Session 1 belongs to `root`, session 2 to `ann`, and so on: `rules` are those of the role that each user has. */
-class GuardedMachine extends CheckedMachine {
-  /** Of the next policy. */
-  quota = DEFAULT_USER_QUOTA
-
-  constructor(rules: Readonly<Record<string, readonly PolicyRule[]>>, workMax?: number) {
-    super(workMax)
-    this.setRules(rules)
-    for (const [k, principal] of [ROOT, ...Object.keys(rules).map(named)].entries())
-      assert.equal(outcome(this.do({ ...open(101 + k), principal } as Command, 1_000)), 'opened')
-  }
-
-  setRules(rules: Readonly<Record<string, readonly PolicyRule[]>>, by = ROOT): CommandReply {
-    const policy = {
-      ...NOTHING,
-      roles: Object.entries(rules).map(([name, each]) => ({
-        name: `role of ${name}`,
-        rules: each,
-        quota: this.quota,
-      })),
-      users: Object.keys(rules).map((name) => ({ name, roles: [`role of ${name}`] })),
-    }
-    return this.do({ op: 'setAccessPolicy', by, ifRevision: this.access.revision, policy }, 1_000)
-  }
-}
-
-function named(name: string): Principal {
-  return { name, roles: [] }
-}
+import { acquire, CheckedMachine, EXCLUSIVE, open, options, outcome, release, SHARED } from './commands.js'
+import { allow, deny, GuardedMachine, NOTHING, named, ROOT } from './guarded-machine.js'
 
 describe('access control', () => {
   it('allows everything until it is enabled, by somebody who can still change it afterwards', () => {
@@ -226,6 +166,19 @@ describe('access control', () => {
       return outcome(new CheckedMachine().do({ op: 'setAccessPolicy', by: ROOT, ifRevision: 0, policy }))
     }
     assert.deepEqual([outcomeWith(1_000).split(' ')[0], outcomeWith(1_001)], ['done', 'LIMIT'])
+  })
+
+  it('lets no candidates pile up if many sessions are opened again', () => {
+    const users = Array.from({ length: 20 }, (_, k) => `user ${k}`)
+    const machine = new GuardedMachine(
+      Object.fromEntries(users.map((name) => [name, [allow('acquire', '')]])),
+      4,
+    )
+    for (let slot = 0; slot < 50; slot++) for (const k of users.keys()) machine.do(acquire(2 + k, { slot }))
+    const commands = users.map((name, k) => ({ ...open(102 + k), principal: named(name) }) as Command)
+    machine.apply({ at: 1_000, commands })
+    const { round, candidates } = machine.claims.candidates
+    assert.ok(round.length + candidates.length <= 100, `${round.length + candidates.length} candidates`)
   })
 
   it('checks fewer names in an entry if they are long', () => {
@@ -406,90 +359,3 @@ describe('access control', () => {
 function intervention(op: 'suspend' | 'resume' | 'forceRelease' | 'requestRelease', rest = {}): Command {
   return { op, session: 2, key: 102, slot: 0, seq: 1, name: 'own/1', note: '', ...rest } as Command
 }
-
-const letters = fc.string({ unit: fc.constantFrom('a', 'b', '\uffff'), maxLength: 4 })
-const anyRules = fc.array(
-  fc.record({ effect: fc.constantFrom('allow', 'deny'), verb: fc.constant('read'), prefix: letters }),
-  { maxLength: 6 },
-) as fc.Arbitrary<PolicyRule[]>
-
-describe('the names that a client may read', () => {
-  const mayRead = (rules: readonly PolicyRule[], name: string): boolean => {
-    const matching = rules.filter(({ prefix }) => name.startsWith(prefix))
-    return (
-      matching.some(({ effect }) => effect === 'allow') && matching.every(({ effect }) => effect === 'allow')
-    )
-  }
-
-  it('are listed in order, and no others', () => {
-    fc.assert(
-      fc.property(
-        anyRules,
-        fc.uniqueArray(letters.filter((name) => name !== '')),
-        letters,
-        (rules, names, prefix) => {
-          const machine = new GuardedMachine({ ann: rules })
-          names.forEach((name, slot) => {
-            machine.do(acquire(1, { slot, names: [name] }))
-          })
-          const page = machine.names({ ...namesQuery(prefix, '', 100), principal: named('ann') })
-          const expected = names.filter((name) => name.startsWith(prefix) && mayRead(rules, name)).sort()
-          assert.deepEqual(
-            [...page.views].map(({ name }) => name),
-            expected,
-          )
-        },
-      ),
-    )
-  })
-
-  it('are the same if the rules are spread over several roles', () => {
-    fc.assert(
-      fc.property(fc.array(anyRules, { maxLength: 4 }), anyRules, letters, (own, ofOthers, name) => {
-        const roles = [ofOthers, ...own].map((rules, k) => ({
-          name: `${k}`,
-          rules,
-          quota: DEFAULT_USER_QUOTA,
-        }))
-        const principal = { name: 'ann', roles: own.map((_, k) => `${k + 1}`) }
-        const rules = new AccessRules({ ...NOTHING, roles })
-        assert.equal(rules.authorize(principal, 'read', name).isAllowed, mayRead(own.flat(), name))
-        const next = rules.readableBy(principal)(name)
-        assert.ok(next === undefined || next >= name)
-        assert.equal(next === name, mayRead(own.flat(), name))
-      }),
-      { numRuns: 2_000 },
-    )
-  })
-
-  it('are compared with prefixes in one search, however many roles the client has', (t) => {
-    const roles = Array.from({ length: 16 }, (_, k) => ({
-      name: `${k}`,
-      rules: [allow('read', `${k}/`), deny('read', `${k}/secret`)],
-      quota: DEFAULT_USER_QUOTA,
-    }))
-    const rules = new AccessRules({ ...NOTHING, roles })
-    const searches = t.mock.method(NameRanges.prototype, 'rangeOf')
-    assert.ok(
-      rules.authorize({ name: 'ann', roles: roles.map(({ name }) => name) }, 'read', '15/a').isAllowed,
-    )
-    assert.equal(searches.mock.callCount(), 1)
-  })
-
-  it('are found without a look at those between', () => {
-    const policy = {
-      ...NOTHING,
-      roles: [
-        {
-          name: 'r',
-          rules: [allow('read', 'a/'), deny('read', 'a/b'), allow('read', 'x')],
-          quota: DEFAULT_USER_QUOTA,
-        },
-      ],
-    }
-    const next = new AccessRules(policy).readableBy({ name: 'ann', roles: ['r'] })
-    const positions = ['', 'a/', 'a/a', 'a/b', 'a/b/c', 'b', 'x1', 'y'].map(next)
-    assert.deepEqual(positions, ['a/', 'a/', 'a/a', 'a/c', 'a/c', 'x', 'x1', undefined])
-    assert.equal(new AccessRules(policy).readableBy(DEFAULT_PRINCIPAL)(''), undefined)
-  })
-})

@@ -42,3 +42,20 @@ it('a slice of a checkpoint does not move the records that wait for later slices
   assert.ok(machine.dirtyRecords.overtaken >= COUNT)
   assert.equal(splicesIn(() => machine.dirtyRecords.take(10)).movedMax, 0)
 })
+
+it('waiters that become candidates faster than they are granted are in no Set', (t) => {
+  const machine = new Machine(1)
+  const apply = (...commands: Command[]) => machine.apply({ at: 1, commands })
+  apply(open(101, 1_000_000), open(102, 1_000_000))
+  const slots = Array.from({ length: 40 }, (_, slot) => slot)
+  for (const slot of slots) {
+    const names = Array.from({ length: 64 }, (_, k) => `name ${64 * slot + k}`)
+    apply(acquire(2, { slot, names }), ...names.map((_, k) => waiter(64 * slot + k, '')))
+  }
+  const { mock } = t.mock.method(Set.prototype, 'add')
+  apply(...slots.map((slot) => release(2, slot + 1, { slot, seq: 2 })))
+  const added = mock.callCount()
+  mock.restore()
+  assert.ok(machine.claims.candidates.candidates.length > 2_000)
+  assert.ok(added < 100, `${added} were added to a Set`)
+})

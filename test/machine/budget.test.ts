@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, Mode } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
-import { acquire, CheckedMachine, close, open, options, release, SHARED } from './commands.js'
+import { acquire, CheckedMachine, close, open, options, outcome, release, SHARED } from './commands.js'
 
 /** Sessions 1 to 3, and entries that do this much work beyond their commands. */
 function machineWithBudget(workMax: number): CheckedMachine {
@@ -80,6 +80,33 @@ describe('the budget of an entry', () => {
       machine.name('door')!.waiters.map(({ id }) => id),
       [3, 2],
     )
+  })
+
+  it('limits the upgrades that steals and force-releases end', () => {
+    const machine = machineWithBudget(100)
+    const claims = range(20).map((slot) => ({ slot, names: namesOf(`${slot}/`, 64) }))
+    for (const claim of claims) machine.do(acquire(1, { ...claim, mode: SHARED }))
+    for (const claim of claims) machine.do(acquire(2, { ...claim, mode: SHARED }))
+    for (const claim of claims)
+      machine.do(acquire(1, { ...claim, seq: 2, options: options({ upgradeToken: claim.slot + 1 }) }))
+    const commands = claims.map(({ slot, names }): Command => {
+      const force = {
+        op: 'forceRelease',
+        session: 3,
+        key: 103,
+        slot,
+        seq: 1,
+        name: names[0]!,
+        token: 0,
+        note: '',
+      } as const
+      return slot % 2 === 0
+        ? force
+        : acquire(3, { slot, names: [names[0]!], options: options({ steal: true }) })
+    })
+    const { changes, replies } = machine.apply({ at: machine.at, commands })
+    assert.ok(changes.length <= 6 * 64, `${changes.length} changes`)
+    assert.deepEqual(replies.slice(-2).map(outcome), ['LIMIT', 'LIMIT'])
   })
 
   it('is spent on waiters that can not be granted yet, according to their names', () => {

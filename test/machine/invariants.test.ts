@@ -42,7 +42,7 @@ function reorder(machine: Machine): void {
 
 function forgetWaiter({ claims }: Machine): void {
   claims.leave(claims.get(1)!)
-  claims.restoreCandidates({ round: [], candidates: [] })
+  claims.nextCandidate()
 }
 
 function grantSecond(machine: Machine): void {

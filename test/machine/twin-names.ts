@@ -227,7 +227,7 @@ export class TwinNames {
 
   endUpgrade(upgrade: TwinClaim): void {
     if (this.isOver(upgrade)) return this.giveUp(upgrade)
-    this.budget -= upgrade.names.length
+    this.spendOn(upgrade)
     this.answer(upgrade, 'NOT_HELD', 'cancelled')
   }
 

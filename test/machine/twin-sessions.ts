@@ -190,6 +190,12 @@ export class TwinSessions extends TwinNames {
     this.grantAll((claim) => this.decide(claim, this.grantOf(claim)))
   }
 
+  /** An entry that has done twice its work ends no more upgrades. */
+  mayEvict(names: readonly string[]): boolean {
+    const waiters = names.flatMap((name) => this.waiters(name))
+    return this.budget > -this.workMax || waiters.every(({ options }) => options.upgradeToken === 0)
+  }
+
   evict(eviction: TwinEviction): void {
     if (this.isEvicted(eviction)) return
     const { kind, name, upTo } = eviction

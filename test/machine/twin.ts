@@ -98,7 +98,7 @@ export class Twin extends TwinSessions {
       if (session.principal.name !== principal.name) return 'SESSION_FOREIGN'
       const all = this.claims.filter((each) => each.session === session!.id).sort((a, b) => a.id - b.id)
       const waiting = all.slice(0, 100).filter(({ token }) => token === undefined)
-      if (this.policy.isEnabled)
+      if (this.policy.isEnabled && this.budget > 0)
         for (const claim of waiting) if (!this.heads.includes(claim)) this.heads.push(claim)
     } else {
       if (this.policy.isEnabled && rolesOf(this.policy, principal).length === 0) return 'PERMISSION_DENIED'
@@ -257,6 +257,7 @@ export class Twin extends TwinSessions {
     }
     if (options.steal) {
       if (names.some((name) => this.found(name, 'suspension') !== undefined)) return 'CONFLICT'
+      if (!this.mayEvict(names)) return 'LIMIT'
       this.rob(command)
     }
     return this.stand(this.enter(session, command), command.waitMs)
@@ -400,6 +401,7 @@ export class Twin extends TwinSessions {
   }
 
   forceRelease({ session, name, token, note }: ForceRelease): string {
+    if (token === 0 && !this.mayEvict([name])) return 'LIMIT'
     const claims = this.concerned(name, token)
     if (token === 0) this.evict({ kind: 'forceRelease', name, upTo: this.tokens, session, note })
     else

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { LogTail } from '../../src/platform/log-tail.js'
 import { createLogger, tailOf } from '../../src/platform/logger.js'
 
 const MINUTE_MS = 60_000
@@ -62,4 +63,11 @@ it('the tail of a log has the newest 2,000 lines, each of a limited length', () 
   assert.equal(lines.length, 2_000)
   assert.match(lines[0]!, /line 501/)
   assert.equal(lines.at(-1)!.length, 4_097)
+})
+
+it('the tail of a log has fewer lines if they are long', () => {
+  const tail = new LogTail()
+  for (let k = 0; k < 2_000; k++) tail.add(`${String(k).padStart(4_000)}\n`)
+  assert.ok(tail.text.length <= 512 * 1024 && tail.text.length > 500 * 1024)
+  assert.ok(tail.text.endsWith(' 1999\n'))
 })
