@@ -1,9 +1,11 @@
 import type { Attack } from './attack.js'
 import { attack as bursts } from './attacks/bursts.js'
+import { attack as callChurn } from './attacks/call-churn.js'
 import { attack as crowdedWatch } from './attacks/crowded-watch.js'
 import { attack as flood } from './attacks/flood.js'
 import { attack as halfSent } from './attacks/half-sent.js'
 import { attack as idle } from './attacks/idle.js'
+import { attack as invalidHeaders } from './attacks/invalid-headers.js'
 import { attack as keyUpdates } from './attacks/key-updates.js'
 import { attack as largePolicies } from './attacks/large-policies.js'
 import { attack as largeRequests } from './attacks/large-requests.js'
@@ -64,4 +66,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'opened-windows': openedWindows,
   'repeated-refusals': repeatedRefusals,
   'oversized-messages': oversizedMessages,
+  'invalid-headers': invalidHeaders,
+  'call-churn': callChurn,
 }
