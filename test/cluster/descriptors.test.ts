@@ -4,6 +4,8 @@ import { it } from 'node:test'
 import { openSocket } from '../../scripts/attack/raw-http2.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
+import { portOf } from '../../src/dns/names.js'
+import { eventually } from './eventually.js'
 
 /** When Node.js starts, it opens all files of the program at once, more than 150. */
 const DESCRIPTORS = 256
@@ -27,6 +29,12 @@ it('connections never take the descriptors that a node needs for its log (ulimit
   }
   for (const socket of silent) socket.on('error', () => undefined).resume()
 
+  const adminPort = portOf(cluster.adminAddresses[0]!)
+  const ofOperators = silent.filter(({ remotePort }) => remotePort === adminPort)
+  const isLimited = () =>
+    ofOperators.filter(({ destroyed }) => !destroyed).length <= DESCRIPTORS / 8 || undefined
+  // Silent connections are closed anyway after 10 s.
+  await eventually('the port for operators has closed those beyond its share', 5_000, isLimited)
   const keeper = await connect(cluster.addresses)
   for (let k = 0; k < LOCKS; k++) {
     const lock = await keeper.lock(`lock/${k % 10}`, { data: DATA })

@@ -32,7 +32,7 @@ import {
 import { METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 import { PacedInput } from './paced-input.js'
-import { SessionEnd } from './session-end.js'
+import { closeAfterLastStream } from './session-end.js'
 
 export interface GrpcPortOptions extends GrpcConnectionsOptions {
   /** Of this node. Without them, anyone can connect, and read along. */
@@ -181,12 +181,11 @@ export class GrpcPort {
     setPeerAddress(session, connection.socket)
     connection.session = session
     endWithoutErrors(session)
-    const end = new SessionEnd(session, connection.input!)
+    closeAfterLastStream(session, connection.input!)
     const waiting = new Fifo<ArrivedCall>()
     session.on('stream', (stream, headers, _flags, namesAndValues?: string[]) => {
       // gRPC listens for errors once it has the call. Until then, an error is followed by 'close', which is handled.
       stream.on('error', () => undefined)
-      if (!end.admit(stream)) return
       const call = this.#receive(connection, stream, readHeaders(headers, namesAndValues!))
       if (call === undefined) return
       // It is passed to gRPC at the end of this turn, or in a later one.
