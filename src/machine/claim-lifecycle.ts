@@ -121,8 +121,8 @@ export class ClaimLifecycle {
   }
 
   /**
-   * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked in their
-   * turn, and so are all if the budget is spent: candidates would pile up.
+   * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked only when
+   * they could be granted, and so are all if the budget is spent: candidates would pile up.
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return

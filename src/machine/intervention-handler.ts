@@ -108,7 +108,7 @@ export class InterventionHandler {
 
   /**
    * The number is limited because all evictions are in one record of a checkpoint. A name without holders needs none.
-   * Upgrades are ended at once, whatever is left of the budget, so an entry that has overdrawn it ends no more.
+   * An eviction ends an upgrade at once, whatever is left of the budget. So it is refused if that is overdrawn.
    */
   #checkEvictions(names: readonly string[]): Refused | undefined {
     const {

@@ -41,6 +41,8 @@ export class PortConnection {
   isGone = false
   /** When it entered its state, as of the last sweep. */
   sinceMs: number
+  /** When the port first asked its client to close it. */
+  endedAtMs: number | undefined
   /** Incomplete and unread messages, and the headers of calls. */
   receivedBytes = 0
   /** The part of `receivedBytes` that HTTP/2 kept at the last measurement. */
@@ -125,7 +127,7 @@ export class PortConnection {
     const { bytesRead } = this.socket
     this.#pingedAtMs = nowMs
     this.session.ping((error) => {
-      // A session that is closed can't ping.
+      // The session is closed. The ping stays unacknowledged, so the connection is cut if its client does not close it.
       if (error !== null) return
       this.#pingedAtMs = undefined
       this.#acknowledgedPingAtMs = nowMs

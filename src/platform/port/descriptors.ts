@@ -4,9 +4,9 @@ const UNKNOWN = 65_536
  * For the node itself: log and records, which LevelDB maps into memory, checkpoints, backups, and what Node.js needs.
  */
 const OWN = 64
-/** Connections from other nodes, and as many again from operators. */
-const PEERS_MAX = 256
-const PEERS_SHARE = 1 / 8
+/** Connections of the port for peers, and of that for operators. */
+const SMALL_PORT_MAX = 256
+const SMALL_PORT_SHARE = 1 / 8
 /** Connections to other nodes. The rest is for clients. */
 const OUTBOUND_SHARE = 1 / 16
 const CLIENTS_MIN = 16
@@ -32,7 +32,7 @@ export function descriptorsMax(): number {
 
 /** Divides the descriptors so that connections never use up those that the node needs to write its log. */
 export function connectionLimits(descriptors: number, clientsMax: number): ConnectionsByPort {
-  const peers = Math.min(PEERS_MAX, Math.floor(descriptors * PEERS_SHARE))
+  const peers = Math.min(SMALL_PORT_MAX, Math.floor(descriptors * SMALL_PORT_SHARE))
   const left = descriptors - OWN - 2 * peers - Math.floor(descriptors * OUTBOUND_SHARE)
   return { peers, operators: peers, clients: Math.max(CLIENTS_MIN, Math.min(clientsMax, left)) }
 }

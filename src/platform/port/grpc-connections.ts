@@ -147,7 +147,7 @@ export class GrpcConnections extends Connections implements CallMeter {
     if (connection.isUnresponsive(this.nowMs, pingMs))
       this.closeAbusive(connection, `it has not acknowledged a ping within ${pingMs} ms`)
     else if (connection.state === 'idle' && this.nowMs - connection.sinceMs > idleMsMax)
-      this.#afterSweep(connection, () => connection.end())
+      this.#endIdle(connection)
     else if (connection.waitingBytes > UNTAKEN_BYTES_FREE && this.nowMs - connection.takenAtMs > untakenMsMax)
       this.closeAbusive(connection, `it has accepted no replies for ${untakenMsMax} ms`)
     else for (const call of connection.calls) call.sweep(this.nowMs, messageMsMax)
@@ -156,6 +156,15 @@ export class GrpcConnections extends Connections implements CallMeter {
   protected override onRemoved(connection: PortConnection): void {
     this.#countAccepted(connection, -connection.acceptedCalls)
     connection.calls.clear()
+  }
+
+  /** Its client has `pingMs` to close it. That time begins at the first sweep, which may be late. */
+  #endIdle(connection: PortConnection): void {
+    const { pingMs } = this.#limits
+    connection.endedAtMs ??= this.nowMs
+    if (this.nowMs - connection.endedAtMs > pingMs)
+      this.closeAbusive(connection, `it is still open ${pingMs} ms after its end`)
+    else this.#afterSweep(connection, () => connection.end())
   }
 
   /** One sweep may find thousands of connections to write to. */

@@ -4,6 +4,8 @@ import { FrameScanner } from './frame-scanner.js'
 
 /** With this many, the socket stops reading. They may be single bytes. */
 const HELD_PIECES_MAX = 4
+/** What may have been on its way when the session was closed. No reading turn counts it, so the socket is closed after more. */
+const DISCARDED_BYTES_MAX = 64 * 1024
 
 /**
  * Makes a socket emit one piece of the `FrameScanner` at a time. The rest follows when the events of that piece are handled.
@@ -18,6 +20,7 @@ export class PacedInput {
   readonly #scanner = new FrameScanner()
   #heldPieces = 0
   #isDiscarding = false
+  #discardedBytes = 0
   #isReading = true
   #isDue = false
 
@@ -67,9 +70,16 @@ export class PacedInput {
     const piece = this.#held.shift() as Buffer | null
     this.#heldPieces--
     this.heldBytes -= piece?.length ?? 0
-    // An empty piece makes the socket ask for more.
-    this.#push(this.#isDiscarding && piece !== null ? piece.subarray(0, 0) : piece)
+    if (this.#isDiscarding && piece !== null) this.#drop(piece)
+    else this.#push(piece)
     this.#emitSoon()
+  }
+
+  #drop(piece: Buffer): void {
+    this.#discardedBytes += piece.length
+    if (this.#discardedBytes > DISCARDED_BYTES_MAX) this.#socket.destroy()
+    // An empty piece makes the socket ask for more.
+    else this.#push(piece.subarray(0, 0))
   }
 
   #emitSoon(): void {

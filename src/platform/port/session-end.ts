@@ -9,9 +9,11 @@ import type { PacedInput } from './paced-input.js'
 export function closeAfterLastStream(session: ServerHttp2Session, input: PacedInput): void {
   const close = session.close.bind(session)
   let openStreams = 0
-  let isClosing = false
+  let lastStreamId = 0
+  /** The last stream that the `GOAWAY` includes. Its headers may only have begun to arrive. */
+  let includedId: number | undefined
   const closeIfDone = (): void => {
-    if (!isClosing || openStreams > 0) return
+    if (includedId === undefined || includedId > lastStreamId || openStreams > 0) return
     input.discard()
     close()
   }
@@ -21,13 +23,14 @@ export function closeAfterLastStream(session: ServerHttp2Session, input: PacedIn
   }
   session.on('stream', (stream) => {
     openStreams++
+    lastStreamId = stream.id ?? lastStreamId
     stream.on('close', onStreamClosed)
   })
   session.close = (onClosed) => {
     if (session.destroyed) return
     if (onClosed !== undefined) session.once('close', onClosed)
-    if (!isClosing) session.goaway()
-    isClosing = true
+    if (includedId === undefined) session.goaway()
+    includedId ??= session.state.lastProcStreamID ?? 0
     closeIfDone()
   }
 }

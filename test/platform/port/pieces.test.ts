@@ -260,6 +260,47 @@ describe('a session never reads a frame when it is closed', TIMEOUT, () => {
     await until(() => port.figures.connections === 0)
   })
 
+  it('so it serves a call whose headers had begun to arrive', async (t) => {
+    const [port, session] = [await portWith(), nextSession(t)]
+    const raw = await RawHttp2.open(port.address)
+    let isServed = false
+    port.onBytes = () => {
+      isServed = true
+    }
+    const call = raw.call('/test.Port/Bytes', Buffer.from('1'))
+    raw.write(call.subarray(0, 20))
+    await until(() => raw.receivedBytes > 0 && session().state.lastProcStreamID === 1)
+    session().close()
+    raw.write(call.subarray(20))
+    assert.equal(await raw.closed(10_000), true)
+    assert.ok(isServed)
+  })
+
+  /** A client that does not close its side when the port does. */
+  async function endedWhileIdle() {
+    const port = await portWith({ idleMsMax: 1_000, pingMs: 20_000 })
+    const raw = await RawHttp2.open(port.address)
+    raw.socket.allowHalfOpen = true
+    raw.write(raw.call('/test.Port/Bytes', Buffer.from('1')))
+    await until(() => raw.receivedBytes > 60 && port.figures.calls === 0)
+    await Promise.all([once(raw.socket, 'end'), port.clock.pass(3_000)])
+    return { port, raw }
+  }
+
+  it('and its connection is cut if the client leaves it open', async () => {
+    const { port, raw } = await endedWhileIdle()
+    await port.clock.pass(25_000)
+    assert.equal(port.figures.connections, 0)
+    raw.close()
+  })
+
+  it('and its connection is closed if the client goes on sending', async () => {
+    const { port, raw } = await endedWhileIdle()
+    raw.write(Buffer.alloc(1_000_000))
+    await until(() => port.figures.connections === 0)
+    raw.close()
+  })
+
   it('so it discards what arrives afterwards', async (t) => {
     const [port, session] = [await portWith(), nextSession(t)]
     const raw = await RawHttp2.open(port.address)

@@ -931,7 +931,7 @@ export interface GetDiagnosticsResponse {
   config: string;
   /** In the text format of Prometheus. */
   metrics: string;
-  /** Up to 2,000 lines. */
+  /** Up to 2,000 lines and 524,288 characters. */
   log: string;
   /** The JSON of a .cpuprofile file, or empty. */
   cpuProfile: string;
