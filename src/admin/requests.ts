@@ -8,6 +8,8 @@ import { copyIfSmallView } from '../platform/small-views.js'
 /** JSON takes about twice as much as protobuf. */
 export const REQUEST_BYTES_MAX = 2 * API_LIMITS.unaryRequestBytesMax
 export const REQUEST_MS_MAX = 10_000
+/** A scheme, a host name and a port. To parse a longer one can take 70 ms. */
+const SITE_LENGTH_MAX = 300
 /** Of Node.js: 24 days. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
@@ -46,7 +48,7 @@ export function isRebound(request: IncomingMessage, hostNames: ReadonlySet<strin
   // Other programs than browsers send no origin, and may know the node by any name.
   const site = headers.origin ?? (isLocal ? `http://${headers.host}` : undefined)
   if (site === undefined) return false
-  if (!URL.canParse(site)) return true
+  if (site.length > SITE_LENGTH_MAX || !URL.canParse(site)) return true
   const { hostname } = new URL(site)
   return (
     hostname !== 'localhost' && isIP(hostname.replace(/^\[(.*)\]$/, '$1')) === 0 && !hostNames.has(hostname)

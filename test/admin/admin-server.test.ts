@@ -190,6 +190,7 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
     for (const [origin, status] of [
       ['http://evil.example:7301', 403],
       ['null', 403],
+      [`http://127.0.0.1:7302/${'x'.repeat(300)}`, 403],
       ['http://127.0.0.1:7302', 200],
     ] as const)
       assert.equal((await call('GetStatus', {}, { origin })).status, status, origin)

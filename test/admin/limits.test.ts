@@ -164,6 +164,27 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     await until(() => received.length === 1)
   })
 
+  it('closes a connection that sends requests without a host, and does not wait for responses', async (t) => {
+    const { address, received } = await startPort(t)
+    const socket = await send(t, address, Buffer.from('GET / HTTP/1.1\r\n\r\n'.repeat(3)))
+    await once(socket.resume(), 'close')
+    assert.equal(received.length, 1)
+  })
+
+  it('closes a connection after an invalid record of TLS', async (t) => {
+    const { address, received } = await startSecurePort(t)
+    const below = await rawSocket(address)
+    const tls = connectTls({ socket: below, rejectUnauthorized: false }).on('error', () => undefined)
+    t.after(() => tls.destroy())
+    tls.write('GET / HTTP/1.1\r\nhost: localhost\r\n\r\n')
+    await until(() => received.length === 1)
+    const { connection } = received[0]![0].socket as unknown as HttpInput
+    connection.socket.setTimeout(0)
+    tls.pause()
+    connection.socket.push(Buffer.concat([Buffer.from([23, 3, 3, 0, 32]), Buffer.alloc(32)]))
+    await until(() => connection.socket.destroyed)
+  })
+
   it('keeps no object for each piece of a request', async (t) => {
     const { address, received } = await startPort(t)
     const head = 'POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 20001\r\n\r\n'

@@ -18,6 +18,8 @@ const MS = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 } as cons
 /** The longest timer of Node.js. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 const TIMEOUT_SHOWN_MAX = 20
+/** Longer than that of any method. gRPC repeats an unknown one in its reply. */
+const PATH_LENGTH_MAX = 200
 const GRPC = 'application/grpc'
 /** As RFC 6750 defines it. gRPC would write the value of an invalid header to stderr. */
 const BEARER = /^Bearer [\w.~+/-]+=*$/i
@@ -30,7 +32,7 @@ const BEARER = /^Bearer [\w.~+/-]+=*$/i
  */
 export function readHeaders(headers: IncomingHttpHeaders, namesAndValues: readonly string[]): CallHeaders {
   const { ':path': path, 'content-type': type, 'grpc-timeout': timeout, authorization } = headers
-  const forGrpc: IncomingHttpHeaders = { ':path': path }
+  const forGrpc: IncomingHttpHeaders = { ':path': path?.slice(0, PATH_LENGTH_MAX) }
   if (type?.startsWith(GRPC)) forGrpc['content-type'] = GRPC
   if (authorization !== undefined)
     forGrpc.authorization = BEARER.test(authorization) ? authorization : 'invalid'

@@ -29,7 +29,7 @@ import {
   type StartCall,
   setPeerAddress,
 } from './internals.js'
-import { METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
+import { CALL_BYTES, METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 import { PacedInput } from './paced-input.js'
 import { closeAfterLastStream } from './session-end.js'
@@ -228,12 +228,19 @@ export class GrpcPort {
       this.#starting = next
       this.#startCall(stream, headers.forGrpc)
       this.connections.work.spend(STEPS_PER_READING)
-      // If the method doesn't exist, gRPC has refused the call, and does not wait for the client to end it.
-      if (this.#starting !== undefined) stream.close(constants.NGHTTP2_NO_ERROR)
+      if (this.#starting !== undefined) this.#closeRefused(next)
       this.#starting = undefined
       return waitingCalls.first !== undefined
     }
     return false
+  }
+
+  /** gRPC has refused the call by itself, for its method or its content type. It stays in memory until that is written. */
+  #closeRefused({ stream, connection, headers }: ArrivedCall): void {
+    const bytes = headers.bytes + CALL_BYTES
+    this.connections.countReceived(connection, bytes)
+    stream.once('close', () => this.connections.countReceived(connection, -bytes))
+    stream.close(constants.NGHTTP2_NO_ERROR)
   }
 
   #intercept(

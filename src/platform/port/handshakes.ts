@@ -126,8 +126,9 @@ export class Handshakes {
   }
 
   #secure(socket: TLSSocket): void {
-    socket.on('error', () => undefined)
     const input = streamUnder(socket) as TlsInput
+    // After an invalid record, TLS would keep all that follows.
+    socket.on('error', () => input.destroy())
     this.#end(input)
     if (input.connection.isGone) return void socket.destroy()
     if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) {

@@ -6,7 +6,7 @@ import type { PortConnection } from './connection.js'
 /** Some thirty of the shortest requests. */
 const PIECE_BYTES = 1_024
 /** What HTTP does with them follows later in the turn. */
-const STEPS_PER_PIECE = 32
+export const STEPS_PER_PIECE = 32
 
 /**
  * A connection as HTTP sees it. HTTP would otherwise handle all requests that a client has sent at once in one turn of the

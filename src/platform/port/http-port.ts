@@ -7,7 +7,7 @@ import type { Logger } from '../logger.js'
 import { Acceptor } from './acceptor.js'
 import type { PortConnection } from './connection.js'
 import { Connections } from './connections.js'
-import { HttpInput } from './http-input.js'
+import { HttpInput, STEPS_PER_PIECE } from './http-input.js'
 import { limitReads } from './internals.js'
 import type { ConnectionLimits } from './limits.js'
 
@@ -57,12 +57,10 @@ export class HttpPort {
     const { credentials: files, clock } = options
     this.#options = options
     this.#connections = new Connections({ ...options, limits: limitsOf(options.connectionsMax) })
-    // It never listens: connections are passed to it.
-    this.#server = createServer({ maxHeaderSize: HEADERS_BYTES_MAX }, (request, response) =>
-      this.#request(request, response),
-    )
-    // Otherwise Node.js responds by itself, to any number of requests.
-    this.#server.on('checkExpectation', (request, response) => this.#request(request, response))
+    // It never listens: connections are passed to it. Nor does it respond by itself, which it would do to any number of requests.
+    const onRequest = this.#request.bind(this)
+    this.#server = createServer({ maxHeaderSize: HEADERS_BYTES_MAX, requireHostHeader: false }, onRequest)
+    this.#server.on('checkExpectation', onRequest)
     this.#server.timeout = SILENT_MS_MAX
     this.#acceptor = new Acceptor(
       this.#connections,
@@ -122,10 +120,19 @@ export class HttpPort {
     if (this.#last.get(input)?.writableEnded === false) return void input.destroy()
     this.#last.set(input, response)
     if (input.connection.state === 'silent') this.#connections.enter(input.connection, 'idle')
-    const handle = (): void => this.#options.onRequest(request, response)
     // Until the response before it is written, a response does not learn that its client has left.
-    if (response.socket === null) response.once('socket', () => process.nextTick(handle))
-    else handle()
+    if (response.socket === null) response.once('socket', () => this.#handleLater(request, response))
+    else this.#options.onRequest(request, response)
+  }
+
+  /** The responses of all connections may be written in one turn. */
+  #handleLater(request: IncomingMessage, response: ServerResponse): void {
+    const { work } = this.#connections
+    work.add(request.socket, () => {
+      work.spend(STEPS_PER_PIECE)
+      this.#options.onRequest(request, response)
+      return false
+    })
   }
 }
 

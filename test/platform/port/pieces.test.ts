@@ -317,6 +317,19 @@ describe('a session never reads a frame when it is closed', TIMEOUT, () => {
   })
 })
 
+it(
+  'a call of an unknown method counts until its refusal is written, which repeats little of its path',
+  TIMEOUT,
+  async (t) => {
+    const port = await portWith()
+    const { mock } = t.mock.method(Connections.prototype, 'countReceived')
+    const status = await (await port.client()).call('x'.repeat(4_000)).end().read().status
+    assert.match(status, /^UNIMPLEMENTED .{100,300}$/)
+    await until(() => port.figures.bufferedBytes === 0)
+    assert.ok(mock.calls.some(({ arguments: [, bytes] }) => bytes > CALL_BYTES + 4_000))
+  },
+)
+
 it('the small messages of a refused call do not close its connection', TIMEOUT, async () => {
   const port = await portWith({ callsPerConnectionMax: 1 })
   const raw = await RawHttp2.open(port.address)
