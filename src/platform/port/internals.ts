@@ -47,10 +47,16 @@ export function endWithoutErrors(session: ServerHttp2Session): void {
 export function divertData(stream: ServerHttp2Stream, receive: (piece: Buffer) => boolean): () => void {
   const { push } = stream
   stream.push = (piece: Buffer | null) => (piece === null ? push.call(stream, null) : receive(piece))
+  // gRPC resumes each stream when it ends, which costs time, and hundreds may end together.
+  stream.resume = () => stream
   // These were read together with the headers. Without a length, newer versions of Node.js return only the first piece.
   const early: Buffer | null = stream.read(stream.readableLength)
   if (early !== null) receive(early)
-  return () => stream._read(0)
+  // Emits 'end', if that has arrived too.
+  stream.read(0)
+  return () => {
+    if (!stream.destroyed) stream._read(0)
+  }
 }
 
 /**
