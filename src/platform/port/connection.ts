@@ -127,7 +127,7 @@ export class PortConnection {
     const { bytesRead } = this.socket
     this.#pingedAtMs = nowMs
     this.session.ping((error) => {
-      // The session is closed. The ping stays unacknowledged, so the connection is cut if its client does not close it.
+      // The session has ended. The ping stays unacknowledged.
       if (error !== null) return
       this.#pingedAtMs = undefined
       this.#acknowledgedPingAtMs = nowMs

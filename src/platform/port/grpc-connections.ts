@@ -158,12 +158,12 @@ export class GrpcConnections extends Connections implements CallMeter {
     connection.calls.clear()
   }
 
-  /** Its client has `pingMs` to close it. That time begins at the first sweep, which may be late. */
+  /** Its client has `messageMsMax` to close it, or to complete a request that it has begun. */
   #endIdle(connection: PortConnection): void {
-    const { pingMs } = this.#limits
+    const { messageMsMax } = this.#limits
     connection.endedAtMs ??= this.nowMs
-    if (this.nowMs - connection.endedAtMs > pingMs)
-      this.closeAbusive(connection, `it is still open ${pingMs} ms after its end`)
+    if (this.nowMs - connection.endedAtMs > messageMsMax)
+      this.closeAbusive(connection, `it is still open ${messageMsMax} ms after its end`)
     else this.#afterSweep(connection, () => connection.end())
   }
 

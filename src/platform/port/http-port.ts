@@ -57,7 +57,7 @@ export class HttpPort {
     const { credentials: files, clock } = options
     this.#options = options
     this.#connections = new Connections({ ...options, limits: limitsOf(options.connectionsMax) })
-    // It never listens: connections are passed to it. Nor does it respond by itself, which it would do to any number of requests.
+    // It never listens: connections are passed to it. It must not refuse requests by itself, because it would queue any number of them.
     const onRequest = this.#request.bind(this)
     this.#server = createServer({ maxHeaderSize: HEADERS_BYTES_MAX, requireHostHeader: false }, onRequest)
     this.#server.on('checkExpectation', onRequest)

@@ -4,8 +4,8 @@ import { FrameScanner } from './frame-scanner.js'
 
 /** With this many, the socket stops reading. They may be single bytes. */
 const HELD_PIECES_MAX = 4
-/** What may have been on its way when the session was closed. No reading turn counts it, so the socket is closed after more. */
-const DISCARDED_BYTES_MAX = 64 * 1024
+/** More than can be on its way when a session is closed. Reading turns may not count it, so the socket is closed beyond this. */
+const DISCARDED_BYTES_MAX = 256 * 1024
 
 /**
  * Makes a socket emit one piece of the `FrameScanner` at a time. The rest follows when the events of that piece are handled.

@@ -289,7 +289,7 @@ describe('a session never reads a frame when it is closed', TIMEOUT, () => {
 
   it('and its connection is cut if the client leaves it open', async () => {
     const { port, raw } = await endedWhileIdle()
-    await port.clock.pass(25_000)
+    await port.clock.pass(12_000)
     assert.equal(port.figures.connections, 0)
     raw.close()
   })
