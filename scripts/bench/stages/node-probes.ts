@@ -18,10 +18,21 @@ function nameOf(command: Command): string | undefined {
   return command.op === 'acquire' ? command.names.find(isTraced) : undefined
 }
 
-observe(Readable.prototype, 'push', function (chunk) {
+function onPiece(this: Readable, chunk: Uint8Array | null): undefined {
   const name = this.constructor.name === 'ServerHttp2Stream' && chunk !== null ? tracedIn(chunk) : undefined
   if (name !== undefined) own = { name, stream: this, index: Number.POSITIVE_INFINITY, isApplied: false }
   mark(name, 'received by the leader')
+}
+
+/** The port gives each stream a `push` of its own, and then reads the pieces that arrived with its headers. */
+const diverted = new WeakSet<Readable>()
+
+observe(Readable.prototype, 'push', onPiece)
+observe(Readable.prototype, 'read', function () {
+  if (this.constructor.name !== 'ServerHttp2Stream' || !Object.hasOwn(this, 'push') || diverted.has(this))
+    return
+  diverted.add(this)
+  observe(this, 'push', onPiece)
 })
 observe(Proposals.prototype, 'submit', (command) => void mark(nameOf(command), 'decoded'))
 observe(Replica.prototype, 'propose', ({ commands }) => void mark(tracedIn(commands), 'in a proposal batch'))
