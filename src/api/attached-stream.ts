@@ -101,6 +101,7 @@ export class AttachedStream implements RequestSource {
   #ending: { readonly frame?: Uint8Array; readonly refusal?: RefusalError } | undefined
   /** No more requests are processed, and those in progress get no reply. */
   #isClosing = false
+  /** Its listeners, timer and received frames are released. That is later than `isClosing` only after `halt`. */
   #hasStoppedReceiving = false
 
   constructor(parts: StreamParts, client: ClientStream, onOver: () => void) {

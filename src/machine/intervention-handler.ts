@@ -74,7 +74,7 @@ export class InterventionHandler {
       const { suspension } = this.#lifecycle.claims.queues.get(name) ?? {}
       if (suspension !== undefined) return refusals.suspended(name, suspension.note)
     }
-    const tooMuch = this.#checkEvictions(names)
+    const tooMuch = this.#checkUpgrades(names) ?? this.#checkEvictions(names)
     if (tooMuch !== undefined) return tooMuch
     const note =
       label === '' ? `stolen by session ${session.id}` : `stolen by session ${session.id}, ${label}`
@@ -84,7 +84,7 @@ export class InterventionHandler {
 
   #forceRelease(session: Session, { name, token, note }: ForceRelease): CommandReply {
     if (token === 0) {
-      const tooMuch = this.#checkEvictions([name])
+      const tooMuch = this.#checkUpgrades([name]) ?? this.#checkEvictions([name])
       if (tooMuch !== undefined) return tooMuch
       const count = this.#lifecycle.claims.queues.get(name)?.granted.count ?? 0
       this.#evict('forceRelease', session, name, note)
@@ -106,17 +106,18 @@ export class InterventionHandler {
     this.#lifecycle.endUpgradeIn(name)
   }
 
+  /** An eviction ends a waiting upgrade at once, whatever is left of the budget. So it is refused if that is overdrawn. */
+  #checkUpgrades(names: readonly string[]): Refused | undefined {
+    if (!this.#lifecycle.budget.isOverdrawn) return undefined
+    if (names.every((name) => this.#lifecycle.upgradeIn(name) === undefined)) return undefined
+    return refusals.refuse('LIMIT', 'too many claims are ending at this moment; try again')
+  }
+
   /**
    * The number is limited because all evictions are in one record of a checkpoint. A name without holders needs none.
-   * An eviction ends an upgrade at once, whatever is left of the budget. So it is refused if that is overdrawn.
    */
   #checkEvictions(names: readonly string[]): Refused | undefined {
-    const {
-      budget,
-      claims: { queues },
-    } = this.#lifecycle
-    if (budget.isOverdrawn && names.some((name) => this.#lifecycle.upgradeIn(name) !== undefined))
-      return refusals.refuse('LIMIT', 'too many claims are ending at this moment; try again')
+    const { queues } = this.#lifecycle.claims
     const held = names.filter((name) => queues.get(name)?.granted.first !== undefined)
     if (held.length === 0 || this.#evictions.size + held.length <= LIMITS.evictionsMax) return undefined
     return refusals.limitReached(

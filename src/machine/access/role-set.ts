@@ -32,14 +32,14 @@ export class RoleSet {
   authorize(verb: PolicyVerb, name: string): AccessDecision {
     const ranges = this.#rangesOf(verb)
     const range = ranges.rangeOf(name)
-    let allowance: RoleRule | undefined
+    let allowedBy: RoleRule | undefined
     for (const role of this.#roles) {
       const { allowed, denied } = role.of(verb, ranges)
       const denial = denied.find(range)
       if (denial !== undefined) return { isAllowed: false, decidedBy: denial }
-      allowance ??= allowed.find(range)
+      allowedBy ??= allowed.find(range)
     }
-    return { isAllowed: allowance !== undefined, decidedBy: allowance }
+    return { isAllowed: allowedBy !== undefined, decidedBy: allowedBy }
   }
 
   /**

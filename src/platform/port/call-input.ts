@@ -15,7 +15,7 @@ const END: CallRead = { kind: 'end' }
  * Receives the messages of a call, and counts their data from its arrival until it is read. gRPC never sees it: it would keep
  * an object for each piece, decode all messages of a piece at once, and keep the last message until another one begins.
  *
- * While data is kept, the client gets room to send more only if a read waits for it.
+ * While data is kept, the flow-control window of the call is opened only if a read waits for more.
  */
 export class CallInput {
   readonly #messageBytesMax: number

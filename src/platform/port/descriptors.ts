@@ -32,7 +32,11 @@ export function descriptorsMax(): number {
 
 /** Divides the descriptors so that connections never use up those that the node needs to write its log. */
 export function connectionLimits(descriptors: number, clientsMax: number): ConnectionsByPort {
-  const peers = Math.min(SMALL_PORT_MAX, Math.floor(descriptors * SMALL_PORT_SHARE))
-  const left = descriptors - OWN - 2 * peers - Math.floor(descriptors * OUTBOUND_SHARE)
-  return { peers, operators: peers, clients: Math.max(CLIENTS_MIN, Math.min(clientsMax, left)) }
+  const ofSmallPort = Math.min(SMALL_PORT_MAX, Math.floor(descriptors * SMALL_PORT_SHARE))
+  const left = descriptors - OWN - 2 * ofSmallPort - Math.floor(descriptors * OUTBOUND_SHARE)
+  return {
+    peers: ofSmallPort,
+    operators: ofSmallPort,
+    clients: Math.max(CLIENTS_MIN, Math.min(clientsMax, left)),
+  }
 }

@@ -14,8 +14,9 @@ const TYPE = { headers: 1, goAway: 7, continuation: 9, unknown: 0xff } as const
 /**
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
  *
- * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see `closeAfterLastStream`. The frame means
- * nothing to a server that starts no streams, and the client closes the connection when it is done.
+ * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see
+ * `closeAfterLastStream`. The frame means nothing to a server that starts no streams, and the client closes the
+ * connection when it is done.
  */
 export class FrameScanner {
   /** Of the head of the next frame. */

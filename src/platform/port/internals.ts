@@ -41,7 +41,7 @@ export function endWithoutErrors(session: ServerHttp2Session): void {
 
 /**
  * Passes each piece of data to `receive` when it arrives. The stream stays empty, and only emits 'end'. There is no event for
- * data of a stream that is not being read. If `receive` returns false, the client gets no room to send more until the returned
+ * data of a stream that is not being read. If `receive` returns false, the flow-control window is not opened again until the returned
  * function is called.
  */
 export function divertData(stream: ServerHttp2Stream, receive: (piece: Buffer) => boolean): () => void {
