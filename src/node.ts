@@ -101,7 +101,7 @@ export async function createNode(settings: NodeSettings, ports: NodePorts): Prom
   // Random, so that a reply to an earlier process of this node is never taken for one to this process.
   const firstNumber = randomKey(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
-  const attachments = new Attachments()
+  const attachments = new Attachments(replica.machine.hashSeed)
   const members = createMembership(settings, ports, consensus, proposals, firstNumber)
   const reserves = createReserves(settings, ports, replica)
   const served = { replica, proposals, attachments, reserves }

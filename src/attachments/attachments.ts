@@ -22,13 +22,19 @@ export type NoticeListener = (notice: Notice) => void
  * event.
  */
 export class Attachments {
-  readonly history = new ChangeHistory()
-  readonly usage = new UsageStatistics()
+  readonly history: ChangeHistory
+  readonly usage: UsageStatistics
   readonly releaseRequests = new ReleaseRequests()
   readonly #claims = new Listeners<ClaimId, ClaimOutcome>(new PagedMap())
   readonly #sessions = new Listeners<SessionId, 'expired' | 'closed'>()
   readonly #notices = new Listeners<SessionId, Notice>()
   readonly #changeListeners: ((change: NameChange) => void)[] = []
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.history = new ChangeHistory(hashSeed)
+    this.usage = new UsageStatistics(hashSeed)
+  }
 
   /** Approximate memory of all requests that wait for claims. */
   get heldBytes(): number {

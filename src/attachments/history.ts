@@ -1,3 +1,4 @@
+import { LinearHashMap } from '../machine/linear-hash-map.js'
 import type { NameChange } from '../machine/name-change.js'
 import { Listeners } from './listeners.js'
 
@@ -22,11 +23,16 @@ export type Wake = (changed: ChangedRevisions | undefined) => void
 export class ChangeHistory {
   /** A change is at its revision modulo the size of the ring. */
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
-  readonly #watchers = new Listeners<string, ChangedRevisions | undefined>()
+  readonly #watchers: Listeners<string, ChangedRevisions | undefined>
   #oldest = 1
   #newest = 0
   /** Characters of data in all changes of the ring. */
   #dataLength = 0
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.#watchers = new Listeners(new LinearHashMap(hashSeed))
+  }
 
   /** To be called with the changes of each batch, in the order in which the state machine applied them. */
   onChanges(changes: readonly NameChange[]): void {

@@ -1,3 +1,4 @@
+import { LinearHashMap } from '../machine/linear-hash-map.js'
 import type { NameChange } from '../machine/name-change.js'
 
 /** Statistics of a name since this node started to count. */
@@ -35,8 +36,16 @@ const NAMES_MAX = 5_000
  * long.
  */
 export class UsageStatistics {
-  #newGeneration = new Map<string, MutableCounts>()
-  #oldGeneration = new Map<string, MutableCounts>()
+  readonly #hashSeed: number
+  #newGeneration: LinearHashMap<MutableCounts>
+  #oldGeneration: LinearHashMap<MutableCounts>
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.#hashSeed = hashSeed
+    this.#newGeneration = new LinearHashMap(hashSeed)
+    this.#oldGeneration = new LinearHashMap(hashSeed)
+  }
 
   of(name: string): UsageCounts {
     const counts = this.#newGeneration.get(name) ?? this.#oldGeneration.get(name)
@@ -56,7 +65,7 @@ export class UsageStatistics {
     if (known !== undefined) return known
     if (this.#newGeneration.size === NAMES_MAX) {
       this.#oldGeneration = this.#newGeneration
-      this.#newGeneration = new Map()
+      this.#newGeneration = new LinearHashMap(this.#hashSeed)
     }
     const counts = this.#oldGeneration.get(name) ?? { ...UNUSED }
     this.#newGeneration.set(name, counts)

@@ -1,4 +1,5 @@
 import { LIMITS } from './commands/limits.js'
+import { LinearHashMap } from './linear-hash-map.js'
 import type { Bookkeeping, ChangeTracker, DirtyLink } from './records/dirty-records.js'
 import type { Intervention } from './records/generated.js'
 
@@ -10,8 +11,8 @@ export class InterventionLog implements Bookkeeping {
   dirty: DirtyLink | undefined = undefined
   readonly #dirtyRecords: ChangeTracker<InterventionLog>
   #all: readonly Intervention[] = []
-  /** Made when it is read. */
-  #byName: Map<string, Intervention[]> | undefined
+  /** Made when it is read. It is too small to need a secret seed. */
+  #byName: LinearHashMap<Intervention[]> | undefined
 
   constructor(dirtyRecords: ChangeTracker<InterventionLog>) {
     this.#dirtyRecords = dirtyRecords
@@ -24,7 +25,7 @@ export class InterventionLog implements Bookkeeping {
   /** Those of one name, in order. */
   of(name: string): readonly Intervention[] {
     if (this.#byName === undefined) {
-      this.#byName = new Map()
+      this.#byName = new LinearHashMap(0)
       for (const each of this.#all)
         this.#byName.set(each.name, [...(this.#byName.get(each.name) ?? []), each])
     }

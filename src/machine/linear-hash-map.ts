@@ -16,6 +16,9 @@ type BucketPage<V> = (HashEntry<V> | undefined)[]
  *
  * A Map can't do this. It is rehashed as a whole, which takes a tenth of a second for a million entries. And it keeps deleted
  * entries until then, so a key that is added and deleted again and again gets slower each time.
+ *
+ * Names of locks must not even be looked up in a small Map or Set. Node.js 26 then adds them to its table of all unique strings, which is
+ * rehashed as a whole too, and read in the pause of every full garbage collection.
  */
 export class LinearHashMap<V> {
   readonly #seed: number
@@ -64,9 +67,17 @@ export class LinearHashMap<V> {
 
   /** Bucket by bucket: the order depends on the seed, and so differs between nodes. The map must not change meanwhile. */
   *values(): Generator<V, void> {
+    for (const { value } of this.#entries()) yield value
+  }
+
+  /** As `values`. */
+  *keys(): Generator<string, void> {
+    for (const { key } of this.#entries()) yield key
+  }
+
+  *#entries(): Generator<HashEntry<V>, void> {
     for (const page of this.#pages)
-      for (const first of page)
-        for (let entry = first; entry !== undefined; entry = entry.next) yield entry.value
+      for (const first of page) for (let entry = first; entry !== undefined; entry = entry.next) yield entry
   }
 
   #find(hash: number, key: string): HashEntry<V> | undefined {

@@ -16,19 +16,24 @@ interface KeyNode<K> {
  * many. A key that has come and gone by then is never sorted.
  */
 export class OrderedKeys<K extends number | string> {
+  readonly #hashOf: (key: K) => number
   readonly #changedMax: number
   #root: KeyNode<K> = emptyLeaf()
-  /** Whether the tree is wrong about a key. */
-  readonly #changed = new Map<K, boolean>()
+  /** The keys about which the tree is wrong, by their hashes: see `LinearHashMap` for why not by themselves. */
+  readonly #changed = new Map<number, K | undefined>()
 
-  /** `changedMax`: this many changes are sorted in at once. */
-  constructor(changedMax = CHANGED_MAX) {
+  /** `hashOf`: should differ for most keys. `changedMax`: this many changes are sorted in at once. */
+  constructor(hashOf: (key: K) => number, changedMax = CHANGED_MAX) {
+    this.#hashOf = hashOf
     this.#changedMax = changedMax
   }
 
   /** Adds the key, or removes it if it is there. */
   toggle(key: K): void {
-    this.#changed.set(key, !this.#changed.get(key))
+    const hash = this.#hashOf(key)
+    const noted = this.#changed.get(hash)
+    if (noted !== undefined && noted !== key) this.#apply(noted)
+    this.#changed.set(hash, noted === key ? undefined : key)
     if (this.#changed.size >= this.#changedMax) this.#applyChanges()
   }
 
@@ -39,7 +44,7 @@ export class OrderedKeys<K extends number | string> {
   }
 
   #applyChanges(): void {
-    for (const [key, isChanged] of this.#changed) if (isChanged) this.#apply(key)
+    for (const key of this.#changed.values()) if (key !== undefined) this.#apply(key)
     this.#changed.clear()
   }
 

@@ -6,7 +6,7 @@
 
 import type { AcquireOptions, ClaimId, Mode, SessionId, Token } from './commands/command.js'
 import type { Deadline } from './deadlines.js'
-import { LinearHashMap } from './linear-hash-map.js'
+import { hashOfKey, LinearHashMap } from './linear-hash-map.js'
 import type { Linked, LinkedList } from './linked-list.js'
 import { OrderedKeys } from './ordered-keys.js'
 import type { PermitNumbers } from './permit-numbers.js'
@@ -206,10 +206,11 @@ export class Queue {
 export class Queues {
   readonly #byName: LinearHashMap<Queue>
   /** Ordered by code units. */
-  readonly names = new OrderedKeys<string>()
+  readonly names: OrderedKeys<string>
 
   constructor(hashSeed: number) {
     this.#byName = new LinearHashMap(hashSeed)
+    this.names = new OrderedKeys((name) => hashOfKey(hashSeed, name))
   }
 
   get size(): number {

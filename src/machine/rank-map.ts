@@ -40,7 +40,7 @@ export class RankMap<V> {
   }
 
   #inOrder(): OrderedKeys<number> {
-    const ranks = new OrderedKeys<number>(CHANGED_MAX)
+    const ranks = new OrderedKeys<number>((rank) => rank, CHANGED_MAX)
     for (const rank of this.#values.keys()) ranks.toggle(rank)
     return ranks
   }

@@ -7,7 +7,7 @@ import { largestMapIn } from '../machine/largest-map.js'
 
 /** Requests whose replies come from `attachments`, as those of a stream do. */
 function stream() {
-  const [requests, attachments] = [new StreamRequests(), new Attachments()]
+  const [requests, attachments] = [new StreamRequests(), new Attachments(0)]
   const source = {
     isGone: false,
     onQueued: (request: PendingRequest, claim: number) => requests.onQueued(request, claim),

@@ -11,7 +11,7 @@ const DECIDED = { kind: 'decided', claim: 5, outcome: GRANTED } as const
 
 describe('attachments', () => {
   it('notify each listener of a claim once', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const events: string[] = []
     attachments.onDecided(5, ({ kind }) => events.push(`a ${kind}`))
     attachments.onDecided(5, ({ kind }) => events.push(`b ${kind}`))
@@ -22,7 +22,7 @@ describe('attachments', () => {
   })
 
   it('count the memory of each copy of a waiting request', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const remove = attachments.onDecided(5, () => undefined)
     const one = attachments.heldBytes
     attachments.onDecided(5, () => undefined)
@@ -33,7 +33,7 @@ describe('attachments', () => {
   })
 
   it('keep waiting requests in small Maps, because a large one is rehashed in one turn', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const largest = largestMapIn(() => {
       for (let claim = 1; claim <= 10_000; claim++) attachments.onDecided(claim, () => undefined)
     })
@@ -41,7 +41,7 @@ describe('attachments', () => {
   })
 
   it('count the memory of waiting requests until they are notified or removed', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const remove = attachments.onDecided(5, () => undefined)
     attachments.onDecided(6, () => undefined)
     const two = attachments.heldBytes
@@ -53,7 +53,7 @@ describe('attachments', () => {
   })
 
   it('do not notify removed listeners, even if one is removed while another is notified', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const events: string[] = []
     const remove = attachments.onDecided(5, () => events.push('removed before'))
     attachments.onDecided(5, () => {
@@ -67,7 +67,7 @@ describe('attachments', () => {
   })
 
   it('keep a new listener when an old one of the same key is removed late', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const events: string[] = []
     const remove = attachments.onSessionEnded(1, () => events.push('first'))
     attachments.onEvents([{ kind: 'sessionEnded', session: 1, reason: 'closed', lateMs: 0 }])
@@ -78,7 +78,7 @@ describe('attachments', () => {
   })
 
   it('pass on each notice to a session until the listener is removed', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const events: string[] = []
     const remove = attachments.onNoticed(1, ({ kind, token }) => events.push(`${kind} ${token}`))
     const noticed = (session: number, kind: 'lost' | 'releaseRequested', token: number) => {
@@ -93,7 +93,7 @@ describe('attachments', () => {
   })
 
   it('distinguish claims and sessions with the same id', () => {
-    const attachments = new Attachments()
+    const attachments = new Attachments(0)
     const events: string[] = []
     attachments.onSessionEnded(5, (reason) => events.push(reason))
     attachments.onEvents([DECIDED])

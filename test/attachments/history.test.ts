@@ -15,7 +15,7 @@ describe('the history of changes', () => {
   let seq = 0
   beforeEach(() => {
     machine = new Machine()
-    history = new ChangeHistory()
+    history = new ChangeHistory(0)
     const open = {
       op: 'openSession',
       key: 7,

@@ -19,7 +19,7 @@ describe('the statistics of a name', () => {
   }
 
   it('count grants, waiting times, holding times and claims that gave up', () => {
-    const usage = new UsageStatistics()
+    const usage = new UsageStatistics(0)
     const machine = machineOf(usage)
     machine.apply({ at: 100, commands: [acquire(1)] })
     machine.apply({ at: 200, commands: [acquire(2)] })
@@ -39,7 +39,7 @@ describe('the statistics of a name', () => {
   })
 
   it('are dropped for the names that were used least recently', () => {
-    const usage = new UsageStatistics()
+    const usage = new UsageStatistics(0)
     const machine = machineOf(usage)
     for (let i = 0; i <= 10_000; i++) {
       machine.apply({ at: 0, commands: [acquire(1, { seq: i + 1, names: [`n${i}`], waitMs: 0 })] })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
+import { hashOfKey } from '../../src/machine/linear-hash-map.js'
 import { OrderedKeys } from '../../src/machine/ordered-keys.js'
 import { splicesIn } from './splices.js'
 
@@ -16,7 +17,7 @@ describe('the keys of a map in order', () => {
         fc.integer({ min: 0, max: 4_000 }),
         (changes, first) => {
           const map = new Set<number>()
-          const keys = new OrderedKeys<number>()
+          const keys = new OrderedKeys<number>((key) => key % 1_500)
           for (const { key, count } of changes) {
             for (let each = key; each < key + count; each++) {
               if (!map.delete(each)) map.add(each)
@@ -33,7 +34,7 @@ describe('the keys of a map in order', () => {
   })
 
   it('are in order in a tree of three levels, whose first keys come last, and from which most go again', () => {
-    const keys = new OrderedKeys<number>()
+    const keys = new OrderedKeys<number>((key) => key)
     const all = Array.from({ length: 40_000 }, (_, k) => k)
     const { movedMax } = splicesIn(() => {
       for (const key of [...all].reverse()) keys.toggle(key)
@@ -49,7 +50,7 @@ describe('the keys of a map in order', () => {
   })
 
   it('are read from the middle of 200,000 with a few comparisons', () => {
-    const keys = new OrderedKeys<string>()
+    const keys = new OrderedKeys<string>((key) => hashOfKey(0, key))
     for (let k = 0; k < 200_000; k++) keys.toggle(`orders/${String(k).padStart(6, '0')}`)
     let looks = 0
     const first = {

@@ -46,8 +46,13 @@ export function checkTexts(
   for (const text of texts)
     if (checkText(what, text, bytesMin, bytesMax) !== undefined)
       return checkText(`${what}[${texts.indexOf(text)}]`, text, bytesMin, bytesMax)
-  if (texts.length === 1 || new Set(texts).size === texts.length) return undefined
+  if (texts.length === 1 || areDistinct(texts)) return undefined
   return refuse('INVALID', `${what} must be distinct; name each once`)
+}
+
+/** Without a Set: see `LinearHashMap`. */
+function areDistinct(texts: readonly string[]): boolean {
+  return [...texts].sort().every((text, k, sorted) => k === 0 || text !== sorted[k - 1])
 }
 
 export function checkCount(
