@@ -4,6 +4,7 @@ import { attack as callChurn } from './attacks/call-churn.js'
 import { attack as crowdedWatch } from './attacks/crowded-watch.js'
 import { attack as flood } from './attacks/flood.js'
 import { attack as halfSent } from './attacks/half-sent.js'
+import { attack as headerChurn } from './attacks/header-churn.js'
 import { attack as idle } from './attacks/idle.js'
 import { attack as invalidHeaders } from './attacks/invalid-headers.js'
 import { attack as keyUpdates } from './attacks/key-updates.js'
@@ -13,6 +14,7 @@ import { attack as largeResults } from './attacks/large-results.js'
 import { attack as largeSessions } from './attacks/large-sessions.js'
 import { attack as leaderKilled } from './attacks/leader-killed.js'
 import { attack as locksWithoutEnd } from './attacks/locks-without-end.js'
+import { attack as longKeys } from './attacks/long-keys.js'
 import { attack as manyCalls } from './attacks/many-calls.js'
 import { attack as manyConnections } from './attacks/many-connections.js'
 import { attack as openedWindows } from './attacks/opened-windows.js'
@@ -68,4 +70,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'oversized-messages': oversizedMessages,
   'invalid-headers': invalidHeaders,
   'call-churn': callChurn,
+  'header-churn': headerChurn,
+  'long-keys': longKeys,
 }

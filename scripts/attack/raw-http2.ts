@@ -8,6 +8,8 @@ export class RawHttp2 {
   receivedBytes = 0
   /** The timeout of later calls, as gRPC writes it. */
   timeout = ''
+  /** More headers of later calls. */
+  headers: () => readonly (readonly [name: string, value: string])[] = () => []
   #nextStream = 1
   #isIndexed = false
 
@@ -80,8 +82,9 @@ export class RawHttp2 {
 
   /** HPACK: all headers in full the first time, and later by their numbers in the table. */
   #block(path: string): Buffer {
-    const timeout = this.timeout === '' ? [] : [literal('grpc-timeout', this.timeout)]
-    if (this.#isIndexed) return Buffer.concat([Buffer.from([0x83, 0x86, 0xc1, 0xc0, 0xbf, 0xbe]), ...timeout])
+    const timeout = this.timeout === '' ? [] : [['grpc-timeout', this.timeout] as const]
+    const others = [...timeout, ...this.headers()].map(([name, value]) => literal(name, value))
+    if (this.#isIndexed) return Buffer.concat([Buffer.from([0x83, 0x86, 0xc1, 0xc0, 0xbf, 0xbe]), ...others])
     this.#isIndexed = true
     return Buffer.concat([
       Buffer.from([0x83, 0x86, 0x44, path.length]),
@@ -94,7 +97,7 @@ export class RawHttp2 {
       Buffer.from('te'),
       Buffer.from([8]),
       Buffer.from('trailers'),
-      ...timeout,
+      ...others,
     ])
   }
 }
@@ -121,11 +124,10 @@ export const FRAME = {
   continuation: 9,
 } as const
 export const END_STREAM = 1
-const END_HEADERS = 4
+export const END_HEADERS = 4
 const ACK = 1
 const PING_BYTES = 8
 const PING_HEAD = Buffer.from([0, 0, PING_BYTES, FRAME.ping, 0, 0, 0, 0, 0])
-const PAYLOAD_BYTES_MAX = 16_384
 const WINDOW_BYTES_MAX = 2 ** 31 - 1
 
 export function frame(kind: number, flags: number, stream: number, payload: Buffer): Buffer {
@@ -137,22 +139,11 @@ export function frame(kind: number, flags: number, stream: number, payload: Buff
   return Buffer.concat([head, payload])
 }
 
-/** Frames with two headers of 60,000 bytes, for this stream. The last frame does not end them. */
+/** A frame with 9,000 bytes of a header of 60,000, for this stream. */
 export function unfinishedHeaders(stream: number): Buffer {
   // HPACK: a name of one byte, and the length 60,000 as an integer with a prefix of seven bits.
-  const header = Buffer.concat([Buffer.from([0, 1, 97, 127, 225, 211, 3]), Buffer.alloc(60_000, 'a')])
-  const block = Buffer.concat([header, header]).subarray(0, -1)
-  const frames: Buffer[] = []
-  for (let at = 0; at < block.length; at += PAYLOAD_BYTES_MAX)
-    frames.push(
-      frame(
-        at === 0 ? FRAME.headers : FRAME.continuation,
-        0,
-        stream,
-        block.subarray(at, at + PAYLOAD_BYTES_MAX),
-      ),
-    )
-  return Buffer.concat(frames)
+  const start = Buffer.from([0, 1, 97, 127, 225, 211, 3])
+  return frame(FRAME.headers, 0, stream, Buffer.concat([start, Buffer.alloc(9_000, 'a')]))
 }
 
 /** Lets the other end send on all streams at once. */

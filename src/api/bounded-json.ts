@@ -1,12 +1,16 @@
 import type { JsonObject, JsonValue } from '@bufbuild/protobuf'
 import { printParseErrorCode, visit } from 'jsonc-parser'
+import { countGarbage } from '../platform/garbage-collection.js'
 
 /** What a text in JSON may contain. */
 export interface JsonLimits {
   readonly valuesMax: number
-  /** Characters of a string or a key. */
+  /** Characters of a string. */
   readonly textLengthMax: number
 }
+
+/** Longer than the name of any field. V8 would compare a very long key with all earlier ones of its length. */
+const KEY_LENGTH_MAX = 64
 
 /**
  * Like `JSON.parse`, but stops at the first value beyond the limits, and makes objects without a prototype. For those of
@@ -19,10 +23,6 @@ export function parseBounded(json: string, { valuesMax, textLengthMax }: JsonLim
   const open: (JsonObject | JsonValue[])[] = [root]
   let key = ''
   let values = 0
-  const checked = (text: string): string => {
-    if (text.length <= textLengthMax) return text
-    throw new RangeError(`a string has ${text.length} characters; the limit in JSON is ${textLengthMax}`)
-  }
   const add = (value: JsonValue): void => {
     if (++values > valuesMax) throw new RangeError(`too many fields; the limit in JSON is ${valuesMax}`)
     const parent = open.at(-1)!
@@ -41,9 +41,11 @@ export function parseBounded(json: string, { valuesMax, textLengthMax }: JsonLim
       onObjectEnd: () => void open.pop(),
       onArrayEnd: () => void open.pop(),
       onObjectProperty: (name) => {
-        key = checked(name)
+        countGarbage('key')
+        key = checked('key', name, KEY_LENGTH_MAX)
       },
-      onLiteralValue: (value) => add(typeof value === 'string' ? checked(value) : value),
+      onLiteralValue: (value) =>
+        add(typeof value === 'string' ? checked('string', value, textLengthMax) : value),
       onError: (code, offset) => {
         throw new SyntaxError(`invalid JSON at position ${offset}: ${printParseErrorCode(code)}`)
       },
@@ -51,4 +53,9 @@ export function parseBounded(json: string, { valuesMax, textLengthMax }: JsonLim
     { disallowComments: true },
   )
   return root[0]!
+}
+
+function checked(what: string, text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text
+  throw new RangeError(`a ${what} has ${text.length} characters; the limit in JSON is ${lengthMax}`)
 }

@@ -1,4 +1,23 @@
+import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { setFlagsFromString } from 'node:v8'
+
+/**
+ * What a full collection needs to free one of these, in µs. It can do that only in its final pause, and they take too little of
+ * the heap to cause a collection. `key`: a header, or the name of a field in JSON.
+ */
+const PAUSE_US = { key: 0.15, call: 1, connection: 20 } as const
+/** A full collection starts when there is this much to do. What clients add until it ends makes the next pause longer. */
+const PAUSE_US_MAX = 10_000
+
+/** A performance entry of type `gc`. The types of Node.js lack `detail`. */
+interface GarbageCollection {
+  readonly detail: { readonly kind: number }
+}
+
+/** Since the last collection started. */
+let pauseUs = 0
+/** `off`: V8 alone decides when to collect. */
+let state: 'off' | 'counting' | 'collecting' = 'off'
 
 /**
  * Sets V8 up for a node, which has a large heap of long-lived objects and must not pause for long. Call it once, before
@@ -10,10 +29,50 @@ import { setFlagsFromString } from 'node:v8'
  * loop can have many of them: up to 213 ms with 1,000,000 locks. Without the task, the steps only keep pace with the
  * allocations: at most 45 ms.
  *
- * V8 also lets the heap grow to four times its live size between two full collections. Only those free the calls of
- * clients that have left, and their final pause grows with the number of such calls. So the heap may only double.
+ * V8 also lets the heap grow to four times its live size between two full collections. Here it may only double.
  */
 export function tuneGarbageCollection(): void {
   setFlagsFromString('--no-incremental-marking-task')
   setFlagsFromString('--heap-growing-percent=100')
+  state = 'counting'
+  observeFullCollections(() => {
+    if (state === 'counting') pauseUs = 0
+    state = 'counting'
+    startMarkingAt(0)
+    collectIfDue()
+  })
+}
+
+/**
+ * A client has caused `count` objects that lengthen the pause of a full collection. V8 collects more rarely the larger the
+ * heap is, so without this count the pause would grow with the number of locks.
+ */
+export function countGarbage(kind: keyof typeof PAUSE_US, count = 1): void {
+  pauseUs += count * PAUSE_US[kind]
+  collectIfDue()
+}
+
+/** Calls `listener` soon after each full collection. Returns a function that ends this. */
+export function observeFullCollections(listener: () => void): () => void {
+  const observer = new PerformanceObserver((list) => {
+    const kinds = list.getEntries().map((entry) => (entry as unknown as GarbageCollection).detail.kind)
+    if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) listener()
+  })
+  observer.observe({ entryTypes: ['gc'] })
+  return () => observer.disconnect()
+}
+
+function collectIfDue(): void {
+  if (state !== 'counting' || pauseUs < PAUSE_US_MAX) return
+  state = 'collecting'
+  pauseUs = 0
+  startMarkingAt(1)
+}
+
+/**
+ * V8 starts to mark, in the background, when the heap has grown by this percentage of what it may; 0: by its own rules. There is no
+ * function for that: `gc()` would mark the whole heap in one pause.
+ */
+function startMarkingAt(percent: number): void {
+  setFlagsFromString(`--incremental-marking-hard-trigger=${percent}`)
 }

@@ -1,10 +1,5 @@
-import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
-
-/** A performance entry of type `gc`. The types of Node.js lack `detail`. */
-interface GarbageCollection {
-  readonly detail: { readonly kind: number }
-}
+import { observeFullCollections } from './garbage-collection.js'
 
 /**
  * The limit that V8 reports includes the young generation, which can't hold lasting state and does not shrink with
@@ -25,18 +20,11 @@ function heapLimitBytes(): number {
 export class Heap {
   /** The largest heap that V8 allows; beyond it, V8 ends the process. Fixed when the process starts. */
   readonly limitBytes = heapLimitBytes()
-  readonly #observer: PerformanceObserver
+  #stopObserving: () => void = () => undefined
   #allocatedBytes: () => number = () => 0
   #promisedBytes: () => number = () => 0
   /** Live bytes that `allocatedBytes` does not count. At first, those of an idle node. */
   #otherBytes = 48 * 1024 * 1024
-
-  constructor() {
-    this.#observer = new PerformanceObserver((list) => {
-      const kinds = list.getEntries().map((entry) => (entry as unknown as GarbageCollection).detail.kind)
-      if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) this.#otherBytes = this.#uncountedBytes()
-    })
-  }
 
   /**
    * `heldBytes` returns the size of the node's state, as the node counts it, and `promisedBytes` the part of that which is
@@ -45,7 +33,9 @@ export class Heap {
   start(heldBytes: () => number, promisedBytes: () => number): void {
     this.#allocatedBytes = () => heldBytes() - promisedBytes()
     this.#promisedBytes = promisedBytes
-    this.#observer.observe({ entryTypes: ['gc'] })
+    this.#stopObserving = observeFullCollections(() => {
+      this.#otherBytes = this.#uncountedBytes()
+    })
   }
 
   get freeBytes(): number {
@@ -54,7 +44,7 @@ export class Heap {
   }
 
   stop(): void {
-    this.#observer.disconnect()
+    this.#stopObserving()
   }
 
   #uncountedBytes(): number {

@@ -34,7 +34,8 @@ describe('a request in JSON', () => {
 
   it('is refused at the first value or key beyond the limits, whatever follows', () => {
     assert.throws(() => parseBounded(`[${'0,'.repeat(10_000)}!`, LIMITS), /too many fields/)
-    assert.throws(() => parseBounded(`{"${'k'.repeat(1_001)}":!`, LIMITS), /a string has 1001 characters/)
+    assert.throws(() => parseBounded(`["${'k'.repeat(1_001)}"!`, LIMITS), /a string has 1001 characters/)
+    assert.throws(() => parseBounded(`{"${'k'.repeat(65)}":!`, LIMITS), /a key has 65 characters/)
   })
 
   it('has objects without a prototype, for which V8 makes no hidden classes', () => {

@@ -1,10 +1,10 @@
 import type { Server, Socket } from 'node:net'
+import { countGarbage } from '../garbage-collection.js'
 import type { PortConnection } from './connection.js'
 import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
 import { stopReadingAhead } from './internals.js'
 import { listenAt } from './listen.js'
-import { HANDSHAKE_BYTES_MAX } from './tls-input.js'
 
 /** Most of it follows later in the turn. */
 const STEPS_PER_HANDSHAKE = 64
@@ -33,8 +33,6 @@ export class Acceptor {
           }),
         onSecure: (connection, socket) => {
           stopReadingAhead(socket)
-          // Not what the socket has read: frames may have arrived together with the end of the handshake.
-          connection.countFinished(HANDSHAKE_BYTES_MAX)
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()
@@ -61,6 +59,7 @@ export class Acceptor {
   #accept(socket: Socket): void {
     // An error is followed by 'close', which is handled.
     socket.on('error', () => undefined)
+    countGarbage('connection')
     stopReadingAhead(socket)
     const connection = this.#connections.accept(socket)
     if (connection === undefined) socket.destroy()

@@ -1,5 +1,4 @@
 import type { ServerHttp2Stream } from 'node:http2'
-import type { PortConnection } from './connection.js'
 import { divertData } from './internals.js'
 import { MessageBuffer, type MessageHead } from './message-buffer.js'
 
@@ -28,16 +27,10 @@ export class CallInput {
   #onReadable: (() => void) | undefined
 
   /** `count` adds bytes, which may be negative, to the received data of the connection. */
-  constructor(
-    stream: ServerHttp2Stream,
-    connection: PortConnection,
-    messageBytesMax: number,
-    count: (bytes: number) => void,
-  ) {
+  constructor(stream: ServerHttp2Stream, messageBytesMax: number, count: (bytes: number) => void) {
     this.#messageBytesMax = messageBytesMax
     this.#count = count
     this.#wantData = divertData(stream, (piece) => {
-      connection.countFinished(piece.length)
       this.#buffer?.push(piece)
       this.#recount()
       this.#wakeReader()

@@ -21,11 +21,6 @@ export interface PortCall {
   onClosed(): void
 }
 
-/** What a client sends outside of messages, such as headers and pings, counts beyond this. */
-const UNFINISHED_BYTES_FREE = 2 * 1024
-/** What HTTP/2 keeps of a block of headers at most: its limit for all of them, and one more. */
-const UNFINISHED_BYTES_MAX = 128 * 1024
-
 /** One connection of a client, and the memory that it uses. */
 export class PortConnection {
   /** As gRPC names its client: by address and port. */
@@ -45,10 +40,8 @@ export class PortConnection {
   endedAtMs: number | undefined
   /** Incomplete and unread messages, and the headers of calls. */
   receivedBytes = 0
-  /** The part of `receivedBytes` that HTTP/2 kept at the last measurement. */
+  /** The part of `receivedBytes` that was unread at the last measurement. */
   #unreadBytes = 0
-  /** Of the bytes that the socket has read, those that are known not to be in unfinished frames. */
-  #finishedBytes = 0
   /** Of the ping that is not acknowledged yet. */
   #pingedAtMs: number | undefined
   /** When the last ping was sent that the client has acknowledged. */
@@ -89,56 +82,35 @@ export class PortConnection {
     return this.receivedBytes + this.waitingBytes
   }
 
-  /** This many more of the bytes that were read have turned out to be data of a call, or the TLS handshake. */
-  countFinished(bytes: number): void {
-    this.#finishedBytes += bytes
-  }
-
   /**
-   * Measures the data that HTTP/2 keeps and that belongs to no call yet, and returns the difference to the last measurement.
-   * There is no event for such data.
+   * Measures the data that the socket has read and HTTP/2 has not taken, as while a reply waits. Returns the difference to the last
+   * measurement.
    */
   measureUnread(): number {
-    // While a reply waits, HTTP/2 does not take what the socket has read.
-    const bytes = Math.max(this.socket.readableLength + (this.input?.heldBytes ?? 0), this.#unfinishedBytes)
+    const bytes = this.socket.readableLength + (this.input?.heldBytes ?? 0)
     const more = bytes - this.#unreadBytes
     this.#unreadBytes = bytes
     return more
   }
 
   needsPing(nowMs: number, pingMs: number): boolean {
-    if (this.#pingedAtMs !== undefined) return false
-    return this.#unfinishedBytes > 0 || nowMs - this.#acknowledgedPingAtMs >= pingMs
+    return this.#pingedAtMs === undefined && nowMs - this.#acknowledgedPingAtMs >= pingMs
   }
 
   isUnresponsive(nowMs: number, pingMs: number): boolean {
-    return (
-      this.#pingedAtMs !== undefined &&
-      nowMs > Math.max(this.#pingedAtMs, this.#acknowledgedPingAtMs + pingMs) + pingMs
-    )
+    return this.#pingedAtMs !== undefined && nowMs > this.#pingedAtMs + pingMs
   }
 
-  /**
-   * Finds out whether the client is still there, and whether the frames that have arrived are finished. A client can't
-   * acknowledge a ping in the middle of a frame, or of a block of headers (RFC 9113, section 4.3).
-   */
+  /** Finds out whether the client is still there. It can't acknowledge a ping in the middle of a frame. */
   ping(nowMs: number): void {
     if (this.#pingedAtMs !== undefined || this.session?.destroyed !== false) return
-    const { bytesRead } = this.socket
     this.#pingedAtMs = nowMs
     this.session.ping((error) => {
       // The session has ended. The ping stays unacknowledged.
       if (error !== null) return
       this.#pingedAtMs = undefined
       this.#acknowledgedPingAtMs = nowMs
-      this.#finishedBytes = Math.max(this.#finishedBytes, bytesRead)
     })
-  }
-
-  /** An upper bound, because HTTP/2 does not report it. */
-  get #unfinishedBytes(): number {
-    const bytes = this.socket.bytesRead - this.#finishedBytes
-    return bytes > UNFINISHED_BYTES_FREE ? Math.min(bytes, UNFINISHED_BYTES_MAX) : 0
   }
 
   /** Stops or resumes reading the socket. */

@@ -5,6 +5,11 @@ import { READ_BYTES_MAX } from './limits.js'
  * ignores: some 17 µs.
  */
 export const HEADER_BYTES_PER_PIECE = 256
+/**
+ * Of the encoded headers of a call. With 5 bits for each character, no name can have 16,384 of them. Node.js makes each name a
+ * key, and V8 hashes such long ones by their length alone, so it would compare each with all earlier ones.
+ */
+export const HEADER_BLOCK_BYTES_MAX = 10_000
 
 /** RFC 9113, sections 3.4, 4.1 and 6. Frames of an unknown type are ignored. */
 const PREFACE_BYTES = 24
@@ -15,7 +20,7 @@ const TYPE = { headers: 1, goAway: 7, continuation: 9, unknown: 0xff } as const
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
  *
  * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see
- * `closeAfterLastStream`. The frame means nothing to a server that starts no streams, and the client closes the
+ * `SessionEnd`. The frame means nothing to a server that starts no streams, and the client closes the
  * connection when it is done.
  */
 export class FrameScanner {
@@ -23,15 +28,22 @@ export class FrameScanner {
   #headBytes = 0
   #length = 0
   #isHeaders = false
+  /** Of a `HEADERS` frame and those that continue it. */
+  #blockBytes = 0
   /** Of the payload. */
   #leftBytes = PREFACE_BYTES
+
+  /** If so, the last piece and all further data must be dropped. */
+  get isBlockTooLarge(): boolean {
+    return this.#blockBytes > HEADER_BLOCK_BYTES_MAX
+  }
 
   /** Returns the first piece of the data, which must follow the piece before it. */
   nextPiece(data: Buffer): Buffer {
     const end = Math.min(data.length, READ_BYTES_MAX)
     let headerRoom = HEADER_BYTES_PER_PIECE
     let at = 0
-    while (at < end && headerRoom > 0) {
+    while (at < end && headerRoom > 0 && !this.isBlockTooLarge) {
       if (this.#leftBytes === 0) this.#scanHead(data, at++)
       else {
         const bytes = Math.min(this.#leftBytes, end - at, this.#isHeaders ? headerRoom : end)
@@ -48,6 +60,7 @@ export class FrameScanner {
     if (this.#headBytes < HEAD.typeAt) this.#length = this.#length * 256 + byte
     else if (this.#headBytes === HEAD.typeAt) {
       this.#isHeaders = byte === TYPE.headers || byte === TYPE.continuation
+      if (this.#isHeaders) this.#blockBytes = this.#length + (byte === TYPE.headers ? 0 : this.#blockBytes)
       if (byte === TYPE.goAway) data[at] = TYPE.unknown
     }
     if (++this.#headBytes < HEAD.bytes) return

@@ -14,25 +14,20 @@ import {
 import type { CertificateOwner } from '../../tls/certificate-names.js'
 import type { CredentialFiles } from '../../tls/credential-files.js'
 import { Fifo } from '../fifo.js'
+import { countGarbage } from '../garbage-collection.js'
 import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { type CallHeaders, readHeaders } from './call-headers.js'
 import { CallInput } from './call-input.js'
 import { STEPS_PER_READING } from './call-steps.js'
 import type { PortConnection } from './connection.js'
+import { HEADER_BLOCK_BYTES_MAX } from './frame-scanner.js'
 import { GrpcConnections, type GrpcConnectionsOptions } from './grpc-connections.js'
-import {
-  endWithoutErrors,
-  interceptSessions,
-  limitReads,
-  readInPieces,
-  type StartCall,
-  setPeerAddress,
-} from './internals.js'
+import { interceptSessions, limitReads, readInPieces, type StartCall, setPeerAddress } from './internals.js'
 import { CALL_BYTES, METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 import { PacedInput } from './paced-input.js'
-import { closeAfterLastStream } from './session-end.js'
+import { SessionEnd, StreamDestroyer } from './session-end.js'
 
 export interface GrpcPortOptions extends GrpcConnectionsOptions {
   /** Of this node. Without them, anyone can connect, and read along. */
@@ -79,8 +74,9 @@ export class GrpcPort {
   /** The call that is being passed to gRPC. */
   #starting: ArrivedCall | undefined
   readonly #sessions = new Set<ServerHttp2Session>()
-  /** The connection for which HTTP/2 is about to begin a session. */
-  #opening: PortConnection | undefined
+  readonly #destroyer = new StreamDestroyer()
+  /** The connection for which HTTP/2 is about to begin a session, and the socket that it will read. */
+  #opening: { readonly connection: PortConnection; readonly socket: Socket } | undefined
 
   constructor(options: GrpcPortOptions) {
     this.#options = options
@@ -167,9 +163,14 @@ export class GrpcPort {
   #open(connection: PortConnection, socket: Socket): void {
     limitReads(connection.socket)
     if (socket !== connection.socket) this.connections.observe(connection, socket)
-    connection.input = new PacedInput(socket)
+    connection.input = new PacedInput(socket, () =>
+      this.connections.closeAbusive(
+        connection,
+        `encoded headers of more than ${HEADER_BLOCK_BYTES_MAX} bytes`,
+      ),
+    )
     readInPieces(socket)
-    this.#opening = connection
+    this.#opening = { connection, socket }
     this.#injector.injectConnection(socket)
     this.#opening = undefined
   }
@@ -177,19 +178,23 @@ export class GrpcPort {
   #begin(session: ServerHttp2Session): void {
     this.#sessions.add(session)
     session.once('close', () => this.#sessions.delete(session))
-    const connection = this.#opening!
+    const { connection, socket } = this.#opening!
     setPeerAddress(session, connection.socket)
     connection.session = session
-    endWithoutErrors(session)
-    closeAfterLastStream(session, connection.input!)
+    const end = new SessionEnd(session, socket, connection.input!, this.#destroyer)
     const waiting = new Fifo<ArrivedCall>()
+    const onTrailers = () => this.connections.closeAbusive(connection, 'trailers, which no gRPC request has')
     session.on('stream', (stream, headers, _flags, namesAndValues?: string[]) => {
       // gRPC listens for errors once it has the call. Until then, an error is followed by 'close', which is handled.
       stream.on('error', () => undefined)
+      stream.on('trailers', onTrailers)
+      countGarbage('call')
+      countGarbage('key', namesAndValues!.length / 2)
       const call = this.#receive(connection, stream, readHeaders(headers, namesAndValues!))
       if (call === undefined) return
       // It is passed to gRPC at the end of this turn, or in a later one.
-      if (waiting.first === undefined) this.connections.work.add(connection, () => this.#startNext(waiting))
+      if (waiting.first === undefined)
+        this.connections.work.add(connection, () => !end.isDestroying && this.#startNext(waiting))
       waiting.push(call)
     })
   }
@@ -207,7 +212,7 @@ export class GrpcPort {
     else {
       count(headers.bytes + WAITING_CALL_BYTES)
       const messageBytesMax = this.#options.limits.messageBytesMax(headers.forGrpc[':path'] ?? '')
-      const input = new CallInput(stream, connection, messageBytesMax, count)
+      const input = new CallInput(stream, messageBytesMax, count)
       return { stream, connection, headers, input, messageBytesMax }
     }
     return undefined

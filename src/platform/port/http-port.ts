@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { CertificateOwner } from '../../tls/certificate-names.js'
 import type { CredentialFiles } from '../../tls/credential-files.js'
 import type { Clock } from '../clock.js'
+import { countGarbage } from '../garbage-collection.js'
 import type { Logger } from '../logger.js'
 import { Acceptor } from './acceptor.js'
 import type { PortConnection } from './connection.js'
@@ -116,6 +117,7 @@ export class HttpPort {
 
   #request(request: IncomingMessage, response: ServerResponse): void {
     const input = request.socket as unknown as HttpInput
+    countGarbage('key', request.rawHeaders.length / 2)
     // A client may send thousands of requests without waiting for a response.
     if (this.#last.get(input)?.writableEnded === false) return void input.destroy()
     this.#last.set(input, response)

@@ -30,13 +30,23 @@ export function interceptSessions(
   return start as StartCall
 }
 
+const END_EVENTS: readonly unknown[] = ['end', 'error', 'close']
+
 /**
- * If a client resets its connection or breaks the protocol, HTTP/2 destroys the session with an error, and makes
- * another error for each of its hundreds of calls: that takes longer than all the rest, in one turn of the event loop.
+ * Keeps back the events that end a socket if `isDelayed` says so, until the returned function is called. HTTP/2 reacts to them
+ * without calling a method of its session.
  */
-export function endWithoutErrors(session: ServerHttp2Session): void {
-  const destroy = session.destroy.bind(session)
-  session.destroy = () => destroy()
+export function delayEnd(socket: Duplex, isDelayed: () => boolean): () => void {
+  const emit = socket.emit.bind(socket)
+  const delayed: (() => void)[] = []
+  socket.emit = (event: string | symbol, ...values: unknown[]) => {
+    if (!END_EVENTS.includes(event) || !isDelayed()) return emit(event, ...values)
+    delayed.push(() => emit(event, ...values))
+    return true
+  }
+  return () => {
+    for (const emitNow of delayed.splice(0)) emitNow()
+  }
 }
 
 /**

@@ -14,6 +14,7 @@ const DISCARDED_BYTES_MAX = 256 * 1024
 export class PacedInput {
   heldBytes = 0
   readonly #socket: Socket
+  readonly #onLargeHeaders: () => void
   readonly #push: (piece: Buffer | null) => boolean
   /** Null is the end of the data. */
   readonly #held = new Fifo<Buffer | null>()
@@ -24,8 +25,10 @@ export class PacedInput {
   #isReading = true
   #isDue = false
 
-  constructor(socket: Socket) {
+  /** After `onLargeHeaders` the socket emits nothing that is new, and must be closed. */
+  constructor(socket: Socket, onLargeHeaders: () => void) {
     this.#socket = socket
+    this.#onLargeHeaders = onLargeHeaders
     this.#push = socket.push.bind(socket)
     socket.push = (data: Buffer | null) => this.#receive(data)
     // The socket asks for more after each piece, and a record of TLS would bring four.
@@ -52,6 +55,10 @@ export class PacedInput {
     else
       for (let at = 0; at < data.length; ) {
         const piece = this.#scanner.nextPiece(at === 0 ? data : data.subarray(at))
+        if (this.#scanner.isBlockTooLarge) {
+          this.#onLargeHeaders()
+          return false
+        }
         this.#hold(piece)
         at += piece.length
       }

@@ -116,15 +116,6 @@ describe('incomplete messages', TIMEOUT, () => {
     await until(() => port.figures.bufferedBytes === 0)
   })
 
-  it('are not read after very large headers: the connection is closed', async () => {
-    const port = await portWith()
-    const client = await port.client()
-    client.call('Bytes', Object.fromEntries([1, 2, 3, 4, 5].map((k) => [`x-${k}`, 'x'.repeat(4_000)])))
-    await client.closed
-    await port.clock.pass(1_000)
-    assert.match(port.logged.join(), /headers of more than 16384 bytes/)
-  })
-
   it('are counted until the call ends if it is not a stream', async () => {
     const port = await portWith()
     const client = await port.client()

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
-import { connect } from 'node:http2'
 import { describe, it } from 'node:test'
-import { FRAME, frame, RawHttp2, unfinishedHeaders } from '../../../scripts/attack/raw-http2.js'
+import {
+  END_HEADERS,
+  END_STREAM,
+  FRAME,
+  frame,
+  RawHttp2,
+  unfinishedHeaders,
+} from '../../../scripts/attack/raw-http2.js'
 import { until } from '../../api/one-node.js'
 import { portsForTests, roomFor } from './test-port.js'
 
@@ -22,47 +28,23 @@ describe('connections', TIMEOUT, () => {
     assert.match(port.logged.join(), /"reason":"no request within 10000 ms","count":1/)
   })
 
-  it('are closed if their unfinished headers fill the buffers of the port', async () => {
-    const port = await portWith({ bufferedBytesMax: 300_000 })
-    const raws = await Promise.all(Array.from({ length: 4 }, () => RawHttp2.open(port.address)))
-    for (const raw of raws) raw.write(unfinishedHeaders(1))
-    await until(async () => {
-      await port.clock.pass(50)
-      return port.figures.connectionsClosed === 2
-    })
-    assert.ok(port.figures.bufferedBytes <= 300_000)
-    await port.clock.pass(1_000)
-    assert.match(port.logged.join(), /bytes that this port may buffer/)
-    for (const raw of raws) raw.close()
-  })
-
-  it('count unfinished headers that have arrived before the request in front of them is read', async () => {
+  it('are closed as soon as a frame announces more headers than a call may have', async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)
-    port.crowd()
-    raw.write(raw.call('/test.Port/Bytes', Buffer.from('1')), unfinishedHeaders(3))
-    await new Promise<void>((resolve) => {
-      port.onBytes = resolve
-    })
-    await until(async () => {
-      await port.clock.pass(50)
-      return port.figures.bufferedBytes > 100_000
-    })
-    raw.close()
+    raw.write(unfinishedHeaders(1), frame(FRAME.continuation, 0, 1, Buffer.alloc(1_000)).subarray(0, 9))
+    assert.equal(await raw.closed(10_000), true)
+    await port.clock.pass(1_000)
+    assert.match(port.logged.join(), /encoded headers of more than 10000 bytes/)
   })
 
-  it('do not count frames without a message once they have acknowledged a ping', async () => {
-    const port = await portWith({ silentMsMax: 3_600_000 })
-    const session = connect(`http://${port.address}`).on('error', () => undefined)
-    await once(session, 'remoteSettings')
-    for (let k = 0; k < 200; k++) await new Promise((resolve) => session.ping(resolve))
-    await port.clock.pass(50)
-    assert.ok(port.figures.bufferedBytes > 3_000)
-    await until(async () => {
-      await port.clock.pass(1_000)
-      return port.figures.bufferedBytes === 0
-    })
-    session.close()
+  it('are closed if a request has trailers, which would not be counted', async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    const header = Buffer.from([0, 1, 97, 1, 97])
+    raw.write(raw.call('/test.Port/Listen'), frame(FRAME.headers, END_HEADERS | END_STREAM, 1, header))
+    assert.equal(await raw.closed(10_000), true)
+    await port.clock.pass(1_000)
+    assert.match(port.logged.join(), /trailers/)
   })
 
   it('are not closed for the next one before they could send a request, if others are idle', async () => {

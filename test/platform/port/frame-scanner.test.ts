@@ -23,8 +23,8 @@ describe('the frames of a client', () => {
       frame(kind, 0, 1, Buffer.alloc(bytes, HEADER_BYTE))
     const frames = [
       frame(FRAME.data, 0, 1, Buffer.alloc(16_000)),
-      headers(FRAME.headers, 16_000),
-      headers(FRAME.continuation, 16_000),
+      headers(FRAME.headers, 5_000),
+      headers(FRAME.continuation, 5_000),
       ...Array<Buffer>(300).fill(headers(FRAME.headers, 50)),
     ]
     const pieces = piecesOf(frames, 16_384)

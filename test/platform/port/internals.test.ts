@@ -84,7 +84,7 @@ describe('the internals of gRPC and Node.js', () => {
       [
         'for HTTP/2',
         () => {
-          const input = new PacedInput(accepted)
+          const input = new PacedInput(accepted, assert.fail)
           return () => input.heldBytes
         },
       ],

@@ -5,6 +5,7 @@ import { systemClock } from '../../../src/platform/clock.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
 import { WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { RESUMED_PER_TURN_MAX, ReadingTurn } from '../../../src/platform/port/reading-turn.js'
+import { STREAMS_PER_TURN } from '../../../src/platform/port/session-end.js'
 import { until } from '../../api/one-node.js'
 import { LIMITS, portsForTests, roomFor, TestPort } from './test-port.js'
 
@@ -76,6 +77,31 @@ describe('work of many connections at once', { timeout: 60_000 }, () => {
       for (const raw of raws) end(raw)
       const most = await largestStep(() => port.figures.calls)
       assert.ok(most < ALL / 2, `${most} of ${ALL} calls ended in one turn`)
+    })
+
+  const breaksProtocol = (raw: RawHttp2) => raw.write(frame(FRAME.ping, 0, 1, Buffer.alloc(8)))
+  const sendsLargeHeaders = (raw: RawHttp2) => raw.write(frame(FRAME.headers, 0, 9_999, Buffer.alloc(16_000)))
+  for (const [what, end] of [
+    ...endings.slice(0, 2),
+    ['break the protocol', breaksProtocol],
+    ['are cut', sendsLargeHeaders],
+  ] as const)
+    it(`is done in many turns for the calls of one connection when they ${what}`, async () => {
+      const calls = 500
+      port = await TestPort.start({ callsMax: 4 * calls, callsPerConnectionMax: calls, ...roomFor(calls) })
+      let open = 0
+      port.onListen = (call) => {
+        open++
+        call.once('cancelled', () => open--)
+      }
+      const raw = await RawHttp2.open(port.address)
+      raws.push(raw)
+      raw.write(...Array.from({ length: calls }, () => raw.call(LISTEN)))
+      await until(() => open === calls)
+      end(raw)
+      const most = await largestStep(() => open)
+      assert.ok(most <= 2 * STREAMS_PER_TURN, `${most} of ${calls} calls ended in one turn`)
+      assert.equal(await raw.closed(10_000), true)
     })
 
   for (const [what, end] of endings.slice(0, 2))

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict'
+import { afterEach, before, describe, it } from 'node:test'
+import { RawHttp2 } from '../../scripts/attack/raw-http2.js'
+import { observeFullCollections, tuneGarbageCollection } from '../../src/platform/garbage-collection.js'
+import { until } from '../api/one-node.js'
+import { heapBytes } from '../heap-bytes.js'
+import { TestPort } from './port/test-port.js'
+
+const MIB = 1024 * 1024
+const STATE_MIB = 400
+
+/** Numbers, which take no time to mark. */
+const mebibyte = (): number[] => new Array<number>(MIB / 8).fill(0.5)
+
+describe('a process with a large heap', { timeout: 120_000 }, () => {
+  const state = Array.from({ length: STATE_MIB }, mebibyte)
+  let collections = 0
+  let stopObserving = (): void => undefined
+
+  before(tuneGarbageCollection)
+
+  afterEach(() => stopObserving())
+
+  /** Repeats `action` until a full collection has happened, and resolves with the largest growth of the heap, in MiB. */
+  async function growthUntilCollection(action: () => Promise<void>): Promise<number> {
+    stopObserving = observeFullCollections(() => collections++)
+    const known = collections
+    const heapUsed = heapBytes()
+    await until(() => collections > known)
+    let most = 0
+    for (const before = collections; collections === before; await action())
+      most = Math.max(most, process.memoryUsage().heapUsed - heapUsed)
+    return most / MIB
+  }
+
+  it('collects the headers of ended calls long before it has doubled', async (t) => {
+    const port = await TestPort.start()
+    t.after(() => port.stop())
+    let calls = 0
+    await growthUntilCollection(async () => {
+      const raw = await RawHttp2.open(port.address)
+      raw.headers = () => Array.from({ length: 120 }, () => ['x', 'x'])
+      raw.write(...Array.from({ length: 50 }, () => raw.call('/test.Port/Unknown', Buffer.alloc(0))))
+      raw.socket.end()
+      await raw.closed(10_000)
+      calls += 50
+      assert.ok(calls < 4_000, `no collection after ${calls} calls`)
+    })
+  })
+
+  it('does not collect early while its state grows, also after it has done so for calls', async () => {
+    const grownMib = await growthUntilCollection(async () => {
+      state.push(mebibyte())
+      await new Promise(setImmediate)
+    })
+    assert.ok(grownMib > STATE_MIB / 2, `it has grown by ${grownMib} MiB`)
+  })
+})
