@@ -17,7 +17,7 @@ type BucketPage<V> = (HashEntry<V> | undefined)[]
  * A Map can't do this. It is rehashed as a whole, which takes a tenth of a second for a million entries. And it keeps deleted
  * entries until then, so a key that is added and deleted again and again gets slower each time.
  *
- * Names of locks must not even be looked up in a small Map or Set. Node.js 26 then adds them to its table of all unique strings, which is
+ * The names of all locks must not even pass through a small Map or Set. Node.js 26 then adds them to its table of all unique strings, which is
  * rehashed as a whole too, and read in the pause of every full garbage collection.
  */
 export class LinearHashMap<V> {

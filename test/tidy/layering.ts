@@ -22,7 +22,7 @@ const LAYERS = `
                         src/machine/commands/limits.ts src/machine/budget.ts | src/machine/ src/platform/clock.ts
   src/membership/       raft/index.ts src/machine/ src/platform/ | src/proposals/ src/replica/ src/transport/
   src/reserves/         raft/index.ts src/machine/ | src/platform/clock.ts src/replica/
-  src/attachments/      src/machine/paged-map.ts | src/machine/
+  src/attachments/      src/machine/paged-map.ts src/machine/linear-hash-map.ts | src/machine/
   src/metrics/          src/platform/ | raft/index.ts src/machine/ src/replica/ src/reserves/
   src/recovery/backup/  src/machine/ src/platform/ src/replica/ src/storage/
   src/api/              src/machine/ src/platform/ src/protocol/ src/membership/ src/recovery/backup/

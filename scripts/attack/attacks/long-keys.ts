@@ -12,14 +12,15 @@ const WIDE_EVERY = 40
 export const attack: Attack = {
   summary: `${CALLS} calls in JSON, each with ${KEYS} keys of ${KEY_LENGTH} characters that differ at their ends`,
   run: async (cluster) => {
-    const socket = await rawSocket(cluster.adminAddresses[(await cluster.leader()).id - 1]!)
+    const address = cluster.adminAddresses[(await cluster.leader()).id - 1]!
     for (let call = 1; call <= CALLS; call++) {
       const last = call % WIDE_EVERY === 0 ? '€' : 'b'
       const keys = Array.from({ length: KEYS }, (_, k) => `${call}/${k}${last}`.padStart(KEY_LENGTH, 'a'))
+      const socket = await rawSocket(address)
       socket.write(adminCall('GetStatus', Object.fromEntries(keys.map((key) => [key, 0]))))
       await once(socket, 'data')
+      socket.destroy()
     }
-    socket.destroy()
     return {}
   },
 }

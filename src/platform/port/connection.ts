@@ -83,8 +83,8 @@ export class PortConnection {
   }
 
   /**
-   * Measures the data that the socket has read and HTTP/2 has not taken, as while a reply waits. Returns the difference to the last
-   * measurement.
+   * Measures the data that belongs to no call yet, and returns the difference to the last measurement. While a reply waits, HTTP/2
+   * does not take what the socket has read.
    */
   measureUnread(): number {
     const bytes = this.socket.readableLength + (this.input?.heldBytes ?? 0)

@@ -147,7 +147,9 @@ export class Connections {
 
   close(): void {
     this.#nextSweep.cancel()
-    for (const connection of this.#byKey.values()) this.#cutSoon(connection)
+    // Without a reason: gRPC clients repeat the calls of a lost connection.
+    for (const connection of this.#byKey.values())
+      this.#closeSoon(connection, () => connection.socket.destroy())
   }
 
   /** Called once a second for each connection that is within the limits. */
@@ -253,16 +255,16 @@ export class Connections {
     this.#closed++
     this.countReason(reason)
     this.#remove(connection)
-    this.#cutSoon(connection)
+    this.#closeSoon(connection, () => connection.cut())
   }
 
   /**
    * Not at once, because many connections with hundreds of calls each may have to be closed. It is not read meanwhile.
    */
-  #cutSoon(connection: PortConnection): void {
+  #closeSoon(connection: PortConnection, close: () => void): void {
     connection.setReading(false)
     this.#cuts.add(this, () => {
-      connection.cut()
+      close()
       return false
     })
   }

@@ -6,14 +6,15 @@ import { READ_BYTES_MAX } from './limits.js'
  */
 export const HEADER_BYTES_PER_PIECE = 256
 /**
- * Of the encoded headers of a call. With 5 bits for each character, no name can have 16,384 of them. Node.js makes each name a
- * key, and V8 hashes such long ones by their length alone, so it would compare each with all earlier ones.
+ * Of the encoded headers of a call. Huffman coding takes at least 5 bits for a character, so no name can have 16,384. Node.js makes
+ * each name a key, and V8 hashes such long ones by their length alone, so it would compare each with all earlier ones.
  */
 export const HEADER_BLOCK_BYTES_MAX = 10_000
 
 /** RFC 9113, sections 3.4, 4.1 and 6. Frames of an unknown type are ignored. */
 const PREFACE_BYTES = 24
-const HEAD = { typeAt: 3, bytes: 9 } as const
+const HEAD = { typeAt: 3, flagsAt: 4, bytes: 9 } as const
+const END_HEADERS = 4
 const TYPE = { headers: 1, goAway: 7, continuation: 9, unknown: 0xff } as const
 
 /**
@@ -30,10 +31,17 @@ export class FrameScanner {
   #isHeaders = false
   /** Of a `HEADERS` frame and those that continue it. */
   #blockBytes = 0
+  /** The current frame does not end its headers. */
+  #isContinued = false
   /** Of the payload. */
   #leftBytes = PREFACE_BYTES
 
-  /** If so, the last piece and all further data must be dropped. */
+  /** Of the encoded headers of a call, if they have not all arrived. */
+  get unfinishedHeaderBytes(): number {
+    return this.#isContinued || (this.#isHeaders && this.#leftBytes > 0) ? this.#blockBytes : 0
+  }
+
+  /** Whether the headers of a call exceed the limit. The last piece and all further data must then be dropped. */
   get isBlockTooLarge(): boolean {
     return this.#blockBytes > HEADER_BLOCK_BYTES_MAX
   }
@@ -62,7 +70,7 @@ export class FrameScanner {
       this.#isHeaders = byte === TYPE.headers || byte === TYPE.continuation
       if (this.#isHeaders) this.#blockBytes = this.#length + (byte === TYPE.headers ? 0 : this.#blockBytes)
       if (byte === TYPE.goAway) data[at] = TYPE.unknown
-    }
+    } else if (this.#headBytes === HEAD.flagsAt) this.#isContinued = this.#isHeaders && !(byte & END_HEADERS)
     if (++this.#headBytes < HEAD.bytes) return
     this.#leftBytes = this.#length
     this.#headBytes = 0

@@ -51,8 +51,8 @@ const ANONYMOUS_PART = 1 / 8
  */
 const REFUSALS_PER_CONNECTION = 64
 /**
- * A call with larger headers closes its connection; with more than half of this, it is refused. The strings of headers
- * are outside of the heap, so V8 doesn't count them.
+ * Decoded; see also `HEADER_BLOCK_BYTES_MAX`. A call with larger headers closes its connection. Their strings are outside of the
+ * heap, so V8 doesn't count them.
  */
 const HEADERS_BYTES_MAX = 2 * METADATA_BYTES_MAX
 

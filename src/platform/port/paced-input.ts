@@ -12,7 +12,6 @@ const DISCARDED_BYTES_MAX = 256 * 1024
  * Otherwise HTTP/2 would get a whole record of TLS, or all that has arrived while it was writing, without a pause.
  */
 export class PacedInput {
-  heldBytes = 0
   readonly #socket: Socket
   readonly #onLargeHeaders: () => void
   readonly #push: (piece: Buffer | null) => boolean
@@ -20,12 +19,13 @@ export class PacedInput {
   readonly #held = new Fifo<Buffer | null>()
   readonly #scanner = new FrameScanner()
   #heldPieces = 0
+  #heldBytes = 0
   #isDiscarding = false
   #discardedBytes = 0
   #isReading = true
   #isDue = false
 
-  /** After `onLargeHeaders` the socket emits nothing that is new, and must be closed. */
+  /** After `onLargeHeaders` the socket emits no further data, and must be closed. */
   constructor(socket: Socket, onLargeHeaders: () => void) {
     this.#socket = socket
     this.#onLargeHeaders = onLargeHeaders
@@ -37,6 +37,11 @@ export class PacedInput {
       if (this.#heldPieces < HELD_PIECES_MAX) read(size)
     }
     socket.on('resume', () => this.#emitSoon())
+  }
+
+  /** Also the unfinished headers that HTTP/2 keeps, which take up to twice their encoded size. */
+  get heldBytes(): number {
+    return this.#heldBytes + 2 * this.#scanner.unfinishedHeaderBytes
   }
 
   setReading(isReading: boolean): void {
@@ -69,14 +74,14 @@ export class PacedInput {
   #hold(piece: Buffer | null): void {
     this.#held.push(piece)
     this.#heldPieces++
-    this.heldBytes += piece?.length ?? 0
+    this.#heldBytes += piece?.length ?? 0
   }
 
   #emit(): void {
     if (!this.#canEmit) return
     const piece = this.#held.shift() as Buffer | null
     this.#heldPieces--
-    this.heldBytes -= piece?.length ?? 0
+    this.#heldBytes -= piece?.length ?? 0
     if (this.#isDiscarding && piece !== null) this.#drop(piece)
     else this.#push(piece)
     this.#emitSoon()

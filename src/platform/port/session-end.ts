@@ -1,12 +1,13 @@
 import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { Fifo } from '../fifo.js'
 import { delayEnd } from './internals.js'
 import type { PacedInput } from './paced-input.js'
 
 /** To destroy a stream with its call takes up to 0.1 ms. */
 export const STREAMS_PER_TURN = 64
-/** If that is more, one turn does this part of all that wait. So they can't pile up. */
+/** A turn destroys at least this fraction of the waiting streams, so they can't pile up. */
 const PART_PER_TURN = 1 / 64
 
 /** Destroys the streams of all sessions that end, in several turns of the event loop. */
@@ -15,7 +16,7 @@ export class StreamDestroyer {
   #waiting = 0
 
   /** Calls `onDone` after the last of them. */
-  add(streams: Iterable<ServerHttp2Stream>, onDone: () => void): void {
+  add(streams: readonly Duplex[], onDone: () => void): void {
     if (this.#waiting === 0) setImmediate(this.#run)
     for (const stream of streams) this.#push(() => stream.destroy())
     this.#push(onDone)
@@ -37,6 +38,7 @@ export class StreamDestroyer {
 /** Replaces the two ways in which an HTTP/2 session ends, `close` and `destroy`. */
 export class SessionEnd {
   readonly #session: ServerHttp2Session
+  readonly #socket: Socket
   readonly #input: PacedInput
   readonly #destroyer: StreamDestroyer
   readonly #closeNow: () => void
@@ -51,6 +53,7 @@ export class SessionEnd {
   /** `socket`: the one that the session reads. */
   constructor(session: ServerHttp2Session, socket: Socket, input: PacedInput, destroyer: StreamDestroyer) {
     this.#session = session
+    this.#socket = socket
     this.#input = input
     this.#destroyer = destroyer
     this.#closeNow = session.close.bind(session)
@@ -110,7 +113,8 @@ export class SessionEnd {
     if (this.#session.destroyed || this.#streams.size <= STREAMS_PER_TURN) return false
     this.#isDestroying = true
     this.#input.discard()
-    this.#destroyer.add(this.#streams, () => {
+    // The socket comes first: a client repeats the calls of a lost connection, but not those that were reset.
+    this.#destroyer.add([this.#socket, ...this.#streams], () => {
       this.#isDestroying = false
       this.#destroyNow()
       this.#emitEnd()

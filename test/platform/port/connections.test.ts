@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { describe, it } from 'node:test'
+import { Client, credentials, status } from '@grpc/grpc-js'
 import {
   END_HEADERS,
   END_STREAM,
@@ -26,6 +27,40 @@ describe('connections', TIMEOUT, () => {
     assert.equal(port.figures.connections, 1)
     assert.equal(client.isClosed, false)
     assert.match(port.logged.join(), /"reason":"no request within 10000 ms","count":1/)
+  })
+
+  it('count their headers until these have ended', async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    const untilBuffered = (bytes: number): Promise<void> =>
+      until(async () => {
+        await port.clock.pass(50)
+        return port.figures.bufferedBytes === bytes
+      })
+    const call = raw.call('/test.Port/Unknown', Buffer.alloc(0))
+    const blockBytes = call.readUIntBE(0, 3)
+    raw.write(call.subarray(0, 20))
+    await untilBuffered(2 * blockBytes)
+    raw.write(call.subarray(20))
+    await untilBuffered(0)
+    const unfinished = unfinishedHeaders(3)
+    raw.write(unfinished)
+    await untilBuffered(2 * unfinished.readUIntBE(0, 3))
+    raw.close()
+  })
+
+  it('are lost for the client when the port is closed, so that it repeats its calls', async (t) => {
+    const port = await portWith({ callsMax: 400, callsPerConnectionMax: 100, ...roomFor(100) })
+    const client = new Client(port.address, credentials.createInsecure())
+    t.after(() => client.close())
+    const asItIs = (bytes: Buffer): Buffer => bytes
+    const endings = Array.from({ length: 100 }, () =>
+      once(client.makeBidiStreamRequest('/test.Port/Listen', asItIs, asItIs), 'error'),
+    )
+    await until(() => port.figures.calls === endings.length)
+    await port.stop()
+    const codes = (await Promise.all(endings)).map(([{ code }]) => status[code])
+    assert.deepEqual([...new Set(codes)], ['UNAVAILABLE'])
   })
 
   it('are closed as soon as a frame announces more headers than a call may have', async () => {
