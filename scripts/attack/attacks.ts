@@ -28,6 +28,7 @@ import { attack as repeatedRefusals } from './attacks/repeated-refusals.js'
 import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
+import { attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
 import { attack as tlsConnections } from './attacks/tls-connections.js'
 import { attack as unreadJson } from './attacks/unread-json.js'
@@ -72,4 +73,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'call-churn': callChurn,
   'header-churn': headerChurn,
   'long-keys': longKeys,
+  'slow-certificates': slowCertificates,
 }

@@ -1,8 +1,9 @@
-import { createCipheriv, createHmac } from 'node:crypto'
+import { createCipheriv } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
+import { expandLabel } from '../../src/tls/record-decryptor.js'
 import { openSocket } from './raw-http2.js'
 
 /** The message KeyUpdate, and the type of its record: RFC 8446, sections 4.6.3 and 5.2. */
@@ -30,18 +31,36 @@ export async function keyUpdates(
   })
   // The server sends a session once it has the end of the handshake.
   await once(tls.resume(), 'session')
+  const expand = (name: string, bytes: number): Buffer => expandLabel('sha256', secret, name, bytes)
   const records = Array.from({ length: count }, () => {
-    const cipher = createCipheriv('aes-128-gcm', expand(secret, 'key', 16), expand(secret, 'iv', 12))
-    secret = expand(secret, 'traffic upd', 32)
+    const cipher = createCipheriv('aes-128-gcm', expand('key', 16), expand('iv', 12))
+    secret = expand('traffic upd', 32)
     cipher.setAAD(RECORD_HEAD)
     return Buffer.concat([RECORD_HEAD, cipher.update(KEY_UPDATE), cipher.final(), cipher.getAuthTag()])
   })
   return { socket, records: Buffer.concat(records) }
 }
 
-/** HKDF-Expand-Label of section 7.1, for one block. */
-function expand(secret: Buffer, name: string, bytes: number): Buffer {
-  const label = Buffer.from(`tls13 ${name}`)
-  const info = Buffer.from([0, bytes, label.length, ...label, 0, 1])
-  return createHmac('sha256', secret).update(info).digest().subarray(0, bytes)
+/** A value of DER, of less than 64 KiB. */
+export function der(tag: number, ...parts: Buffer[]): Buffer {
+  const { length } = Buffer.concat(parts)
+  const long = length < 256 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
+  return Buffer.concat([Buffer.from([tag, ...(length < 128 ? [length] : long)]), ...parts])
+}
+
+export const sequence = (...parts: Buffer[]): Buffer => der(0x30, ...parts)
+export const hex = (digits: string): Buffer => Buffer.from(digits, 'hex')
+
+/** A certificate in DER that nobody has signed. `key`: a SubjectPublicKeyInfo. */
+export function unsignedCertificate(key: Buffer): Buffer {
+  const ed25519 = sequence(hex('06032b6570'))
+  const time = der(0x17, Buffer.from('260101000000Z'))
+  const fields = sequence(hex('020101'), ed25519, sequence(), sequence(time, time), sequence(), key)
+  return sequence(fields, ed25519, hex('03020000'))
+}
+
+/** To be appended to other certificates. */
+export function toPem(certificate: Buffer): string {
+  const lines = certificate.toString('base64').match(/.{1,64}/g)!
+  return ['\n-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----\n'].join('\n')
 }

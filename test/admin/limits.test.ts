@@ -124,15 +124,6 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     }
   })
 
-  it('refuses to renegotiate TLS', async (t) => {
-    const below = await rawSocket((await startSecurePort(t)).address)
-    const socket = connectTls({ socket: below, rejectUnauthorized: false, maxVersion: 'TLSv1.2' })
-    t.after(() => socket.destroy())
-    await once(socket.resume(), 'secureConnect')
-    const outcome = await new Promise((resolve) => socket.on('error', resolve).renegotiate({}, resolve))
-    assert.match(String(outcome), /no renegotiation/)
-  })
-
   it('does not count responses that were read', async (t) => {
     const { port, get } = await startPort(t)
     const [slow, large] = [await get(), Buffer.alloc(UNSENT_BYTES_MAX / 2)]

@@ -14,6 +14,8 @@ const HANDSHAKE_MS = 10_000
 const HANDSHAKES_MAX = 256
 /** While others wait, clients that are silent for this long, up to twice as long, make room for them. */
 const SILENT_MS = 1_000
+/** An option of OpenSSL 3.2 that Node.js has no name for. */
+const NO_RX_CERTIFICATE_COMPRESSION = 2 ** 34
 
 export interface HandshakesOptions {
   /** Of this node. */
@@ -66,6 +68,7 @@ export class Handshakes {
       handshakeTimeout: HANDSHAKE_MS,
     })
     this.#server.on('secureConnection', (socket) => this.#secure(socket))
+    this.#server.on('keylog', passSecret)
     this.#server.on('tlsClientError', (error, socket) => {
       socket.destroy()
       handlers.onFailed(`TLS: ${reasonOf(error)}`)
@@ -140,9 +143,18 @@ export class Handshakes {
   }
 }
 
-/** A renegotiation of TLS 1.2 would be a handshake outside of all limits. */
+/** `line` is in the format of RFC 9850. */
+function passSecret(line: Buffer, socket: TLSSocket): void {
+  const [label, , secret] = line.toString().trim().split(' ')
+  if (label !== 'CLIENT_HANDSHAKE_TRAFFIC_SECRET') return
+  const { records } = streamUnder(socket) as TlsInput
+  records.onSecret(socket.getCipher().standardName, Buffer.from(secret!, 'hex'))
+}
+
+/** `RecordFilter` refuses both. A client learns from the second option that it must not compress. */
 function tlsOptionsOf({ ca, cert, key }: Credentials) {
-  return { ca, cert, key, minVersion: MIN_VERSION, secureOptions: constants.SSL_OP_NO_RENEGOTIATION } as const
+  const secureOptions = constants.SSL_OP_NO_RENEGOTIATION + NO_RX_CERTIFICATE_COMPRESSION
+  return { ca, cert, key, minVersion: MIN_VERSION, secureOptions } as const
 }
 
 /** OpenSSL adds its own file names and numbers. */

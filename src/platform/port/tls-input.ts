@@ -1,11 +1,10 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
+import { RecordFilter } from '../../tls/record-filter.js'
+import { HandshakeError } from '../../tls/wire-reader.js'
 import type { PortConnection } from './connection.js'
 
-/**
- * Until the handshake is done. Enough for certificates with RSA keys of 4,096 bits and one intermediate authority.
- * Node.js verifies all certificates that a client sends, even if it knows none of them: some 10 ms for each KiB.
- */
+/** Until the handshake is done. Enough for certificates with RSA keys of 4,096 bits and one intermediate authority. */
 export const HANDSHAKE_BYTES_MAX = 6 * 1024
 
 export interface TlsInputHandlers {
@@ -22,6 +21,7 @@ export interface TlsInputHandlers {
  */
 export class TlsInput extends Duplex {
   readonly connection: PortConnection
+  readonly records = new RecordFilter()
   /** Everything that the client has sent is handled. */
   awaitsClient = false
   readonly #socket: Socket
@@ -44,6 +44,7 @@ export class TlsInput extends Duplex {
   /** The handshake is done. */
   open(): void {
     this.#isSecure = true
+    this.records.onSecure()
   }
 
   override _read(): void {
@@ -51,6 +52,7 @@ export class TlsInput extends Duplex {
   }
 
   override _write(chunk: Buffer, _: BufferEncoding, callback: (error?: Error | null) => void): void {
+    this.records.onSent(chunk)
     this.#socket.write(chunk, callback)
   }
 
@@ -65,14 +67,11 @@ export class TlsInput extends Duplex {
 
   #receive(piece: Buffer): void {
     if (this.#isSecure) {
-      if (!this.push(piece)) this.#socket.pause()
+      if (!this.#pass(piece)) this.#socket.pause()
       return
     }
-    if (this.#receivedBytes === HANDSHAKE_BYTES_MAX) {
-      this.#handlers.onRefused(`TLS: more than ${HANDSHAKE_BYTES_MAX} bytes before the end of the handshake`)
-      this.destroy()
-      return
-    }
+    if (this.#receivedBytes === HANDSHAKE_BYTES_MAX)
+      return this.#refuse(`more than ${HANDSHAKE_BYTES_MAX} bytes before the end of the handshake`)
     const isFirst = this.#receivedBytes === 0
     const allowed = piece.subarray(0, HANDSHAKE_BYTES_MAX - this.#receivedBytes)
     this.#receivedBytes += allowed.length
@@ -83,9 +82,27 @@ export class TlsInput extends Duplex {
     this.#handlers.schedule(() => {
       if (this.destroyed) return
       if (isFirst) this.#handlers.onBegun(this)
-      this.push(allowed)
+      this.#pass(allowed)
       this.awaitsClient = true
       this.#socket.resume()
     })
+  }
+
+  /** Returns whether TLS wants more. */
+  #pass(piece: Buffer): boolean {
+    if (this.destroyed) return false
+    try {
+      this.records.check(piece)
+    } catch (error) {
+      if (!(error instanceof HandshakeError)) throw error
+      this.#refuse(error.message)
+      return false
+    }
+    return this.push(piece)
+  }
+
+  #refuse(reason: string): void {
+    this.#handlers.onRefused(`TLS: ${reason}`)
+    this.destroy()
   }
 }

@@ -1,0 +1,65 @@
+/**
+ * Checks the keys in the certificates of a client before OpenSSL reads them. It would compute with any curve that a certificate
+ * defines, before it asks who has signed it: 370 ms for 400 bytes. A library that reads BER might find another key than OpenSSL does.
+ */
+
+import { HandshakeError, WireReader } from './wire-reader.js'
+
+/** Each is verified, in up to 3 ms. */
+export const CHAIN_LENGTH_MAX = 5
+const RSA_BITS_MAX = 8_192
+/** The usual exponent, 65,537, has three. */
+const RSA_EXPONENT_BYTES_MAX = 5
+
+const TAG = { integer: 0x02, bitString: 0x03, oid: 0x06, sequence: 0x30, version: 0xa0 } as const
+/** Object identifiers of RSA and RSA-PSS, as hexadecimal DER. */
+const RSA = ['2a864886f70d010101', '2a864886f70d01010a']
+/** Algorithms with their parameters: P-256, P-384, P-521, Ed25519 and Ed448. */
+const CURVES = [
+  '06072a8648ce3d020106082a8648ce3d030107',
+  '06072a8648ce3d020106052b81040022',
+  '06072a8648ce3d020106052b81040023',
+  '06032b6570',
+  '06032b6571',
+]
+
+/** `chain`: certificates in DER. @throws HandshakeError */
+export function checkKeys(chain: readonly Buffer[]): void {
+  if (chain.length > CHAIN_LENGTH_MAX)
+    throw new HandshakeError(`more than ${CHAIN_LENGTH_MAX} certificates in a chain`)
+  if (!chain.every(hasUsualKey))
+    throw new HandshakeError(
+      `a certificate has an unsupported key; use P-256, P-384, P-521, Ed25519, Ed448, or RSA of up to ${RSA_BITS_MAX} bits`,
+    )
+}
+
+/** RFC 5280, section 4.1. */
+function hasUsualKey(certificate: Buffer): boolean {
+  const fields = next(next(new WireReader(certificate), TAG.sequence), TAG.sequence)
+  if (fields.rest[0] === TAG.version) next(fields, TAG.version)
+  next(fields, TAG.integer)
+  for (const _ of ['signature', 'issuer', 'validity', 'subject']) next(fields, TAG.sequence)
+  const keyInfo = next(fields, TAG.sequence)
+  const algorithm = next(keyInfo, TAG.sequence)
+  if (CURVES.includes(algorithm.rest.toString('hex'))) return true
+  return (
+    RSA.includes(next(algorithm, TAG.oid).rest.toString('hex')) && isUsualRsa(next(keyInfo, TAG.bitString))
+  )
+}
+
+/** RFC 8017, appendix A.1.1. The bit string begins with the number of unused bits, and the modulus with a zero. */
+function isUsualRsa(bits: WireReader): boolean {
+  bits.bytes(1)
+  const key = next(bits, TAG.sequence)
+  const [modulus, exponent] = [next(key, TAG.integer), next(key, TAG.integer)]
+  return modulus.rest.length <= 1 + RSA_BITS_MAX / 8 && exponent.rest.length <= RSA_EXPONENT_BYTES_MAX
+}
+
+/** The content of the next value of DER, which must have this tag. */
+function next(reader: WireReader, tag: number): WireReader {
+  const [found, length] = [reader.number(1), reader.number(1)]
+  // From 0x80 on, it gives the size of the length. 0x80 itself means that the length is unknown.
+  if (found !== tag || length === 0x80 || length > 0x83)
+    throw new HandshakeError('a certificate is not valid DER')
+  return length < 0x80 ? new WireReader(reader.bytes(length)) : reader.vector(length - 0x80)
+}

@@ -1,0 +1,155 @@
+import assert from 'node:assert/strict'
+import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import { connect as connectHttp2 } from 'node:http2'
+import { Duplex } from 'node:stream'
+import { after, before, describe, it } from 'node:test'
+import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls'
+import { openSocket } from '../../../scripts/attack/raw-http2.js'
+import { der, hex, sequence, toPem, unsignedCertificate } from '../../../scripts/attack/raw-tls.js'
+import { CHAIN_LENGTH_MAX, checkKeys } from '../../../src/tls/certificate-keys.js'
+import { CredentialFiles, type Credentials } from '../../../src/tls/credential-files.js'
+import { RecordFilter } from '../../../src/tls/record-filter.js'
+import { until } from '../../api/one-node.js'
+import { TestCertificates } from '../../tls/certificates.js'
+import { portsForTests, RawClient, type TestPort } from './test-port.js'
+
+const portWith = portsForTests()
+const withKey = ({ publicKey }: { publicKey: KeyObject }): Buffer =>
+  unsignedCertificate(publicKey.export({ type: 'spki', format: 'der' }))
+const onCurve = (namedCurve: string, paramEncoding: 'named' | 'explicit' = 'named'): Buffer =>
+  withKey(generateKeyPairSync('ec', { namedCurve, paramEncoding }))
+const EXPLICIT_CURVE = onCurve('P-256', 'explicit')
+
+const HANDSHAKES: Readonly<Record<string, ConnectionOptions>> = {
+  'AES-128': { ciphers: 'TLS_AES_128_GCM_SHA256' },
+  'AES-256': { ciphers: 'TLS_AES_256_GCM_SHA384' },
+  ChaCha20: { ciphers: 'TLS_CHACHA20_POLY1305_SHA256' },
+  'a second hello': { ecdhCurve: 'ffdhe8192:P-256' },
+  'TLS 1.2': { maxVersion: 'TLSv1.2' },
+  'TLS 1.2 and CBC': { maxVersion: 'TLSv1.2', ciphers: 'ECDHE-ECDSA-AES128-SHA' },
+}
+
+describe('a port with TLS', { timeout: 60_000 }, () => {
+  let certificates: TestCertificates
+  let own: Credentials
+  const start = async (): Promise<TestPort> =>
+    await portWith({}, { credentials: new CredentialFiles(await certificates.issue()) })
+
+  before(async () => {
+    certificates = await TestCertificates.create()
+    own = new CredentialFiles(await certificates.issue()).current()
+  })
+
+  after(() => rm(certificates.root, { recursive: true }))
+
+  /** Its records are small, and arrive in pieces that ignore their ends. */
+  async function open(port: TestPort, options: ConnectionOptions): Promise<TLSSocket> {
+    const below = (await openSocket(port.address)).setNoDelay().on('error', () => undefined)
+    const write = async (bytes: Buffer, _: unknown, done: () => void): Promise<void> => {
+      for (let at = 0; at < bytes.length; at += 37) {
+        below.write(bytes.subarray(at, at + 37))
+        await new Promise(setImmediate)
+      }
+      done()
+    }
+    const pieces = new Duplex({ read() {}, write })
+    below.on('data', (bytes) => pieces.push(bytes)).on('close', () => pieces.destroy())
+    const { ca, cert, key } = own
+    const socket = connectTls({
+      socket: pieces,
+      host: '127.0.0.1',
+      ALPNProtocols: ['h2'],
+      ca,
+      cert,
+      key,
+      ...options,
+    })
+    socket.setMaxSendFragment(512)
+    return socket.on('error', () => undefined).on('close', () => below.destroy())
+  }
+
+  async function assertServed(port: TestPort, socket: TLSSocket): Promise<void> {
+    const session = connectHttp2(`https://${port.address}`, { createConnection: () => socket })
+    const client = new RawClient(session.on('error', () => undefined))
+    const request = Buffer.from('1'.padStart(3_000))
+    assert.equal(await client.call('Bytes').send(request).end().read().status, 'OK OK')
+  }
+
+  async function assertRefused(port: TestPort, socket: TLSSocket, reason: RegExp): Promise<void> {
+    await until(() => socket.resume().destroyed)
+    await port.clock.pass(1_000)
+    assert.match(port.logged.join(), reason)
+  }
+
+  for (const [how, options] of Object.entries(HANDSHAKES)) {
+    it(`serves a client with ${how}, also when it resumes its session`, async () => {
+      const port = await start()
+      const first = await open(port, options)
+      const session = new Promise<Buffer>((resolve) => first.once('session', resolve))
+      await assertServed(port, first)
+      const second = await open(port, { ...options, session: await session })
+      await assertServed(port, second)
+      assert.equal(second.isSessionReused(), true)
+    })
+
+    it(`refuses a certificate that defines its own curve, with ${how}`, async () => {
+      const port = await start()
+      const socket = await open(port, { ...options, cert: own.cert + toPem(EXPLICIT_CURVE) })
+      await assertRefused(port, socket, /TLS: a certificate has an unsupported key/)
+    })
+  }
+
+  it('closes a connection that renegotiates', async () => {
+    const port = await start()
+    const socket = await open(port, { maxVersion: 'TLSv1.2' })
+    socket.once('secureConnect', () => socket.renegotiate({}, () => undefined))
+    await assertRefused(port, socket, /TLS: renegotiation is not supported/)
+  })
+})
+
+describe('the records of TLS 1.2', () => {
+  const record = (type: number, bytes: number): Buffer =>
+    Buffer.concat([Buffer.from([type, 3, 3, bytes >> 8, bytes & 0xff]), Buffer.alloc(bytes)])
+  const check =
+    (...records: Buffer[]) =>
+    (): void =>
+      new RecordFilter().check(Buffer.concat(records))
+
+  it('may have one small record of the handshake after the change of cipher', () => {
+    check(record(20, 1), record(22, 40), record(23, 500))()
+    assert.throws(check(record(20, 1), record(22, 4_000)), /renegotiation/)
+    assert.throws(check(record(20, 1), record(22, 40), record(20, 1), record(22, 40)), /renegotiation/)
+  })
+
+  it('must not begin with the hello of SSL 2', () => {
+    assert.throws(check(hex('802e010303')), /does not use TLS/)
+  })
+})
+
+describe('the certificates of a client', () => {
+  const rsa = (modulusBytes: number, exponentBytes: number): Buffer => {
+    const numbers = [modulusBytes, exponentBytes].map((bytes) => der(2, Buffer.alloc(bytes, 1)))
+    const algorithm = sequence(hex('06092a864886f70d0101010500'))
+    return unsignedCertificate(sequence(algorithm, der(3, hex('00'), sequence(...numbers))))
+  }
+
+  it('may have the usual kinds of keys', () => {
+    checkKeys(['P-256', 'P-384', 'P-521'].map((curve) => onCurve(curve)))
+    checkKeys([withKey(generateKeyPairSync('ed25519')), withKey(generateKeyPairSync('ed448'))])
+    checkKeys([withKey(generateKeyPairSync('rsa', { modulusLength: 2_048 })), rsa(1_025, 3)])
+    checkKeys([withKey(generateKeyPairSync('rsa-pss', { modulusLength: 1_024 }))])
+  })
+
+  it('must not have keys that are slow to read or to use, or be too many', () => {
+    for (const slow of [EXPLICIT_CURVE, onCurve('P-224'), rsa(1_026, 3), rsa(384, 384)])
+      assert.throws(() => checkKeys([onCurve('P-256'), slow]), /unsupported key/)
+    assert.throws(() => checkKeys(Array(CHAIN_LENGTH_MAX + 1).fill(onCurve('P-256'))), /more than 5/)
+  })
+
+  it('must be complete, and give the length of each value', () => {
+    const certificate = onCurve('P-256')
+    assert.throws(() => checkKeys([certificate.subarray(0, -1)]), /incomplete/)
+    assert.throws(() => checkKeys([Buffer.concat([hex('3080'), certificate])]), /not valid DER/)
+  })
+})
