@@ -111,7 +111,8 @@ export function toResponse<N extends OperationName>(name: N, reply: FinalReply):
 export function toResult(name: OperationName, reply: FinalReply): OperationResult {
   const value = CONVERSIONS[name].toResponse(reply)
   if (value !== undefined) return { $case: name, value } as OperationResult
-  return { $case: 'refusal', value: toRefusal(refusalIn(reply)) }
+  // Without an error: its stack takes longer than all the rest, and thousands of waits may end together.
+  return { $case: 'refusal', value: toRefusal(reply.kind === 'refused' ? reply : refusalIn(reply)) }
 }
 
 /** A reply that is not for this request is refused: the slot may remember another request. */

@@ -3,9 +3,9 @@ import { RefusalError } from './refusal.js'
 
 /**
  * On one node. A client needs one stream, and another while it replaces a connection. Every notice goes to all streams of
- * its session.
+ * its session, and the outcome of a claim to all that have repeated its request.
  */
-const STREAMS_PER_SESSION_MAX = 4
+const STREAMS_PER_SESSION_MAX = 2
 
 interface RefusableStream {
   refuse(refusal: RefusalError): void

@@ -86,6 +86,11 @@ export class WatchedName {
     this.#keeping?.cancel()
   }
 
+  /** Sends the current revision to its watchers. */
+  remind(): void {
+    this.#wake(undefined)
+  }
+
   /** The state of the name. */
   state(): EncodedResponse {
     const { attachments, replica } = this.#context
@@ -145,7 +150,7 @@ export class WatchedName {
     return encoded({ state: undefined, changes, revision: replica.machine.revision }, undefined)
   }
 
-  /** Undefined: there were many changes of other names. */
+  /** Undefined: for a reminder. */
   #wake(changed: ChangedRevisions | undefined): void {
     this.#changedAt = changed?.last ?? this.#changedAt
     const { first, last, isReminder } = this.#nextRound ?? { first: undefined, last: 0, isReminder: false }
@@ -182,7 +187,7 @@ export class WatchedName {
   #remindLater(): Timer {
     return this.#context.clock.after(REMINDER_MS, () => {
       this.#reminder = this.#remindLater()
-      this.#wake(undefined)
+      this.remind()
     })
   }
 }

@@ -17,10 +17,12 @@ export class Watches {
   /** By the name, and who may see what of its claims. */
   readonly #names = new Map<string, WatchedName>()
   readonly #countByUser = new Map<string, number>()
+  #isReminderDue = false
 
   constructor(frontEnd: FrontEnd, reads: StateReads) {
     this.#frontEnd = frontEnd
     this.#reads = reads
+    frontEnd.context.attachments.history.onHalfReplaced = () => this.#remindAll()
   }
 
   /** Each response is made when `put` has written the one before. Never resolves; rejects with a `RefusalError` when the watch ends. */
@@ -54,6 +56,18 @@ export class Watches {
       const watched = this.#watched(name, this.#viewerOf(caller))
       const watch = new Watch(this.#frontEnd.context, watched, afterRevision, put, end)
     })
+  }
+
+  /** In steps, because there may be thousands. If that takes long, one more pass follows. */
+  #remindAll(): void {
+    if (this.#isReminderDue || this.#names.size === 0) return
+    this.#isReminderDue = true
+    this.#frontEnd.context.watchQueue.addEach(this, this.#pass(), (watched) => watched.remind())
+  }
+
+  *#pass(): Generator<WatchedName, void> {
+    this.#isReminderDue = false
+    yield* this.#names.values()
   }
 
   #watched(name: string, viewer: Principal): WatchedName {

@@ -13,17 +13,16 @@ export interface ChangedRevisions {
   readonly last: number
 }
 
-/** Gets undefined if other names have changed so often that a watcher should report its progress. */
-export type Wake = (changed: ChangedRevisions | undefined) => void
-
 /**
  * The latest changes of all names that this node has applied, for watches. There is never a gap: if the state machine
  * skips changes, because it starts from a checkpoint or installs a peer's snapshot, earlier changes are dropped.
  */
 export class ChangeHistory {
+  /** Called each time that half of the history has been replaced: watchers of quiet names should report their progress. */
+  onHalfReplaced: () => void = () => undefined
   /** A change is at its revision modulo the size of the ring. */
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
-  readonly #watchers: Listeners<string, ChangedRevisions | undefined>
+  readonly #watchers: Listeners<string, ChangedRevisions>
   #oldest = 1
   #newest = 0
   /** Characters of data in all changes of the ring. */
@@ -41,7 +40,7 @@ export class ChangeHistory {
     if (changes[0]!.revision !== this.#newest + 1) this.#restartAt(changes[0]!.revision)
     for (const change of changes) this.#append(change)
     if (this.#watchers.size > 0) this.#wakeWatchersOf(changes)
-    if (half(before) !== half(this.#newest)) this.#watchers.notifyAll(undefined)
+    if (half(before) !== half(this.#newest)) this.onHalfReplaced()
   }
 
   /** Whether the history has all changes after revision `from` up to `to`. */
@@ -57,8 +56,8 @@ export class ChangeHistory {
     }
   }
 
-  /** Calls `wake` when there is something to report. Returns a function that ends the watch. */
-  watch(name: string, wake: Wake): () => void {
+  /** Calls `wake` when the name has changed. Returns a function that ends the watch. */
+  watch(name: string, wake: (changed: ChangedRevisions) => void): () => void {
     return this.#watchers.add(name, wake)
   }
 

@@ -5,7 +5,6 @@ interface ListenersByKey<Key, Value> {
   get(key: Key): ListenerSet<Value> | undefined
   set(key: Key, listeners: ListenerSet<Value>): unknown
   delete(key: Key): unknown
-  keys(): Iterable<Key>
 }
 
 /** Functions that are called when something happens to a key. */
@@ -52,10 +51,5 @@ export class Listeners<Key, Value> {
     this.#byKey.delete(key)
     this.#size -= listeners.size
     for (const listener of listeners) listener(value)
-  }
-
-  /** Notifies the listeners of all keys. */
-  notifyAll(value: Value): void {
-    for (const key of [...this.#byKey.keys()]) this.notify(key, value)
   }
 }

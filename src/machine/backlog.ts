@@ -47,7 +47,7 @@ export class Backlog {
     const isDue = (this.nextDue?.at ?? Number.POSITIVE_INFINITY) <= lifecycle.at
     return (
       isDue ||
-      claims.hasCandidates ||
+      !claims.candidates.isEmpty ||
       lifecycle.recheckedUpTo !== undefined ||
       interventionHandler.isInProgress ||
       sessions.endings.first() !== undefined
@@ -90,11 +90,6 @@ export class Backlog {
     sessions.end(session, reason, lifecycle.at)
     lifecycle.entryEvents.event({ kind: 'sessionEnded', session: session.id, reason, lateMs })
     this.#removeSession(session)
-  }
-
-  /** After the commands of an entry. */
-  endEntry(): void {
-    this.#parts.claims.dropGoneCandidates()
   }
 
   /** Continues evictions and grants. */

@@ -30,6 +30,8 @@ import { isOver, type Session, type Sessions } from './sessions.js'
 const RECHECKED_AT_ONCE_MAX = 100
 /** To look at the first waiter of a short name, in units of the budget. */
 const RECHECK_WORK = 1 / 16
+/** Of a candidate that no longer waits. */
+const SKIPPING_WORK = 1 / 16
 
 export class ClaimLifecycle {
   readonly sessions: Sessions
@@ -108,16 +110,21 @@ export class ClaimLifecycle {
    * ended are removed instead.
    */
   grantCandidates(): void {
-    while (!this.budget.isSpent) {
-      const claim = this.claims.nextCandidate()
-      if (claim === undefined) return
-      const result = resultFor(claim)
-      if (this.isOver(claim)) this.expire(claim)
-      else if (this.#isDenied(claim)) continue
-      else if (result !== undefined) this.#replyWith(claim, result)
-      else if (isGrantable(claim)) this.#grantWaiting(claim)
-      else this.budget.spend(examinationOf(claim))
+    const { candidates } = this.claims
+    while (!this.budget.isSpent && !candidates.isEmpty) {
+      const claim = candidates.take()
+      if (claim === undefined) this.budget.spend(SKIPPING_WORK)
+      else this.#examine(claim)
     }
+  }
+
+  #examine(claim: Claim): void {
+    const result = resultFor(claim)
+    if (this.isOver(claim)) this.expire(claim)
+    else if (this.#isDenied(claim)) return
+    else if (result !== undefined) this.#replyWith(claim, result)
+    else if (isGrantable(claim)) this.#grantWaiting(claim)
+    else this.budget.spend(examinationOf(claim))
   }
 
   /**
@@ -129,7 +136,7 @@ export class ClaimLifecycle {
     let left = RECHECKED_AT_ONCE_MAX
     for (const claim of claims) {
       if (left-- === 0) return
-      if (claim.token === undefined) this.claims.consider(claim)
+      if (claim.token === undefined) this.claims.candidates.add(claim)
     }
   }
 

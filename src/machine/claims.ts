@@ -7,6 +7,7 @@
 import { assert } from '../../raft/assert.js'
 
 import { workOf } from './budget.js'
+import { Candidates, type Round } from './candidates.js'
 import type {
   Acquire,
   ClaimId,
@@ -22,11 +23,10 @@ import type { Deadlines } from './deadlines.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { BYTES, claimBytes, promisedBytes, textBytes } from './held-bytes.js'
 import { IdMap } from './id-map.js'
-import { LinkedList } from './linked-list.js'
 import { PermitNumbers } from './permit-numbers.js'
-import { type CandidatePlace, type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
+import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
-import type { ClaimRecord, SummaryRecord } from './records/generated.js'
+import type { ClaimRecord } from './records/generated.js'
 import { forEach, type Steps, sorted, sortedById } from './steps.js'
 import { WaitAges } from './wait-ages.js'
 
@@ -34,13 +34,10 @@ const SHARED = { kind: 'shared' } as const
 /** Greater than all priorities. Successors are ranked from `first` on. */
 const RANK = { first: LIMITS.priorityMax + 1, stealing: Number.MAX_SAFE_INTEGER } as const
 const NOWHERE: readonly QueuePlace[] = []
-/** Candidates of one round. There may be far more, which are not sorted in one entry. */
-const ROUND_MAX = 1_000
-
-type Candidates = Pick<SummaryRecord, 'round' | 'candidates'>
 
 export class Claims {
   readonly queues: Queues
+  readonly candidates: Candidates
   /** Of claims that were queued. */
   readonly waits = new WaitAges()
   nextId: ClaimId = 1
@@ -54,13 +51,16 @@ export class Claims {
   #dataLength = 0
   #heldBytes = 0
   #promisedBytes = 0
-  /** All of them wait. There may be hundreds of thousands. */
-  readonly #candidates = new LinkedList<CandidatePlace>()
-  /** The candidates that are being decided, the next one last. Some may have left or been granted. */
-  #round: Claim[] = []
 
-  constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Claim>, hashSeed: number) {
+  /** `roundMax`: see `Candidates`. */
+  constructor(
+    deadlines: Deadlines,
+    dirtyRecords: ChangeTracker<Claim | Round>,
+    roundMax: number,
+    hashSeed: number,
+  ) {
     this.queues = new Queues(hashSeed)
+    this.candidates = new Candidates(this, dirtyRecords, roundMax)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords
   }
@@ -76,7 +76,7 @@ export class Claims {
 
   /** Estimated memory of claims and names: see `BYTES`. */
   get heldBytes(): number {
-    return this.#heldBytes + this.queues.size * BYTES.queue
+    return this.#heldBytes + this.queues.size * BYTES.queue + this.candidates.heldBytes
   }
 
   /** The part of `heldBytes` that waiting claims will take when they are granted. */
@@ -209,48 +209,14 @@ export class Claims {
     for (const place of claim.places) this.reconsider(place.queue)
   }
 
-  /** Whether there are waiters to decide. */
-  get hasCandidates(): boolean {
-    return this.#round.length + this.#candidates.size > 0
-  }
-
-  /** The rest of this round, the next one last, and the candidates of the next round. */
-  get candidates(): Candidates {
-    return {
-      round: this.#round.map(({ id }) => id),
-      candidates: Array.from(this.#candidates, ({ claim }) => claim.id),
-    }
-  }
-
-  restoreCandidates({ round, candidates }: Candidates): void {
-    this.#round = round.map((id) => this.#byId.get(id)!)
-    for (const id of candidates) this.consider(this.#byId.get(id)!)
-  }
-
-  /**
-   * Drops the candidates of this round that have left or were granted. A checkpoint records the others by id, and a
-   * restored node must find each of them.
-   */
-  dropGoneCandidates(): void {
-    if (this.#round.length > 0) this.#round = this.#round.filter(isWaiting)
-  }
-
-  /** There may be something to decide about this claim, which waits. */
-  consider(claim: Claim): void {
-    if (claim.candidatePlace !== undefined) return
-    claim.candidatePlace = { claim, previous: undefined, next: undefined }
-    this.#candidates.append(claim.candidatePlace)
-  }
-
   /** The first waiter of the queue may be grantable now. */
   reconsider(queue: Queue): void {
-    if (queue.waiting.first !== undefined) this.consider(queue.waiting.first.claim)
+    if (queue.waiting.first !== undefined) this.candidates.add(queue.waiting.first.claim)
   }
 
   leave(claim: Claim): void {
     this.#dirtyRecords.remove(claim)
     this.#endWait(claim)
-    this.#dropCandidate(claim)
     this.#byId.delete(claim.id)
     this.#dataLength -= claim.data.length
     this.#heldBytes -= claimBytes(claim)
@@ -263,33 +229,6 @@ export class Claims {
     }
     // Changes and replies may refer to the claim for a while. They do not need its places.
     claim.places = NOWHERE
-  }
-
-  /**
-   * The oldest candidate of this round, whatever its names. Claims that become candidates by a grant are decided after
-   * all that were candidates before it.
-   */
-  nextCandidate(): Claim | undefined {
-    while (this.hasCandidates) {
-      if (this.#round.length === 0) this.#beginRound()
-      const claim = this.#round.pop()!
-      if (isWaiting(claim)) return claim
-    }
-    return undefined
-  }
-
-  #beginRound(): void {
-    while (this.#candidates.oldest !== undefined && this.#round.length < ROUND_MAX) {
-      const { claim } = this.#candidates.oldest
-      this.#round.push(claim)
-      this.#dropCandidate(claim)
-    }
-    this.#round.sort((a, b) => b.id - a.id)
-  }
-
-  #dropCandidate(claim: Claim): void {
-    if (claim.candidatePlace !== undefined) this.#candidates.remove(claim.candidatePlace)
-    claim.candidatePlace = undefined
   }
 
   #add(claim: Claim): void {
@@ -307,7 +246,6 @@ export class Claims {
     }
     this.#promisedBytes -= promisedBytes(claim)
     claim.token = token
-    this.#dropCandidate(claim)
     this.#byToken.add(token, claim)
     for (const place of claim.places) place.queue.listOf(claim).append(place)
   }
@@ -317,10 +255,6 @@ export class Claims {
     this.#deadlines.remove(claim.waitLimit)
     claim.waitLimit = undefined
   }
-}
-
-function isWaiting({ isGone, token }: Claim): boolean {
-  return !isGone && token === undefined
 }
 
 /** Whether it is a successor, an upgrade or a steal. */
@@ -370,7 +304,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     previous: undefined,
     next: undefined,
     taskPlace: undefined,
-    candidatePlace: undefined,
+    isCandidate: false,
     isRecorded: false,
     isGone: false,
     dirty: undefined,

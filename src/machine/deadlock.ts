@@ -110,6 +110,8 @@ class Search {
   }
 
   #pathInQueue(queue: Queue, waiter: Claim, depth: number): Path {
+    // Several names count as one look, so this case must be fast. In all others, a claim is looked at.
+    if (queue.granted.first === undefined && queue.waiting.first?.claim === waiter) return undefined
     const { mode } = waiter
     return mode.kind === 'permits'
       ? this.#pathThroughPermits(queue, waiter, mode, depth)

@@ -67,17 +67,9 @@ export class LinearHashMap<V> {
 
   /** Bucket by bucket: the order depends on the seed, and so differs between nodes. The map must not change meanwhile. */
   *values(): Generator<V, void> {
-    for (const { value } of this.#entries()) yield value
-  }
-
-  /** As `values`. */
-  *keys(): Generator<string, void> {
-    for (const { key } of this.#entries()) yield key
-  }
-
-  *#entries(): Generator<HashEntry<V>, void> {
     for (const page of this.#pages)
-      for (const first of page) for (let entry = first; entry !== undefined; entry = entry.next) yield entry
+      for (const first of page)
+        for (let entry = first; entry !== undefined; entry = entry.next) yield entry.value
   }
 
   #find(hash: number, key: string): HashEntry<V> | undefined {

@@ -96,7 +96,7 @@ export class Machine {
     readonly hashSeed = 0,
   ) {
     this.sessions = new Sessions(this.expiries, this.dirtyRecords, hashSeed)
-    this.claims = new Claims(this.deadlines, this.dirtyRecords, hashSeed)
+    this.claims = new Claims(this.deadlines, this.dirtyRecords, Math.min(workMax, LIMITS.workMax), hashSeed)
     this.nameAttributes = new NameAttributes(this.deadlines, this.dirtyRecords, this.claims.queues)
     const { expiries, deadlines, sessions, claims, nameAttributes } = this
     const budget = this.#budget
@@ -174,7 +174,6 @@ export class Machine {
     this.#entryEvents.beginEntry()
     this.#backlog.beginEntry()
     const replies = entry.commands.map((command) => this.#perform(command))
-    this.#backlog.endEntry()
     const { events, changes } = this.#entryEvents
     this.#digestStep(replies, events)
     return { replies, events, changes }
@@ -203,7 +202,7 @@ export class Machine {
       revision,
       foundingId: founding.id,
       awaitedAfter: founding.awaitedAfter,
-      ...claims.candidates,
+      ...claims.candidates.summary,
       evictions: this.#interventionHandler.evictions,
       recheckedUpTo: this.#lifecycle.recheckedUpTo,
     }
@@ -304,7 +303,7 @@ export class Machine {
       (claim) => this.sessions.startHolding(claim),
     )
     yield* forEach(yield* sortedById(nameAttributes), (record) => this.nameAttributes.restore(record))
-    this.claims.restoreCandidates(summary)
+    yield* this.claims.candidates.restore(summary, records.rounds)
     this.#interventionHandler.restore(summary.evictions)
     this.#lifecycle.recheckedUpTo = summary.recheckedUpTo
   }

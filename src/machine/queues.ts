@@ -49,12 +49,8 @@ export interface Claim extends Bookkeeping {
   next: Claim | undefined
   /** Undefined if it has no owner. */
   taskPlace: TaskPlace | undefined
-  /** Set while it is a candidate of the next round: see `Claims`. */
-  candidatePlace: CandidatePlace | undefined
-}
-
-export interface CandidatePlace extends Linked<CandidatePlace> {
-  readonly claim: Claim
+  /** While it waits: whether it is in a round that has not begun. See `Candidates`. */
+  isCandidate: boolean
 }
 
 /** The claims of one owner in one session. */

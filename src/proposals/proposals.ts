@@ -318,5 +318,5 @@ export class Proposals {
 
 /** May be dropped if its client has left before it was sent. Commands that end or renew something may not. */
 function isDroppable({ op }: Command): boolean {
-  return op === 'acquire' || op === 'openSession'
+  return op === 'acquire' || op === 'openSession' || op === 'setAccessPolicy'
 }

@@ -91,7 +91,7 @@ describe('hello', () => {
   it('ends the oldest stream of its session if there are many: all of them get every notice', async () => {
     const first = await RawStream.attach(node.client)
     const others: RawStream[] = []
-    for (let k = 0; k < 4; k++) others.push(await RawStream.attach(node.client, first.session))
+    for (let k = 0; k < 2; k++) others.push(await RawStream.attach(node.client, first.session))
     assert.equal((await first.end()).status, 'UNAVAILABLE')
     for (const [k, stream] of others.entries())
       assert.equal(await stream.answerTo(k, 1, KEEP_ALIVE), 'renewed')

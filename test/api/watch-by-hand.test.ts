@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { RefusalError } from '../../src/api/refusal.js'
 import { StateReads } from '../../src/api/state-reads.js'
+import { WatchedName } from '../../src/api/watched-name.js'
 import { Watches } from '../../src/api/watches.js'
 import { WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { acquire as claim } from '../machine/commands.js'
@@ -53,6 +54,26 @@ describe('a watch by a fake clock', () => {
     assert.deepEqual(parts.slice(1), [{ state: undefined, changes: [], revision: 1 }])
     await node.clock.pass(30 * SECOND_MS)
     assert.equal(parts.length, 2, 'nothing has changed since')
+    frontEnd.stop()
+  })
+
+  it('is reminded in its turn among those of other names, however often they are due meanwhile', async (t) => {
+    const node = await leading({ workBudgetMs: 0 })
+    const { frontEnd } = node
+    const watches = new Watches(frontEnd, new StateReads(frontEnd))
+    for (let k = 0; k < 50; k++) {
+      const request = { name: `quiet ${k}`, afterRevision: undefined }
+      watches
+        .watch(request, anonymousCaller(node.replica, 'test'), async () => undefined)
+        .catch(() => undefined)
+    }
+    await node.clock.pass(SECOND_MS)
+    const { mock } = t.mock.method(WatchedName.prototype, 'remind')
+    for (let k = 0; k < 5; k++) frontEnd.context.attachments.history.onHalfReplaced()
+    await node.clock.turn()
+    assert.ok(mock.callCount() <= 2, `${mock.callCount()} in one turn`)
+    await node.clock.pass(SECOND_MS)
+    assert.equal(mock.callCount(), 50)
     frontEnd.stop()
   })
 

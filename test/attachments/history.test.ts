@@ -85,13 +85,14 @@ describe('the history of changes', () => {
     assert.deepEqual([history.covers(2, count + 2), history.covers(1, count + 2)], [true, false])
   })
 
-  it('wakes the watchers of a name once for all its changes in an entry, and all watchers after many changes of other names', () => {
+  it('wakes the watchers of a name once for all its changes in an entry, and reports each time that half of it is replaced', () => {
     const woken: unknown[] = []
     const stop = history.watch('a', (changed) => woken.push(changed))
+    history.onHalfReplaced = () => woken.push('half')
     history.onChanges(acquireAndCancel(['b', 'a']))
     assert.deepEqual(woken, [{ first: 2, last: 4 }])
     while (machine.revision < CHANGES_MAX) history.onChanges(acquireAndCancel(['b']))
-    assert.deepEqual(woken.slice(1), [undefined, undefined], 'each time that half of the ring is filled')
+    assert.deepEqual(woken.slice(1), ['half', 'half'])
     stop()
     history.onChanges(acquireAndCancel(['a']))
     assert.equal(woken.length, 3)

@@ -177,8 +177,8 @@ describe('access control', () => {
     for (let slot = 0; slot < 50; slot++) for (const k of users.keys()) machine.do(acquire(2 + k, { slot }))
     const commands = users.map((name, k) => ({ ...open(102 + k), principal: named(name) }) as Command)
     machine.apply({ at: 1_000, commands })
-    const { round, candidates } = machine.claims.candidates
-    assert.ok(round.length + candidates.length <= 100, `${round.length + candidates.length} candidates`)
+    const { length } = machine.claims.candidates.ids
+    assert.ok(length <= 100, `${length} candidates`)
   })
 
   it('checks fewer names in an entry if they are long', () => {

@@ -20,11 +20,6 @@ function namesOf(prefix: string, count: number): string[] {
 }
 
 /** The waiters that are still to be examined. */
-function candidatesOf({ claims }: CheckedMachine): readonly number[] {
-  const { round, candidates } = claims.candidates
-  return [...round, ...candidates]
-}
-
 function grantsIn({ changes }: EntryResult): number {
   return changes.filter(({ kind }) => kind === 'granted').length
 }
@@ -119,19 +114,19 @@ describe('the budget of an entry', () => {
       acquire(2, { slot, names: [`a${slot}`, ...namesOf(`b${slot}.`, 62), 'last'] })
     machine.apply({ at: 1, commands: range(10).map(wide) })
     machine.do(release(1, 1))
-    const unexamined = (): number => candidatesOf(machine).length
+    const unexamined = (): number => machine.claims.candidates.ids.length
     assert.equal(unexamined(), 8)
     assert.deepEqual(drain(machine, unexamined), [7, 6, 5, 4, 3, 2, 1, 0])
   })
 
-  it('is enough to put the waiters in order, because that is done for a thousand at a time', () => {
+  it('is enough to put the waiters in order, because that is done for a few at a time', () => {
     const machine = machineWithBudget(100)
     const names = range(40).map((k) => namesOf(`${k}.`, 64))
     machine.apply({ at: 1, commands: names.map((some, slot) => acquire(1, { slot, names: some })) })
     const waiters = names.flat().map((name, slot) => acquire(2, { slot, names: [name] }))
     machine.apply({ at: 1, commands: waiters })
     machine.apply({ at: 1, commands: names.map((_, k) => release(1, k + 1, { slot: 100 + k })) })
-    drain(machine, () => assert.ok(machine.claims.candidates.round.length <= 1_000))
+    drain(machine, () => assert.ok(machine.claims.candidates.summary.round.length <= 100))
     assert.equal(machine.sessions.get(2)?.claims.heldCount, waiters.length)
   })
 })

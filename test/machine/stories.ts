@@ -466,7 +466,7 @@ export function portrait(machine: Machine): object {
     dataLength,
     heldBytes: machine.heldBytes,
     kept: machine.nameAttributes.dataLength,
-    candidates: machine.claims.candidates,
+    candidates: { ...machine.claims.candidates.summary, all: machine.claims.candidates.ids },
   }
   const state = {
     sessions,

@@ -46,6 +46,8 @@ export class TwinNames {
   /** Those who were first in a name in which something has changed, and have not been looked at since; and of those, who is next. */
   heads: TwinClaim[] = []
   round: TwinClaim[] = []
+  /** Earlier heads, once there were as many as one round may have. */
+  fullRounds: TwinClaim[][] = []
   /** After a change of the access policy, names after this one are still to be looked at. */
   recheckedUpTo: string | undefined
   /** How much may still be done in this entry. */
@@ -54,6 +56,8 @@ export class TwinNames {
   changes: string[] = []
   /** How often each rule decided something. */
   readonly tally = new Map<string, number>()
+
+  constructor(readonly workMax = 1_000) {}
 
   saw(rule: string): void {
     this.tally.set(rule, (this.tally.get(rule) ?? 0) + 1)
@@ -94,8 +98,20 @@ export class TwinNames {
   stir(names: readonly string[]): void {
     for (const name of names) {
       const [head] = this.waiters(name)
-      if (head !== undefined && !this.heads.includes(head)) this.heads.push(head)
+      if (head !== undefined) this.addHead(head)
     }
+  }
+
+  addHead(claim: TwinClaim): void {
+    if ([...this.fullRounds.flat(), ...this.heads].includes(claim)) return
+    if (this.heads.push(claim) < this.workMax) return
+    this.fullRounds.push(this.heads.splice(0))
+    // Its record takes an id.
+    this.ids++
+  }
+
+  get hasHeads(): boolean {
+    return this.round.length + this.fullRounds.length + this.heads.length > 0
   }
 
   /** A short name costs as much as sixteen permits, or as a look at sixteen names. */
@@ -106,15 +122,13 @@ export class TwinNames {
 
   /** In rounds: the first waiters of the names in which something has changed, the oldest claim first. */
   grantAll(onGrant: (claim: TwinClaim) => void): void {
-    while (this.budget > 0 && this.round.length + this.heads.length > 0) {
-      if (this.round.length === 0) {
-        this.round = this.heads.sort((a, b) => a.id - b.id)
-        this.heads = []
-      }
+    while (this.budget > 0 && this.hasHeads) {
+      if (this.round.length === 0)
+        this.round = (this.fullRounds.shift() ?? this.heads.splice(0)).sort((a, b) => a.id - b.id)
       const claim = this.round.shift()!
-      if (!this.claims.includes(claim) || isHeld(claim)) continue
       const result = this.found(claim.names[0]!, 'storedResult')
-      if (this.isOver(claim)) this.giveUp(claim)
+      if (!this.claims.includes(claim) || isHeld(claim)) this.budget -= 1 / 16
+      else if (this.isOver(claim)) this.giveUp(claim)
       else if (this.isDenied(claim)) {
         this.spendOn(claim)
         this.saw('denied while it waited')

@@ -49,10 +49,6 @@ export class TwinSessions extends TwinNames {
   interventions: string[] = []
   evictions: TwinEviction[] = []
 
-  constructor(readonly workMax = 1_000) {
-    super()
-  }
-
   /** What comes before the commands of an entry. */
   begin(): void {
     this.budget = this.workMax
@@ -68,7 +64,7 @@ export class TwinSessions extends TwinNames {
   }
 
   isBehind(): boolean {
-    return this.heads.length + this.round.length > 0 || this.sessions.some(({ ended }) => ended !== '')
+    return this.hasHeads || this.sessions.some(({ ended }) => ended !== '')
   }
 
   continueGrants(): void {

@@ -98,8 +98,7 @@ export class Twin extends TwinSessions {
       if (session.principal.name !== principal.name) return 'SESSION_FOREIGN'
       const all = this.claims.filter((each) => each.session === session!.id).sort((a, b) => a.id - b.id)
       const waiting = all.slice(0, 100).filter(({ token }) => token === undefined)
-      if (this.policy.isEnabled && this.budget > 0)
-        for (const claim of waiting) if (!this.heads.includes(claim)) this.heads.push(claim)
+      if (this.policy.isEnabled && this.budget > 0) for (const claim of waiting) this.addHead(claim)
     } else {
       if (this.policy.isEnabled && rolesOf(this.policy, principal).length === 0) return 'PERMISSION_DENIED'
       session = { id: ++this.sessionIds, key, ttlMs, principal, deadline: Infinity, losses: [], ended: '' }

@@ -188,9 +188,14 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
     const leaver = { isGone: false, onReply: () => assert.fail('the client has left') }
     node.proposals.submit(acquire(2, { key: 102, slot: 1, names: ['left'] }), leaver)
     node.proposals.submit({ op: 'cancel', session: 2, key: 102, slot: 1, seq: 1 }, leaver)
+    const policy = { isEnabled: false, roles: [], users: [], tokens: [] }
+    const by = { name: '', roles: [] }
+    assert.ok(node.proposals.submit({ op: 'setAccessPolicy', by, ifRevision: 0, policy }, leaver))
     Object.assign(leaver, { isGone: true, onReply: () => undefined })
     await drain(node)
-    const own = logged(node).filter((command) => 'session' in command && command.session === 2)
+    const own = logged(node).filter(
+      (command) => 'by' in command || ('session' in command && command.session === 2),
+    )
     assert.deepEqual(
       own.map(({ op }) => op),
       ['cancel'],

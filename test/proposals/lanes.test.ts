@@ -5,6 +5,7 @@ import type { Command } from '../../src/machine/commands/command.js'
 import { COMMAND } from '../../src/machine/commands/definitions.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { isUrgent, weightOf } from '../../src/proposals/lanes.js'
+import { PROPOSAL_LIMITS } from '../../src/proposals/proposals.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { anyOf } from '../machine/any-value.js'
 import { acquire, machineWith, release } from '../machine/commands.js'
@@ -30,6 +31,12 @@ describe('the weight of a command', () => {
     machine.do(acquire(1))
     const weight = (token: number): number => weightOf(release(1, token), machine)
     assert.equal(weight(2), LIMITS.namesPerClaimMax * weight(1))
+  })
+
+  it('lets few changes of the access policy be in flight, however small they are', () => {
+    const policy = { isEnabled: false, roles: [], users: [], tokens: [] }
+    const command: Command = { op: 'setAccessPolicy', by: { name: '', roles: [] }, ifRevision: 0, policy }
+    assert.ok(4 * weightOf(command, machineWith(1)) >= PROPOSAL_LIMITS.windowBytes)
   })
 
   it('counts all of an access policy, which does not overtake other requests', () => {

@@ -67,7 +67,7 @@ export class AccessControl implements Bookkeeping {
 /** Whether the second policy may deny what the first one allowed. */
 export function mayRevoke(before: Policy, after: Policy): boolean {
   const rulesOf = ({ isEnabled, roles, users }: Policy): string => JSON.stringify([isEnabled, roles, users])
-  return after.isEnabled && rulesOf(before) !== rulesOf(after)
+  return after.isEnabled && before !== after && rulesOf(before) !== rulesOf(after)
 }
 
 function lockedOut(user: string): CommandReply {

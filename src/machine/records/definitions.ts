@@ -118,7 +118,7 @@ export const RECORD = union(
         awaitedAfter: [NUMBER],
       },
       rare: {
-        round: [list(NUMBER), 'Ids of claims: see `Claims.candidates`.'],
+        round: [list(NUMBER), 'Ids of claims: see `Candidates`.'],
         candidates: [list(NUMBER), 'Ids of claims.'],
         evictions: [list(EVICTION)],
         recheckedUpTo: [optional(TEXT), 'See `ClaimLifecycle`.'],
@@ -196,5 +196,10 @@ export const RECORD = union(
     disks: { number: 9, common: { registered: [list(DISK)] } },
     interventions: { number: 10, common: { all: [list(INTERVENTION)] } },
     access: { number: 11, common: { revision: [NUMBER], policy: [POLICY] } },
+    round: {
+      number: 12,
+      doc: 'See `Candidates`.',
+      common: { id: [NUMBER, 'From the counter of claims.'], claims: [list(NUMBER)] },
+    },
   },
 )

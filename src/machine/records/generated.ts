@@ -77,7 +77,7 @@ export interface SummaryRecord {
   /** See `Founding`, as for the next. */
   readonly foundingId: number
   readonly awaitedAfter: number
-  /** Ids of claims: see `Claims.candidates`. */
+  /** Ids of claims: see `Candidates`. */
   readonly round: readonly number[]
   /** Ids of claims. */
   readonly candidates: readonly number[]
@@ -185,6 +185,14 @@ export interface AccessRecord {
   readonly policy: Policy
 }
 
+/** See `Candidates`. */
+export interface RoundRecord {
+  readonly kind: 'round'
+  /** From the counter of claims. */
+  readonly id: number
+  readonly claims: readonly number[]
+}
+
 /** A part of the machine, as checkpoints have it. */
 export type MachineRecord =
   | SummaryRecord
@@ -198,6 +206,7 @@ export type MachineRecord =
   | DisksRecord
   | InterventionsRecord
   | AccessRecord
+  | RoundRecord
 
 export function writeEviction(value: Eviction): unknown[] {
   return [value.kind, value.name, value.upTo, value.session, value.note]
@@ -289,6 +298,8 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
       return [10, value.all.map(writeIntervention)]
     case 'access':
       return [11, value.revision, writePolicy(value.policy)]
+    case 'round':
+      return [12, value.id, value.claims]
   }
 }
 
@@ -667,6 +678,8 @@ export function readMachineRecord(tuple: unknown): MachineRecord | undefined {
       return readInterventionsRecord(tuple)
     case 11:
       return readAccessRecord(tuple)
+    case 12:
+      return readRoundRecord(tuple)
     default:
       return undefined
   }
@@ -1002,4 +1015,11 @@ function readAccessRecord(tuple: readonly unknown[]): AccessRecord | undefined {
   const policy = readPolicy(tuple[2])
   if (tuple.length !== 3 || typeof revision !== 'number' || policy === undefined) return undefined
   return { kind: 'access', revision, policy }
+}
+
+function readRoundRecord(tuple: readonly unknown[]): RoundRecord | undefined {
+  const id = tuple[1]
+  const claims = tuple[2]
+  if (tuple.length !== 3 || typeof id !== 'number' || !isNumbers(claims)) return undefined
+  return { kind: 'round', id, claims }
 }

@@ -4,6 +4,7 @@
  */
 
 import type { AccessControl } from '../access/access-control.js'
+import type { Round } from '../candidates.js'
 import type { Disks } from '../cluster/disks.js'
 import type { Members } from '../cluster/members.js'
 import type { Refused } from '../commands/command.js'
@@ -18,6 +19,7 @@ import {
   type InterventionsRecord,
   type MachineRecord,
   type MembersRecord,
+  type RoundRecord,
   readMachineRecord,
   type SessionRecord,
   type SlotRecord,
@@ -30,6 +32,7 @@ export type Recorded =
   | Session
   | RequestSlot
   | Claim
+  | Round
   | NameAttribute
   | Members
   | Disks
@@ -56,6 +59,7 @@ export class RecordReader {
   readonly sessions: SessionRecord[] = []
   readonly slots: SlotRecord[] = []
   readonly claims: ClaimRecord[] = []
+  readonly rounds: RoundRecord[] = []
   readonly nameAttributes: NameAttributeRecord[] = []
   /** These are undefined if there never was anything in them. */
   members: MembersRecord | undefined
@@ -85,6 +89,9 @@ export class RecordReader {
         break
       case 'claim':
         this.claims.push(record)
+        break
+      case 'round':
+        this.rounds.push(record)
         break
       case 'cooldown':
       case 'suspension':
