@@ -54,7 +54,7 @@ export class Candidates {
     return [...this.#current, ...[...this.#full].flatMap(({ claims }) => claims), ...this.#newest]
   }
 
-  /** The claim must wait. */
+  /** `claim` must be a waiter. */
   add(claim: Claim): void {
     if (claim.isCandidate) return
     claim.isCandidate = true
@@ -64,7 +64,7 @@ export class Candidates {
   }
 
   /**
-   * Must not be empty. Undefined if the next one no longer waits. Claims that become candidates by a grant are decided after
+   * There must be a candidate. Undefined if the next one no longer waits. Claims that become candidates by a grant are decided after
    * all that were candidates before it.
    */
   take(): Claim | undefined {

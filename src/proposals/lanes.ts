@@ -7,7 +7,7 @@ import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 const COMMAND_BYTES = 512
 /** A name takes about as much time and memory in the state machine as a small command. */
 const NAME_BYTES = COMMAND_BYTES
-/** However small it is, it is compared with the policy in force, which takes up to 2 ms. */
+/** Even a small policy is compared with the one in force, which takes up to 2 ms. */
 const POLICY_BYTES_MIN = 128 * 1024
 /** For requests without a session that this node knows: opening a session, and guessed session ids. */
 const SHARED_LANE = 0

@@ -4,6 +4,8 @@ import { HandshakeError } from './wire-reader.js'
 export const RECORD_HEAD_BYTES = 5
 const TAG_BYTES = 16
 const NONCE_BYTES = 12
+/** Each takes some 50 µs. A client that sends 512 bytes in each needs half as many. */
+export const RECORDS_MAX = 32
 
 /** The cipher suites that Node.js enables. */
 const SUITES: Readonly<Record<string, { cipher: string; keyBytes: number; hash: string }>> = {
@@ -24,11 +26,15 @@ export class RecordDecryptor {
   }
 
   /** `record`: with its head. @throws HandshakeError */
-  decrypt(record: Buffer): { readonly type: number | undefined; readonly content: Buffer } {
+  decrypt(record: Buffer): { readonly type: number; readonly content: Buffer } {
+    if (this.#sequence === RECORDS_MAX)
+      throw new HandshakeError(`more than ${RECORDS_MAX} records in a handshake`)
     const padded = this.#open(record)
     let end = padded.length - 1
     while (end > 0 && padded[end] === 0) end--
-    return { type: padded[end], content: padded.subarray(0, end) }
+    // After a hello that announces early data, OpenSSL skips an empty record without counting it.
+    if (end <= 0) throw new HandshakeError('a record of the handshake is empty')
+    return { type: padded[end]!, content: padded.subarray(0, end) }
   }
 
   #open(record: Buffer): Buffer {

@@ -101,7 +101,8 @@ export class RecordFilter {
     while (hasMessage(reader.rest)) {
       const [type, body] = [reader.number(1), reader.vector(3)]
       if (type === MESSAGE.certificate) checkKeys(this.#chainIn(body))
-      else if (type === MESSAGE.compressedCertificate) throw new HandshakeError('a compressed certificate')
+      else if (type === MESSAGE.compressedCertificate)
+        throw new HandshakeError('compressed certificates are not supported')
       else if (type === MESSAGE.finished) this.#decryptor = undefined
     }
     this.#message = reader.rest

@@ -19,7 +19,6 @@ function namesOf(prefix: string, count: number): string[] {
   return range(count).map((k) => `${prefix}${k}`)
 }
 
-/** The waiters that are still to be examined. */
 function grantsIn({ changes }: EntryResult): number {
   return changes.filter(({ kind }) => kind === 'granted').length
 }

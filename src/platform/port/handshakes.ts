@@ -151,7 +151,7 @@ function passSecret(line: Buffer, socket: TLSSocket): void {
   records.onSecret(socket.getCipher().standardName, Buffer.from(secret!, 'hex'))
 }
 
-/** `RecordFilter` refuses both. A client learns from the second option that it must not compress. */
+/** Clients learn that they must neither renegotiate nor compress certificates. `RecordFilter` refuses those that do. */
 function tlsOptionsOf({ ca, cert, key }: Credentials) {
   const secureOptions = constants.SSL_OP_NO_RENEGOTIATION + NO_RX_CERTIFICATE_COMPRESSION
   return { ca, cert, key, minVersion: MIN_VERSION, secureOptions } as const

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { createCipheriv, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { connect as connectHttp2 } from 'node:http2'
 import { Duplex } from 'node:stream'
@@ -9,6 +9,7 @@ import { openSocket } from '../../../scripts/attack/raw-http2.js'
 import { der, hex, sequence, toPem, unsignedCertificate } from '../../../scripts/attack/raw-tls.js'
 import { CHAIN_LENGTH_MAX, checkKeys } from '../../../src/tls/certificate-keys.js'
 import { CredentialFiles, type Credentials } from '../../../src/tls/credential-files.js'
+import { expandLabel, RECORDS_MAX } from '../../../src/tls/record-decryptor.js'
 import { RecordFilter } from '../../../src/tls/record-filter.js'
 import { until } from '../../api/one-node.js'
 import { TestCertificates } from '../../tls/certificates.js'
@@ -124,6 +125,38 @@ describe('the records of TLS 1.2', () => {
 
   it('must not begin with the hello of SSL 2', () => {
     assert.throws(check(hex('802e010303')), /does not use TLS/)
+  })
+})
+
+describe('the encrypted records of a handshake', () => {
+  /** Each of `plaintexts` is a record: its content, and then its type. */
+  function check(...plaintexts: string[]): void {
+    const secret = Buffer.alloc(32, 1)
+    const filter = new RecordFilter()
+    filter.onSecret('TLS_AES_128_GCM_SHA256', secret)
+    for (const [sequenceNumber, plaintext] of plaintexts.map(hex).entries()) {
+      const nonce = expandLabel('sha256', secret, 'iv', 12)
+      nonce[11]! ^= sequenceNumber
+      const head = Buffer.from([23, 3, 3, 0, plaintext.length + 16])
+      const cipher = createCipheriv('aes-128-gcm', expandLabel('sha256', secret, 'key', 16), nonce).setAAD(
+        head,
+      )
+      filter.check(Buffer.concat([head, cipher.update(plaintext), cipher.final(), cipher.getAuthTag()]))
+    }
+  }
+
+  it('must not be empty, because OpenSSL may skip those and then decrypts others than the filter', () => {
+    assert.throws(() => check('', '1400000016'), /is empty/)
+  })
+
+  it('must be few', () => {
+    const piecesOfMessage = Array<string>(RECORDS_MAX).fill('0f16')
+    check(...piecesOfMessage)
+    assert.throws(() => check(...piecesOfMessage, '0f16'), /more than 32 records/)
+  })
+
+  it('must not have a compressed certificate', () => {
+    assert.throws(() => check('1900000016'), /compressed/)
   })
 })
 
