@@ -7,8 +7,8 @@ import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 const COMMAND_BYTES = 512
 /** A name takes about as much time and memory in the state machine as a small command. */
 const NAME_BYTES = COMMAND_BYTES
-/** Even a small policy is compared with the one in force, which takes up to 2 ms. */
-const POLICY_BYTES_MIN = 128 * 1024
+/** An access policy of short names takes up to this many times the memory of its JSON. */
+const POLICY_FACTOR = 8
 /** For requests without a session that this node knows: opening a session, and guessed session ids. */
 const SHARED_LANE = 0
 const ADMINISTRATIVE_LANE = -1
@@ -59,9 +59,7 @@ function textBytesOf(command: Command): number {
     case 'openSession':
       return bytesOf(command.label) + bytesOfPrincipal(command.principal)
     case 'setAccessPolicy':
-      return (
-        Math.max(POLICY_BYTES_MIN, bytesOf(JSON.stringify(command.policy))) + bytesOfPrincipal(command.by)
-      )
+      return POLICY_FACTOR * bytesOf(JSON.stringify(command.policy)) + bytesOfPrincipal(command.by)
     case 'endSession':
       return bytesOfPrincipal(command.by)
     case 'forceRelease':

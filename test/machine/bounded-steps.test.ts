@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
 import { Machine } from '../../src/machine/machine.js'
-import { acquire, open, options, release } from './commands.js'
+import { acquire, open, options, outcome, release } from './commands.js'
 import { largestMapIn } from './largest-map.js'
 import { splicesIn } from './splices.js'
 
@@ -59,4 +59,23 @@ it('waiters that become candidates faster than they are granted are in no Set, a
   assert.ok(machine.claims.candidates.ids.length > 2_000)
   assert.ok(machine.beginCheckpoint().fields!.flat().length < 100)
   assert.ok(added < 100, `${added} were added to a Set`)
+})
+
+it('refused changes of the access policy do not read the one in force again', (t) => {
+  const machine = new Machine()
+  const by = { name: 'ann', roles: ['admin'] }
+  const set = (isEnabled: boolean): Command => {
+    const policy = { isEnabled, roles: [], users: [], tokens: [] }
+    return { op: 'setAccessPolicy', by, ifRevision: 0, policy }
+  }
+  machine.apply({ at: 1, commands: [set(true), set(false)] })
+  const { mock } = t.mock.method(JSON, 'stringify')
+  const { replies } = machine.apply({ at: 1, commands: [set(false), set(false)] })
+  const texts = mock.calls.map(({ result }) => result)
+  mock.restore()
+  assert.deepEqual(replies.map(outcome), ['CONFLICT', 'CONFLICT'])
+  assert.deepEqual(
+    texts.filter((text) => text?.includes('true')),
+    [],
+  )
 })

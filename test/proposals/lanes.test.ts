@@ -5,8 +5,8 @@ import type { Command } from '../../src/machine/commands/command.js'
 import { COMMAND } from '../../src/machine/commands/definitions.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { isUrgent, weightOf } from '../../src/proposals/lanes.js'
-import { PROPOSAL_LIMITS } from '../../src/proposals/proposals.js'
 import { encodeCommands } from '../../src/replica/payload.js'
+import { heapBytes } from '../heap-bytes.js'
 import { anyOf } from '../machine/any-value.js'
 import { acquire, machineWith, release } from '../machine/commands.js'
 
@@ -33,10 +33,16 @@ describe('the weight of a command', () => {
     assert.equal(weight(2), LIMITS.namesPerClaimMax * weight(1))
   })
 
-  it('lets few changes of the access policy be in flight, however small they are', () => {
-    const policy = { isEnabled: false, roles: [], users: [], tokens: [] }
-    const command: Command = { op: 'setAccessPolicy', by: { name: '', roles: [] }, ifRevision: 0, policy }
-    assert.ok(4 * weightOf(command, machineWith(1)) >= PROPOSAL_LIMITS.windowBytes)
+  it('is at least the memory of an access policy with short names', () => {
+    const before = heapBytes()
+    const commands = Array.from({ length: 20 }, (): Command => {
+      const roles = (): string[] => Array.from({ length: 16 }, (_, k) => `r${k}`)
+      const users = Array.from({ length: 1_000 }, (_, k) => ({ name: `u${k}`, roles: roles() }))
+      const policy = { isEnabled: false, roles: [], users, tokens: [] }
+      return { op: 'setAccessPolicy', by: { name: '', roles: [] }, ifRevision: 0, policy }
+    })
+    const bytes = (heapBytes() - before) / commands.length
+    assert.ok(weightOf(commands[0]!, machineWith(1)) >= bytes, `each takes ${bytes} bytes`)
   })
 
   it('counts all of an access policy, which does not overtake other requests', () => {

@@ -34,7 +34,7 @@ export class AccessControl implements Bookkeeping {
   set({ by, ifRevision, policy }: SetAccessPolicy): CommandReply {
     const denied = this.rules.check(by, 'admin', [''])
     if (denied !== undefined) return denied
-    if (JSON.stringify(policy) !== JSON.stringify(this.policy)) {
+    if (JSON.stringify(policy) !== this.rules.policyText) {
       if (ifRevision !== this.revision) {
         const revisions = `it has revision ${this.revision}, not ${ifRevision}`
         return refuse('CONFLICT', `the policy has changed meanwhile: ${revisions}; read it again`)

@@ -16,11 +16,18 @@ export class AccessRules {
   readonly #userByToken: ReadonlyMap<string, string>
   readonly #rangesByVerb = new Map<PolicyVerb, NameRanges>()
   readonly #roleSets = new WeakMap<Principal, RoleSet>()
+  #policyText: string | undefined
 
   constructor(readonly policy: Policy) {
     this.#roles = new Map([...BUILT_IN, ...policy.roles].map((role) => [role.name, new RoleRules(role)]))
     this.#rolesByUser = new Map(policy.users.map(({ name, roles }) => [name, roles]))
     this.#userByToken = new Map(policy.tokens.map(({ hash, user }) => [hash, user]))
+  }
+
+  /** As JSON. It is made only once, because a request that is compared with it may be far smaller. */
+  get policyText(): string {
+    this.#policyText ??= JSON.stringify(this.policy)
+    return this.#policyText
   }
 
   /** The user of a static token, by the SHA-256 of the token as hex. */
