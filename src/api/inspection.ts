@@ -30,6 +30,8 @@ import { claimState, nameState, sessionState } from './state-messages.js'
 import type { StateReads } from './state-reads.js'
 
 const PAGE_SIZE_DEFAULT = 100
+/** To convert this many permit numbers to JSON takes as long as one name. */
+const PERMITS_PER_ITEM = 32
 const CLAIM_LISTS: ReadonlyMap<ClaimRole, ClaimListKind> = new Map([
   [ClaimRole.HOLDER, 'holders'],
   [ClaimRole.WAITER, 'waiters'],
@@ -101,7 +103,7 @@ export class Inspection {
         const claims = views.map((view) => claimState(view, now, isShown))
         return ListClaimsResponse.encode({ claims, hasMore })
       },
-      ({ names }) => names.length - 1,
+      (claim) => itemsOf(claim) - 1,
     )
   }
 
@@ -155,11 +157,11 @@ export class Inspection {
     caller: Caller,
     pageIn: (machine: ReadonlyMachine) => ViewPage<View>,
     encode: (shown: readonly View[], more: boolean) => { finish(): Uint8Array },
-    namesIn: (view: View) => number = () => 0,
+    itemsIn: (view: View) => number = () => 0,
   ): Promise<Buffer> {
     const { replica } = this.#frontEnd.context
     return this.#reads.read(caller, () =>
-      encodedPage(pageIn(replica.machine), (shown, more) => encode(shown, more).finish(), namesIn),
+      encodedPage(pageIn(replica.machine), (shown, more) => encode(shown, more).finish(), itemsIn),
     )
   }
 
@@ -170,7 +172,7 @@ export class Inspection {
       (views, hasMore) =>
         ListNamesResponse.encode({ names: views.map((view) => this.#nameState(view, caller)), hasMore }),
       ({ holders, waiters, members }) =>
-        [holders, waiters, members].flat().reduce((sum, { names }) => sum + names.length, 0),
+        [holders, waiters, members].flat().reduce((sum, claim) => sum + itemsOf(claim), 0),
     )
   }
 
@@ -184,6 +186,11 @@ export class Inspection {
     const { rules } = this.#frontEnd.context.replica.machine.access
     return (name) => rules.authorize(principal, 'read', name).isAllowed
   }
+}
+
+/** For `encodedPage`. */
+function itemsOf({ names, permitNumbers }: ClaimView): number {
+  return names.length + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM
 }
 
 function pageSizeOf({ pageSize }: { readonly pageSize: number }): number {

@@ -6,13 +6,13 @@ const ITEMS_MAX = 1_000
 
 /**
  * The response with as much of the page as fits a message, and at least one item, encoded. Each item is encoded once, as a response that has
- * nothing else: one after the other they are the encoding of the response that has them all. `namesIn`: how many more names an item has. Those that
+ * nothing else: one after the other they are the encoding of the response that has them all. `itemsIn`: how many more items one counts as. Names that
  * the caller may not see take no bytes, but their permission is checked.
  */
 export function encodedPage<View>(
   page: ViewPage<View>,
   encode: (views: readonly View[], more: boolean) => Uint8Array,
-  namesIn: (view: View) => number,
+  itemsIn: (view: View) => number,
 ): Buffer {
   const parts: Uint8Array[] = []
   let bytes = 0
@@ -23,7 +23,7 @@ export function encodedPage<View>(
     bytes += part.length
     if (parts.length > 0 && bytes > API_LIMITS.pageBytesMax) return joined(parts, encode([], true))
     parts.push(part)
-    shown += 1 + namesIn(view)
+    shown += 1 + itemsIn(view)
   }
   return joined(parts, encode([], page.more))
 }

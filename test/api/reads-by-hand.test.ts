@@ -102,6 +102,20 @@ describe('claims on many names, each of which needs a check of the permission,',
 })
 
 describe('a page', () => {
+  it('has few claims with many permits, whose numbers take little room but long to convert to JSON', async () => {
+    const { node, inspection } = await nodeInSlices()
+    node.submit(open(7, 60_000))
+    const mode = { kind: 'permits', permits: 1_024, capacity: 65_536 } as const
+    for (let slot = 0; slot < 64; slot++)
+      node.submit(claim(1, { key: 7, slot, seq: 1, names: ['pool'], mode }))
+    await node.clock.pass(500)
+    const request = { name: 'pool', role: ClaimRole.HOLDER, after: 0, pageSize: 1_000 }
+    const asked = inspection.listClaims(request, anonymousCaller(node.replica))
+    await node.clock.pass(10)
+    const { claims, hasMore } = ListClaimsResponse.decode(await asked)
+    assert.deepEqual([claims.length, hasMore], [31, true])
+  })
+
   it('has no more names and claims than can be encoded in a few milliseconds, and says that there are more', async () => {
     const { node, inspection } = await nodeInSlices()
     node.submit(open(7, 60_000))

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import fc from 'fast-check'
 import { API_LIMITS } from '../../src/api/limits.js'
 import type { Acquire, Command } from '../../src/machine/commands/command.js'
 import { utf8Bytes } from '../../src/machine/commands/fields.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import { permissionDenied } from '../../src/machine/commands/refusals.js'
+import { permissionDenied, quoted } from '../../src/machine/commands/refusals.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
 import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
 import {
@@ -136,4 +137,13 @@ describe('the clock of the log', () => {
     assert.throws(() => machine.pass(999), /never goes back/)
     assert.throws(() => machine.pass(Number.NaN), /never goes back/)
   })
+})
+
+it('a message quotes the first and the last 32 characters of a longer text', () => {
+  const characters = fc.array(fc.constantFrom('a', '€', '😀', '\n'), { maxLength: 100, size: 'max' })
+  const property = fc.property(characters, (all) => {
+    const shown = all.length > 64 ? [...all.slice(0, 32), '...', ...all.slice(-32)] : all
+    assert.equal(quoted(all.join('')), `'${shown.join('')}'`)
+  })
+  fc.assert(property, { numRuns: 2_000 })
 })

@@ -120,12 +120,22 @@ export function withNote(text: string, note: string): string {
   return note === '' ? text : `${text} (${note})`
 }
 
-/** The beginning and the end of a text with more than 64 characters. They never have half of one. */
-const ENDS = /^(.{32}).+(.{32})$/su
+/** At the beginning and at the end of a long text. */
+const QUOTED_CHARACTERS = 32
 
-/** In a message that may be stored: long texts without their middle. */
+/**
+ * In a message that may be stored: long texts without their middle, and never with half of a character. One log entry may quote
+ * thousands of names, and a regular expression would take 10 µs for each.
+ */
 export function quoted(text: string): string {
-  return `'${text.replace(ENDS, '$1...$2')}'`
+  const unitsAt = (at: number): number => ((text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1)
+  let [from, to] = [0, text.length]
+  for (let k = 0; k < QUOTED_CHARACTERS && from < to; k++) {
+    from += unitsAt(from)
+    to -= unitsAt(to - 2)
+  }
+  // `join` copies its parts. A slice would keep the whole text in memory.
+  return from < to ? ["'", text.slice(0, from), '...', text.slice(to), "'"].join('') : `'${text}'`
 }
 
 export function nameOfUser(user: string): string {
