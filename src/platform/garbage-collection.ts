@@ -5,9 +5,9 @@ import { setFlagsFromString } from 'node:v8'
  * What a full collection needs to free one of these, in µs. It can do that only in its final pause, and they take too little of
  * the heap to cause a collection. `key`: a header, or the name of a field in JSON.
  */
-const PAUSE_US = { key: 0.15, call: 1, connection: 20 } as const
+const PAUSE_US = { key: 0.15, call: 0.5, connection: 20 } as const
 /** A full collection starts when there is this much to do. What clients add until it ends makes the next pause longer. */
-const PAUSE_US_MAX = 10_000
+const PAUSE_US_MAX = 20_000
 
 /** A performance entry of type `gc`. The types of Node.js lack `detail`. */
 interface GarbageCollection {
