@@ -19,6 +19,7 @@ import { malformedRefusal } from './malformed.js'
 import { type FinalReply, toClaimNotice, toCommand, toResult } from './operations.js'
 import { Outgoing, sessionEndedFrame } from './outgoing.js'
 import { PendingRequest, type RequestSource } from './pending-request.js'
+import { queuedTimer } from './queued-timer.js'
 import { codeOf, internalRefusal, noLeader, RefusalError, toRefusal } from './refusal.js'
 import type { RequestRates } from './request-rates.js'
 import type { ServiceContext } from './service-context.js'
@@ -115,7 +116,7 @@ export class AttachedStream implements RequestSource {
     this.#incomingBuffer = new StreamBuffer(incoming, () => client.isCrowded)
     this.#outgoingBuffer = new StreamBuffer(outgoing, () => false)
     this.#outgoing = new Outgoing(this.#outgoingBuffer, service.replica.machine.hashSeed)
-    this.#welcomeTimeout = service.clock.after(WELCOME_MS, () => this.#notWelcomedInTime())
+    this.#welcomeTimeout = queuedTimer(service, this, WELCOME_MS, () => this.#notWelcomedInTime())
   }
 
   get principal(): ClientIdentity {
@@ -379,9 +380,8 @@ export class AttachedStream implements RequestSource {
 
   /** A client that reads, however slowly, is not cut off. */
   #watchReader(): void {
-    const { clock } = this.#context
     const readFrames = this.#readFrames
-    this.#unreadTimer ??= clock.after(UNREAD_MS, () => {
+    this.#unreadTimer ??= queuedTimer(this.#context, this, UNREAD_MS, () => {
       this.#unreadTimer = undefined
       if (this.#readFrames === readFrames) this.#cutOff(`for ${UNREAD_MS} ms`)
       else if (this.#outgoingBuffer.isFull || this.#ending !== undefined) this.#watchReader()

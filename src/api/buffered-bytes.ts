@@ -31,21 +31,17 @@ export class StreamBuffer {
    * so each one that is stopped has something buffered, and continues as that gets less.
    */
   get isFull(): boolean {
-    if (this.#isNodeOverflowing) return this.#bytes >= API_LIMITS.streamBufferBytesIfOverflowing
+    if (this.isNodeOverflowing) return this.#bytes >= API_LIMITS.streamBufferBytesIfOverflowing
     const isPressed = this.isNodeFull || this.#isCrowded()
     return this.#bytes >= (isPressed ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
-  }
-
-  /** This stream has much, and the node has buffered twice its limit: something has come that could not be stopped. */
-  get isOverflowing(): boolean {
-    return this.#isNodeOverflowing && this.#bytes >= API_LIMITS.streamBufferBytesMin
   }
 
   get isNodeFull(): boolean {
     return this.#node.bytes >= API_LIMITS.nodeBufferBytesMax
   }
 
-  get #isNodeOverflowing(): boolean {
+  /** The node has buffered twice its limit: something has come that could not be stopped. */
+  get isNodeOverflowing(): boolean {
     return this.#node.bytes >= 2 * API_LIMITS.nodeBufferBytesMax
   }
 }

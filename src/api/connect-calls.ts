@@ -73,9 +73,9 @@ export class ConnectCalls {
   }
 
   /** In a step that is measured, because JSON takes up to some 15 ms. Messages that are known to be small don't wait for large ones. */
-  #convert<T>(message: unknown, { connection }: HttpClient, convert: () => T): Promise<T> {
+  #convert<T>(message: Buffer, { connection }: HttpClient, convert: () => T): Promise<T> {
     const { workQueue, readQueue } = this.#queues
-    const isSmall = Buffer.isBuffer(message) && message.length <= SMALL_BYTES_MAX
+    const isSmall = message.length <= SMALL_BYTES_MAX
     return (isSmall ? workQueue : readQueue).run(connection, convert)
   }
 }

@@ -63,11 +63,8 @@ export function decodeRequest<M extends UnaryMethod>(
   }
 }
 
-/** `response`: encoded or not. */
-export function encodeResponse(method: UnaryMethod, format: MessageFormat, response: unknown): Buffer {
-  const bytes = Buffer.isBuffer(response)
-    ? response
-    : LockkeeperService[method].responseSerialize(response as never)
+/** `bytes`: the response as protobuf. */
+export function encodeResponse(method: UnaryMethod, format: MessageFormat, bytes: Buffer): Buffer {
   if (format === 'application/proto') return bytes
   return Buffer.from(JSON.stringify(toReadableJson(descriptorOf(method).output, bytes)))
 }

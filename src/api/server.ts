@@ -135,14 +135,14 @@ export class ApiServer {
   }
 
   /**
-   * A call that does not come over gRPC. Its request is decoded once the client is authenticated. Resolves with the response,
-   * encoded or not. Rejects with a `RefusalError`.
+   * A call that does not come over gRPC. Its request is decoded once the client is authenticated. Resolves with the encoded
+   * response. Rejects with a `RefusalError`.
    */
   async call<M extends UnaryMethod>(
     method: M,
     request: Undecoded<RequestTo<M>>,
     { origin, ...client }: HttpClient,
-  ): Promise<unknown> {
+  ): Promise<Buffer> {
     try {
       const { principal } = await this.#authenticated(method, origin, origin.address)
       const audit = this.#audit?.of(principal, origin.address)

@@ -1,5 +1,6 @@
 import { checkText } from '../machine/commands/fields.js'
 import { LIMITS } from '../machine/commands/limits.js'
+import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { AccessCalls } from './access-calls.js'
 import { Backups } from './backups.js'
 import type { Caller, ConnectedClient } from './caller.js'
@@ -8,6 +9,7 @@ import { DebugCalls, type Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { Inspection, type PortsStatus } from './inspection.js'
 import type { Undecoded } from './malformed.js'
+import { respond } from './measured-response.js'
 import { MemberCalls } from './member-calls.js'
 import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from './methods.js'
 import { Permission } from './permissions.js'
@@ -61,10 +63,25 @@ export class Service {
     method: M,
     decode: Undecoded<RequestTo<M>>,
     client: ConnectedClient,
-  ): Promise<unknown> {
+  ): Promise<Buffer> {
     const perform = (request: RequestTo<M>) => this.#perform(method, request, client)
-    if (method === 'setAccessPolicy') return await this.#policyRequests.admit(client, decode, perform)
-    return await perform(await decode())
+    const response =
+      method === 'setAccessPolicy'
+        ? await this.#policyRequests.admit(client, decode, perform)
+        : await perform(await decode())
+    return Buffer.isBuffer(response) ? response : await this.#encoded(method, response, client)
+  }
+
+  /** In a step that is measured: the responses of hundreds of calls may be ready together. */
+  #encoded(method: UnaryMethod, response: unknown, { connection }: ConnectedClient): Promise<Buffer> {
+    const { readQueue } = this.#frontEnd.context
+    const encode = LockkeeperService[method].responseSerialize as (response: unknown) => Buffer
+    return new Promise((resolve, reject) =>
+      readQueue.add(connection, () => {
+        respond(readQueue, () => encode(response), resolve, reject)
+        return false
+      }),
+    )
   }
 
   async #perform<M extends UnaryMethod>(

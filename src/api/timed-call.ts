@@ -2,6 +2,7 @@ import type { Timer } from '../platform/clock.js'
 import type { Caller } from './caller.js'
 import type { ClientIdentity } from './client-identity.js'
 import type { FrontEnd, OpenCall } from './front-end.js'
+import { queuedTimer } from './queued-timer.js'
 import { CALLER_LEFT, type RefusalError } from './refusal.js'
 
 /** The part of the caller's time after which a refusal still reaches it. */
@@ -14,7 +15,6 @@ export class TimedCall implements OpenCall {
   readonly #leave: () => void
   readonly #timeout: Timer
   readonly #onRefused: (refusal: RefusalError) => void
-  #hasTimeout = true
   #isOver = false
 
   /**
@@ -31,14 +31,9 @@ export class TimedCall implements OpenCall {
     this.principal = caller.principal
     this.#onRefused = onRefused
     this.#leave = frontEnd.enter(this)
-    const { clock, workQueue } = frontEnd.context
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
-    // Thousands may have waited for the same time.
-    this.#timeout = clock.after(limitMs, () =>
-      workQueue.add(caller.connection, () => {
-        if (this.#hasTimeout) this.refuse(late(limitMs))
-        return false
-      }),
+    this.#timeout = queuedTimer(frontEnd.context, caller.connection, limitMs, () =>
+      this.refuse(late(limitMs)),
     )
     caller.onGone(() => this.refuse(CALLER_LEFT))
   }
@@ -49,7 +44,6 @@ export class TimedCall implements OpenCall {
 
   /** From now on it waits as long as it takes. */
   removeTimeout(): void {
-    this.#hasTimeout = false
     this.#timeout.cancel()
   }
 

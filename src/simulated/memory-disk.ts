@@ -39,7 +39,7 @@ export class MemoryDisk {
   entries: Entry[] = []
   checkpoint: MemoryCheckpoint | undefined
   /** With nothing left, writes fail. */
-  freeBytes = Number.POSITIVE_INFINITY
+  freeBytes = Number.MAX_SAFE_INTEGER
   facts: IdentityFacts = { disk: 1, fenceReports: [], wasMember: false, peerDisks: [], foundingId: 0 }
   /** Changes of the running process that are not synced yet. */
   #unsynced = new Set<() => void>()

@@ -66,6 +66,15 @@ describe('calls with JSON', () => {
 })
 
 describe('large responses', () => {
+  it('are encoded in steps also if they need no read of the state, like the list of members', async () => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const { first, all } = await responsesTo(node, 20, (service) =>
+      service.call('getStatus', () => ({}), CALLER),
+    )
+    assert.ok(first.length <= 2, `${first.length} in one turn`)
+    assert.equal(all.length, 20)
+  })
+
   it('are made a few megabytes per turn if many calls read a name', async () => {
     const node = await holding(20, 'x'.repeat(LIMITS.dataBytesMax))
     const { first, all } = await responsesTo(node, 100, (service) =>

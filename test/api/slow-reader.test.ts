@@ -205,6 +205,24 @@ describe('a stream whose client reads nothing', () => {
     assert.match(state.ending?.message ?? '', /bytes unread for 10000 ms; read faster/)
   })
 
+  it('is ended in a turn of its own if its time is over together with that of others', async () => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const streams = []
+    for (let k = 0; k < 20; k++) streams.push(await streamByHand(node))
+    // The reply is never taken, so the end of the stream waits.
+    for (const { send } of streams) send(frameOf([REFUSED]))
+    await node.clock.pass(1_000)
+    node.frontEnd.onRestored()
+    await node.clock.pass(1_000)
+    node.clock.stall(11_000)
+    await node.clock.turn()
+    const states = streams.map(({ state }) => state)
+    const ended = (): number => states.filter(({ ending }) => ending !== undefined).length
+    assert.ok(ended() <= 2, `${ended()} in one turn`)
+    await node.clock.pass(1_000)
+    assert.equal(ended(), streams.length)
+  })
+
   for (const [what, streams, note] of [
     ['many notices wait for it', 1, ''],
     ['too many bytes of notices wait on the node', 4, 'n'.repeat(LIMITS.labelBytesMax)],

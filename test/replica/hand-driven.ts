@@ -103,9 +103,9 @@ export class HandDrivenNode {
   /** The disk is behind with the changes of the checkpoint in progress. */
   isDraftFull = false
   /** Free space on the disk. */
-  freeBytes = Number.POSITIVE_INFINITY
+  freeBytes = Number.MAX_SAFE_INTEGER
   /** Free memory in its heap. */
-  freeHeapBytes = Number.POSITIVE_INFINITY
+  freeHeapBytes = Number.MAX_SAFE_INTEGER
   /** A write in progress survives a crash if this is below 0.5. */
   survives = 0
   isAlive = false
