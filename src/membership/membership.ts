@@ -69,9 +69,12 @@ export class MembershipService {
   }
 
   /** As of a moment between the call and its result. */
-  async list(): Promise<MemberList> {
+  list(): Promise<MemberList> {
+    return this.#readAsLeader(() => this.#list())
+  }
+
+  #list(): MemberList {
     const { self, replica, directory, connected } = this.#parts
-    await this.#confirmLeading()
     const matches = new Map(replica.progress().map(({ id, match }) => [id, match]))
     const streams = connected()
     const { lastIndex } = replica.status
@@ -277,15 +280,24 @@ export class MembershipService {
   /** Whether the effect of an operation is there already and committed, on the leader, as of now. */
   async #isDone(isThere: boolean): Promise<boolean> {
     if (!isThere || this.#isChanging()) return false
-    await this.#confirmLeading()
+    await this.#readAsLeader(() => undefined)
     return true
   }
 
-  async #confirmLeading(): Promise<void> {
-    const { replica } = this.#parts
-    this.#mustLead()
-    if (!(await new Promise<boolean>((resolve) => replica.confirmRead(resolve)))) throw this.#notLeader()
-    this.#mustLead()
+  /** Calls `read` in the step in which the leadership is confirmed: only that is measured, and hundreds may follow each other. */
+  #readAsLeader<T>(read: () => T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#mustLead()
+      this.#parts.replica.confirmRead((isConfirmed) => {
+        try {
+          if (!isConfirmed) throw this.#notLeader()
+          this.#mustLead()
+          resolve(read())
+        } catch (error) {
+          reject(error)
+        }
+      })
+    })
   }
 
   #checkNew(id: NodeId, addresses: Addresses): void {

@@ -215,7 +215,7 @@ describe('a stream whose client reads nothing', () => {
     node.frontEnd.onRestored()
     await node.clock.pass(1_000)
     node.clock.stall(11_000)
-    await node.clock.turn()
+    await node.clock.nextTurn()
     const states = streams.map(({ state }) => state)
     const ended = (): number => states.filter(({ ending }) => ending !== undefined).length
     assert.ok(ended() <= 2, `${ended()} in one turn`)

@@ -292,7 +292,7 @@ export class Cluster {
   }
 
   /** What other files leave free of the disk from now on. With 0 the node can't write, and stops itself. */
-  setFreeDiskBytes(id: NodeId, freeBytes = Number.POSITIVE_INFINITY): void {
+  setFreeDiskBytes(id: NodeId, freeBytes = Number.MAX_SAFE_INTEGER): void {
     this.#sites.get(id)!.disk.freeBytes = freeBytes
   }
 
