@@ -61,6 +61,8 @@ export interface StreamParts {
 const WELCOME_MS = 10_000
 /** A client that reads nothing for this long is cut off. */
 const UNREAD_MS = 10_000
+/** Replaces `UNREAD_MS` while the node overflows, because the notices of thousands of streams add up. */
+const UNREAD_MS_IF_OVERFLOWING = 1_000
 /** Requests of one stream that are in the log, or on their way to it; those that wait in a queue do not count. */
 const IN_PROGRESS_MAX = 2_048
 /** Of those, renewals. They overtake the requests of all other clients, and a session needs only one at a time. */
@@ -116,7 +118,7 @@ export class AttachedStream implements RequestSource {
     this.#incomingBuffer = new StreamBuffer(incoming, () => client.isCrowded)
     this.#outgoingBuffer = new StreamBuffer(outgoing, () => false)
     this.#outgoing = new Outgoing(this.#outgoingBuffer, service.replica.machine.hashSeed)
-    this.#welcomeTimeout = queuedTimer(service, this, WELCOME_MS, () => this.#notWelcomedInTime())
+    this.#welcomeTimeout = queuedTimer(service, this.#outgoing, WELCOME_MS, () => this.#notWelcomedInTime())
   }
 
   get principal(): ClientIdentity {
@@ -375,15 +377,18 @@ export class AttachedStream implements RequestSource {
       if (!this.#outgoing.isEmpty || this.#ending !== undefined) this.#sendSoon()
       this.#processSoon()
     })
+    // Watches the reader, if the node is full.
+    if (!this.#outgoing.isEmpty) this.#sendSoon()
     return false
   }
 
   /** A client that reads, however slowly, is not cut off. */
   #watchReader(): void {
     const readFrames = this.#readFrames
-    this.#unreadTimer ??= queuedTimer(this.#context, this, UNREAD_MS, () => {
+    const ms = this.#outgoingBuffer.isNodeOverflowing ? UNREAD_MS_IF_OVERFLOWING : UNREAD_MS
+    this.#unreadTimer ??= queuedTimer(this.#context, this.#outgoing, ms, () => {
       this.#unreadTimer = undefined
-      if (this.#readFrames === readFrames) this.#cutOff(`for ${UNREAD_MS} ms`)
+      if (this.#readFrames === readFrames) this.#cutOff(`for ${ms} ms`)
       else if (this.#outgoingBuffer.isFull || this.#ending !== undefined) this.#watchReader()
     })
   }

@@ -36,11 +36,15 @@ export class StreamBuffer {
     return this.#bytes >= (isPressed ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
   }
 
+  /** This stream has much, and the node has buffered twice its limit: something has come that could not be stopped. */
+  get isOverflowing(): boolean {
+    return this.isNodeOverflowing && this.#bytes >= API_LIMITS.streamBufferBytesMin
+  }
+
   get isNodeFull(): boolean {
     return this.#node.bytes >= API_LIMITS.nodeBufferBytesMax
   }
 
-  /** The node has buffered twice its limit: something has come that could not be stopped. */
   get isNodeOverflowing(): boolean {
     return this.#node.bytes >= 2 * API_LIMITS.nodeBufferBytesMax
   }

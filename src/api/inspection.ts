@@ -188,7 +188,7 @@ export class Inspection {
   }
 }
 
-/** For `encodedPage`. */
+/** How many items of a page the claim counts as. */
 function itemsOf({ names, permitNumbers }: ClaimView): number {
   return names.length + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM
 }

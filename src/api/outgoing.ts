@@ -17,8 +17,6 @@ const FRAME_BYTES = 128 * 1024
 const REST_BYTES = 128
 /** Half of the claims that a session may have. */
 const NOTICES_MAX = 65_536
-/** Replaces it while the node has buffered too much. Those of thousands of streams add up. */
-const NOTICES_IF_OVERFLOWING = 8
 const EMPTY: AttachResponse = {
   welcome: undefined,
   replies: [],
@@ -63,10 +61,7 @@ export class Outgoing {
 
   /** Unlike replies, notices are caused by others, and still come when the requests of the client are no longer read. */
   get hasRoomForNotice(): boolean {
-    return (
-      (this.#notices?.byKey.size ?? 0) <
-      (this.#buffer.isNodeOverflowing ? NOTICES_IF_OVERFLOWING : NOTICES_MAX)
-    )
+    return (this.#notices?.byKey.size ?? 0) < NOTICES_MAX && !this.#buffer.isOverflowing
   }
 
   /** Sent before everything else. */

@@ -410,10 +410,7 @@ class UnaryConnection {
         server.service
           .call(method, () => codec.requestDeserialize(bytes) as never, caller)
           .then(
-            (response) => {
-              const answer = response instanceof Buffer ? response : codec.responseSerialize(response)
-              this.#answer(() => this.#resolve(codec.responseDeserialize(answer)))
-            },
+            (response) => this.#answer(() => this.#resolve(codec.responseDeserialize(response))),
             (error: unknown) => this.#answer(() => this.#reject(toProblem(error))),
           )
       })

@@ -66,7 +66,7 @@ describe('calls with JSON', () => {
 })
 
 describe('large responses', () => {
-  it('are encoded in steps also if they need no read of the state, like the list of members', async () => {
+  it('are encoded in steps even if they need no read of the state', async () => {
     const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
     const { first, all } = await responsesTo(node, 20, (service) =>
       service.call('getStatus', () => ({}), CALLER),

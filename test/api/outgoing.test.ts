@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { NodeBuffer, StreamBuffer } from '../../src/api/buffered-bytes.js'
-import { API_LIMITS } from '../../src/api/limits.js'
 import { Outgoing } from '../../src/api/outgoing.js'
 import { AttachResponse, NoticeKind } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { largestMapIn } from '../machine/largest-map.js'
@@ -23,16 +22,4 @@ it('unsent notices are in no large Map, and the newest of each token is sent in 
     tokens.map((token) => `${token} now`),
   )
   assert.equal(buffer.bytes, 0)
-})
-
-it('a stream has room for only a few notices while its node has buffered too much', () => {
-  const node = new NodeBuffer()
-  const outgoing = new Outgoing(new StreamBuffer(node, () => false), 1)
-  node.bytes = 2 * API_LIMITS.nodeBufferBytesMax
-  let token = 0
-  while (outgoing.hasRoomForNotice)
-    outgoing.notice({ kind: NoticeKind.RELEASE_REQUESTED, token: ++token, note: '' })
-  assert.equal(token, 8)
-  node.bytes = 0
-  assert.ok(outgoing.hasRoomForNotice)
 })

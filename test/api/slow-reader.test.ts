@@ -10,7 +10,8 @@ import {
   AttachResponse,
   type NumberedRequest,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { HandDrivenNode } from '../replica/hand-driven.js'
+import { acquire, options } from '../machine/commands.js'
+import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { OneNode, until } from './one-node.js'
 import { PLAIN_CLAIM } from './plain.js'
 import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from './raw-stream.js'
@@ -83,8 +84,8 @@ describe('stored results that are large together', () => {
   })
 })
 
-/** A stream of a client that takes a frame only when the test says so. */
-async function streamByHand(node: HandDrivenNode, welcomeMs = 100) {
+/** A stream of a client that takes a frame only when the test says so. It takes the welcome of a new session. */
+async function streamByHand(node: HandDrivenNode, welcomeMs = 100, session = { id: 0, key: newKey() }) {
   const sent: AttachResponse[] = []
   const state: {
     isReading: boolean
@@ -122,9 +123,9 @@ async function streamByHand(node: HandDrivenNode, welcomeMs = 100) {
     state.taken()
     await node.clock.pass(1)
   }
-  send(helloOf({ id: 0, key: newKey() }))
+  send(helloOf(session))
   await node.clock.pass(welcomeMs)
-  await take()
+  if (session.id === 0) await take()
   const answers = (): number => sent.reduce((sum, frame) => sum + frame.replies.length, 0)
   return { sent, state, send, take, answers }
 }
@@ -244,6 +245,8 @@ describe('a stream whose client reads nothing', () => {
 
   it('buffers next to nothing, and is ended, once many others have filled the node with their minimum', async () => {
     const node = await HandDrivenNode.leading()
+    const steal = acquire(1, { key: 7, slot: 1, options: options({ steal: true }) })
+    for (const command of [open(7, 60_000), acquire(1, { key: 7, slot: 0 }), steal]) node.submit(command)
     const streams = []
     for (let k = 0; k < 1_300; k++) streams.push(await streamByHand(node, 1))
     for (const { send } of streams) {
@@ -253,8 +256,15 @@ describe('a stream whose client reads nothing', () => {
       await node.clock.pass(2)
     }
     const { state } = streams.at(-1)!
-    await node.clock.pass(11_000)
-    const unread = Number(/left (\d+) bytes unread for 10000 ms/.exec(state.ending?.message ?? '')?.[1])
+    const withLoss = await streamByHand(node, 1, { id: 1, key: 7 })
+    await node.clock.pass(1_100)
+    assert.match(
+      withLoss.state.ending?.message ?? '',
+      /unread for 1000 ms/,
+      'its loss waits behind its welcome',
+    )
+    await node.clock.pass(10_000)
+    const unread = Number(/left (\d+) bytes unread for 1000 ms/.exec(state.ending?.message ?? '')?.[1])
     assert.ok(unread < 4_096, state.ending?.message)
     assert.equal(streams[800]!.state.ending?.code, 'BUSY', 'one that stays below its minimum is ended too')
   })

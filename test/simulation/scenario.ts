@@ -80,7 +80,7 @@ export function drawScenario(random: Random, company: Random): Scenario {
   }
   const drawnLimits = company.pick([SMALL_LIMITS, PROPOSAL_LIMITS])
   const proposalLimits = isReplicationSlow(scenario) ? SMALL_LIMITS : drawnLimits
-  const heapBytes = company.pick([SMALL_HEAP_BYTES, Number.POSITIVE_INFINITY])
+  const heapBytes = company.pick([SMALL_HEAP_BYTES, Number.MAX_SAFE_INTEGER])
   return { ...scenario, tuning: { ...scenario.tuning, proposalLimits, heapBytes } }
 }
 
