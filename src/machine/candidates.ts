@@ -6,7 +6,7 @@ import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { RoundRecord, SummaryRecord } from './records/generated.js'
 import { forEach, type Steps, sortedById } from './steps.js'
 
-/** Candidates that are decided together. It never changes, so some of its claims may have left or been granted. */
+/** Waiters that are decided together. A round never changes, so some of its claims may have left or been granted. */
 export interface Round extends RoundRecord, Bookkeeping, Linked<Round> {}
 
 /** What candidates need of `Claims`. */
@@ -16,7 +16,7 @@ interface ClaimsById {
 }
 
 /**
- * The waiters about which there may be something to decide. They are decided in rounds, and within a round the oldest one first.
+ * The waiters that may be granted next; not the candidates of Raft. They are decided in rounds, and within a round the oldest one first.
  * There may be hundreds of thousands, so each full round that waits has a record of its own.
  */
 export class Candidates {
@@ -49,7 +49,7 @@ export class Candidates {
     return { round: [...this.#current], candidates: [...this.#newest] }
   }
 
-  /** For checks: it takes long. */
+  /** All of them, for checks of invariants: this takes linear time. */
   get ids(): readonly ClaimId[] {
     return [...this.#current, ...[...this.#full].flatMap(({ claims }) => claims), ...this.#newest]
   }
@@ -73,7 +73,7 @@ export class Candidates {
     return claim?.token === undefined ? claim : undefined
   }
 
-  /** After the claims. */
+  /** To be called after the claims are restored. */
   *restore({ round, candidates }: SummaryRecord, full: readonly RoundRecord[]): Steps<void> {
     this.#current = [...round]
     this.#newest = [...candidates]

@@ -110,7 +110,7 @@ class Search {
   }
 
   #pathInQueue(queue: Queue, waiter: Claim, depth: number): Path {
-    // Several names count as one look, so this case must be fast. In all others, a claim is looked at.
+    // A name without a blocker costs only a fraction of the search budget, so it must be fast.
     if (queue.granted.first === undefined && queue.waiting.first?.claim === waiter) return undefined
     const { mode } = waiter
     return mode.kind === 'permits'

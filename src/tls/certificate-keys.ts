@@ -1,14 +1,14 @@
 /**
- * Checks the keys in the certificates of a client before OpenSSL reads them. It would compute with any curve that a certificate
+ * Checks the keys in the certificates of a client before OpenSSL reads them. OpenSSL would compute with any curve that a certificate
  * defines, before it asks who has signed it: 370 ms for 400 bytes. A library that reads BER might find another key than OpenSSL does.
  */
 
 import { HandshakeError, WireReader } from './wire-reader.js'
 
-/** Each is verified, in up to 3 ms. */
+/** OpenSSL verifies every certificate of a chain, even if it trusts none of them. */
 export const CHAIN_LENGTH_MAX = 5
 const RSA_BITS_MAX = 8_192
-/** The usual exponent, 65,537, has three. */
+/** The usual exponent, 65,537, takes three bytes. */
 const RSA_EXPONENT_BYTES_MAX = 5
 
 const TAG = { integer: 0x02, bitString: 0x03, oid: 0x06, sequence: 0x30, version: 0xa0 } as const
@@ -58,7 +58,7 @@ function isUsualRsa(bits: WireReader): boolean {
 /** The content of the next value of DER, which must have this tag. */
 function next(reader: WireReader, tag: number): WireReader {
   const [found, length] = [reader.number(1), reader.number(1)]
-  // From 0x80 on, it gives the size of the length. 0x80 itself means that the length is unknown.
+  // Above 0x80, the byte says how many bytes the length has. 0x80 is the indefinite length of BER.
   if (found !== tag || length === 0x80 || length > 0x83)
     throw new HandshakeError('a certificate is not valid DER')
   return length < 0x80 ? new WireReader(reader.bytes(length)) : reader.vector(length - 0x80)

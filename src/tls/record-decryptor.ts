@@ -4,7 +4,7 @@ import { HandshakeError } from './wire-reader.js'
 export const RECORD_HEAD_BYTES = 5
 const TAG_BYTES = 16
 const NONCE_BYTES = 12
-/** Each takes some 50 µs. A client that sends 512 bytes in each needs half as many. */
+/** To decrypt a record takes some 0.1 ms. A handshake in records of 512 bytes needs half as many. */
 export const RECORDS_MAX = 32
 
 /** The cipher suites that Node.js enables. */

@@ -16,7 +16,7 @@ const NOTHING = Buffer.alloc(0)
 /**
  * Follows the TLS records of a client before OpenSSL gets them, and refuses those with which it would block the event loop:
  * certificates with unusual keys, and renegotiations of TLS 1.2, of which one record holds 4,000. OpenSSL acts only on complete records
- * and messages, so it can have their beginnings.
+ * and messages, so incomplete ones are passed on unchecked.
  */
 export class RecordFilter {
   /** Of the current record: its head, and during the handshake also its body. */
@@ -67,7 +67,7 @@ export class RecordFilter {
     const taken = data.subarray(0, recordBytes(this.#record) - this.#record.length)
     const record = Buffer.concat([this.#record, taken])
     const type = record[0]!
-    // Such as the hello of SSL 2, which OpenSSL accepts, and after which it would find other records.
+    // This includes the hello of SSL 2. OpenSSL accepts that, and would then divide the data into other records than we do.
     if (type < RECORD.changeCipher || type > RECORD.data)
       throw new HandshakeError('the client does not use TLS')
     if (this.#isSecure && type === RECORD.handshake) throw renegotiation()
