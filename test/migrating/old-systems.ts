@@ -12,7 +12,8 @@ const JARS = ['zookeeper', 'curator-client', 'curator-framework', 'curator-recip
 const START_MS_MAX = 90_000
 
 export const CLASS_PATH = ['.', ...JARS].join(':')
-export const JAVA = ['java', '-XX:TieredStopAtLevel=1', '-cp', CLASS_PATH]
+const javaWith = (classPath: string) => ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath]
+export const JAVA = javaWith(CLASS_PATH)
 export const NO_JAVA =
   needs('java', 'javac') || (!JARS.every(existsSync) && 'needs the jars of Curator and ZooKeeper')
 
@@ -21,7 +22,7 @@ export interface OldSystem {
   readonly server: AsyncDisposable
   /** Where the programs of the guide find it. */
   readonly env: NodeJS.ProcessEnv
-  /** A command that succeeds once it grants locks. None if it does already, or its clients wait for that. */
+  /** A command that succeeds once it grants locks. None if it does already. */
   readonly probe?: readonly string[]
 }
 
@@ -82,7 +83,14 @@ export async function zookeeper(project: PageProject): Promise<OldSystem> {
     'zoo.cfg',
     `clientPort=${port}\nclientPortAddress=127.0.0.1\ndataDir=./zookeeper\nadmin.enableServer=false`,
   )
-  const server = project.start([...JAVA, 'org.apache.zookeeper.server.ZooKeeperServerMain', './zoo.cfg'])
+  const server = project.start([
+    ...javaWith(`${CLASS_PATH}:/usr/share/java/slf4j-simple.jar`),
+    '-Dorg.slf4j.simpleLogger.logFile=System.out',
+    'org.apache.zookeeper.server.ZooKeeperServerMain',
+    './zoo.cfg',
+  ])
+  // A probe would not do: a connection that arrives during the start is neither served nor closed (ZOOKEEPER-5051).
+  await server.line(/ContainerManager - Using checkIntervalMs/)
   return { server, env: { ZOOKEEPER: `127.0.0.1:${port}` } }
 }
 
