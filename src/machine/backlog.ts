@@ -47,7 +47,7 @@ export class Backlog {
     const isDue = (this.nextDue?.at ?? Number.POSITIVE_INFINITY) <= lifecycle.at
     return (
       isDue ||
-      !claims.candidates.isEmpty ||
+      !claims.grantQueue.isEmpty ||
       lifecycle.recheckedUpTo !== undefined ||
       interventionHandler.isInProgress ||
       sessions.endings.first() !== undefined
@@ -96,9 +96,9 @@ export class Backlog {
   #continueGrants(): void {
     const { interventionHandler, lifecycle } = this.#parts
     interventionHandler.continueEvictions()
-    lifecycle.grantCandidates()
+    lifecycle.grantWaiters()
     lifecycle.recheckWaiters()
-    lifecycle.grantCandidates()
+    lifecycle.grantWaiters()
   }
 
   #expireSessions(): void {

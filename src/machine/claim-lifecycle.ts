@@ -30,7 +30,7 @@ import { isOver, type Session, type Sessions } from './sessions.js'
 const RECHECKED_AT_ONCE_MAX = 100
 /** To look at the first waiter of a short name, in units of the budget. */
 const RECHECK_WORK = 1 / 16
-/** Of a candidate that no longer waits. */
+/** Of a claim in the grant queue that no longer waits. */
 const SKIPPING_WORK = 1 / 16
 
 export class ClaimLifecycle {
@@ -109,10 +109,10 @@ export class ClaimLifecycle {
    * Grants names to waiters that can have them now, as far as the budget goes. Waiters whose session or wait limit has
    * ended are removed instead.
    */
-  grantCandidates(): void {
-    const { candidates } = this.claims
-    while (!this.budget.isSpent && !candidates.isEmpty) {
-      const claim = candidates.take()
+  grantWaiters(): void {
+    const { grantQueue } = this.claims
+    while (!this.budget.isSpent && !grantQueue.isEmpty) {
+      const claim = grantQueue.take()
       if (claim === undefined) this.budget.spend(SKIPPING_WORK)
       else this.#examine(claim)
     }
@@ -129,18 +129,18 @@ export class ClaimLifecycle {
 
   /**
    * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked only when
-   * they could be granted, and so are all if the budget is spent: candidates would pile up.
+   * they could be granted, and so are all if the budget is spent: the grant queue would grow without end.
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
     let left = RECHECKED_AT_ONCE_MAX
     for (const claim of claims) {
       if (left-- === 0) return
-      if (claim.token === undefined) this.claims.candidates.add(claim)
+      if (claim.token === undefined) this.claims.grantQueue.add(claim)
     }
   }
 
-  /** Makes the first waiters of more names candidates, as far as the budget goes: see `recheckedUpTo`. */
+  /** Adds the first waiters of more names to the grant queue, as far as the budget goes: see `recheckedUpTo`. */
   recheckWaiters(): void {
     if (this.recheckedUpTo === undefined || this.budget.isSpent) return
     const { queues } = this.claims
@@ -214,7 +214,7 @@ export class ClaimLifecycle {
       this.#expireFirst(queue.waiting)
       this.#expireFirst(queue.granted)
     }
-    this.grantCandidates()
+    this.grantWaiters()
   }
 
   #expireFirst(claims: LinkedClaims): void {

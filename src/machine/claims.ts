@@ -1,13 +1,12 @@
 /**
  * All claims, and the waiters that may be granted next. When a claim leaves or is granted, the next waiter of each of
- * its names becomes a candidate. Candidates are decided when all removals of a step are done, so that a claim that is
+ * its names enters the grant queue. It is examined when all removals of a step are done, so that a claim that is
  * removed in the same step is not granted first (P4; fault 45: checked at the moment of the grant).
  */
 
 import { assert } from '../../raft/assert.js'
 
 import { workOf } from './budget.js'
-import { Candidates, type Round } from './candidates.js'
 import type {
   Acquire,
   ClaimId,
@@ -20,6 +19,7 @@ import type {
 import { LIMITS } from './commands/limits.js'
 import { limitReached, otherUse } from './commands/refusals.js'
 import type { Deadlines } from './deadlines.js'
+import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { BYTES, claimBytes, promisedBytes, textBytes } from './held-bytes.js'
 import { IdMap } from './id-map.js'
@@ -37,7 +37,7 @@ const NOWHERE: readonly QueuePlace[] = []
 
 export class Claims {
   readonly queues: Queues
-  readonly candidates: Candidates
+  readonly grantQueue: GrantQueue
   /** Of claims that were queued. */
   readonly waits = new WaitAges()
   nextId: ClaimId = 1
@@ -52,15 +52,15 @@ export class Claims {
   #heldBytes = 0
   #promisedBytes = 0
 
-  /** `roundMax`: see `Candidates`. */
+  /** `groupMax`: see `GrantQueue`. */
   constructor(
     deadlines: Deadlines,
-    dirtyRecords: ChangeTracker<Claim | Round>,
-    roundMax: number,
+    dirtyRecords: ChangeTracker<Claim | WaiterGroup>,
+    groupMax: number,
     hashSeed: number,
   ) {
     this.queues = new Queues(hashSeed)
-    this.candidates = new Candidates(this, dirtyRecords, roundMax)
+    this.grantQueue = new GrantQueue(this, dirtyRecords, groupMax)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords
   }
@@ -76,7 +76,7 @@ export class Claims {
 
   /** Estimated memory of claims and names: see `BYTES`. */
   get heldBytes(): number {
-    return this.#heldBytes + this.queues.size * BYTES.queue + this.candidates.heldBytes
+    return this.#heldBytes + this.queues.size * BYTES.queue + this.grantQueue.heldBytes
   }
 
   /** The part of `heldBytes` that waiting claims will take when they are granted. */
@@ -211,7 +211,7 @@ export class Claims {
 
   /** The first waiter of the queue may be grantable now. */
   reconsider(queue: Queue): void {
-    if (queue.waiting.first !== undefined) this.candidates.add(queue.waiting.first.claim)
+    if (queue.waiting.first !== undefined) this.grantQueue.add(queue.waiting.first.claim)
   }
 
   leave(claim: Claim): void {
@@ -304,7 +304,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     previous: undefined,
     next: undefined,
     taskPlace: undefined,
-    isCandidate: false,
+    isInGrantQueue: false,
     isRecorded: false,
     isGone: false,
     dirty: undefined,

@@ -21,8 +21,8 @@ export const BYTES = {
   semaphore: 640,
   /** For each permit of a claim, and of a grant that a slot stores: the grant keeps the numbers after the release. */
   permit: 12,
-  /** The id of a claim in a round, which may outlast the claim. */
-  candidate: 10,
+  /** The id of a claim in the grant queue, where it may outlast the claim. */
+  queuedId: 10,
   /** A name, without its claims and attributes. */
   queue: 310,
   /** A request whose reply is stored, without what its reply alone has. */

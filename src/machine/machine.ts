@@ -202,7 +202,7 @@ export class Machine {
       revision,
       foundingId: founding.id,
       awaitedAfter: founding.awaitedAfter,
-      ...claims.candidates.summary,
+      ...claims.grantQueue.summary,
       evictions: this.#interventionHandler.evictions,
       recheckedUpTo: this.#lifecycle.recheckedUpTo,
     }
@@ -303,7 +303,7 @@ export class Machine {
       (claim) => this.sessions.startHolding(claim),
     )
     yield* forEach(yield* sortedById(nameAttributes), (record) => this.nameAttributes.restore(record))
-    yield* this.claims.candidates.restore(summary, records.rounds)
+    yield* this.claims.grantQueue.restore(summary, records.waiterGroups)
     this.#interventionHandler.restore(summary.evictions)
     this.#lifecycle.recheckedUpTo = summary.recheckedUpTo
   }

@@ -49,8 +49,8 @@ export interface Claim extends Bookkeeping {
   next: Claim | undefined
   /** Undefined if it has no owner. */
   taskPlace: TaskPlace | undefined
-  /** While it waits: whether it is in a round that has not begun. See `Candidates`. */
-  isCandidate: boolean
+  /** While it waits: whether it is in a group that has not begun. See `GrantQueue`. */
+  isInGrantQueue: boolean
 }
 
 /** The claims of one owner in one session. */

@@ -168,7 +168,7 @@ describe('access control', () => {
     assert.deepEqual([outcomeWith(1_000).split(' ')[0], outcomeWith(1_001)], ['done', 'LIMIT'])
   })
 
-  it('lets no candidates pile up if many sessions are opened again', () => {
+  it('keeps the grant queue short if many sessions are opened again', () => {
     const users = Array.from({ length: 20 }, (_, k) => `user ${k}`)
     const machine = new GuardedMachine(
       Object.fromEntries(users.map((name) => [name, [allow('acquire', '')]])),
@@ -177,8 +177,8 @@ describe('access control', () => {
     for (let slot = 0; slot < 50; slot++) for (const k of users.keys()) machine.do(acquire(2 + k, { slot }))
     const commands = users.map((name, k) => ({ ...open(102 + k), principal: named(name) }) as Command)
     machine.apply({ at: 1_000, commands })
-    const { length } = machine.claims.candidates.ids
-    assert.ok(length <= 100, `${length} candidates`)
+    const { length } = machine.claims.grantQueue.ids
+    assert.ok(length <= 100, `${length} waiters`)
   })
 
   it('checks fewer names in an entry if they are long', () => {

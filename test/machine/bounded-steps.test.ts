@@ -43,7 +43,7 @@ it('a slice of a checkpoint does not move the records that wait for later slices
   assert.equal(splicesIn(() => machine.dirtyRecords.take(10)).movedMax, 0)
 })
 
-it('waiters that become candidates faster than they are granted are in no Set, and few are in the summary', (t) => {
+it('waiters that enter the grant queue faster than they are granted are in no Set, and few are in the summary', (t) => {
   const machine = new Machine(1)
   const apply = (...commands: Command[]) => machine.apply({ at: 1, commands })
   apply(open(101, 1_000_000), open(102, 1_000_000))
@@ -56,7 +56,7 @@ it('waiters that become candidates faster than they are granted are in no Set, a
   apply(...slots.map((slot) => release(2, slot + 1, { slot, seq: 2 })))
   const added = mock.callCount()
   mock.restore()
-  assert.ok(machine.claims.candidates.ids.length > 2_000)
+  assert.ok(machine.claims.grantQueue.ids.length > 2_000)
   assert.ok(machine.beginCheckpoint().fields!.flat().length < 100)
   assert.ok(added < 100, `${added} were added to a Set`)
 })

@@ -113,7 +113,7 @@ describe('the budget of an entry', () => {
       acquire(2, { slot, names: [`a${slot}`, ...namesOf(`b${slot}.`, 62), 'last'] })
     machine.apply({ at: 1, commands: range(10).map(wide) })
     machine.do(release(1, 1))
-    const unexamined = (): number => machine.claims.candidates.ids.length
+    const unexamined = (): number => machine.claims.grantQueue.ids.length
     assert.equal(unexamined(), 8)
     assert.deepEqual(drain(machine, unexamined), [7, 6, 5, 4, 3, 2, 1, 0])
   })
@@ -125,7 +125,7 @@ describe('the budget of an entry', () => {
     const waiters = names.flat().map((name, slot) => acquire(2, { slot, names: [name] }))
     machine.apply({ at: 1, commands: waiters })
     machine.apply({ at: 1, commands: names.map((_, k) => release(1, k + 1, { slot: 100 + k })) })
-    drain(machine, () => assert.ok(machine.claims.candidates.summary.round.length <= 100))
+    drain(machine, () => assert.ok(machine.claims.grantQueue.summary.currentGroup.length <= 100))
     assert.equal(machine.sessions.get(2)?.claims.heldCount, waiters.length)
   })
 })

@@ -42,7 +42,7 @@ function reorder(machine: Machine): void {
 
 function forgetWaiter({ claims }: Machine): void {
   claims.leave(claims.get(1)!)
-  claims.candidates.take()
+  claims.grantQueue.take()
 }
 
 function grantSecond(machine: Machine): void {

@@ -466,7 +466,7 @@ export function portrait(machine: Machine): object {
     dataLength,
     heldBytes: machine.heldBytes,
     kept: machine.nameAttributes.dataLength,
-    candidates: { ...machine.claims.candidates.summary, all: machine.claims.candidates.ids },
+    grantQueue: { ...machine.claims.grantQueue.summary, all: machine.claims.grantQueue.ids },
   }
   const state = {
     sessions,

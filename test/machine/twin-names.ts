@@ -45,9 +45,9 @@ export class TwinNames {
   nameAttributes: TwinAttribute[] = []
   /** Those who were first in a name in which something has changed, and have not been looked at since; and of those, who is next. */
   heads: TwinClaim[] = []
-  round: TwinClaim[] = []
-  /** Earlier heads, once there were as many as one round may have. */
-  fullRounds: TwinClaim[][] = []
+  group: TwinClaim[] = []
+  /** Earlier heads, once there were as many as one group may have. */
+  fullGroups: TwinClaim[][] = []
   /** After a change of the access policy, names after this one are still to be looked at. */
   recheckedUpTo: string | undefined
   /** How much may still be done in this entry. */
@@ -103,15 +103,15 @@ export class TwinNames {
   }
 
   addHead(claim: TwinClaim): void {
-    if ([...this.fullRounds.flat(), ...this.heads].includes(claim)) return
+    if ([...this.fullGroups.flat(), ...this.heads].includes(claim)) return
     if (this.heads.push(claim) < this.workMax) return
-    this.fullRounds.push(this.heads.splice(0))
+    this.fullGroups.push(this.heads.splice(0))
     // Its record takes an id.
     this.ids++
   }
 
   get hasHeads(): boolean {
-    return this.round.length + this.fullRounds.length + this.heads.length > 0
+    return this.group.length + this.fullGroups.length + this.heads.length > 0
   }
 
   /** A short name costs as much as sixteen permits, or as a look at sixteen names. */
@@ -120,12 +120,12 @@ export class TwinNames {
     this.budget -= names.length * (mayCoolDown ? 2 : 1) + permits / 16
   }
 
-  /** In rounds: the first waiters of the names in which something has changed, the oldest claim first. */
+  /** In groups: the first waiters of the names in which something has changed, the oldest claim first. */
   grantAll(onGrant: (claim: TwinClaim) => void): void {
     while (this.budget > 0 && this.hasHeads) {
-      if (this.round.length === 0)
-        this.round = (this.fullRounds.shift() ?? this.heads.splice(0)).sort((a, b) => a.id - b.id)
-      const claim = this.round.shift()!
+      if (this.group.length === 0)
+        this.group = (this.fullGroups.shift() ?? this.heads.splice(0)).sort((a, b) => a.id - b.id)
+      const claim = this.group.shift()!
       const result = this.found(claim.names[0]!, 'storedResult')
       if (!this.claims.includes(claim) || isHeld(claim)) this.budget -= 1 / 16
       else if (this.isOver(claim)) this.giveUp(claim)

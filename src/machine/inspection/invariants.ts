@@ -161,7 +161,7 @@ function checkClaim(machine: Machine, claim: Claim): void {
 
 /** A later entry will decide this claim. */
 function isLater({ at, claims, sessions }: Machine, { id, session }: Claim): boolean {
-  return claims.candidates.ids.includes(id) || isOver(sessions.get(session)!, at)
+  return claims.grantQueue.ids.includes(id) || isOver(sessions.get(session)!, at)
 }
 
 function checkTasks({ claims, sessions: { tasks } }: Machine): void {
@@ -286,7 +286,7 @@ function checkHeldBytes({ claims, sessions, nameAttributes, heldBytes }: Machine
   assert(claims.promisedBytes === promised, 'the memory promised to waiters is the sum of its parts', {
     promised,
   })
-  let expected = claims.queues.size * BYTES.queue + claims.candidates.heldBytes
+  let expected = claims.queues.size * BYTES.queue + claims.grantQueue.heldBytes
   for (const claim of claims.values()) expected += claimBytes(claim)
   for (const session of sessions.values()) {
     expected += sessionBytes(session)

@@ -118,8 +118,8 @@ export const RECORD = union(
         awaitedAfter: [NUMBER],
       },
       rare: {
-        round: [list(NUMBER), 'Ids of claims: see `Candidates`.'],
-        candidates: [list(NUMBER), 'Ids of claims.'],
+        currentGroup: [list(NUMBER), 'Ids of claims: see `GrantQueue`.'],
+        newestGroup: [list(NUMBER), 'Ids of claims.'],
         evictions: [list(EVICTION)],
         recheckedUpTo: [optional(TEXT), 'See `ClaimLifecycle`.'],
       },
@@ -196,9 +196,9 @@ export const RECORD = union(
     disks: { number: 9, common: { registered: [list(DISK)] } },
     interventions: { number: 10, common: { all: [list(INTERVENTION)] } },
     access: { number: 11, common: { revision: [NUMBER], policy: [POLICY] } },
-    round: {
+    waiterGroup: {
       number: 12,
-      doc: 'See `Candidates`.',
+      doc: 'See `GrantQueue`.',
       common: { id: [NUMBER, 'From the counter of claims.'], claims: [list(NUMBER)] },
     },
   },

@@ -77,10 +77,10 @@ export interface SummaryRecord {
   /** See `Founding`, as for the next. */
   readonly foundingId: number
   readonly awaitedAfter: number
-  /** Ids of claims: see `Candidates`. */
-  readonly round: readonly number[]
+  /** Ids of claims: see `GrantQueue`. */
+  readonly currentGroup: readonly number[]
   /** Ids of claims. */
-  readonly candidates: readonly number[]
+  readonly newestGroup: readonly number[]
   readonly evictions: readonly Eviction[]
   /** See `ClaimLifecycle`. */
   readonly recheckedUpTo: string | undefined
@@ -185,9 +185,9 @@ export interface AccessRecord {
   readonly policy: Policy
 }
 
-/** See `Candidates`. */
-export interface RoundRecord {
-  readonly kind: 'round'
+/** See `GrantQueue`. */
+export interface WaiterGroupRecord {
+  readonly kind: 'waiterGroup'
   /** From the counter of claims. */
   readonly id: number
   readonly claims: readonly number[]
@@ -206,7 +206,7 @@ export type MachineRecord =
   | DisksRecord
   | InterventionsRecord
   | AccessRecord
-  | RoundRecord
+  | WaiterGroupRecord
 
 export function writeEviction(value: Eviction): unknown[] {
   return [value.kind, value.name, value.upTo, value.session, value.note]
@@ -298,15 +298,15 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
       return [10, value.all.map(writeIntervention)]
     case 'access':
       return [11, value.revision, writePolicy(value.policy)]
-    case 'round':
+    case 'waiterGroup':
       return [12, value.id, value.claims]
   }
 }
 
 function writeSummaryRecord(value: SummaryRecord): unknown[] {
   if (
-    value.round.length === 0 &&
-    value.candidates.length === 0 &&
+    value.currentGroup.length === 0 &&
+    value.newestGroup.length === 0 &&
     value.evictions.length === 0 &&
     value.recheckedUpTo === undefined
   )
@@ -335,8 +335,8 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
     value.revision,
     value.foundingId,
     value.awaitedAfter,
-    value.round,
-    value.candidates,
+    value.currentGroup,
+    value.newestGroup,
     value.evictions.map(writeEviction),
     value.recheckedUpTo ?? null,
   ]
@@ -679,7 +679,7 @@ export function readMachineRecord(tuple: unknown): MachineRecord | undefined {
     case 11:
       return readAccessRecord(tuple)
     case 12:
-      return readRoundRecord(tuple)
+      return readWaiterGroupRecord(tuple)
     default:
       return undefined
   }
@@ -722,19 +722,19 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
       revision,
       foundingId,
       awaitedAfter,
-      round: [],
-      candidates: [],
+      currentGroup: [],
+      newestGroup: [],
       evictions: [],
       recheckedUpTo: undefined,
     }
-  const round = tuple[11]
-  const candidates = tuple[12]
+  const currentGroup = tuple[11]
+  const newestGroup = tuple[12]
   const evictions = readList(tuple[13], readEviction)
   const recheckedUpTo = tuple[14]
   if (
     tuple.length !== 15 ||
-    !isNumbers(round) ||
-    !isNumbers(candidates) ||
+    !isNumbers(currentGroup) ||
+    !isNumbers(newestGroup) ||
     evictions === undefined ||
     (recheckedUpTo !== null && typeof recheckedUpTo !== 'string')
   )
@@ -751,8 +751,8 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
     revision,
     foundingId,
     awaitedAfter,
-    round,
-    candidates,
+    currentGroup,
+    newestGroup,
     evictions,
     recheckedUpTo: recheckedUpTo ?? undefined,
   }
@@ -1017,9 +1017,9 @@ function readAccessRecord(tuple: readonly unknown[]): AccessRecord | undefined {
   return { kind: 'access', revision, policy }
 }
 
-function readRoundRecord(tuple: readonly unknown[]): RoundRecord | undefined {
+function readWaiterGroupRecord(tuple: readonly unknown[]): WaiterGroupRecord | undefined {
   const id = tuple[1]
   const claims = tuple[2]
   if (tuple.length !== 3 || typeof id !== 'number' || !isNumbers(claims)) return undefined
-  return { kind: 'round', id, claims }
+  return { kind: 'waiterGroup', id, claims }
 }

@@ -4,10 +4,10 @@
  */
 
 import type { AccessControl } from '../access/access-control.js'
-import type { Round } from '../candidates.js'
 import type { Disks } from '../cluster/disks.js'
 import type { Members } from '../cluster/members.js'
 import type { Refused } from '../commands/command.js'
+import type { WaiterGroup } from '../grant-queue.js'
 import type { InterventionLog } from '../intervention-log.js'
 import type { Claim, NameAttribute, NameAttributeRecord } from '../queues.js'
 import type { RequestSlot, Session } from '../sessions.js'
@@ -19,11 +19,11 @@ import {
   type InterventionsRecord,
   type MachineRecord,
   type MembersRecord,
-  type RoundRecord,
   readMachineRecord,
   type SessionRecord,
   type SlotRecord,
   type SummaryRecord,
+  type WaiterGroupRecord,
   writeMachineRecord,
 } from './generated.js'
 
@@ -32,7 +32,7 @@ export type Recorded =
   | Session
   | RequestSlot
   | Claim
-  | Round
+  | WaiterGroup
   | NameAttribute
   | Members
   | Disks
@@ -59,7 +59,7 @@ export class RecordReader {
   readonly sessions: SessionRecord[] = []
   readonly slots: SlotRecord[] = []
   readonly claims: ClaimRecord[] = []
-  readonly rounds: RoundRecord[] = []
+  readonly waiterGroups: WaiterGroupRecord[] = []
   readonly nameAttributes: NameAttributeRecord[] = []
   /** These are undefined if there never was anything in them. */
   members: MembersRecord | undefined
@@ -90,8 +90,8 @@ export class RecordReader {
       case 'claim':
         this.claims.push(record)
         break
-      case 'round':
-        this.rounds.push(record)
+      case 'waiterGroup':
+        this.waiterGroups.push(record)
         break
       case 'cooldown':
       case 'suspension':
