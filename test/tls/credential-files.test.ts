@@ -35,6 +35,13 @@ describe('the files of a certificate', () => {
     mock.timers.reset()
   })
 
+  it('are refused if a node would refuse their chain', async () => {
+    const own = await certificates.issue()
+    const path = join(own, 'tls.crt')
+    await writeFile(path, `${await readFile(path, 'utf8')}\n`.repeat(6))
+    assert.throws(() => new CredentialFiles(own), /more than 5 certificates in a chain.*: replace/)
+  })
+
   it('are used as soon as they are replaced, but not while they are invalid', async () => {
     const [own, next] = [await certificates.issue(), await certificates.issue()]
     const problems: string[] = []
