@@ -63,7 +63,7 @@ export async function runLoad(
 }
 
 /** Long, so that sessions don't expire on an overloaded machine. */
-const TTL_MS = 60_000
+export const TTL_MS = 60_000
 
 /** Runs `work` with `count` sessions, each on its own connection. */
 export async function withKeepers<T>(

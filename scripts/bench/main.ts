@@ -11,6 +11,7 @@ import { stepsOf, WORKLOADS } from './peers/workloads.js'
 import { whyNoPerf } from './perf.js'
 import { traceReport } from './stages/report.js'
 import { type TracedWorkload, traceStages } from './stages/trace.js'
+import { measureTwoBuilds } from './two-builds.js'
 
 interface BenchOptions {
   readonly stages?: boolean
@@ -25,13 +26,14 @@ interface BenchOptions {
   readonly seconds: number
   readonly nodes: number
   readonly held?: number
+  readonly against?: string
   readonly secure?: boolean
   readonly json?: string
 }
 
 const WARM_UP_MS = 3_000
-/** Each trace has new processes, and V8 takes this long to optimize them. */
-const TRACE_WARM_UP_MS = 15_000
+/** For traces and for two builds: V8 takes this long to optimize new processes. */
+const LONG_WARM_UP_MS = 15_000
 const TRACED_BY_DEFAULT = ['1', '256']
 const SESSION_STEPS = [2_000, 10_000, 20_000, 35_000, 100_000]
 
@@ -64,6 +66,12 @@ const program = new Command('npm run bench --')
     "also show the longest turn of each node's event loop, how much of it the node has really run (with perf), and count elections",
   )
   .option('--secure', 'with TLS')
+  .addOption(
+    new Option(
+      '--against <checkout>',
+      'show the speed relative to the build in this directory, from slices of load that the two take in turn',
+    ).conflicts(['connections', 'nodes', 'held', 'secure', 'stalls', 'stages', 'peers']),
+  )
   .addOption(
     new Option(
       '--stages',
@@ -136,7 +144,7 @@ async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly st
 async function benchStages(options: BenchOptions & BenchTimes) {
   if (options.peers?.length) throw new Error('--stages traces only Lockkeeper; leave out --peers')
   if (whyNoPerf()) console.error(`The table of CPU ${whyNoPerf()}.`)
-  const times = { ...options, warmUpMs: TRACE_WARM_UP_MS }
+  const times = { ...options, warmUpMs: LONG_WARM_UP_MS }
   const traces = []
   try {
     for (const workload of tracedWorkloads(options)) {
@@ -162,10 +170,13 @@ function tracedWorkloads({ workloads = TRACED_BY_DEFAULT, sessions, held }: Benc
 }
 
 async function benchAlone(options: BenchOptions & BenchTimes) {
-  const { held } = options
-  const tables = await (held === undefined
-    ? measureFullLoad(options)
-    : measureLargeState({ ...options, held }))
+  const tables = await measureAlone(options)
   for (const rows of Object.values(tables)) if (rows.length > 0) console.table(rows)
   return tables
+}
+
+function measureAlone(options: BenchOptions & BenchTimes) {
+  const { against, held } = options
+  if (against !== undefined) return measureTwoBuilds({ ...options, warmUpMs: LONG_WARM_UP_MS }, against)
+  return held === undefined ? measureFullLoad(options) : measureLargeState({ ...options, held })
 }

@@ -13,6 +13,7 @@ import { sampledTurns } from '../../scripts/bench/sampled-turns.js'
 import { STAGES } from '../../scripts/bench/stages/marks.js'
 import { traceReport } from '../../scripts/bench/stages/report.js'
 import { traceStages } from '../../scripts/bench/stages/trace.js'
+import { measureTwoBuilds } from '../../scripts/bench/two-builds.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { NO_REDIS } from '../guards/database-server.js'
 
@@ -141,4 +142,11 @@ test('a run with many locks reports their memory, a restart and a catch-up', asy
   )
   const { bytesPerLock, restartMs, catchUpMs } = summary[0]!
   assert.ok([bytesPerLock, restartMs, catchUpMs].every(Number.isFinite), JSON.stringify(summary))
+})
+
+test('two builds are compared in pairs of slices', async () => {
+  const { builds } = await measureTwoBuilds({ workers: 4, warmUpMs: 500, measuredMs: 2_000 }, '.')
+  const { pairs, medianRatio } = builds[0]!
+  assert.equal(pairs, 5)
+  assert.ok(medianRatio! > 0, `${medianRatio}`)
 })
