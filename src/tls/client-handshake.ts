@@ -1,0 +1,88 @@
+/** What a client may send in the handshake of each version of TLS. All methods throw a `HandshakeError` if it sends something else. */
+
+import { checkKeys } from './certificate-keys.js'
+import { RECORD_HEAD_BYTES, type RecordDecryptor } from './record-decryptor.js'
+import { HandshakeError, WireReader } from './wire-reader.js'
+
+/** RFC 8446, sections 5.1 and 4, and RFC 8879. */
+export const RECORD = { changeCipher: 20, handshake: 22, data: 23 } as const
+const MESSAGE = { certificate: 11, finished: 20, compressedCertificate: 25 } as const
+const MESSAGE_HEAD_BYTES = 4
+/** The encrypted `Finished` of TLS 1.2, with any cipher. */
+const FINISHED_BYTES_MAX = 128
+
+/** Its messages are not encrypted, except for the last one. Also for the first `ClientHello` of any version. */
+export class Tls12Handshake {
+  readonly #messages = new HandshakeMessages('1.2')
+  #expected: 'messages' | 'finished' | 'nothing' = 'messages'
+
+  /** `record`: complete, with its head. */
+  check(record: Buffer): void {
+    const [type, body] = [record[0], record.subarray(RECORD_HEAD_BYTES)]
+    if (type === RECORD.changeCipher && this.#expected === 'messages') this.#expected = 'finished'
+    if (type !== RECORD.handshake) return
+    if (this.#expected === 'messages') return this.#messages.check(body)
+    if (this.#expected === 'nothing' || body.length > FINISHED_BYTES_MAX) throw renegotiation()
+    this.#expected = 'nothing'
+  }
+}
+
+/** Its messages are encrypted, except for the `ClientHello`. */
+export class Tls13Handshake {
+  readonly #messages = new HandshakeMessages('1.3')
+  readonly #decryptor: RecordDecryptor | undefined
+
+  /** There is no `decryptor` while the server waits for a second `ClientHello`. */
+  constructor(decryptor?: RecordDecryptor) {
+    this.#decryptor = decryptor
+  }
+
+  /** `record`: complete, with its head. */
+  check(record: Buffer): void {
+    if (record[0] !== RECORD.data || this.#decryptor === undefined || this.#messages.isFinished) return
+    const { type, content } = this.#decryptor.decrypt(record)
+    if (type === RECORD.handshake) this.#messages.check(content)
+  }
+}
+
+export function renegotiation(): HandshakeError {
+  return new HandshakeError('renegotiation is not supported')
+}
+
+/** A message may span records, and a record may have several messages. */
+class HandshakeMessages {
+  /** The client has sent its `Finished`. */
+  isFinished = false
+  /** The beginning of the next message. */
+  #incomplete: Buffer = Buffer.alloc(0)
+
+  constructor(readonly version: '1.2' | '1.3') {}
+
+  check(content: Buffer): void {
+    const reader = new WireReader(Buffer.concat([this.#incomplete, content]))
+    while (hasMessage(reader.rest)) {
+      const [type, body] = [reader.number(1), reader.vector(3)]
+      if (type === MESSAGE.certificate) checkKeys(this.#chainIn(body))
+      else if (type === MESSAGE.compressedCertificate)
+        throw new HandshakeError('compressed certificates are not supported')
+      else if (type === MESSAGE.finished) this.isFinished = true
+    }
+    this.#incomplete = reader.rest
+  }
+
+  /** RFC 8446, section 4.4.2. TLS 1.2 has neither a context nor extensions. */
+  #chainIn(message: WireReader): Buffer[] {
+    if (this.version === '1.3') message.vector(1)
+    const list = message.vector(3)
+    const chain: Buffer[] = []
+    while (list.rest.length > 0) {
+      chain.push(list.vector(3).rest)
+      if (this.version === '1.3') list.vector(2)
+    }
+    return chain
+  }
+}
+
+function hasMessage(data: Buffer): boolean {
+  return data.length >= MESSAGE_HEAD_BYTES && data.length >= MESSAGE_HEAD_BYTES + data.readUIntBE(1, 3)
+}
