@@ -52,6 +52,7 @@ const EXIT_OF_CLIENT: Readonly<Partial<Record<LockkeeperError['code'], number>>>
   LIMIT: EXIT.conflict,
   INVALID: EXIT.usage,
   WRONG_CLUSTER: EXIT.config,
+  UNSUPPORTED: EXIT.config,
   NOT_CONNECTED: EXIT.unavailable,
   UNREACHABLE: EXIT.unavailable,
   NO_LEADER: EXIT.unavailable,

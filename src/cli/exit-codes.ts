@@ -25,7 +25,7 @@ export const EXIT = {
   tempFail: 75,
   /** The credential is not accepted, or its owner has no permission. `can`: the user has none. */
   noPermission: 77,
-  /** The configuration is invalid, the clock is behind, or the addresses are those of another cluster. */
+  /** The configuration is invalid, the clock is behind, the addresses are of another cluster, or a node does not support the request. */
   config: 78,
   notExecutable: 126,
   notFound: 127,

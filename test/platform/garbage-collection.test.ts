@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { afterEach, before, describe, it } from 'node:test'
-import { RawHttp2 } from '../../scripts/attack/raw-http2.js'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { openSocket, RawHttp2 } from '../../scripts/attack/raw-http2.js'
+import { parseBounded } from '../../src/api/bounded-json.js'
 import { observeFullCollections, tuneGarbageCollection } from '../../src/platform/garbage-collection.js'
 import { until } from '../api/one-node.js'
 import { heapBytes } from '../heap-bytes.js'
@@ -45,6 +48,27 @@ describe('a process with a large heap', { timeout: 120_000 }, () => {
       await raw.closed(10_000)
       calls += 50
       assert.ok(calls < 4_000, `no collection after ${calls} calls`)
+    })
+  })
+
+  it('collects the keys of parsed JSON long before it has doubled', async () => {
+    let keys = 0
+    await growthUntilCollection(async () => {
+      const fields = Array.from({ length: 1_000 }, () => `"x${keys++}":0`)
+      parseBounded(`{${fields}}`, { valuesMax: 2_000, textLengthMax: 0 })
+      await sleep(1)
+      assert.ok(keys < 1_500_000, `no collection after ${keys} keys`)
+    })
+  })
+
+  it('collects closed connections long before it has doubled', async (t) => {
+    const port = await TestPort.start()
+    t.after(() => port.stop())
+    let connections = 0
+    await growthUntilCollection(async () => {
+      const socket = await openSocket(port.address)
+      await once(socket.end().resume(), 'close')
+      assert.ok(++connections < 6_000, `no collection after ${connections} connections`)
     })
   })
 

@@ -20,6 +20,7 @@ const REPLY_MS_MAX = 15_000
 const EXIT_CODES = exitCodesOfConnecting({
   0: 'done for all nodes',
   69: 'no node answered, or some did not: it is done for the others',
+  78: 'a node does not allow profiles',
 })
 
 const HELP = `
