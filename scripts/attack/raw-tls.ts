@@ -51,16 +51,19 @@ export function der(tag: number, ...parts: Buffer[]): Buffer {
 export const sequence = (...parts: Buffer[]): Buffer => der(0x30, ...parts)
 export const hex = (digits: string): Buffer => Buffer.from(digits, 'hex')
 
-/** A certificate in DER that nobody has signed. `key`: a SubjectPublicKeyInfo. */
-export function unsignedCertificate(key: Buffer): Buffer {
+/** A certificate in DER that nobody has signed. `key`: a SubjectPublicKeyInfo. `issuer`: a Name. */
+export function unsignedCertificate(key: Buffer, issuer = sequence(), ...extensions: Buffer[]): Buffer {
   const ed25519 = sequence(hex('06032b6570'))
   const time = der(0x17, Buffer.from('260101000000Z'))
-  const fields = sequence(hex('020101'), ed25519, sequence(), sequence(time, time), sequence(), key)
+  const last = extensions.length === 0 ? [] : [der(0xa3, sequence(...extensions))]
+  const fields = sequence(
+    hex('a003020102020101'),
+    ed25519,
+    issuer,
+    sequence(time, time),
+    sequence(),
+    key,
+    ...last,
+  )
   return sequence(fields, ed25519, hex('03020000'))
-}
-
-/** To be appended to other certificates. */
-export function toPem(certificate: Buffer): string {
-  const lines = certificate.toString('base64').match(/.{1,64}/g)!
-  return ['\n-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----\n'].join('\n')
 }

@@ -1,6 +1,5 @@
 /** What a client may send in the handshake of each version of TLS. All methods throw a `HandshakeError` if it sends something else. */
 
-import { checkKeys } from './certificate-keys.js'
 import { RECORD_HEAD_BYTES, type RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError, WireReader } from './wire-reader.js'
 
@@ -11,10 +10,17 @@ const MESSAGE_HEAD_BYTES = 4
 /** The encrypted `Finished` of TLS 1.2, with any cipher. */
 const FINISHED_BYTES_MAX = 128
 
+/** `chain`: certificates in DER, that of the client first. @throws HandshakeError */
+export type CertificatesCheck = (chain: readonly Buffer[]) => void
+
 /** Its messages are not encrypted, except for the last one. Also for the first `ClientHello` of any version. */
 export class Tls12Handshake {
-  readonly #messages = new HandshakeMessages('1.2')
+  readonly #messages: HandshakeMessages
   #expected: 'messages' | 'finished' | 'nothing' = 'messages'
+
+  constructor(checkChain: CertificatesCheck) {
+    this.#messages = new HandshakeMessages('1.2', checkChain)
+  }
 
   /** `record`: complete, with its head. */
   check(record: Buffer): void {
@@ -29,11 +35,12 @@ export class Tls12Handshake {
 
 /** Its messages are encrypted, except for the `ClientHello`. */
 export class Tls13Handshake {
-  readonly #messages = new HandshakeMessages('1.3')
+  readonly #messages: HandshakeMessages
   readonly #decryptor: RecordDecryptor | undefined
 
   /** There is no `decryptor` while the server waits for a second `ClientHello`. */
-  constructor(decryptor?: RecordDecryptor) {
+  constructor(checkChain: CertificatesCheck, decryptor?: RecordDecryptor) {
+    this.#messages = new HandshakeMessages('1.3', checkChain)
     this.#decryptor = decryptor
   }
 
@@ -53,21 +60,31 @@ export function renegotiation(): HandshakeError {
 class HandshakeMessages {
   /** The client has sent its `Finished`. */
   isFinished = false
+  #hasCertificates = false
   /** The beginning of the next message. */
   #incomplete: Buffer = Buffer.alloc(0)
 
-  constructor(readonly version: '1.2' | '1.3') {}
+  constructor(
+    readonly version: '1.2' | '1.3',
+    readonly checkChain: CertificatesCheck,
+  ) {}
 
   check(content: Buffer): void {
     const reader = new WireReader(Buffer.concat([this.#incomplete, content]))
     while (hasMessage(reader.rest)) {
       const [type, body] = [reader.number(1), reader.vector(3)]
-      if (type === MESSAGE.certificate) checkKeys(this.#chainIn(body))
+      if (type === MESSAGE.certificate) this.#checkCertificates(body)
       else if (type === MESSAGE.compressedCertificate)
         throw new HandshakeError('compressed certificates are not supported')
       else if (type === MESSAGE.finished) this.isFinished = true
     }
     this.#incomplete = reader.rest
+  }
+
+  #checkCertificates(message: WireReader): void {
+    if (this.#hasCertificates) throw new HandshakeError('the client sends its certificates twice')
+    this.#hasCertificates = true
+    this.checkChain(this.#chainIn(message))
   }
 
   /** RFC 8446, section 4.4.2. TLS 1.2 has neither a context nor extensions. */

@@ -19,6 +19,8 @@ export interface Credentials {
   readonly cert: string
   readonly key: string
   readonly certificate: X509Certificate
+  /** Those in `ca`. */
+  readonly authorities: readonly X509Certificate[]
   /** Made of the three. */
   readonly context: SecureContext
 }
@@ -73,7 +75,7 @@ export function clientCredentials(directory: string): ClientCredentials {
       if (ca === before?.ca) return before
       return attempt(directory, () => ({
         ca,
-        context: createSecureContext({ ca: authoritiesIn(ca), minVersion: MIN_VERSION }),
+        context: createSecureContext({ ca: authoritiesIn(ca).map(String), minVersion: MIN_VERSION }),
       }))
     },
     () => undefined,
@@ -90,8 +92,8 @@ function read(
     readText(join(directory, name)),
   ) as [string, string, string]
   if (before?.ca === ca && before.cert === cert && before.key === key) return before
+  const authorities = attempt(directory, () => authoritiesIn(ca))
   const certificate = attempt(directory, () => {
-    authoritiesIn(ca)
     const parsed = new X509Certificate(cert)
     if (!parsed.checkPrivateKey(createPrivateKey(key))) throw new Error('tls.key does not belong to tls.crt')
     if (Date.parse(parsed.validFrom) > Date.now())
@@ -104,17 +106,16 @@ function read(
     return parsed
   })
   const context = attempt(directory, () => createSecureContext({ ca, cert, key, minVersion: MIN_VERSION }))
-  return { ca, cert, key, certificate, context }
+  return { ca, cert, key, certificate, authorities, context }
 }
 
 /** Node.js ignores what is not a certificate. Without any, nobody would be trusted. */
-function authoritiesIn(ca: string): string[] {
+function authoritiesIn(ca: string): X509Certificate[] {
   const authorities = ca.match(PEM_CERTIFICATE) ?? []
   if (authorities.length === 0) throw new Error('ca.crt has no certificate')
   if (authorities.length < ca.split(PEM_BEGIN).length - 1)
     throw new Error('a certificate in ca.crt is incomplete')
-  for (const authority of authorities) new X509Certificate(authority)
-  return authorities
+  return authorities.map((pem) => new X509Certificate(pem))
 }
 
 function readText(path: string): string {

@@ -1,5 +1,11 @@
 import { createHash } from 'node:crypto'
-import { RECORD, renegotiation, Tls12Handshake, Tls13Handshake } from './client-handshake.js'
+import {
+  type CertificatesCheck,
+  RECORD,
+  renegotiation,
+  Tls12Handshake,
+  Tls13Handshake,
+} from './client-handshake.js'
 import { RECORD_HEAD_BYTES, RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError } from './wire-reader.js'
 
@@ -9,18 +15,24 @@ const NOTHING = Buffer.alloc(0)
 
 /**
  * Follows the TLS records of a client before OpenSSL gets them, and refuses those with which it would block the event loop:
- * certificates with unusual keys, and renegotiations of TLS 1.2, of which one record holds 4,000. OpenSSL acts only on complete records
+ * certificates that fail `checkChain`, and renegotiations of TLS 1.2, of which one record holds 4,000. OpenSSL acts only on complete records
  * and messages, so incomplete ones are passed on unchecked.
  */
 export class RecordFilter {
+  readonly #checkChain: CertificatesCheck
   /** Of the current record: its head, and during the handshake also its body. */
   #record: Buffer = NOTHING
   /** The rest of a body that is not kept. */
   #skippedBytes = 0
   /** Until the server shows that it has chosen TLS 1.3. */
-  #handshake: Tls12Handshake | Tls13Handshake = new Tls12Handshake()
+  #handshake: Tls12Handshake | Tls13Handshake
   #hasReplied = false
   #isSecure = false
+
+  constructor(checkChain: CertificatesCheck) {
+    this.#checkChain = checkChain
+    this.#handshake = new Tls12Handshake(checkChain)
+  }
 
   /** For all data of the client, in order. The caller limits its size until `onSecure`. @throws HandshakeError */
   check(data: Buffer): void {
@@ -38,12 +50,12 @@ export class RecordFilter {
     if (this.#hasReplied) return
     this.#hasReplied = true
     const random = data.subarray(RETRY.at, RETRY.at + RETRY.random.length)
-    if (random.equals(RETRY.random)) this.#handshake = new Tls13Handshake()
+    if (random.equals(RETRY.random)) this.#handshake = new Tls13Handshake(this.#checkChain)
   }
 
   /** The client encrypts the rest of its handshake with this secret, in TLS 1.3. It can't know it earlier than the server. */
   onSecret(suite: string, secret: Buffer): void {
-    this.#handshake = new Tls13Handshake(new RecordDecryptor(suite, secret))
+    this.#handshake = new Tls13Handshake(this.#checkChain, new RecordDecryptor(suite, secret))
   }
 
   onSecure(): void {

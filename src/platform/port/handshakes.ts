@@ -1,6 +1,9 @@
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { checkKeys } from '../../tls/certificate-keys.js'
+import { checkSignatures } from '../../tls/certificate-signatures.js'
+import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
 import type { Clock, Timer } from '../clock.js'
 import { FairQueue } from '../fair-queue.js'
@@ -80,9 +83,15 @@ export class Handshakes {
     const input = new TlsInput(connection, socket, {
       schedule: (action) => this.#handlers.schedule(connection, action),
       onBegun: () => this.#enter(input),
+      checkChain: this.#checkChain,
       onRefused: this.#handlers.onFailed,
     })
     input.once('close', () => this.#end(input))
+  }
+
+  readonly #checkChain: CertificatesCheck = (chain) => {
+    checkKeys(chain)
+    checkSignatures(chain, this.#used.authorities)
   }
 
   #enter(input: TlsInput): void {

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
+import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { RecordFilter } from '../../tls/record-filter.js'
 import { HandshakeError } from '../../tls/wire-reader.js'
 import type { PortConnection } from './connection.js'
@@ -12,6 +13,7 @@ export interface TlsInputHandlers {
   readonly schedule: (action: () => void) => void
   /** The first bytes have arrived. */
   readonly onBegun: (input: TlsInput) => void
+  readonly checkChain: CertificatesCheck
   readonly onRefused: (reason: string) => void
 }
 
@@ -21,7 +23,7 @@ export interface TlsInputHandlers {
  */
 export class TlsInput extends Duplex {
   readonly connection: PortConnection
-  readonly records = new RecordFilter()
+  readonly records: RecordFilter
   /** Everything that the client has sent is handled. */
   awaitsClient = false
   readonly #socket: Socket
@@ -33,6 +35,7 @@ export class TlsInput extends Duplex {
     // See `stopReadingAhead`.
     super({ readableHighWaterMark: 1 })
     this.connection = connection
+    this.records = new RecordFilter(handlers.checkChain)
     this.#socket = socket
     this.#handlers = handlers
     this.on('error', () => undefined)

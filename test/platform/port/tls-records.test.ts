@@ -6,8 +6,9 @@ import { Duplex } from 'node:stream'
 import { after, before, describe, it } from 'node:test'
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls'
 import { openSocket } from '../../../scripts/attack/raw-http2.js'
-import { der, hex, sequence, toPem, unsignedCertificate } from '../../../scripts/attack/raw-tls.js'
+import { der, hex, sequence, unsignedCertificate } from '../../../scripts/attack/raw-tls.js'
 import { CHAIN_LENGTH_MAX, checkKeys } from '../../../src/tls/certificate-keys.js'
+import { toPem } from '../../../src/tls/certificate-signatures.js'
 import { CredentialFiles, type Credentials } from '../../../src/tls/credential-files.js'
 import { expandLabel, RECORDS_MAX } from '../../../src/tls/record-decryptor.js'
 import { RecordFilter } from '../../../src/tls/record-filter.js'
@@ -96,8 +97,17 @@ describe('a port with TLS', { timeout: 60_000 }, () => {
 
     it(`refuses a certificate that defines its own curve, with ${how}`, async () => {
       const port = await start()
-      const socket = await open(port, { ...options, cert: own.cert + toPem(EXPLICIT_CURVE) })
+      const socket = await open(port, { ...options, cert: `${own.cert}\n${toPem(EXPLICIT_CURVE)}` })
       await assertRefused(port, socket, /TLS: a certificate has an unsupported key/)
+    })
+
+    it(`refuses a certificate that no authority has signed before OpenSSL does, with ${how}`, async () => {
+      const port = await start()
+      const { cert, key } = new CredentialFiles(
+        await certificates.issue(await certificates.otherAuthority()),
+      ).current()
+      const socket = await open(port, { ...options, cert, key })
+      await assertRefused(port, socket, /TLS: a certificate is not signed by an authority/)
     })
   }
 
@@ -115,7 +125,7 @@ describe('the records of TLS 1.2', () => {
   const check =
     (...records: Buffer[]) =>
     (): void =>
-      new RecordFilter().check(Buffer.concat(records))
+      new RecordFilter(checkKeys).check(Buffer.concat(records))
 
   it('may have one small record of the handshake after the change of cipher', () => {
     check(record(20, 1), record(22, 40), record(23, 500))()
@@ -132,7 +142,7 @@ describe('the encrypted records of a handshake', () => {
   /** Each of `plaintexts` is a record: its content, and then its type. */
   function check(...plaintexts: string[]): void {
     const secret = Buffer.alloc(32, 1)
-    const filter = new RecordFilter()
+    const filter = new RecordFilter(checkKeys)
     filter.onSecret('TLS_AES_128_GCM_SHA256', secret)
     for (const [sequenceNumber, plaintext] of plaintexts.map(hex).entries()) {
       const nonce = expandLabel('sha256', secret, 'iv', 12)
@@ -153,6 +163,12 @@ describe('the encrypted records of a handshake', () => {
     const piecesOfMessage = Array<string>(RECORDS_MAX).fill('0f16')
     check(...piecesOfMessage)
     assert.throws(() => check(...piecesOfMessage, '0f16'), /more than 32 records/)
+  })
+
+  it('must not have certificates twice, because each check takes time', () => {
+    const noCertificates = '0b0000040000000016'
+    check(noCertificates)
+    assert.throws(() => check(noCertificates, noCertificates), /twice/)
   })
 
   it('must not have a compressed certificate', () => {
