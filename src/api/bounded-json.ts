@@ -43,6 +43,8 @@ export function parseBounded(json: string, { valuesMax, textLengthMax }: JsonLim
       onObjectProperty: (name) => {
         countGarbage('key')
         key = checked('key', name, KEY_LENGTH_MAX)
+        // No field has such a name. V8 would take it for an index, and allocate an array of up to that length.
+        if (/^\d/.test(key)) throw new RangeError(`the key "${key}" begins with a digit`)
       },
       onLiteralValue: (value) =>
         add(typeof value === 'string' ? checked('string', value, textLengthMax) : value),

@@ -88,6 +88,14 @@ describe('authentication', () => {
     await assertRefused('a.b.c', /not a valid JWT/)
   })
 
+  it('does not parse the header of a token if it has many fields', async () => {
+    const header = Object.fromEntries(Array.from({ length: 33 }, (_, k) => [`k${k}`, 0]))
+    await assertRefused(
+      `${Buffer.from(JSON.stringify(header)).toString('base64url')}.b.c`,
+      /more than 32 fields/,
+    )
+  })
+
   it('knows static tokens by their hash', async () => {
     const { principal } = await shown(STATIC, { owner: CERTIFICATE })
     assert.deepEqual(principal, { name: 'ci', roles: [], tokenHash: hashOf(STATIC) })

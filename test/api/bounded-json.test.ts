@@ -38,6 +38,10 @@ describe('a request in JSON', () => {
     assert.throws(() => parseBounded(`{"${'k'.repeat(65)}":!`, LIMITS), /a key has 65 characters/)
   })
 
+  it('is refused at a key that V8 would take for the index of an array', () => {
+    assert.throws(() => parseBounded('{"1023":!', LIMITS), /the key "1023" begins with a digit/)
+  })
+
   it('has objects without a prototype, for which V8 makes no hidden classes', () => {
     const parsed = parseBounded('{"__proto__":{"a":1}}', LIMITS) as object
     assert.deepEqual([parsed, ...Object.values(parsed)].map(Object.getPrototypeOf), [null, null])

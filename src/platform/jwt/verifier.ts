@@ -11,6 +11,8 @@ const ALGORITHMS = [
 ]
 /** How far the clocks of the issuer and of this node may differ. */
 const TOLERANCE_S = 10
+/** The header is parsed before the signature is checked, and V8 makes a hidden class for each new order of keys. */
+const HEADER_FIELDS_MAX = 32
 /** Verified tokens that are remembered. */
 const REMEMBERED_MAX = 10_000
 
@@ -83,6 +85,9 @@ export class JwtVerifier {
   }
 
   async #payloadOf(token: string, keys: IssuerKeys): Promise<JWTPayload> {
+    const header = Buffer.from(token.split('.', 1)[0]!, 'base64url').toString('latin1')
+    if (header.split(/"\s*:/, HEADER_FIELDS_MAX + 2).length > HEADER_FIELDS_MAX + 1)
+      throw new InvalidTokenError(`the header of the token has more than ${HEADER_FIELDS_MAX} fields`)
     try {
       return await verifyWith(keys, token, this.#options)
     } catch (error) {
