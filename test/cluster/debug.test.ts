@@ -70,7 +70,14 @@ describe('lockkeeper debug, with one node of three and no leader', { timeout: 18
 
   it('takes no profile unless the configuration allows it', async () => {
     await cluster.nodes[1]!.start()
-    const { code, stderr } = await debug('bundle', join(cluster.directory, 'refused'), '--profile', '100ms')
+    const { code, stderr } = await debug(
+      'bundle',
+      join(cluster.directory, 'refused'),
+      '--profile',
+      '100ms',
+      '--node',
+      '2',
+    )
     assert.equal(code, 78)
     assert.match(stderr, /node 2: .*set clients.mayProfile to true/)
   })
