@@ -7,6 +7,7 @@ import {
   AttachRequest,
   AttachResponse,
   type NumberedRequest,
+  type SessionCredentials,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { whole } from './raw-http2.js'
 
@@ -31,7 +32,8 @@ export class AttackStream {
   /** The token of the newest grant in each slot. */
   readonly tokens = new Map<number, number>()
   isEnded = false
-  #isWelcome = false
+  /** Set with the welcome. */
+  session: SessionCredentials | undefined
   #received: Buffer = Buffer.alloc(0)
 
   private constructor(client: ClientHttp2Session) {
@@ -54,7 +56,7 @@ export class AttackStream {
 
   static async open(client: ClientHttp2Session): Promise<AttackStream> {
     const attached = new AttackStream(client)
-    await attached.until(() => attached.#isWelcome)
+    await attached.until(() => attached.session !== undefined)
     return attached
   }
 
@@ -97,7 +99,7 @@ export class AttackStream {
   }
 
   #hear({ welcome, replies }: AttachResponse): void {
-    if (welcome !== undefined) this.#isWelcome = true
+    this.session ??= welcome?.session
     for (const { slot, result } of replies) {
       this.answered++
       if (result?.$case === 'acquire') this.tokens.set(slot, result.value.token)

@@ -2,7 +2,6 @@ import type { ClaimId, Command, Notice, Refused } from '../machine/commands/comm
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
 import type { Timer } from '../platform/clock.js'
-import type { ReplyListener } from '../proposals/proposals.js'
 import type {
   ClientHello,
   NumberedRequest,
@@ -91,6 +90,8 @@ export class AttachedStream implements RequestSource {
   readonly #outgoing: Outgoing
   readonly #outgoingBuffer: StreamBuffer
   #hasHello = false
+  /** The command of the hello, until the welcome. */
+  #hello: PendingRequest | undefined
   /** Set with the welcome. */
   #session: SessionCredentials | undefined
   #stopListening: readonly (() => void)[] = []
@@ -148,6 +149,7 @@ export class AttachedStream implements RequestSource {
   /** From now on it does nothing for its client. To be followed by `refuse`, which takes too long for thousands of streams at once. */
   halt(): void {
     this.#isClosing = true
+    this.#hello?.leave()
   }
 
   /** Ends the stream with a refusal, after the replies that wait to be sent. */
@@ -261,7 +263,13 @@ export class AttachedStream implements RequestSource {
     }
     const problem = validateCommand(command)
     if (problem !== undefined) return onReply(problem)
-    const refusal = submit(this.#context, command, this.#listenerFor(onReply))
+    const source: RequestSource = {
+      isGone: false,
+      onQueued: () => undefined,
+      onReply: (_, reply) => onReply(reply),
+    }
+    this.#hello = new PendingRequest(this.#context.attachments, source)
+    const refusal = submit(this.#context, command, this.#hello)
     if (refusal !== undefined) this.refuse(refusal)
   }
 
@@ -272,21 +280,10 @@ export class AttachedStream implements RequestSource {
     return new RefusalError('WRONG_CLUSTER', message)
   }
 
-  #listenerFor(onReply: (reply: FinalReply) => void): ReplyListener {
-    const isGone = (): boolean => this.#isClosing
-    return {
-      get isGone() {
-        return isGone()
-      },
-      onReply: (reply) => {
-        if (reply.kind !== 'queued' && !isGone()) onReply(reply)
-      },
-    }
-  }
-
   #welcome(session: SessionCredentials, ttlMs: number): void {
     const { clusterId, nodeId, attachments } = this.#context
     this.#session = { id: session.id, key: boundKey(session.key, this.#client.principal.name) }
+    this.#hello = undefined
     this.#welcomeTimeout.cancel()
     this.#stopListening = [
       attachments.onSessionEnded(session.id, (reason) => this.#sessionEnded(reason)),
@@ -425,7 +422,7 @@ export class AttachedStream implements RequestSource {
   #stopReceiving(): void {
     if (this.#hasStoppedReceiving) return
     this.#hasStoppedReceiving = true
-    this.#isClosing = true
+    this.halt()
     this.#welcomeTimeout.cancel()
     for (const stop of this.#stopListening) stop()
     this.#frames.clear()

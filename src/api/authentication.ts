@@ -125,9 +125,12 @@ export class Authentication {
     if (next === undefined) return
     this.#inProgress++
     // A malformed or remembered token needs no thread, so all of them would be done in one turn.
-    void this.#options.workQueue.run(this, next.item).then(() => {
-      this.#inProgress--
-      this.#verifyNext()
+    this.#options.workQueue.add(this, () => {
+      void next.item().then(() => {
+        this.#inProgress--
+        this.#verifyNext()
+      })
+      return false
     })
   }
 }

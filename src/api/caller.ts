@@ -19,3 +19,15 @@ export interface ConnectedClient {
 export interface Caller extends ConnectedClient {
   readonly permission: Permission
 }
+
+/**
+ * Like `onGone`, and returns how to stop listening. A client can keep its call open after the response, and `action` would keep in
+ * memory whatever the call has worked on.
+ */
+export function listenWhileWaiting(client: Pick<ConnectedClient, 'onGone'>, action: () => void): () => void {
+  const listener: { action?: (() => void) | undefined } = { action }
+  client.onGone(() => listener.action?.())
+  return () => {
+    listener.action = undefined
+  }
+}

@@ -1,6 +1,7 @@
 import type { Command, Notice, RequestId, SessionId, Token } from '../machine/commands/command.js'
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
+import type { QueuedWork } from '../platform/work-queue.js'
 import {
   type EndSessionRequest,
   type KeepAliveRequest,
@@ -162,13 +163,13 @@ export class Calls {
     if (problem !== undefined) throw refusalIn(problem)
     const { context } = this.#frontEnd
     return new Promise((resolve, reject) => {
+      let queued: QueuedWork | undefined
       const source = {
         isGone: false,
         onQueued: () => call.removeTimeout(),
         onReply: (_: PendingRequest, reply: FinalReply): void => {
           call.removeTimeout()
-          context.workQueue.add(caller.connection, () => {
-            if (call.isOver) return false
+          queued = context.workQueue.add(caller.connection, () => {
             call.end()
             respond(context.workQueue, () => encode(reply), resolve, reject)
             return false
@@ -177,8 +178,8 @@ export class Calls {
       }
       const request = new PendingRequest(context.attachments, source)
       const call = new TimedCall(this.#frontEnd, caller, LEADER_TIMEOUT_MS, noLeader, (refusal) => {
-        source.isGone = true
         request.leave()
+        queued?.cancel()
         reject(refusal)
       })
       const refusal = submit(context, command, request)

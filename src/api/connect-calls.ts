@@ -1,5 +1,6 @@
 import { status } from '@grpc/grpc-js'
 import { Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { inCallStep } from './call-step.js'
 import {
   decodeRequest,
   encodeResponse,
@@ -73,10 +74,10 @@ export class ConnectCalls {
   }
 
   /** In a step that is measured, because JSON takes up to some 15 ms. Messages that are known to be small don't wait for large ones. */
-  #convert<T>(message: Buffer, { connection }: HttpClient, convert: () => T): Promise<T> {
+  #convert<T>(message: Buffer, client: HttpClient, convert: () => T): Promise<T> {
     const { workQueue, readQueue } = this.#queues
     const isSmall = message.length <= SMALL_BYTES_MAX
-    return (isSmall ? workQueue : readQueue).run(connection, convert)
+    return inCallStep(isSmall ? workQueue : readQueue, client, convert)
   }
 }
 

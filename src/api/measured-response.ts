@@ -3,6 +3,12 @@ import type { WorkQueue } from '../platform/work-queue.js'
 /** gRPC copies and writes a response later in the turn: this much counts as one more step. */
 const BYTES_PER_STEP = 16 * 1024
 
+/** Returns the response, and adds what it costs later to the current step of the queue. */
+export function charged(queue: WorkQueue, response: Buffer): Buffer {
+  queue.spend(response.length / BYTES_PER_STEP)
+  return response
+}
+
 /**
  * Settles a unary call. To be called in a step of the queue, so that this measures what it costs to make and encode the
  * response. `make` returns it encoded, or throws a `RefusalError`.
@@ -14,9 +20,7 @@ export function respond(
   reject: (error: unknown) => void,
 ): void {
   try {
-    const response = make()
-    queue.spend(response.length / BYTES_PER_STEP)
-    resolve(response)
+    resolve(charged(queue, make()))
   } catch (error) {
     reject(error)
   }

@@ -14,10 +14,12 @@ export interface RequestSource {
   onReply(request: PendingRequest, reply: FinalReply): void
 }
 
+const NO_SOURCE: RequestSource = { isGone: true, onQueued: () => undefined, onReply: () => undefined }
+
 /** A command on its way to its reply: through the log, and through the queue if it has to wait. */
 export class PendingRequest implements ReplyListener {
   readonly #attachments: Attachments
-  readonly #source: RequestSource
+  #source: RequestSource
   #stopListening: (() => void) | undefined
   /** Set when it waits in a queue. */
   claim: ClaimId | undefined
@@ -51,8 +53,9 @@ export class PendingRequest implements ReplyListener {
     this.#source.onQueued(this, reply.claim)
   }
 
-  /** Stops waiting for the claim, which stays in the queue. */
+  /** Stops waiting. The command may wait for the log much longer, and must not keep its call or stream in memory. A claim stays in the queue. */
   leave(): void {
+    this.#source = NO_SOURCE
     this.#stopListening?.()
   }
 }

@@ -1,3 +1,4 @@
+import { inCallStep } from './call-step.js'
 import type { ConnectedClient } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { API_LIMITS } from './limits.js'
@@ -40,9 +41,7 @@ export class PolicyRequests {
       refuse(new RefusalError('BUSY', 'other calls are setting the access policy; try again later'))
     this.#inProgress++
     try {
-      return await perform(
-        await this.#frontEnd.context.readQueue.run(client.connection, decode).catch(refuse),
-      )
+      return await perform(await inCallStep(this.#frontEnd.context.readQueue, client, decode).catch(refuse))
     } finally {
       this.#inProgress--
     }

@@ -1,4 +1,5 @@
 import type { Timer } from '../platform/clock.js'
+import type { QueuedWork } from '../platform/work-queue.js'
 import type { ServiceContext } from './service-context.js'
 
 /**
@@ -11,17 +12,17 @@ export function queuedTimer(
   delayMs: number,
   action: () => void,
 ): Timer {
-  let isCancelled = false
-  const timer = clock.after(delayMs, () =>
-    workQueue.add(owner, () => {
-      if (!isCancelled) action()
+  let queued: QueuedWork | undefined
+  const timer = clock.after(delayMs, () => {
+    queued = workQueue.add(owner, () => {
+      action()
       return false
-    }),
-  )
+    })
+  })
   return {
     cancel: () => {
-      isCancelled = true
       timer.cancel()
+      queued?.cancel()
     },
   }
 }

@@ -3,13 +3,14 @@ import { LIMITS } from '../machine/commands/limits.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { AccessCalls } from './access-calls.js'
 import { Backups } from './backups.js'
+import { inCallStep } from './call-step.js'
 import type { Caller, ConnectedClient } from './caller.js'
 import { Calls } from './calls.js'
 import { DebugCalls, type Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { Inspection, type PortsStatus } from './inspection.js'
 import type { Undecoded } from './malformed.js'
-import { respond } from './measured-response.js'
+import { charged } from './measured-response.js'
 import { MemberCalls } from './member-calls.js'
 import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from './methods.js'
 import { Permission } from './permissions.js'
@@ -73,15 +74,10 @@ export class Service {
   }
 
   /** In a step that is measured: the responses of hundreds of calls may be ready together. */
-  #encoded(method: UnaryMethod, response: unknown, { connection }: ConnectedClient): Promise<Buffer> {
+  #encoded(method: UnaryMethod, response: unknown, client: ConnectedClient): Promise<Buffer> {
     const { readQueue } = this.#frontEnd.context
     const encode = LockkeeperService[method].responseSerialize as (response: unknown) => Buffer
-    return new Promise((resolve, reject) =>
-      readQueue.add(connection, () => {
-        respond(readQueue, () => encode(response), resolve, reject)
-        return false
-      }),
-    )
+    return inCallStep(readQueue, client, () => charged(readQueue, encode(response)))
   }
 
   async #perform<M extends UnaryMethod>(

@@ -1,3 +1,4 @@
+import type { QueuedWork } from '../platform/work-queue.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { respond } from './measured-response.js'
@@ -13,6 +14,8 @@ interface Read {
   readonly connection: unknown
   /** Undefined once the call is refused or cancelled: it refers to the request, which the port then no longer counts. */
   answer: (() => void) | undefined
+  /** Set when it is confirmed. */
+  queued: QueuedWork | undefined
 }
 
 /**
@@ -33,9 +36,10 @@ export class StateReads {
    */
   read(caller: Caller, make: () => Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const read: Read = { connection: caller.connection, answer: undefined }
+      const read: Read = { connection: caller.connection, answer: undefined, queued: undefined }
       const call = new TimedCall(this.#frontEnd, caller, TIMEOUT_MS, noLeader, (refusal) => {
         read.answer = undefined
+        read.queued?.cancel()
         reject(refusal)
       })
       const makeIfAllowed = (): Buffer => {
@@ -73,8 +77,10 @@ export class StateReads {
   }
 
   #answerSoon(read: Read): void {
-    this.#frontEnd.context.readQueue.add(read.connection, () => {
-      read.answer?.()
+    const { connection, answer } = read
+    if (answer === undefined) return
+    read.queued = this.#frontEnd.context.readQueue.add(connection, () => {
+      answer()
       return false
     })
   }

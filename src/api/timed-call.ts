@@ -1,5 +1,5 @@
 import type { Timer } from '../platform/clock.js'
-import type { Caller } from './caller.js'
+import { type Caller, listenWhileWaiting } from './caller.js'
 import type { ClientIdentity } from './client-identity.js'
 import type { FrontEnd, OpenCall } from './front-end.js'
 import { queuedTimer } from './queued-timer.js'
@@ -13,6 +13,7 @@ export class TimedCall implements OpenCall {
   readonly needsLeader = true
   readonly principal: ClientIdentity
   readonly #leave: () => void
+  readonly #stopListening: () => void
   readonly #timeout: Timer
   readonly #onRefused: (refusal: RefusalError) => void
   #isOver = false
@@ -35,11 +36,7 @@ export class TimedCall implements OpenCall {
     this.#timeout = queuedTimer(frontEnd.context, caller.connection, limitMs, () =>
       this.refuse(late(limitMs)),
     )
-    caller.onGone(() => this.refuse(CALLER_LEFT))
-  }
-
-  get isOver(): boolean {
-    return this.#isOver
+    this.#stopListening = listenWhileWaiting(caller, () => this.refuse(CALLER_LEFT))
   }
 
   /** From now on it waits as long as it takes. */
@@ -57,6 +54,7 @@ export class TimedCall implements OpenCall {
   end(): void {
     this.#isOver = true
     this.#timeout.cancel()
+    this.#stopListening()
     this.#leave()
   }
 }

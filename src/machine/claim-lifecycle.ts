@@ -129,7 +129,7 @@ export class ClaimLifecycle {
 
   /**
    * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked only when
-   * they could be granted, and so are all if the budget is spent: the grant queue would grow without end.
+   * they could be granted, and so are all if the budget is spent: the grant queue would grow without limit.
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return

@@ -1,4 +1,4 @@
-import { Fifo } from './fifo.js'
+import { type Linked, LinkedList } from '../machine/linked-list.js'
 
 /** What the queue needs of a `Clock`. */
 interface TurnClock {
@@ -10,10 +10,19 @@ interface TurnClock {
 /** Does a small part of some work: well below a millisecond, unless it can't be divided. Returns whether more is left. */
 export type WorkStep = () => boolean
 
+export interface QueuedWork {
+  /** Its step is not called again, and the queue no longer refers to it. Has no effect when the work is done. */
+  cancel(): void
+}
+
+interface StepEntry extends QueuedWork, Linked<StepEntry> {
+  readonly step: WorkStep
+}
+
 /** The work of one owner, oldest first. */
-interface OwnerWork {
+interface OwnerWork extends Linked<OwnerWork> {
   readonly owner: unknown
-  readonly steps: Fifo<WorkStep>
+  readonly steps: LinkedList<StepEntry>
 }
 
 export const TURN_BUDGET_MS = 4
@@ -32,8 +41,8 @@ export class WorkQueue {
   readonly #clock: TurnClock
   readonly #budgetMs: number
   readonly #byOwner = new Map<unknown, OwnerWork>()
-  /** The owner that was served longest ago comes first. */
-  readonly #order = new Fifo<OwnerWork>()
+  /** The owner that was served longest ago comes first. The one whose step is running is not in it. */
+  readonly #order = new LinkedList<OwnerWork>()
   #isScheduled = false
   #isBehind = false
   #steps = 0
@@ -53,17 +62,20 @@ export class WorkQueue {
    * Calls `step` repeatedly until it returns false, beginning in this turn or a later one. Work that the same owner
    * added before comes first.
    */
-  add(owner: unknown, step: WorkStep): void {
-    let work = this.#byOwner.get(owner)
-    if (work === undefined) {
-      work = { owner, steps: new Fifo() }
-      this.#byOwner.set(owner, work)
-      this.#order.push(work)
+  add(owner: unknown, step: WorkStep): QueuedWork {
+    const work = this.#byOwner.get(owner) ?? this.#addOwner(owner)
+    const entry: StepEntry = {
+      step,
+      previous: undefined,
+      next: undefined,
+      cancel: () => this.#remove(work, entry),
     }
-    work.steps.push(step)
-    if (this.#isScheduled) return
-    this.#isScheduled = true
-    this.#clock.soon(this.#run)
+    work.steps.append(entry)
+    if (!this.#isScheduled) {
+      this.#isScheduled = true
+      this.#clock.soon(this.#run)
+    }
+    return entry
   }
 
   /** Calls `action` for each item in order, one item per step. */
@@ -77,23 +89,24 @@ export class WorkQueue {
     })
   }
 
-  /** Calls `action` as one step, and settles as it does. */
-  run<T>(owner: unknown, action: () => T | Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) =>
-      this.add(owner, () => {
-        try {
-          resolve(action())
-        } catch (error) {
-          reject(error)
-        }
-        return false
-      }),
-    )
-  }
-
   /** Makes the current step count as `steps` more, because of the work that it causes later in this turn. */
   spend(steps: number): void {
     this.#steps += steps
+  }
+
+  #addOwner(owner: unknown): OwnerWork {
+    const work: OwnerWork = { owner, steps: new LinkedList(), previous: undefined, next: undefined }
+    this.#byOwner.set(owner, work)
+    this.#order.append(work)
+    return work
+  }
+
+  #remove(work: OwnerWork, entry: StepEntry): void {
+    if (!work.steps.has(entry)) return
+    work.steps.remove(entry)
+    if (work.steps.size > 0 || !this.#order.has(work)) return
+    this.#order.remove(work)
+    this.#byOwner.delete(work.owner)
   }
 
   /** If a step throws, it is dropped and the others still run. */
@@ -111,15 +124,18 @@ export class WorkQueue {
   }
 
   #runStep(): void {
-    const work = this.#order.shift()!
-    const step = work.steps.first!
+    const work = this.#order.oldest
+    // All work may have been cancelled.
+    if (work === undefined) return
+    this.#order.remove(work)
+    const entry = work.steps.oldest!
     let hasMore = false
     try {
-      hasMore = step()
+      hasMore = entry.step()
     } finally {
-      if (!hasMore) work.steps.shift()
-      if (work.steps.first === undefined) this.#byOwner.delete(work.owner)
-      else this.#order.push(work)
+      if (!hasMore) this.#remove(work, entry)
+      if (work.steps.size === 0) this.#byOwner.delete(work.owner)
+      else this.#order.append(work)
     }
   }
 }

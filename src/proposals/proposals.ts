@@ -35,7 +35,8 @@ export interface ProposalLimits {
   readonly windowBytes: number
 }
 
-const HELD_BYTES_MAX = 192 * 1024 * 1024
+/** 131,072 small commands, which take a few seconds to commit. With the garbage around them, the process grows by up to three times as much. */
+const HELD_BYTES_MAX = 64 * 1024 * 1024
 /** The commands that wait become claims, and a small heap needs its room for those. */
 const HELD_SHARE = 1 / 8
 
@@ -52,7 +53,7 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
 }
 
 /** Of `heldBytesMax`; urgent commands, which are mostly renewals, have room of their own. */
-const URGENT_SHARE = 1 / 8
+const URGENT_SHARE = 1 / 4
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
 /** While a checkpoint is overdue, a node sends small batches, and only this much, encoded. Renewals are exempt. */

@@ -69,6 +69,24 @@ describe('a work queue', () => {
     assert.deepEqual(done, [1, 2, 3, 4, 5])
   })
 
+  it('skips work that was cancelled, also by its own step', async () => {
+    const { clock, queue, done, add } = queueOn(0)
+    const endless = (owner: string) => queue.add(owner, () => done.push('cancelled') > 0)
+    endless('a').cancel()
+    await clock.turn()
+    const first = endless('a')
+    add('a', 2)
+    const own = queue.add('b', () => {
+      own.cancel()
+      add('b', 1)
+      return true
+    })
+    first.cancel()
+    first.cancel()
+    await clock.turn()
+    assert.deepEqual(done, ['a', 'a', 'b'])
+  })
+
   it('does at least one step per turn, even without a budget', async () => {
     const clock = new FakeClock()
     const queue = new WorkQueue(clock, 0)

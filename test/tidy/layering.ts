@@ -11,7 +11,7 @@ const LAYERS = `
   src/machine/          raft/assert.ts src/schema/
   src/tls/
   src/dns/
-  src/platform/         src/tls/ src/dns/names.ts
+  src/platform/         src/tls/ src/dns/names.ts src/machine/linked-list.ts
   src/protocol/
   src/audit/            src/platform/fifo.ts | src/platform/
   src/replica/          raft/index.ts src/machine/ src/platform/fair-queue.ts src/platform/work-queue.ts

@@ -1,0 +1,29 @@
+import type { WorkQueue } from '../platform/work-queue.js'
+import { type ConnectedClient, listenWhileWaiting } from './caller.js'
+import { CALLER_LEFT } from './refusal.js'
+
+/**
+ * Calls `action` in a step of the client's connection, and settles as it does. If the client leaves first, the step is removed and the promise
+ * rejects with `CALLER_LEFT`: the queue would keep the call in memory, which the port then no longer counts.
+ */
+export function inCallStep<T>(
+  queue: WorkQueue,
+  client: Pick<ConnectedClient, 'connection' | 'onGone'>,
+  action: () => T | Promise<T>,
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const queued = queue.add(client.connection, () => {
+      stopListening()
+      try {
+        resolve(action())
+      } catch (error) {
+        reject(error)
+      }
+      return false
+    })
+    const stopListening = listenWhileWaiting(client, () => {
+      queued.cancel()
+      reject(CALLER_LEFT)
+    })
+  })
+}

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { ConnectedClient } from '../../src/api/caller.js'
+import { ANONYMOUS } from '../../src/api/client-identity.js'
+import { ConnectCalls } from '../../src/api/connect-calls.js'
+import { Service } from '../../src/api/service.js'
+import { AccessPolicy, AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { NO_PORTS } from '../../src/simulated/serving.js'
+import { heapBytes } from '../heap-bytes.js'
+import { HandDrivenNode, open } from '../replica/hand-driven.js'
+
+const TURNS = 20
+const session = { id: 1, key: 7 }
+const ORIGIN = { address: '', owner: undefined, authorization: undefined }
+
+const crowd = (queue: 'workQueue' | 'readQueue') => (node: HandDrivenNode) => {
+  for (let owner = 0; owner < 100 * TURNS; owner++) node.frontEnd.context[queue].add(owner, () => true)
+}
+const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
+  'the log': (node) => {
+    node.diskStalled = true
+  },
+  'the work queue': crowd('workQueue'),
+  'the read queue': crowd('readQueue'),
+}
+
+/** `connection` stands for all that the port keeps of a call. Returns how to end the call. */
+type Start = (node: HandDrivenNode, connection: object) => () => void
+
+const serviceOf = (node: HandDrivenNode): Service => new Service(node.frontEnd, () => 9, NO_PORTS)
+
+function unary(call: (node: HandDrivenNode, client: ConnectedClient) => Promise<unknown>): Start {
+  return (node, connection) => {
+    const actions: (() => void)[] = []
+    const onGone = (action: () => void): void => void actions.push(action)
+    const client = { connection, principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone }
+    call(node, client).catch(() => undefined)
+    return () => {
+      for (const action of actions) action()
+    }
+  }
+}
+
+const CALLS: Readonly<Record<string, Start>> = {
+  'a renewal': unary((node, client) => serviceOf(node).call('keepAlive', () => ({ session }), client)),
+  'a read': unary((node, client) => serviceOf(node).call('getAccessPolicy', () => ({}), client)),
+  'a status': unary((node, client) => serviceOf(node).call('getStatus', () => ({}), client)),
+  'a change of the policy': unary((node, client) =>
+    serviceOf(node).call('setAccessPolicy', () => ({ ifRevision: 0, policy: undefined }), client),
+  ),
+  'a large request in JSON': unary((node, client) => {
+    const service = serviceOf(node)
+    const calls = new ConnectCalls(
+      { call: (method, request) => service.call(method, request, client) },
+      node.frontEnd.context,
+    )
+    const body = Buffer.from('{}'.padEnd(10_000))
+    return calls.respond('GetStatus', 'application/json', body, { ...client, origin: ORIGIN })
+  }),
+}
+
+async function nodeWithSession(): Promise<HandDrivenNode> {
+  const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+  node.submit(open(session.key))
+  await node.clock.pass(10)
+  return node
+}
+
+async function assertReleased(node: HandDrivenNode, start: Start): Promise<void> {
+  const passTurns = async (): Promise<void> => {
+    for (let k = 0; k < TURNS; k++) await node.clock.nextTurn()
+  }
+  const startAndEnd = async (): Promise<WeakRef<object>> => {
+    const connection = {}
+    const end = start(node, connection)
+    await passTurns()
+    end()
+    return new WeakRef(connection)
+  }
+  const connection = await startAndEnd()
+  await passTurns()
+  heapBytes()
+  assert.equal(connection.deref(), undefined)
+  assert.ok(node.isAlive)
+}
+
+for (const [delay, cause] of Object.entries(DELAYS))
+  describe(`while ${delay} is behind, a node does not keep`, () => {
+    for (const [what, start] of Object.entries(CALLS))
+      it(`the call of ${what} after its client has left`, async () => {
+        const node = await nodeWithSession()
+        cause(node)
+        await assertReleased(node, start)
+      })
+  })
+
+it('a closed stream is not kept by its hello, which waits for the log', async () => {
+  const node = await nodeWithSession()
+  node.diskStalled = true
+  await assertReleased(node, ({ frontEnd }, connection) => {
+    const ignore = (): void => undefined
+    const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
+    const stream = frontEnd.attach(Object.assign(connection, client, { setReading: ignore }))
+    const hello = { session, ttlMs: 0, label: '', clusterId: '' }
+    stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
+    return () => stream.onClosed()
+  })
+})
+
+const REQUESTS = {
+  setAccessPolicy: { ifRevision: 0, policy: AccessPolicy.decode(new Uint8Array()) },
+  listNames: { prefix: '', after: '', pageSize: 0 },
+} as const
+
+for (const method of ['setAccessPolicy', 'listNames'] as const)
+  it(`a call of ${method} that stays open after its response does not keep its request`, async () => {
+    const node = await nodeWithSession()
+    const listeners: unknown[] = []
+    const onGone = (action: () => void): void => void listeners.push(action)
+    const client = { connection: '', principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone }
+    let response: Promise<Buffer> | undefined
+    await assertReleased(node, (_, request) => {
+      response = serviceOf(node).call(method, () => Object.assign(request, REQUESTS[method]), client)
+      return () => undefined
+    })
+    await response
+    assert.ok(listeners.length > 0)
+  })
