@@ -20,6 +20,13 @@ describe('the table of checksums', () => {
     )
   })
 
+  it('tells keys apart that were chosen to have the same hash without a seed', () => {
+    const table = new Checksums()
+    table.set('vch6vK340SHkiFidifG9WegN6MxO2Ztt4PUC7oTVpaAm5xE0RpRFwxNxzjjYSHKXUVoS69Cz', 1)
+    table.set('J2KrvK34ti8UiFidifG9CkJiV7eT2ZttMcNc7oTVpaAm5xE0RpRFqQPL1GVtCvabGDpOJl5b', 2)
+    assert.deepEqual(table.totals, { count: 2, sum: 3 })
+  })
+
   it('has the right totals while a hundred thousand records are added, changed and deleted', () => {
     const table = new Checksums()
     const model = new Map<string, number>()

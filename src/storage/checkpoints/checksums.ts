@@ -1,3 +1,4 @@
+import { getRandomValues } from 'node:crypto'
 import { minus, NO_RECORDS, plus, type Totals } from './totals.js'
 
 const SHARDS = 256
@@ -6,12 +7,14 @@ const FIRST_CAPACITY = 16
 const FILL_MAX = 0.75
 /** A cell: two words of the key's hash, then the checksum. A free cell has a hash of 0. */
 const CELL_WORDS = 3
+/** Clients influence the keys. With a known hash they could choose some that are slow to find, or that count as the same key. */
+const SEED = getRandomValues(new Int32Array(2))
 
 /**
  * The checksum of every record on disk, by key. LevelDB may lose a record, keep a deleted one, or return an outdated value, each
  * with a valid checksum of its own; only the totals over all records show it. To update the totals, the checksum that a change
  * replaces must be known: this table has it in 16 to 32 bytes a record, outside the heap and without reading from disk.
- * Keys are identified by 64 bits of hash. Among ten million keys, two have the same hash in one of 400,000 clusters, which is
+ * Keys are identified by 64 bits of hash. Among ten million keys, two have the same hash in one of 400,000 processes, which is
  * then reported as damage when the checkpoint is loaded.
  *
  * The table grows shard by shard, so that no single step takes long.
@@ -117,8 +120,8 @@ class Shard {
 
 /** Two words, each mixed as in MurmurHash3; `low` is never 0. */
 function hashOf(key: string): { low: number; high: number } {
-  let low = key.length
-  let high = ~key.length
+  let low = SEED[0]! ^ key.length
+  let high = SEED[1]! ^ ~key.length
   for (let i = 0; i < key.length; i++) {
     const unit = key.charCodeAt(i)
     low = Math.imul(low ^ unit, 0xcc9e2d51)
