@@ -113,14 +113,14 @@ const REQUESTS = {
 } as const
 
 for (const method of ['setAccessPolicy', 'listNames'] as const)
-  it(`a call of ${method} that stays open after its response does not keep its request`, async () => {
+  it(`a call of ${method} that stays open after its response does not keep what it has worked on`, async () => {
     const node = await nodeWithSession()
     const listeners: unknown[] = []
     const onGone = (action: () => void): void => void listeners.push(action)
-    const client = { connection: '', principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone }
     let response: Promise<Buffer> | undefined
-    await assertReleased(node, (_, request) => {
-      response = serviceOf(node).call(method, () => Object.assign(request, REQUESTS[method]), client)
+    await assertReleased(node, (_, connection) => {
+      const client = { connection, principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone }
+      response = serviceOf(node).call(method, () => Object.assign(connection, REQUESTS[method]), client)
       return () => undefined
     })
     await response

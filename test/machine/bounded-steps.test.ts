@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { AccessRules, ROLE_SETS_MAX } from '../../src/machine/access/access-rules.js'
 import type { Command } from '../../src/machine/commands/command.js'
 import { Machine } from '../../src/machine/machine.js'
 import { acquire, open, options, outcome, release } from './commands.js'
@@ -78,4 +79,14 @@ it('refused changes of the access policy do not read the one in force again', (t
     texts.filter((text) => text?.includes('true')),
     [],
   )
+})
+
+it('the roles of many sessions are not cached in one WeakMap', (t) => {
+  const rules = new AccessRules({ isEnabled: true, roles: [], users: [], tokens: [] })
+  const { mock } = t.mock.method(WeakMap.prototype, 'set')
+  for (let k = 0; k < 2 * ROLE_SETS_MAX; k++)
+    assert.equal(rules.checkRole({ name: 'ann', roles: ['admin'] }), undefined)
+  mock.restore()
+  const maps = mock.calls.map((call) => call.this)
+  assert.ok(maps.filter((map) => map === maps[0]).length <= ROLE_SETS_MAX)
 })

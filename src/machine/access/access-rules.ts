@@ -8,6 +8,8 @@ import { type AccessDecision, RoleSet } from './role-set.js'
 
 const BUILT_IN = [builtIn(ADMIN_ROLE, POLICY_VERBS), builtIn(NODE_ROLE, ['members'])]
 const ACCESS_IS_OPEN: AccessDecision = { isAllowed: true, decidedBy: undefined }
+/** Then the cache starts over. Each session has a principal of its own, and a WeakMap is rehashed in one step. */
+export const ROLE_SETS_MAX = 16_384
 
 /** An access policy, indexed. It never changes. */
 export class AccessRules {
@@ -15,7 +17,8 @@ export class AccessRules {
   readonly #rolesByUser: ReadonlyMap<string, readonly string[]>
   readonly #userByToken: ReadonlyMap<string, string>
   readonly #rangesByVerb = new Map<PolicyVerb, NameRanges>()
-  readonly #roleSets = new WeakMap<Principal, RoleSet>()
+  #roleSets = new WeakMap<Principal, RoleSet>()
+  #roleSetCount = 0
   #policyText: string | undefined
 
   constructor(readonly policy: Policy) {
@@ -79,6 +82,7 @@ export class AccessRules {
       [...names].flatMap((name) => this.#roles.get(name) ?? []),
       this.#rangesOf,
     )
+    if (++this.#roleSetCount % ROLE_SETS_MAX === 0) this.#roleSets = new WeakMap()
     this.#roleSets.set(principal, roleSet)
     return roleSet
   }
