@@ -51,6 +51,7 @@ export class PeerPort {
       this.#connections,
       files && { files, isCertificateOptional: false, protocol: PEER_PROTOCOL, clock },
       (connection, socket) => this.#open(connection, socket),
+      { hasLargeReads: true },
     )
   }
 

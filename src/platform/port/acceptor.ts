@@ -3,7 +3,7 @@ import { countGarbage } from '../garbage-collection.js'
 import type { PortConnection } from './connection.js'
 import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
-import { stopReadingAhead } from './internals.js'
+import { limitReads, stopReadingAhead } from './internals.js'
 import { listenAt } from './listen.js'
 
 /** Most of it follows later in the turn. */
@@ -17,9 +17,17 @@ export class Acceptor {
   readonly #connections: Connections
   readonly #handshakes: Handshakes | undefined
   readonly #onOpen: OpenHandler
+  readonly #hasLargeReads: boolean
   #listening: readonly Server[] = []
 
-  constructor(connections: Connections, tls: HandshakesOptions | undefined, onOpen: OpenHandler) {
+  /** `hasLargeReads`: see `limitReads`. Only for a port on which strangers can't finish a handshake. */
+  constructor(
+    connections: Connections,
+    tls: HandshakesOptions | undefined,
+    onOpen: OpenHandler,
+    { hasLargeReads = false } = {},
+  ) {
+    this.#hasLargeReads = hasLargeReads
     this.#connections = connections
     this.#onOpen = onOpen
     this.#handshakes =
@@ -61,6 +69,8 @@ export class Acceptor {
     socket.on('error', () => undefined)
     countGarbage('connection')
     stopReadingAhead(socket)
+    // From the first read on: the one that ends a handshake also brings what follows it.
+    if (!this.#hasLargeReads) limitReads(socket)
     const connection = this.#connections.accept(socket)
     if (connection === undefined) socket.destroy()
     else if (this.#handshakes === undefined) this.#onOpen(connection, socket)

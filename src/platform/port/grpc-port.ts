@@ -23,7 +23,7 @@ import { STEPS_PER_READING } from './call-steps.js'
 import type { PortConnection } from './connection.js'
 import { HEADER_BLOCK_BYTES_MAX } from './frame-scanner.js'
 import { GrpcConnections, type GrpcConnectionsOptions } from './grpc-connections.js'
-import { interceptSessions, limitReads, readInPieces, type StartCall, setPeerAddress } from './internals.js'
+import { interceptSessions, readInPieces, type StartCall, setPeerAddress } from './internals.js'
 import { CALL_BYTES, METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 import { PacedInput } from './paced-input.js'
@@ -161,7 +161,6 @@ export class GrpcPort {
   }
 
   #open(connection: PortConnection, socket: Socket): void {
-    limitReads(connection.socket)
     if (socket !== connection.socket) this.connections.observe(connection, socket)
     connection.input = new PacedInput(socket, () =>
       this.connections.closeAbusive(

@@ -6,10 +6,10 @@ import { checkSignatures } from '../../tls/certificate-signatures.js'
 import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
 import type { Clock, Timer } from '../clock.js'
-import { FairQueue } from '../fair-queue.js'
 import type { PortConnection } from './connection.js'
 import { streamUnder } from './internals.js'
-import { HANDSHAKE_BYTES_MAX, TlsInput } from './tls-input.js'
+import { TlsInput } from './tls-input.js'
+import { WaitingHandshakes } from './waiting-handshakes.js'
 
 /** From the first byte of a client to the end of the handshake. */
 const HANDSHAKE_MS = 10_000
@@ -47,8 +47,7 @@ export class Handshakes {
   readonly #server: Server
   #used: Credentials
   readonly #inProgress = new Set<TlsInput>()
-  /** By the address of the client. The limit is that of connections. */
-  readonly #waiting = new FairQueue<TlsInput>(Number.POSITIVE_INFINITY)
+  readonly #waiting = new WaitingHandshakes()
   /** Runs while others wait. */
   #nextCheck: Timer | undefined
   /** Those of `inProgress` whose client was awaited at the last check. */
@@ -96,17 +95,15 @@ export class Handshakes {
 
   #enter(input: TlsInput): void {
     if (this.#inProgress.size < HANDSHAKES_MAX) return this.#begin(input)
-    this.#waiting.push(input.connection.socket.remoteAddress, input, HANDSHAKE_BYTES_MAX)
+    this.#waiting.add(input)
     this.#nextCheck ??= this.#clock.after(SILENT_MS, () => this.#endSilent())
   }
 
   /** The next one that waits takes its place. */
   #end(input: TlsInput): void {
-    if (!this.#inProgress.delete(input)) return
-    let next = this.#waiting.take()?.item
-    while (next?.destroyed) next = this.#waiting.take()?.item
-    if (next === undefined) return
-    const begun = next
+    if (!this.#inProgress.delete(input)) return this.#waiting.delete(input)
+    const begun = this.#waiting.take()
+    if (begun === undefined) return
     // What it has sent is still to be handled.
     begun.awaitsClient = false
     this.#inProgress.add(begun)

@@ -9,7 +9,6 @@ import { Acceptor } from './acceptor.js'
 import type { PortConnection } from './connection.js'
 import { Connections } from './connections.js'
 import { HttpInput, STEPS_PER_PIECE } from './http-input.js'
-import { limitReads } from './internals.js'
 import type { ConnectionLimits } from './limits.js'
 
 export interface HttpPortOptions {
@@ -111,7 +110,6 @@ export class HttpPort {
   }
 
   #open(connection: PortConnection, source: Socket): void {
-    limitReads(connection.socket)
     this.#server.emit('connection', new HttpInput(connection, source, this.#connections.work))
   }
 

@@ -6,10 +6,14 @@ import { connect as connectHttp2 } from 'node:http2'
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { after, before, describe, it, mock } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
+import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
 import { HANDSHAKE_BYTES_MAX } from '../../../src/platform/port/tls-input.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
+import { RecordFilter } from '../../../src/tls/record-filter.js'
 import { until } from '../../api/one-node.js'
+import { heapBytes } from '../../heap-bytes.js'
 import { TestCertificates } from '../../tls/certificates.js'
 import { RawClient, TestPort } from './test-port.js'
 
@@ -149,6 +153,37 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     await closed(socket)
     await port.clock.pass(1_000)
     assert.match(port.logged.join(), /bytes before the end of the handshake/)
+  })
+
+  it('reads in small pieces during the handshake too, because the last one also has what follows it', async (t) => {
+    const checked = t.mock.method(RecordFilter.prototype, 'check')
+    const socket = await port.silent()
+    socket.write(Buffer.concat([Buffer.from([22, 3, 1, 64, 0])], 16 * READ_BYTES_MAX))
+    await closed(socket)
+    assert.equal(checked.mock.calls[0]!.arguments[0]!.length, READ_BYTES_MAX)
+  })
+
+  it('does not keep a closed connection whose handshake was waiting for others', async (t) => {
+    const crowded = await TestPort.start(MANY, {
+      credentials: new CredentialFiles(await certificates.issue()),
+    })
+    t.after(() => crowded.stop())
+    const checked = t.mock.method(RecordFilter.prototype, 'check').mock
+    const begin = async (): Promise<Socket> => {
+      const socket = await crowded.silent()
+      socket.write(CLIENT_HELLO_BEGUN)
+      return socket
+    }
+    await Promise.all(Array.from({ length: 256 }, begin))
+    await until(() => checked.callCount() === 256)
+    const waiting = await begin()
+    await until(() => checked.callCount() === 257)
+    const filter = new WeakRef(checked.calls.at(-1)!.this as object)
+    checked.resetCalls()
+    waiting.resetAndDestroy()
+    await until(() => crowded.figures.connections === 256)
+    for (let turns = 0; turns < 5; turns++) await turn().then(heapBytes)
+    assert.equal(filter.deref(), undefined)
   })
 
   it('lets handshakes that begin together wait for each other, and ends none of them', async () => {
