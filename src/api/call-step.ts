@@ -4,7 +4,7 @@ import { CALLER_LEFT } from './refusal.js'
 
 /**
  * Calls `action` in a step of the client's connection, and settles as it does. If the client leaves first, the step is removed and the promise
- * rejects with `CALLER_LEFT`: the queue would keep the call in memory, which the port then no longer counts.
+ * rejects with `CALLER_LEFT`: otherwise the queue would keep the call in memory, which the port then no longer counts.
  */
 export function inCallStep<T>(
   queue: WorkQueue,

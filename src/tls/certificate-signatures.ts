@@ -7,36 +7,34 @@ import { X509Certificate } from 'node:crypto'
 import { HandshakeError } from './wire-reader.js'
 
 /**
- * The first certificate must be signed by one of `authorities`, directly or through others of the chain, and so must all that OpenSSL
- * might take for its issuers. All further rules are left to OpenSSL. `chain`: in DER, with keys that are fast to read. @throws HandshakeError
+ * The first certificate must be signed by one of `authorities`, directly or through others of the chain. Certificates that are not may
+ * only come after those: OpenSSL takes the first issuer that fits, so it ignores them. All further rules are left to OpenSSL.
+ *
+ * `chain`: in DER, with keys that are fast to read. @throws HandshakeError
  */
 export function checkSignatures(chain: readonly Buffer[], authorities: readonly X509Certificate[]): void {
-  let isAccepted: boolean
+  const { unsignedAt, lastIssuerAt } = examine(chain, authorities)
+  if (unsignedAt === 0)
+    throw new HandshakeError('the certificate is not signed by a valid authority that leads to ca.crt')
+  if (unsignedAt !== -1 && unsignedAt < lastIssuerAt)
+    throw new HandshakeError(
+      `certificate ${unsignedAt + 1} of the chain does not lead to ca.crt; remove it from tls.crt`,
+    )
+}
+
+/** The indexes of the first certificate without an issuer, and of the last one that is an issuer; -1 if there is none. */
+function examine(chain: readonly Buffer[], authorities: readonly X509Certificate[]) {
   try {
     // Given DER, Node.js would prefer any PEM that it finds within it.
-    isAccepted = isSigned(
-      chain.map((der) => new X509Certificate(toPem(der))),
-      authorities,
-    )
+    const certificates = chain.map((der) => new X509Certificate(toPem(der)))
+    const issuers = issuersOf(certificates, authorities)
+    return {
+      unsignedAt: certificates.findIndex((each) => !issuers.has(each)),
+      lastIssuerAt: Math.max(-1, ...[...issuers.values()].map((issuer) => certificates.indexOf(issuer))),
+    }
   } catch (cause) {
     throw new HandshakeError("a certificate can't be read", { cause })
   }
-  if (!isAccepted) throw new HandshakeError('a certificate is not signed by an authority in ca.crt')
-}
-
-/** OpenSSL looks for an issuer among the authorities first, and only then among the certificates of the chain that have its name. */
-function isSigned(chain: readonly X509Certificate[], authorities: readonly X509Certificate[]): boolean {
-  if (chain.length === 0) return true
-  const issuers = issuersOf(chain, authorities)
-  if (!issuers.has(chain[0]!)) return false
-  if (authorities.includes(issuers.get(chain[0]!)!)) return true
-  const intermediates = [...issuers.values()].filter((issuer) => chain.includes(issuer))
-  const hasNameOf = (others: readonly X509Certificate[], { subject }: X509Certificate): boolean =>
-    others.some((other) => isSameName(other.subject, subject))
-  // The exception is for an authority that is cross-signed.
-  return chain.every(
-    (each) => issuers.has(each) || (hasNameOf(authorities, each) && !hasNameOf(intermediates, each)),
-  )
 }
 
 /** By certificate, for those whose signatures lead to an authority. */
@@ -49,11 +47,17 @@ function issuersOf(
   for (const issuer of trusted)
     for (const certificate of chain) {
       if (issuers.has(certificate) || !isSameName(certificate.issuer, issuer.subject)) continue
-      if (!certificate.verify(issuer.publicKey)) continue
+      // `checkIssued` and `ca` evaluate the extensions, so they come after the signature.
+      if (!certificate.verify(issuer.publicKey) || !certificate.checkIssued(issuer)) continue
       issuers.set(certificate, issuer)
-      if (certificate.ca) trusted.push(certificate)
+      // OpenSSL would look further for one that has not expired.
+      if (certificate.ca && isValidNow(certificate)) trusted.push(certificate)
     }
   return issuers
+}
+
+function isValidNow({ validFrom, validTo }: X509Certificate): boolean {
+  return Date.parse(validFrom) <= Date.now() && Date.now() < Date.parse(validTo)
 }
 
 export function toPem(der: Buffer): string {

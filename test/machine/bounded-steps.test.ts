@@ -88,5 +88,6 @@ it('the roles of many sessions are not cached in one WeakMap', (t) => {
     assert.equal(rules.checkRole({ name: 'ann', roles: ['admin'] }), undefined)
   mock.restore()
   const maps = mock.calls.map((call) => call.this)
+  assert.ok(new Set(maps).size >= 2)
   assert.ok(maps.filter((map) => map === maps[0]).length <= ROLE_SETS_MAX)
 })

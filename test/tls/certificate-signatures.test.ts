@@ -6,6 +6,7 @@ import { BasicConstraintsExtension, X509CertificateGenerator } from '@peculiar/x
 import { checkSignatures } from '../../src/tls/certificate-signatures.js'
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
+const HOUR_MS = 3_600_000
 
 interface KeyOwner {
   readonly name: string
@@ -19,13 +20,20 @@ async function owner(name: string): Promise<KeyOwner> {
   }
 }
 
-async function signed(subject: KeyOwner, issuer: KeyOwner, isAuthority = false): Promise<Buffer> {
+async function signed(
+  subject: KeyOwner,
+  issuer: KeyOwner,
+  isAuthority = false,
+  notAfter = new Date(Date.now() + HOUR_MS),
+): Promise<Buffer> {
   const { rawData } = await X509CertificateGenerator.create({
     subject: subject.name,
     issuer: issuer.name,
     publicKey: subject.keys.publicKey,
     signingKey: issuer.keys.privateKey,
     signingAlgorithm: ALGORITHM,
+    notBefore: new Date(Date.now() - 2 * HOUR_MS),
+    notAfter,
     extensions: [new BasicConstraintsExtension(isAuthority)],
   })
   return Buffer.from(rawData)
@@ -40,8 +48,7 @@ async function check(...chain: Promise<Buffer>[]): Promise<void> {
   checkSignatures(await Promise.all(chain), authorities)
 }
 
-const assertRefused = (...chain: Promise<Buffer>[]) =>
-  assert.rejects(check(...chain), /not signed by an authority/)
+const assertRefused = (...chain: Promise<Buffer>[]) => assert.rejects(check(...chain), /leads? to ca.crt/)
 
 describe('the chain of a client', () => {
   it('may be empty, or have intermediate authorities in any order, and the root', async () => {
@@ -58,7 +65,12 @@ describe('the chain of a client', () => {
   it('may have a new key of the root, and further certificates that OpenSSL ignores', async () => {
     await check(signed(client, sameName), signed(sameName, root, true))
     await check(signed(client, root), signed(root, stranger, true), signed(stranger, stranger, true))
-    await check(signed(client, upper), signed(upper, root, true), signed(root, stranger, true))
+    await check(
+      signed(client, upper),
+      signed(upper, root, true),
+      signed(upper, stranger, true),
+      signed(stranger, stranger, true),
+    )
   })
 
   it('may write the name of an issuer with other spaces and capitals', async () => {
@@ -78,6 +90,8 @@ describe('the chain of a client', () => {
       signed(sameName, stranger, true),
       signed(sameName, root, true),
     )
+    const expired = signed(upper, root, true, new Date(Date.now() - HOUR_MS))
+    await assertRefused(signed(client, upper), expired, signed(upper, stranger, true))
     await assertRefused(signed(stranger, client), signed(client, root))
   })
 

@@ -21,7 +21,7 @@ const SECONDS = 25
 /** Its claim is unknown, so the release weighs as much as any can. */
 const UNKNOWN_TOKEN = { ...ReleaseRequest.decode(new Uint8Array()), token: 2 ** 52 }
 
-/** A command stays in its lane after its call has ended, and must not keep that in memory. */
+/** A command stays in its lane after its call has ended, and must not keep the call in memory. */
 export const attack: Attack = {
   summary: `unary acquires that time out for ${SECONDS} s, behind slow requests of their session and of ${SESSIONS} others`,
   run: async (cluster) => {

@@ -8,7 +8,7 @@ import { type AccessDecision, RoleSet } from './role-set.js'
 
 const BUILT_IN = [builtIn(ADMIN_ROLE, POLICY_VERBS), builtIn(NODE_ROLE, ['members'])]
 const ACCESS_IS_OPEN: AccessDecision = { isAllowed: true, decidedBy: undefined }
-/** Then the cache starts over. Each session has a principal of its own, and a WeakMap is rehashed in one step. */
+/** The cache is emptied after this many entries: each session has a principal of its own, and a WeakMap is rehashed in one step. */
 export const ROLE_SETS_MAX = 16_384
 
 /** An access policy, indexed. It never changes. */

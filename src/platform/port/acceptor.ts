@@ -20,7 +20,7 @@ export class Acceptor {
   readonly #hasLargeReads: boolean
   #listening: readonly Server[] = []
 
-  /** `hasLargeReads`: see `limitReads`. Only for a port on which strangers can't finish a handshake. */
+  /** `hasLargeReads`: reads are not limited by `limitReads`. For peers, whose frames are large and cheap to divide. */
   constructor(
     connections: Connections,
     tls: HandshakesOptions | undefined,

@@ -160,7 +160,10 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     const socket = await port.silent()
     socket.write(Buffer.concat([Buffer.from([22, 3, 1, 64, 0])], 16 * READ_BYTES_MAX))
     await closed(socket)
-    assert.equal(checked.mock.calls[0]!.arguments[0]!.length, READ_BYTES_MAX)
+    assert.equal(
+      Math.max(...checked.mock.calls.map(({ arguments: [piece] }) => piece!.length)),
+      READ_BYTES_MAX,
+    )
   })
 
   it('does not keep a closed connection whose handshake was waiting for others', async (t) => {

@@ -107,7 +107,7 @@ describe('a port with TLS', { timeout: 60_000 }, () => {
         await certificates.issue(await certificates.otherAuthority()),
       ).current()
       const socket = await open(port, { ...options, cert, key })
-      await assertRefused(port, socket, /TLS: a certificate is not signed by an authority/)
+      await assertRefused(port, socket, /TLS: the certificate is not signed by a valid authority/)
     })
   }
 
