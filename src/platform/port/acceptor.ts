@@ -5,6 +5,7 @@ import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
 import { limitReads, stopReadingAhead } from './internals.js'
 import { listenAt } from './listen.js'
+import { writeInSlices } from './sliced-output.js'
 
 /** Most of it follows later in the turn. */
 const STEPS_PER_HANDSHAKE = 64
@@ -41,6 +42,7 @@ export class Acceptor {
           }),
         onSecure: (connection, socket) => {
           stopReadingAhead(socket)
+          writeInSlices(socket, connections.work)
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()

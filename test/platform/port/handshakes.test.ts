@@ -9,6 +9,7 @@ import { after, before, describe, it, mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
+import { SLICE_BYTES } from '../../../src/platform/port/sliced-output.js'
 import { HANDSHAKE_BYTES_MAX } from '../../../src/platform/port/tls-input.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
 import { RecordFilter } from '../../../src/tls/record-filter.js'
@@ -79,6 +80,15 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     raw.destroy()
     await until(() => port.figures.connections === 0)
     assert.equal(port.figures.bufferedBytes, 0)
+  })
+
+  it('encrypts a large reply in slices, because TLS keeps a buffer as large as its largest write', async (t) => {
+    const raw = await client(await certificates.issue())
+    const sent = t.mock.method(RecordFilter.prototype, 'onSent').mock
+    assert.equal(await raw.call('Bytes').send(Buffer.from('900000')).end().read().status, 'OK OK')
+    raw.destroy()
+    const largest = Math.max(...sent.calls.map(({ arguments: [bytes] }) => bytes!.length))
+    assert.ok(largest < 1.1 * SLICE_BYTES, `${largest} bytes`)
   })
 
   it('closes the connections of clients with a certificate of another authority, or with none', async () => {

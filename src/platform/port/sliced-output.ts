@@ -1,0 +1,53 @@
+import type { Socket } from 'node:net'
+import type { WorkQueue } from '../work-queue.js'
+
+/** Two records of TLS. */
+export const SLICE_BYTES = 32 * 1024
+
+type OnWritten = (error?: Error | null) => void
+
+/**
+ * Makes a socket with TLS encrypt a large write in slices, each in a step of `work` after the one before it is written. HTTP/2 may write
+ * megabytes at once. TLS would encrypt them in one turn, and keep a buffer of that size until the connection closes.
+ */
+export function writeInSlices(socket: Socket, work: WorkQueue): void {
+  const write = socket._write.bind(socket)
+  const writeAll = socket._writev!.bind(socket)
+  const writeNext = (slices: Iterator<Buffer, void>, onWritten: OnWritten): void => {
+    work.add(socket, () => {
+      const { done, value } = slices.next()
+      if (done) onWritten()
+      else
+        write(value, 'buffer' as BufferEncoding, (error) =>
+          error ? onWritten(error) : writeNext(slices, onWritten),
+        )
+      return false
+    })
+  }
+  socket._write = (chunk: Buffer, encoding, onWritten) => {
+    if (chunk.length <= SLICE_BYTES) write(chunk, encoding, onWritten)
+    else writeNext(slicesOf([chunk]), onWritten)
+  }
+  socket._writev = (entries, onWritten) => {
+    const chunks: Buffer[] = entries.map(({ chunk }) => chunk)
+    if (chunks.reduce((bytes, { length }) => bytes + length, 0) <= SLICE_BYTES) writeAll(entries, onWritten)
+    else writeNext(slicesOf(chunks), onWritten)
+  }
+}
+
+function* slicesOf(chunks: readonly Buffer[]): Generator<Buffer, void> {
+  let parts: Buffer[] = []
+  let room = SLICE_BYTES
+  for (let rest of chunks)
+    while (rest.length > 0) {
+      const part = rest.subarray(0, room)
+      parts.push(part)
+      rest = rest.subarray(part.length)
+      room -= part.length
+      if (room > 0) continue
+      yield Buffer.concat(parts)
+      parts = []
+      room = SLICE_BYTES
+    }
+  if (parts.length > 0) yield Buffer.concat(parts)
+}
