@@ -63,8 +63,17 @@ export class Requests {
     hash: number,
   ): CommandReply {
     if (slot.hash !== hash && slot.hash !== 0 && hash !== 0) return refusals.OTHER_REQUEST
+    if (hash !== 0 && slot.reply.kind === 'queued' && !this.#asksFor(request, slot.reply.claim))
+      return refusals.OTHER_REQUEST
     if (slot.reply.kind !== 'storedResult') return slot.reply
     return this.#denial(session, request) ?? this.#repeatStoredResult(request)
+  }
+
+  /** The hash can be forged. A node keeps a request while its claim waits, so the request must not be larger than the claim. */
+  #asksFor(request: Request, claim: number): boolean {
+    if (request.op !== 'acquire') return false
+    const { names } = this.#lifecycle.claims.get(claim)!
+    return names.length === request.names.length && names.every((name, k) => name === request.names[k])
   }
 
   /** The refusal is final: the same request is not performed later, when the slot is free. */

@@ -210,6 +210,18 @@ describe('another request with the slot and seq of the newest', () => {
     })
   }
 
+  it('does not wait for the claim of other names, even if it has the same hash', () => {
+    const [waiting, forged] = ['slfcsxz', 'h9imztj'].map((name) => acquire(1, { names: [name] })) as [
+      Request,
+      Request,
+    ]
+    assert.equal(hashRequest(waiting), hashRequest(forged))
+    const machine = machineWith(2)
+    const commands = [acquire(2, { names: ['slfcsxz'] }), waiting, forged, waiting]
+    const { replies } = machine.apply({ at: machine.at, commands })
+    assert.deepEqual(replies.map(outcome), ['granted', 'queued', 'INVALID', 'queued'])
+  })
+
   it('is recognized by any field that differs, of every operation', () => {
     const by = { session: 1, key: 101, slot: 0, seq: 1 } as const
     const all: Command[] = [
