@@ -42,9 +42,9 @@ export class Budget {
     return this.#left <= 0
   }
 
-  /** Twice the budget is spent. Even work that should not be delayed is delayed now. */
-  get isOverdrawn(): boolean {
-    return this.#left <= -this.#overdraft
+  /** Whether twice the budget is spent after this much more work. Even work that should not be delayed is delayed then. */
+  isOverdrawnAfter(work: number): boolean {
+    return this.#left - work <= -this.#overdraft
   }
 
   refill(left: number): void {

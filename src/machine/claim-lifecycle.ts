@@ -218,7 +218,7 @@ export class ClaimLifecycle {
   }
 
   #expireFirst(claims: LinkedClaims): void {
-    if (this.budget.isOverdrawn) return
+    if (this.budget.isOverdrawnAfter(0)) return
     for (let first = claims.first?.claim; first !== undefined && this.isSessionOver(first); ) {
       this.expire(first)
       first = this.budget.isSpent ? undefined : claims.first?.claim

@@ -106,11 +106,18 @@ export class InterventionHandler {
     this.#lifecycle.endUpgradeIn(name)
   }
 
-  /** An eviction ends a waiting upgrade at once, whatever is left of the budget. So it is refused if that is overdrawn. */
+  /**
+   * An eviction ends a waiting upgrade at once, whatever is left of the budget. So it is refused if that is overdrawn, or would be by all
+   * upgrades but one.
+   */
   #checkUpgrades(names: readonly string[]): Refused | undefined {
-    if (!this.#lifecycle.budget.isOverdrawn) return undefined
-    if (names.every((name) => this.#lifecycle.upgradeIn(name) === undefined)) return undefined
-    return refusals.refuse('LIMIT', 'too many claims are ending at this moment; try again')
+    const [first, ...others] = new Set(names.flatMap((name) => this.#lifecycle.upgradeIn(name) ?? []))
+    const work = others.reduce((sum, upgrade) => sum + workOf(upgrade), 0)
+    if (first === undefined || !this.#lifecycle.budget.isOverdrawnAfter(work)) return undefined
+    return refusals.refuse(
+      'LIMIT',
+      'too many claims would end at this moment; try again, or with fewer names',
+    )
   }
 
   /**

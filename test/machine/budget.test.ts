@@ -103,6 +103,25 @@ describe('the budget of an entry', () => {
     assert.deepEqual(replies.slice(-2).map(outcome), ['LIMIT', 'LIMIT'])
   })
 
+  it('refuses one steal that would end many large upgrades, but not those with one name', () => {
+    const machine = machineWithBudget(100)
+    const claims = range(20).map((slot) => ({ slot, names: namesOf(`${slot}/`, 64) }))
+    for (const session of [1, 2])
+      for (const claim of claims) machine.do(acquire(session, { ...claim, mode: SHARED }))
+    for (const claim of claims)
+      machine.do(acquire(1, { ...claim, seq: 2, options: options({ upgradeToken: claim.slot + 1 }) }))
+    const steal = (slot: number, names: string[]): string =>
+      outcome(machine.do(acquire(3, { slot, names, options: options({ steal: true }) })))
+    assert.equal(
+      steal(
+        0,
+        claims.map(({ names }) => names[0]!),
+      ),
+      'LIMIT',
+    )
+    assert.notEqual(steal(1, ['0/0']), 'LIMIT')
+  })
+
   it('is spent on waiters that can not be granted yet, according to their names', () => {
     const machine = machineWithBudget(16)
     machine.apply({

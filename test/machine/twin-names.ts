@@ -114,10 +114,14 @@ export class TwinNames {
     return this.group.length + this.fullGroups.length + this.heads.length > 0
   }
 
+  spendOn(claim: TwinClaim): void {
+    this.budget -= this.costOf(claim)
+  }
+
   /** A short name costs as much as sixteen permits, or as a look at sixteen names. */
-  spendOn({ names, permits, options }: TwinClaim): void {
+  costOf({ names, permits, options }: TwinClaim): number {
     const mayCoolDown = options.minHoldMs > 0 || options.lockDelayMs > 0
-    this.budget -= names.length * (mayCoolDown ? 2 : 1) + permits / 16
+    return names.length * (mayCoolDown ? 2 : 1) + permits / 16
   }
 
   /** In groups: the first waiters of the names in which something has changed, the oldest claim first. */

@@ -186,10 +186,12 @@ export class TwinSessions extends TwinNames {
     this.grantAll((claim) => this.decide(claim, this.grantOf(claim)))
   }
 
-  /** An entry that has done twice its work ends no more upgrades. */
+  /** An entry that has done twice its work ends no more upgrades. All but the first of a request count as done. */
   mayEvict(names: readonly string[]): boolean {
     const waiters = names.flatMap((name) => this.waiters(name))
-    return this.budget > -this.workMax || waiters.every(({ options }) => options.upgradeToken === 0)
+    const upgrades = [...new Set(waiters)].filter(({ options }) => options.upgradeToken > 0)
+    const left = upgrades.slice(1).reduce((rest, claim) => rest - this.costOf(claim), this.budget)
+    return upgrades.length === 0 || left > -this.workMax
   }
 
   evict(eviction: TwinEviction): void {
