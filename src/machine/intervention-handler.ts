@@ -107,17 +107,15 @@ export class InterventionHandler {
   }
 
   /**
-   * An eviction ends a waiting upgrade at once, whatever is left of the budget. So it is refused if that is overdrawn, or would be by all
-   * upgrades but one.
+   * An eviction ends a waiting upgrade at once, whatever is left of the budget. So the request is refused if ending all its upgrades
+   * except the first would overdraw the budget.
    */
   #checkUpgrades(names: readonly string[]): Refused | undefined {
     const [first, ...others] = new Set(names.flatMap((name) => this.#lifecycle.upgradeIn(name) ?? []))
     const work = others.reduce((sum, upgrade) => sum + workOf(upgrade), 0)
     if (first === undefined || !this.#lifecycle.budget.isOverdrawnAfter(work)) return undefined
-    return refusals.refuse(
-      'LIMIT',
-      'too many claims would end at this moment; try again, or with fewer names',
-    )
+    const remedy = others.length === 0 ? 'try again' : 'try again, or steal fewer names at once'
+    return refusals.refuse('LIMIT', `too many claims would end at this moment; ${remedy}`)
   }
 
   /**

@@ -69,10 +69,11 @@ export class Requests {
     return this.#denial(session, request) ?? this.#repeatStoredResult(request)
   }
 
-  /** The hash can be forged. A node keeps a request while its claim waits, so the request must not be larger than the claim. */
+  /** The hash can be forged. A node keeps a request while its claim waits, so it must not have more of the large fields than the claim. */
   #asksFor(request: Request, claim: number): boolean {
     if (request.op !== 'acquire') return false
-    const { names } = this.#lifecycle.claims.get(claim)!
+    const { names, data } = this.#lifecycle.claims.get(claim)!
+    if (request.data.length > data.length) return false
     return names.length === request.names.length && names.every((name, k) => name === request.names[k])
   }
 

@@ -7,15 +7,17 @@ import { X509Certificate } from 'node:crypto'
 import { HandshakeError } from './wire-reader.js'
 
 /**
- * The first certificate must be signed by one of `authorities`, directly or through others of the chain. Certificates that are not may
- * only come after those: OpenSSL takes the first issuer that fits, so it ignores them. All further rules are left to OpenSSL.
+ * The first certificate must be signed by one of `authorities`, directly or through others of the chain. A certificate that does not lead to an
+ * authority must come after all issuers that do: OpenSSL takes the first issuer that fits. All further rules are left to OpenSSL.
  *
  * `chain`: in DER, with keys that are fast to read. @throws HandshakeError
  */
 export function checkSignatures(chain: readonly Buffer[], authorities: readonly X509Certificate[]): void {
   const { unsignedAt, lastIssuerAt } = examine(chain, authorities)
   if (unsignedAt === 0)
-    throw new HandshakeError('the certificate is not signed by a valid authority that leads to ca.crt')
+    throw new HandshakeError(
+      'the certificate is not signed by a valid authority that leads to ca.crt; check that file, and the dates of the chain',
+    )
   if (unsignedAt !== -1 && unsignedAt < lastIssuerAt)
     throw new HandshakeError(
       `certificate ${unsignedAt + 1} of the chain does not lead to ca.crt; remove it from tls.crt`,
@@ -50,7 +52,7 @@ function issuersOf(
       // `checkIssued` and `ca` evaluate the extensions, so they come after the signature.
       if (!certificate.verify(issuer.publicKey) || !certificate.checkIssued(issuer)) continue
       issuers.set(certificate, issuer)
-      // OpenSSL would look further for one that has not expired.
+      // OpenSSL skips an issuer that has expired or is not valid yet.
       if (certificate.ca && isValidNow(certificate)) trusted.push(certificate)
     }
   return issuers

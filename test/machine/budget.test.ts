@@ -119,7 +119,7 @@ describe('the budget of an entry', () => {
       ),
       'LIMIT',
     )
-    assert.notEqual(steal(1, ['0/0']), 'LIMIT')
+    assert.equal(steal(1, ['0/0']), 'queued')
   })
 
   it('is spent on waiters that can not be granted yet, according to their names', () => {

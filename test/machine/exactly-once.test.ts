@@ -222,6 +222,17 @@ describe('another request with the slot and seq of the newest', () => {
     assert.deepEqual(replies.map(outcome), ['granted', 'queued', 'INVALID', 'queued'])
   })
 
+  it('does not wait for a claim with less data, even if it has the same hash', () => {
+    const [waiting, forged] = ['lmvn9xc', 'wd93gglp'].map((data) => acquire(1, { data })) as [
+      Request,
+      Request,
+    ]
+    assert.equal(hashRequest(waiting), hashRequest(forged))
+    const machine = machineWith(2)
+    const { replies } = machine.apply({ at: machine.at, commands: [acquire(2), waiting, forged] })
+    assert.deepEqual(replies.map(outcome), ['granted', 'queued', 'INVALID'])
+  })
+
   it('is recognized by any field that differs, of every operation', () => {
     const by = { session: 1, key: 101, slot: 0, seq: 1 } as const
     const all: Command[] = [

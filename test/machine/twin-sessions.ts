@@ -186,7 +186,7 @@ export class TwinSessions extends TwinNames {
     this.grantAll((claim) => this.decide(claim, this.grantOf(claim)))
   }
 
-  /** An entry that has done twice its work ends no more upgrades. All but the first of a request count as done. */
+  /** An entry that has done twice its work ends no more upgrades. Those of a request, except the first, count as work already done. */
   mayEvict(names: readonly string[]): boolean {
     const waiters = names.flatMap((name) => this.waiters(name))
     const upgrades = [...new Set(waiters)].filter(({ options }) => options.upgradeToken > 0)

@@ -42,7 +42,7 @@ export class Acceptor {
           }),
         onSecure: (connection, socket) => {
           stopReadingAhead(socket)
-          writeInSlices(socket, connections.work)
+          writeInSlices(socket, connections.writes)
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()

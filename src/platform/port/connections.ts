@@ -22,6 +22,8 @@ const SWEEP_MS = 1_000
 export class Connections {
   /** Work that need not be done while a socket is read. Connections take turns. */
   readonly work: WorkQueue
+  /** For slices of large writes. HTTP/2 reads nothing while one is in progress, so they must not wait for other work. */
+  readonly writes: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue
   readonly #options: ConnectionsOptions
@@ -55,6 +57,7 @@ export class Connections {
       after: (_: number, run: () => void) => setImmediate(run),
     }
     this.work = new WorkQueue(turns)
+    this.writes = new WorkQueue(turns)
     this.#cuts = new WorkQueue(turns)
     this.reading = new ReadingTurn(() => this.#byKey.values(), turnNowMs)
     this.nowMs = options.clock.nowMs()

@@ -9,18 +9,18 @@ type OnWritten = (error?: Error | null) => void
 /**
  * Makes a socket with TLS encrypt a large write in slices, each in a step of `work` after the one before it is written. HTTP/2 may write
  * megabytes at once. TLS would encrypt them in one turn, and keep a buffer of that size until the connection closes.
+ * Only buffers may be written to the socket, no strings.
  */
 export function writeInSlices(socket: Socket, work: WorkQueue): void {
   const write = socket._write.bind(socket)
   const writeAll = socket._writev!.bind(socket)
   const writeNext = (slices: Iterator<Buffer, void>, onWritten: OnWritten): void => {
+    const slice = slices.next()
+    if (slice.done) return onWritten()
     work.add(socket, () => {
-      const { done, value } = slices.next()
-      if (done) onWritten()
-      else
-        write(value, 'buffer' as BufferEncoding, (error) =>
-          error ? onWritten(error) : writeNext(slices, onWritten),
-        )
+      write(slice.value, 'buffer' as BufferEncoding, (error) =>
+        error ? onWritten(error) : writeNext(slices, onWritten),
+      )
       return false
     })
   }

@@ -87,8 +87,9 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     const sent = t.mock.method(RecordFilter.prototype, 'onSent').mock
     assert.equal(await raw.call('Bytes').send(Buffer.from('900000')).end().read().status, 'OK OK')
     raw.destroy()
-    const largest = Math.max(...sent.calls.map(({ arguments: [bytes] }) => bytes!.length))
-    assert.ok(largest < 1.1 * SLICE_BYTES, `${largest} bytes`)
+    const lengths = sent.calls.map(({ arguments: [bytes] }) => bytes!.length)
+    assert.ok(lengths.reduce((sum, length) => sum + length, 0) > 900_000)
+    assert.ok(Math.max(...lengths) < 1.1 * SLICE_BYTES, `${lengths}`)
   })
 
   it('closes the connections of clients with a certificate of another authority, or with none', async () => {
