@@ -4,6 +4,8 @@ import { Fifo } from '../fifo.js'
 export const STEPS_PER_ACTION = 4
 /** What the service does right after a step that starts a call, or reads its next messages, takes up to a millisecond. */
 export const STEPS_PER_READING = 64
+/** A service decodes a request right after the step that delivers it. Invalid UTF-8 takes some 10 µs for this much. */
+export const REQUEST_BYTES_PER_STEP = 1_024
 
 /**
  * The actions of a call that wait for their turn. The queue of the port refers only to this, so it does not keep a closed

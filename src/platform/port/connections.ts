@@ -31,6 +31,7 @@ export class Connections {
   readonly #byKey = new Map<string, PortConnection>()
   /** Its active connections are those that have sent something since the last sweep. */
   protected readonly reading: ReadingTurn<PortConnection>
+  protected readonly turnNowMs: () => number
   /** By state. The one that has been in its state for the longest time comes first. */
   readonly #byState: Record<ConnectionState, Set<PortConnection>> = {
     silent: new Set(),
@@ -51,6 +52,7 @@ export class Connections {
     this.#options = options
     this.#limits = options.limits
     const { turnNowMs = systemClock.nowMs } = options
+    this.turnNowMs = turnNowMs
     const turns = {
       ...systemClock,
       nowMs: turnNowMs,

@@ -17,6 +17,8 @@ export interface GrpcConnectionsOptions extends ConnectionsOptions {
 const MEASURE_MS = 50
 /** Completed writes that are handled at once. Further ones go through the work queue, until its next turn. */
 const WRITTEN_AT_ONCE = 64
+/** From the first message of a turn. */
+const MESSAGES_MS = 10
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
 
@@ -28,6 +30,9 @@ export class GrpcConnections extends Connections implements CallMeter {
   #nextMeasuring: { cancel(): void }
   #callsRefused = 0
   #written = 0
+  /** The connections that have had a message in this turn. */
+  readonly #served = new Set<PortConnection>()
+  #messagesUntilMs = 0
 
   constructor(options: GrpcConnectionsOptions) {
     super(options)
@@ -91,6 +96,17 @@ export class GrpcConnections extends Connections implements CallMeter {
         return false
       })
     action()
+  }
+
+  /** The first message of each connection always passes, so that others can't delay its renewals. `ReadingTurn` limits their number. */
+  hasTimeForMessage(connection: PortConnection): boolean {
+    if (this.#served.has(connection)) return this.turnNowMs() < this.#messagesUntilMs
+    if (this.#served.size === 0) {
+      this.#messagesUntilMs = this.turnNowMs() + MESSAGES_MS
+      setImmediate(() => this.#served.clear())
+    }
+    this.#served.add(connection)
+    return true
   }
 
   onCallOpened(connection: PortConnection, call: PortCall): void {

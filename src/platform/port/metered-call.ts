@@ -8,7 +8,7 @@ import {
 } from '@grpc/grpc-js'
 import type { CallHeaders } from './call-headers.js'
 import type { CallInput } from './call-input.js'
-import { CallSteps, STEPS_PER_READING } from './call-steps.js'
+import { CallSteps, REQUEST_BYTES_PER_STEP, STEPS_PER_ACTION, STEPS_PER_READING } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { CALL_BYTES } from './limits.js'
 import type { MessageHead } from './message-buffer.js'
@@ -30,6 +30,8 @@ export interface CallMeter {
   schedule(connection: PortConnection, steps: CallSteps, action: () => void, countsAs?: number): void
   /** Runs `action` now, or schedules it if many writes have completed: one frame can open the windows of all calls. */
   afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void
+  /** Whether this turn may pass another message to a service: one read of a socket can complete those of hundreds of calls. */
+  hasTimeForMessage(connection: PortConnection): boolean
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
   countReceived(connection: PortConnection, bytes: number): void
   /** Adds `bytes`, which may be negative, to the replies that wait for the client. */
@@ -140,7 +142,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
   }
 
   override startRead(): void {
-    if (++this.#reads <= READS_AT_ONCE) queueMicrotask(this.#read)
+    if (++this.#reads <= READS_AT_ONCE) queueMicrotask(this.#readIfTime)
     else if (this.#isSending) this.#readWhenSent = true
     else this.#readLater()
   }
@@ -211,18 +213,27 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   #readLater(): void {
     this.#readWhenSent = false
-    this.#meter.schedule(this.#connection, this.#steps, this.#readAgain, STEPS_PER_READING)
+    this.#meter.schedule(this.#connection, this.#steps, this.#readInStep, STEPS_PER_READING)
   }
 
-  /** In a step of its own, or after data has arrived. Both are paced. */
-  readonly #readAgain = (): void => {
+  readonly #readInStep = (): void => {
     if (!this.#isSending) this.#reads = 0
     this.#read()
   }
 
-  readonly #read = (): void => {
+  readonly #onReadable = (): void => {
+    if (!this.#isSending) this.#reads = 0
+    this.#readIfTime()
+  }
+
+  readonly #readIfTime = (): void => {
+    if (this.#meter.hasTimeForMessage(this.#connection)) this.#read()
+    else this.#readLater()
+  }
+
+  #read(): void {
     if (this.#stream.closed || this.#stream.destroyed) return
-    const read = this.#input.read(this.#readAgain)
+    const read = this.#input.read(this.#onReadable)
     if (read?.kind === 'message') this.#deliver(read.bytes)
     else if (read?.kind === 'unacceptable') this.#refuseMessage(read)
     else if (read?.kind === 'end') this.#deliverEnd()
@@ -249,9 +260,15 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#endWaiting()
     // The client may have ended in the middle of a message.
     this.#input.discard()
-    this.#meter.schedule(this.#connection, this.#steps, () => {
+    const deliver = (): void => {
       if (!this.#isOver) this.#listener!.onReceiveHalfClose()
-    })
+    }
+    this.#meter.schedule(
+      this.#connection,
+      this.#steps,
+      deliver,
+      STEPS_PER_ACTION + this.#requestBytes / REQUEST_BYTES_PER_STEP,
+    )
   }
 
   #refuseMessage({ isCompressed, length }: MessageHead): void {

@@ -121,6 +121,10 @@ export class TestPort {
     return port
   }
 
+  get connections(): GrpcPort['connections'] {
+    return this.#port.connections
+  }
+
   get figures(): PortFigures {
     return this.#port.figures
   }

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
+import { Socket } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
 import { systemClock } from '../../../src/platform/clock.js'
+import { REQUEST_BYTES_PER_STEP } from '../../../src/platform/port/call-steps.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
+import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
 import { WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { RESUMED_PER_TURN_MAX, ReadingTurn } from '../../../src/platform/port/reading-turn.js'
 import { STREAMS_PER_TURN } from '../../../src/platform/port/session-end.js'
@@ -423,5 +426,47 @@ describe('a reading turn', () => {
       resumed.push(take().length)
     }
     assert.deepEqual(resumed, [RESUMED_PER_TURN_MAX, RESUMED_PER_TURN_MAX, 1, 0])
+  })
+})
+
+describe('messages of many calls that one read completes', { timeout: 60_000 }, () => {
+  const portWith = portsForTests()
+
+  it('are passed to the service in many turns', async () => {
+    const calls = 300
+    const port = await portWith({ callsMax: 4 * calls, callsPerConnectionMax: calls, ...roomFor(calls) })
+    const raw = await RawHttp2.open(port.address)
+    let started = 0
+    port.onStart = () => started++
+    raw.write(
+      ...Array.from({ length: calls }, () => [
+        raw.call(LISTEN),
+        frame(FRAME.data, 0, raw.stream, whole(Buffer.alloc(0), 1)),
+      ]).flat(),
+    )
+    await until(() => started === calls)
+    raw.write(...Array.from({ length: calls }, (_, k) => frame(FRAME.data, 0, 2 * k + 1, Buffer.alloc(1))))
+    let largest = 0
+    for (let before = 0; before < calls; before = port.messages) {
+      await turn()
+      largest = Math.max(largest, port.messages - before)
+    }
+    assert.ok(largest < calls / 10, `${largest} messages in one turn`)
+  })
+
+  it('do not delay the message of another connection', async () => {
+    const port = await portWith()
+    const { connections } = port
+    const [busy, quiet] = [new Socket(), new Socket()].map((socket) => new PortConnection(socket, 0))
+    while (connections.hasTimeForMessage(busy!));
+    assert.equal(connections.hasTimeForMessage(quiet!), true)
+  })
+
+  it('count as more steps if they are large requests, which the service decodes afterwards', async (t) => {
+    const client = await (await portWith()).client()
+    const { mock } = t.mock.method(GrpcConnections.prototype, 'schedule')
+    const request = Buffer.from('1'.padStart(100 * REQUEST_BYTES_PER_STEP))
+    assert.equal(await client.call('Bytes').send(request).end().read().status, 'OK OK')
+    assert.ok(mock.calls.some(({ arguments: [, , , countsAs = 0] }) => countsAs > 100))
   })
 })
