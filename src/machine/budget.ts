@@ -42,7 +42,7 @@ export class Budget {
     return this.#left <= 0
   }
 
-  /** Whether `work` more would bring the total to twice the budget. Even work that should not be delayed is delayed then. */
+  /** Whether this much more work would bring the total to twice the budget. Even work that should not be delayed is delayed then. */
   isOverdrawnAfter(work: number): boolean {
     return this.#left - work <= -this.#overdraft
   }

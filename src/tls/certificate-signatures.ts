@@ -16,7 +16,7 @@ export function checkSignatures(chain: readonly Buffer[], authorities: readonly 
   const { unsignedAt, lastIssuerAt } = examine(chain, authorities)
   if (unsignedAt === 0)
     throw new HandshakeError(
-      'the certificate is not signed by a valid authority that leads to ca.crt; check that file, and the dates of the chain',
+      'the certificate is not signed by a valid authority that leads to ca.crt; check ca.crt and the validity dates of the certificates',
     )
   if (unsignedAt !== -1 && unsignedAt < lastIssuerAt)
     throw new HandshakeError(

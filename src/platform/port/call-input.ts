@@ -43,6 +43,11 @@ export class CallInput {
     })
   }
 
+  /** Whether a read would find a message, acceptable or not. */
+  get isReadable(): boolean {
+    return this.#buffer?.hasMessage === true || this.#unacceptableHead !== undefined
+  }
+
   /** Whether a read waits for the rest of a message. */
   get isInMessage(): boolean {
     return this.#onReadable !== undefined && this.#countedBytes > 0
@@ -83,7 +88,7 @@ export class CallInput {
 
   #wakeReader(): void {
     if (this.#onReadable === undefined) return
-    if (!this.#isEnded && !this.#buffer?.hasMessage && this.#unacceptableHead === undefined) return
+    if (!this.#isEnded && !this.isReadable) return
     queueMicrotask(this.#onReadable)
     this.#onReadable = undefined
   }

@@ -4,7 +4,7 @@ import { Fifo } from '../fifo.js'
 export const STEPS_PER_ACTION = 4
 /** What the service does right after a step that starts a call, or reads its next messages, takes up to a millisecond. */
 export const STEPS_PER_READING = 64
-/** A service decodes a request right after the step that delivers it. Invalid UTF-8 takes some 10 µs for this much. */
+/** A service decodes a request right after the step that delivers it. This many bytes of invalid UTF-8 take about 10 µs. */
 export const REQUEST_BYTES_PER_STEP = 1_024
 
 /**

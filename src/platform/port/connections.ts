@@ -22,7 +22,7 @@ const SWEEP_MS = 1_000
 export class Connections {
   /** Work that need not be done while a socket is read. Connections take turns. */
   readonly work: WorkQueue
-  /** For slices of large writes. HTTP/2 reads nothing while one is in progress, so they must not wait for other work. */
+  /** For slices of large writes. HTTP/2 reads nothing during a write, so slices must not wait for other work. */
   readonly writes: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue
@@ -218,7 +218,7 @@ export class Connections {
     const { bufferedBytesMax, bufferedBytesPerConnectionMax } = this.#limits
     if (this.#trimDue) return
     if (receivedBytes <= bufferedBytesPerConnectionMax && this.#bufferedBytes <= bufferedBytesMax) return
-    // By then, messages that were complete have been delivered.
+    // By then, most messages that were complete have been delivered.
     this.#trimDue = true
     setImmediate(() => this.#trim())
   }

@@ -17,7 +17,7 @@ export interface GrpcConnectionsOptions extends ConnectionsOptions {
 const MEASURE_MS = 50
 /** Completed writes that are handled at once. Further ones go through the work queue, until its next turn. */
 const WRITTEN_AT_ONCE = 64
-/** From the first message of a turn. */
+/** How long services may handle messages in one turn. */
 const MESSAGES_MS = 10
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
@@ -32,7 +32,7 @@ export class GrpcConnections extends Connections implements CallMeter {
   #written = 0
   /** The connections that have had a message in this turn. */
   readonly #served = new Set<PortConnection>()
-  #messagesUntilMs = 0
+  #messagesMs = 0
 
   constructor(options: GrpcConnectionsOptions) {
     super(options)
@@ -98,15 +98,21 @@ export class GrpcConnections extends Connections implements CallMeter {
     action()
   }
 
-  /** The first message of each connection always passes, so that others can't delay its renewals. `ReadingTurn` limits their number. */
+  /** The first message of a connection always passes: it may be a renewal. `ReadingTurn` limits the connections of a turn. */
   hasTimeForMessage(connection: PortConnection): boolean {
-    if (this.#served.has(connection)) return this.turnNowMs() < this.#messagesUntilMs
-    if (this.#served.size === 0) {
-      this.#messagesUntilMs = this.turnNowMs() + MESSAGES_MS
-      setImmediate(() => this.#served.clear())
-    }
+    return this.#messagesMs < MESSAGES_MS || !this.#served.has(connection)
+  }
+
+  deliver(connection: PortConnection, action: () => void): void {
+    if (this.#served.size === 0)
+      setImmediate(() => {
+        this.#served.clear()
+        this.#messagesMs = 0
+      })
     this.#served.add(connection)
-    return true
+    const beganMs = this.turnNowMs()
+    action()
+    this.#messagesMs += this.turnNowMs() - beganMs
   }
 
   onCallOpened(connection: PortConnection, call: PortCall): void {

@@ -32,6 +32,8 @@ export interface CallMeter {
   afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void
   /** Whether this turn may pass another message to a service: one read of a socket can complete those of hundreds of calls. */
   hasTimeForMessage(connection: PortConnection): boolean
+  /** Calls `action`, which passes a message to a service, and measures it. */
+  deliver(connection: PortConnection, action: () => void): void
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
   countReceived(connection: PortConnection, bytes: number): void
   /** Adds `bytes`, which may be negative, to the replies that wait for the client. */
@@ -226,8 +228,9 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#readIfTime()
   }
 
+  /** A read that finds nothing is never delayed: it makes the call listen for its next message. */
   readonly #readIfTime = (): void => {
-    if (this.#meter.hasTimeForMessage(this.#connection)) this.#read()
+    if (!this.#input.isReadable || this.#meter.hasTimeForMessage(this.#connection)) this.#read()
     else this.#readLater()
   }
 
@@ -252,7 +255,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     } catch {
       return this.sendStatus(UNREADABLE)
     }
-    this.#listener!.onReceiveMessage(message)
+    this.#meter.deliver(this.#connection, () => this.#listener!.onReceiveMessage(message))
   }
 
   /** Not at once: one read of the socket may end hundreds of calls, and the service handles the request or ends the stream. */

@@ -432,7 +432,7 @@ describe('a reading turn', () => {
 describe('messages of many calls that one read completes', { timeout: 60_000 }, () => {
   const portWith = portsForTests()
 
-  it('are passed to the service in many turns', async () => {
+  it('are passed to the service in many turns', async (t) => {
     const calls = 300
     const port = await portWith({ callsMax: 4 * calls, callsPerConnectionMax: calls, ...roomFor(calls) })
     const raw = await RawHttp2.open(port.address)
@@ -447,19 +447,32 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
     await until(() => started === calls)
     raw.write(...Array.from({ length: calls }, (_, k) => frame(FRAME.data, 0, 2 * k + 1, Buffer.alloc(1))))
     let largest = 0
-    for (let before = 0; before < calls; before = port.messages) {
+    for (let before = 0; before < calls && !t.signal.aborted; before = port.messages) {
       await turn()
       largest = Math.max(largest, port.messages - before)
     }
     assert.ok(largest < calls / 10, `${largest} messages in one turn`)
   })
 
-  it('do not delay the message of another connection', async () => {
+  it('do not delay a connection with one message at a time, although the port is busy', async () => {
     const port = await portWith()
-    const { connections } = port
-    const [busy, quiet] = [new Socket(), new Socket()].map((socket) => new PortConnection(socket, 0))
-    while (connections.hasTimeForMessage(busy!));
-    assert.equal(connections.hasTimeForMessage(quiet!), true)
+    const raw = await RawHttp2.open(port.address)
+    const busy = new PortConnection(new Socket(), 0)
+    port.onListen = (call) =>
+      call.on('data', () => {
+        for (let k = 0; k < 10; k++) port.connections.deliver(busy, () => undefined)
+        assert.equal(port.connections.hasTimeForMessage(busy), false)
+      })
+    const message = (): Buffer => frame(FRAME.data, 0, raw.stream, whole(Buffer.alloc(1)))
+    raw.write(raw.call(LISTEN), message())
+    await until(() => port.messages === 1)
+    port.crowd(10_000)
+    for (let sent = 2; sent <= 4; sent++) {
+      raw.write(message())
+      let turns = 0
+      for (; port.messages < sent && turns < 5_000; turns++) await turn()
+      assert.equal(port.messages, sent, `after ${turns} turns`)
+    }
   })
 
   it('count as more steps if they are large requests, which the service decodes afterwards', async (t) => {
