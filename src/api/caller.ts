@@ -21,7 +21,7 @@ export interface Caller extends ConnectedClient {
 }
 
 /**
- * Like `onGone`, and returns how to stop listening. A client can keep its call open after the response, and `action` would keep in
+ * Like `onGone`, but returns a function that removes `action`. A client can keep its call open after the response, and `action` would keep in
  * memory whatever the call has worked on.
  */
 export function listenWhileWaiting(client: Pick<ConnectedClient, 'onGone'>, action: () => void): () => void {

@@ -3,7 +3,7 @@ import type { WorkQueue } from '../platform/work-queue.js'
 /** gRPC copies and writes a response later in the turn: this much counts as one more step. */
 const BYTES_PER_STEP = 16 * 1024
 
-/** Returns the response, and adds what it costs later to the current step of the queue. */
+/** Charges the current step of the queue for writing the response, and returns the response. */
 export function charged(queue: WorkQueue, response: Buffer): Buffer {
   queue.spend(response.length / BYTES_PER_STEP)
   return response

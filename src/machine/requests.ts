@@ -69,7 +69,7 @@ export class Requests {
     return this.#denial(session, request) ?? this.#repeatStoredResult(request)
   }
 
-  /** The hash can be forged. A node keeps a request while its claim waits, so it must not have more of the large fields than the claim. */
+  /** The hash can be forged, and a node keeps a repeated request while its claim waits. So it must have the claim's names, and no more data. */
   #asksFor(request: Request, claim: number): boolean {
     if (request.op !== 'acquire') return false
     const { names, data } = this.#lifecycle.claims.get(claim)!

@@ -71,7 +71,7 @@ export class Acceptor {
     socket.on('error', () => undefined)
     countGarbage('connection')
     stopReadingAhead(socket)
-    // From the first read on: the one that ends a handshake also brings what follows it.
+    // Not only after the handshake: the read that ends it may also contain later records.
     if (!this.#hasLargeReads) limitReads(socket)
     const connection = this.#connections.accept(socket)
     if (connection === undefined) socket.destroy()

@@ -31,7 +31,7 @@ export interface HandshakesOptions {
 }
 
 export interface HandshakeHandlers {
-  /** Runs `action` in a turn of this connection. It takes about a millisecond, and up to ten for a long chain; some of it later in the turn. */
+  /** Runs `action` in a turn of this connection. It takes 1 ms, or up to 10 ms for a long chain. Part of that follows later in the turn. */
   readonly schedule: (connection: PortConnection, action: () => void) => void
   /** The client has proven that it has a certificate of a trusted authority, or has none, if that is allowed. */
   readonly onSecure: (connection: PortConnection, socket: TLSSocket) => void

@@ -7,7 +7,7 @@ export const SLICE_BYTES = 32 * 1024
 type OnWritten = (error?: Error | null) => void
 
 /**
- * Makes a socket with TLS encrypt a large write in slices, each in a step of `work` after the one before it is written. HTTP/2 may write
+ * Makes a TLS socket encrypt a large write in slices: one in each step of `work`, when the previous slice is written. HTTP/2 may write
  * megabytes at once. TLS would encrypt them in one turn, and keep a buffer of that size until the connection closes.
  * Only buffers may be written to the socket, no strings.
  */
