@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
+import { FairQueue } from '../collections/fair-queue.js'
 import type { Clock, Timer } from '../platform/clock.js'
-import { FairQueue } from '../platform/fair-queue.js'
 import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import type { CertificateOwner } from '../tls/certificate-names.js'

@@ -1,4 +1,4 @@
-import { Fifo } from '../platform/fifo.js'
+import { Fifo } from '../collections/fifo.js'
 import { copyIfSmallView } from '../platform/small-views.js'
 import { ClientHello, NumberedRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { REQUEST_LIMITS } from '../protocol/request-limits.js'

@@ -1,5 +1,5 @@
-import { LinearHashMap } from '../machine/linear-hash-map.js'
-import { Fifo } from '../platform/fifo.js'
+import { Fifo } from '../collections/fifo.js'
+import { LinearHashMap } from '../collections/linear-hash-map.js'
 import {
   AttachResponse,
   type ClaimNotice,

@@ -1,6 +1,6 @@
+import { LinkedList } from '../collections/linked-list.js'
+import { PagedMap } from '../collections/paged-map.js'
 import type { ClaimId } from '../machine/commands/command.js'
-import { LinkedList } from '../machine/linked-list.js'
-import { PagedMap } from '../machine/paged-map.js'
 import type { PendingRequest } from './pending-request.js'
 
 /** The requests of a stream that have no reply yet. Not in Sets: one log entry could make those of all streams grow. */

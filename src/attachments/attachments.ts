@@ -1,6 +1,6 @@
+import { PagedMap } from '../collections/paged-map.js'
 import type { ClaimId, ClaimOutcome, MachineEvent, Notice, SessionId } from '../machine/commands/command.js'
 import type { NameChange } from '../machine/name-change.js'
-import { PagedMap } from '../machine/paged-map.js'
 import { ChangeHistory } from './history.js'
 import { Listeners } from './listeners.js'
 import { ReleaseRequests } from './release-requests.js'

@@ -1,4 +1,4 @@
-import { LinearHashMap } from '../machine/linear-hash-map.js'
+import { LinearHashMap } from '../collections/linear-hash-map.js'
 import type { NameChange } from '../machine/name-change.js'
 import { Listeners } from './listeners.js'
 

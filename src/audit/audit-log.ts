@@ -1,5 +1,5 @@
+import { Fifo } from '../collections/fifo.js'
 import type { Clock, Timer } from '../platform/clock.js'
-import { Fifo } from '../platform/fifo.js'
 import type { Logger } from '../platform/logger.js'
 import type { AuditFiles } from './audit-files.js'
 import { recordOf } from './chain.js'

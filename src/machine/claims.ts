@@ -5,7 +5,7 @@
  */
 
 import { assert } from '../../raft/assert.js'
-
+import { IdMap } from '../collections/id-map.js'
 import { workOf } from './budget.js'
 import type {
   Acquire,
@@ -22,7 +22,6 @@ import type { Deadlines } from './deadlines.js'
 import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { BYTES, claimBytes, promisedBytes, textBytes } from './held-bytes.js'
-import { IdMap } from './id-map.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'

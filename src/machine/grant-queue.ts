@@ -1,6 +1,6 @@
+import { type Linked, LinkedList } from '../collections/linked-list.js'
 import type { ClaimId } from './commands/command.js'
 import { BYTES } from './held-bytes.js'
-import { type Linked, LinkedList } from './linked-list.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { SummaryRecord, WaiterGroupRecord } from './records/generated.js'

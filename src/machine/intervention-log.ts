@@ -1,5 +1,5 @@
+import { LinearHashMap } from '../collections/linear-hash-map.js'
 import { LIMITS } from './commands/limits.js'
-import { LinearHashMap } from './linear-hash-map.js'
 import type { Bookkeeping, ChangeTracker, DirtyLink } from './records/dirty-records.js'
 import type { Intervention } from './records/generated.js'
 

@@ -1,8 +1,8 @@
 /** The cooldowns, suspensions and stored results of all names. Each ends by itself at its deadline, if it has one. */
 
+import { IdMap } from '../collections/id-map.js'
 import type { Deadline, Deadlines } from './deadlines.js'
 import { nameAttributeBytes } from './held-bytes.js'
-import { IdMap } from './id-map.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
 

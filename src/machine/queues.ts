@@ -4,11 +4,11 @@
  * has claims, or the name has a cooldown, a suspension or a stored result.
  */
 
+import { hashOfKey, LinearHashMap } from '../collections/linear-hash-map.js'
+import type { Linked, LinkedList } from '../collections/linked-list.js'
+import { OrderedKeys } from '../collections/ordered-keys.js'
 import type { AcquireOptions, ClaimId, Mode, SessionId, Token } from './commands/command.js'
 import type { Deadline } from './deadlines.js'
-import { hashOfKey, LinearHashMap } from './linear-hash-map.js'
-import type { Linked, LinkedList } from './linked-list.js'
-import { OrderedKeys } from './ordered-keys.js'
 import type { PermitNumbers } from './permit-numbers.js'
 import { RankMap } from './rank-map.js'
 import type { Bookkeeping } from './records/dirty-records.js'

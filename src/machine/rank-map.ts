@@ -1,5 +1,5 @@
-import { OrderedKeys } from './ordered-keys.js'
-import { PagedMap } from './paged-map.js'
+import { OrderedKeys } from '../collections/ordered-keys.js'
+import { PagedMap } from '../collections/paged-map.js'
 
 /** With this many ranks or fewer, looking at each is faster than an order, which takes memory as well. */
 const UNORDERED_MAX = 16

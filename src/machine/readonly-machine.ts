@@ -1,6 +1,6 @@
+import type { PagedMap } from '../collections/paged-map.js'
 import type { SessionId, Token } from './commands/command.js'
 import type { Machine } from './machine.js'
-import type { PagedMap } from './paged-map.js'
 import type { Claim } from './queues.js'
 import type { RequestSlot, Session } from './sessions.js'
 

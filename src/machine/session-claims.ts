@@ -1,4 +1,4 @@
-import { LinkedList } from './linked-list.js'
+import { LinkedList } from '../collections/linked-list.js'
 import type { Claim } from './queues.js'
 
 /** The claims of one session, ordered by id. */

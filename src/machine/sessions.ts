@@ -3,6 +3,9 @@
  * with all its claims. Each slot stores the reply to its newest request: see `RequestId`.
  */
 
+import { IdMap } from '../collections/id-map.js'
+import { LinearHashMap } from '../collections/linear-hash-map.js'
+import { PagedMap } from '../collections/paged-map.js'
 import { type UserUsage, UserUsages } from './access/user-usage.js'
 import type {
   CommandReply,
@@ -18,9 +21,6 @@ import { LIMITS } from './commands/limits.js'
 import { limitReached, SESSION_EXPIRED, SESSION_FOREIGN, SESSION_UNKNOWN } from './commands/refusals.js'
 import { type Deadline, Deadlines } from './deadlines.js'
 import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
-import { IdMap } from './id-map.js'
-import { LinearHashMap } from './linear-hash-map.js'
-import { PagedMap } from './paged-map.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from './records/generated.js'

@@ -1,6 +1,6 @@
+import { LinearHashMap } from '../collections/linear-hash-map.js'
+import { LinkedList } from '../collections/linked-list.js'
 import type { SessionId } from './commands/command.js'
-import { LinearHashMap } from './linear-hash-map.js'
-import { LinkedList } from './linked-list.js'
 import type { Claim, Task, TaskPlace } from './queues.js'
 
 /**

@@ -1,4 +1,4 @@
-import { type Linked, LinkedList } from '../machine/linked-list.js'
+import { type Linked, LinkedList } from '../collections/linked-list.js'
 
 /** What the queue needs of a `Clock`. */
 interface TurnClock {

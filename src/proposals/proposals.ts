@@ -1,7 +1,7 @@
 import { NOBODY, type NodeId, type Status } from '../../raft/index.js'
+import { FairQueue } from '../collections/fair-queue.js'
 import type { Command, CommandReply } from '../machine/commands/command.js'
 import type { Clock, Timer } from '../platform/clock.js'
-import { FairQueue } from '../platform/fair-queue.js'
 import { WorkQueue } from '../platform/work-queue.js'
 import type { AppliedEntry } from '../replica/applier.js'
 import { encodeCommands } from '../replica/payload.js'

@@ -1,4 +1,4 @@
-import { FairQueue } from '../platform/fair-queue.js'
+import { FairQueue } from '../collections/fair-queue.js'
 import { isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
 /** For all nodes, which share it fairly. */

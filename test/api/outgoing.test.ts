@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { NodeBuffer, StreamBuffer } from '../../src/api/buffered-bytes.js'
 import { Outgoing } from '../../src/api/outgoing.js'
 import { AttachResponse, NoticeKind } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { largestMapIn } from '../machine/largest-map.js'
+import { largestMapIn } from '../collections/largest-map.js'
 
 it('unsent notices are in no large Map, and the newest of each token is sent in the place of its first', () => {
   const buffer = new StreamBuffer(new NodeBuffer(), () => false)

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { PendingRequest } from '../../src/api/pending-request.js'
 import { StreamRequests } from '../../src/api/stream-requests.js'
 import { Attachments } from '../../src/attachments/attachments.js'
-import { largestMapIn } from '../machine/largest-map.js'
+import { largestMapIn } from '../collections/largest-map.js'
 
 /** Requests whose replies come from `attachments`, as those of a stream do. */
 function stream() {

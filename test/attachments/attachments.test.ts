@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Attachments } from '../../src/attachments/attachments.js'
 import type { CommandReply } from '../../src/machine/commands/command.js'
+import { largestMapIn } from '../collections/largest-map.js'
 import { acquire, release } from '../machine/commands.js'
-import { largestMapIn } from '../machine/largest-map.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 
 const GRANTED = { kind: 'granted', claim: 5, token: 9 } as const

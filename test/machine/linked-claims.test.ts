@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src/machine/queues.js'
-import { largestMapIn } from './largest-map.js'
+import { largestMapIn } from '../collections/largest-map.js'
 
 function placeOf(claim: Pick<Claim, 'id' | 'rank'>): QueuePlace {
   return { claim: claim as Claim, queue: {} as Queue, previous: undefined, next: undefined }

@@ -8,24 +8,25 @@ import type { TextFile } from './files.js'
 const LAYERS = `
   raft/
   src/schema/
-  src/machine/          raft/assert.ts src/schema/
+  src/collections/      raft/assert.ts
+  src/machine/          raft/assert.ts src/schema/ src/collections/
   src/tls/
   src/dns/
-  src/platform/         src/tls/ src/dns/names.ts src/machine/linked-list.ts
+  src/platform/         src/collections/ src/tls/ src/dns/names.ts
   src/protocol/
-  src/audit/            src/platform/fifo.ts | src/platform/
-  src/replica/          raft/index.ts src/machine/ src/platform/fair-queue.ts src/platform/work-queue.ts
+  src/audit/            src/collections/ | src/platform/
+  src/replica/          raft/index.ts src/collections/ src/machine/ src/platform/work-queue.ts
                         | src/platform/clock.ts
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts | src/platform/clock.ts
   src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
-  src/proposals/        raft/index.ts src/replica/ src/platform/fair-queue.ts src/platform/work-queue.ts
+  src/proposals/        raft/index.ts src/collections/ src/replica/ src/platform/work-queue.ts
                         src/machine/commands/limits.ts src/machine/budget.ts | src/machine/ src/platform/clock.ts
   src/membership/       raft/index.ts src/machine/ src/platform/ | src/proposals/ src/replica/ src/transport/
   src/reserves/         raft/index.ts src/machine/ | src/platform/clock.ts src/replica/
-  src/attachments/      src/machine/paged-map.ts src/machine/linear-hash-map.ts | src/machine/
+  src/attachments/      src/collections/ | src/machine/
   src/metrics/          src/platform/ | raft/index.ts src/machine/ src/replica/ src/reserves/
   src/recovery/backup/  src/machine/ src/platform/ src/replica/ src/storage/
-  src/api/              src/machine/ src/platform/ src/protocol/ src/membership/ src/recovery/backup/
+  src/api/              src/collections/ src/machine/ src/platform/ src/protocol/ src/membership/ src/recovery/backup/
                         | src/tls/ src/audit/ src/proposals/ src/replica/ src/reserves/ src/attachments/
   src/admin/            src/api/ src/platform/ | src/tls/ src/replica/ src/reserves/
   src/node.ts           raft/index.ts src/platform/ src/replica/ src/proposals/ src/membership/ src/reserves/ src/attachments/

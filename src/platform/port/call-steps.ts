@@ -1,4 +1,4 @@
-import { Fifo } from '../fifo.js'
+import { Fifo } from '../../collections/fifo.js'
 
 /** What gRPC and HTTP/2 do right after a step, such as ending a stream, takes some 100 µs. */
 export const STEPS_PER_ACTION = 4

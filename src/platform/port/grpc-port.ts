@@ -11,9 +11,9 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js'
+import { Fifo } from '../../collections/fifo.js'
 import type { CertificateOwner } from '../../tls/certificate-names.js'
 import type { CredentialFiles } from '../../tls/credential-files.js'
-import { Fifo } from '../fifo.js'
 import { countGarbage } from '../garbage-collection.js'
 import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'

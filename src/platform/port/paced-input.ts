@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { Fifo } from '../fifo.js'
+import { Fifo } from '../../collections/fifo.js'
 import { FrameScanner } from './frame-scanner.js'
 
 /** With this many, the socket stops reading. They may be single bytes. */

@@ -1,7 +1,7 @@
 import type { ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { Fifo } from '../fifo.js'
+import { Fifo } from '../../collections/fifo.js'
 import { delayEnd } from './internals.js'
 import type { PacedInput } from './paced-input.js'
 

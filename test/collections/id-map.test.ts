@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { InvariantError } from '../../raft/index.js'
-import { IdMap } from '../../src/machine/id-map.js'
+import { IdMap } from '../../src/collections/id-map.js'
 import { heapBytes } from '../heap-bytes.js'
 import { splicesIn } from './splices.js'
 

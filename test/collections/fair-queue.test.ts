@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FairQueue } from '../../src/platform/fair-queue.js'
+import { FairQueue } from '../../src/collections/fair-queue.js'
 
 /** Takes up to `count` items. */
 function take(queue: FairQueue<string>, count = Number.POSITIVE_INFINITY): string[] {
