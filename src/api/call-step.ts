@@ -2,6 +2,15 @@ import type { WorkQueue } from '../platform/work-queue.js'
 import { type ConnectedClient, listenWhileWaiting } from './caller.js'
 import { CALLER_LEFT } from './refusal.js'
 
+/** gRPC copies and writes a response later in the turn: this much counts as one more step. */
+const BYTES_PER_STEP = 16 * 1024
+
+/** Charges the current step of the queue for writing the response, and returns the response. */
+export function charged(queue: WorkQueue, response: Buffer): Buffer {
+  queue.spend(response.length / BYTES_PER_STEP)
+  return response
+}
+
 /**
  * Calls `action` in a step of the client's connection, and settles as it does. If the client leaves first, the step is removed and the promise
  * rejects with `CALLER_LEFT`: otherwise the queue would keep the call in memory, which the port then no longer counts.

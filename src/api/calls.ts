@@ -1,7 +1,6 @@
 import type { Command, Notice, RequestId, SessionId, Token } from '../machine/commands/command.js'
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
-import type { QueuedWork } from '../platform/work-queue.js'
 import {
   type EndSessionRequest,
   type KeepAliveRequest,
@@ -13,7 +12,6 @@ import {
 import type { Caller } from './caller.js'
 import { principalOf } from './client-identity.js'
 import type { FrontEnd } from './front-end.js'
-import { respond } from './measured-response.js'
 import {
   type FinalReply,
   OPERATION_NAMES,
@@ -163,24 +161,18 @@ export class Calls {
     if (problem !== undefined) throw refusalIn(problem)
     const { context } = this.#frontEnd
     return new Promise((resolve, reject) => {
-      let queued: QueuedWork | undefined
       const source = {
         isGone: false,
         onQueued: () => call.removeTimeout(),
         onReply: (_: PendingRequest, reply: FinalReply): void => {
           call.removeTimeout()
-          queued = context.workQueue.add(caller.connection, () => {
-            call.end()
-            respond(context.workQueue, () => encode(reply), resolve, reject)
-            return false
-          })
+          call.respond(context.workQueue, () => encode(reply), resolve)
         },
       }
       const request = new PendingRequest(context.attachments, source)
-      const call = new TimedCall(this.#frontEnd, caller, LEADER_TIMEOUT_MS, noLeader, (refusal) => {
+      const call = new TimedCall(this.#frontEnd, caller, LEADER_TIMEOUT_MS, noLeader, (error) => {
         request.leave()
-        queued?.cancel()
-        reject(refusal)
+        reject(error)
       })
       const refusal = submit(context, command, request)
       if (refusal !== undefined) call.refuse(refusal)

@@ -1,7 +1,5 @@
-import type { QueuedWork } from '../platform/work-queue.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
-import { respond } from './measured-response.js'
 import { noLeader } from './refusal.js'
 import { TimedCall } from './timed-call.js'
 
@@ -11,11 +9,8 @@ const RETRY_MS = 50
 const NOTHING = Buffer.alloc(0)
 
 interface Read {
-  readonly connection: unknown
   /** Undefined once the call is refused or cancelled: it refers to the request, which the port then no longer counts. */
   answer: (() => void) | undefined
-  /** Set when it is confirmed. */
-  queued: QueuedWork | undefined
 }
 
 /**
@@ -36,20 +31,16 @@ export class StateReads {
    */
   read(caller: Caller, make: () => Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      const read: Read = { connection: caller.connection, answer: undefined, queued: undefined }
-      const call = new TimedCall(this.#frontEnd, caller, TIMEOUT_MS, noLeader, (refusal) => {
+      const call = new TimedCall(this.#frontEnd, caller, TIMEOUT_MS, noLeader, (error) => {
         read.answer = undefined
-        read.queued?.cancel()
-        reject(refusal)
+        reject(error)
       })
       const makeIfAllowed = (): Buffer => {
         caller.permission.check()
         return make()
       }
-      read.answer = () => {
-        call.end()
-        respond(this.#frontEnd.context.readQueue, makeIfAllowed, resolve, reject)
-      }
+      const { readQueue } = this.#frontEnd.context
+      const read: Read = { answer: () => call.respond(readQueue, makeIfAllowed, resolve) }
       this.#add(read)
     })
   }
@@ -71,17 +62,8 @@ export class StateReads {
     const pending = this.#pending
     this.#pending = []
     replica.confirmRead((isConfirmed) => {
-      if (isConfirmed) for (const read of pending) this.#answerSoon(read)
+      if (isConfirmed) for (const read of pending) read.answer?.()
       else clock.after(RETRY_MS, () => this.#repeat(pending))
-    })
-  }
-
-  #answerSoon(read: Read): void {
-    const { connection, answer } = read
-    if (answer === undefined) return
-    read.queued = this.#frontEnd.context.readQueue.add(connection, () => {
-      answer()
-      return false
     })
   }
 

@@ -1,4 +1,6 @@
 import type { Timer } from '../platform/clock.js'
+import type { QueuedWork, WorkQueue } from '../platform/work-queue.js'
+import { charged } from './call-step.js'
 import { type Caller, listenWhileWaiting } from './caller.js'
 import type { ClientIdentity } from './client-identity.js'
 import type { FrontEnd, OpenCall } from './front-end.js'
@@ -12,14 +14,16 @@ const TIMEOUT_SHARE = 0.8
 export class TimedCall implements OpenCall {
   readonly needsLeader = true
   readonly principal: ClientIdentity
+  readonly #connection: unknown
   readonly #leave: () => void
   readonly #stopListening: () => void
   readonly #timeout: Timer
-  readonly #onRefused: (refusal: RefusalError) => void
+  readonly #onFailed: (error: unknown) => void
+  #responding: QueuedWork | undefined
   #isOver = false
 
   /**
-   * `onRefused` is called once if the node can't serve the call, the caller leaves, or the time is over; `late` returns
+   * `onFailed` is called once if the node can't serve the call, the caller leaves, or the time is over; `late` returns
    * the refusal for a call that has run out of time. Without a deadline the call waits `timeoutMs`. @throws RefusalError
    */
   constructor(
@@ -27,10 +31,11 @@ export class TimedCall implements OpenCall {
     caller: Caller,
     timeoutMs: number,
     late: (waitedMs: number) => RefusalError,
-    onRefused: (refusal: RefusalError) => void,
+    onFailed: (error: unknown) => void,
   ) {
     this.principal = caller.principal
-    this.#onRefused = onRefused
+    this.#connection = caller.connection
+    this.#onFailed = onFailed
     this.#leave = frontEnd.enter(this)
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
     this.#timeout = queuedTimer(frontEnd.context, caller.connection, limitMs, () =>
@@ -44,10 +49,27 @@ export class TimedCall implements OpenCall {
     this.#timeout.cancel()
   }
 
+  /**
+   * Ends the call in a step of its connection, unless it is refused before. So the queue measures `make`, which returns the encoded
+   * response. If that throws, the call fails.
+   */
+  respond(queue: WorkQueue, make: () => Buffer, onResponse: (response: Buffer) => void): void {
+    this.#responding = queue.add(this.#connection, () => {
+      this.end()
+      try {
+        onResponse(charged(queue, make()))
+      } catch (error) {
+        this.#onFailed(error)
+      }
+      return false
+    })
+  }
+
   refuse(refusal: RefusalError): void {
     if (this.#isOver) return
     this.end()
-    this.#onRefused(refusal)
+    this.#responding?.cancel()
+    this.#onFailed(refusal)
   }
 
   /** The call has its response. */
