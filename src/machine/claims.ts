@@ -21,7 +21,7 @@ import { limitReached, otherUse } from './commands/refusals.js'
 import type { Deadlines } from './deadlines.js'
 import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
-import { BYTES, claimBytes, promisedBytes, textBytes } from './held-bytes.js'
+import { BYTES, claimBytes, permitNumbersBytes, promisedBytes, textBytes } from './held-bytes.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
@@ -222,7 +222,7 @@ export class Claims {
     this.#promisedBytes -= promisedBytes(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
     for (const place of claim.places) {
-      if (claim.mode.kind === 'permits' && claim.token !== undefined) returnPermits(place.queue, claim)
+      if (claim.mode.kind === 'permits' && claim.token !== undefined) this.#returnPermits(place.queue, claim)
       this.queues.leave(place)
       this.reconsider(place.queue)
     }
@@ -241,12 +241,30 @@ export class Claims {
   #hold(claim: Claim, token: Token): void {
     for (const place of claim.places) {
       place.queue.waiting.remove(place)
-      if (claim.mode.kind === 'permits') takePermits(place.queue, claim, claim.mode)
+      if (claim.mode.kind === 'permits') this.#takePermits(place.queue, claim, claim.mode)
     }
     this.#promisedBytes -= promisedBytes(claim)
     claim.token = token
     this.#byToken.add(token, claim)
     for (const place of claim.places) place.queue.listOf(claim).append(place)
+  }
+
+  /** Takes free permit numbers for the claim, or those that it had before a restart. */
+  #takePermits(queue: Queue, claim: Claim, { permits, capacity }: PermitsMode): void {
+    if (queue.permitNumbers === undefined) {
+      queue.permitNumbers = new PermitNumbers(capacity)
+      this.#heldBytes += permitNumbersBytes(queue.permitNumbers)
+    }
+    if (claim.permitNumbers === undefined) claim.permitNumbers = queue.permitNumbers.take(permits)
+    else queue.permitNumbers.occupy(claim.permitNumbers)
+  }
+
+  #returnPermits(queue: Queue, claim: Claim): void {
+    const numbers = queue.permitNumbers!
+    numbers.giveBack(claim.permitNumbers!)
+    if (!numbers.isUnused) return
+    this.#heldBytes -= permitNumbersBytes(numbers)
+    queue.permitNumbers = undefined
   }
 
   #endWait(claim: Claim): void {
@@ -264,18 +282,6 @@ export function isBeforeAll(claim: Claim | undefined): boolean {
 export function grantOf({ id, token, permitNumbers }: Claim): GrantedReply {
   const granted = { kind: 'granted', claim: id, token: token! } as const
   return permitNumbers === undefined ? granted : { ...granted, permitNumbers }
-}
-
-/** Takes free permit numbers for the claim, or those that it had before a restart. */
-function takePermits(queue: Queue, claim: Claim, { permits, capacity }: PermitsMode): void {
-  queue.permitNumbers ??= new PermitNumbers(capacity)
-  if (claim.permitNumbers === undefined) claim.permitNumbers = queue.permitNumbers.take(permits)
-  else queue.permitNumbers.occupy(claim.permitNumbers)
-}
-
-function returnPermits(queue: Queue, claim: Claim): void {
-  queue.permitNumbers!.giveBack(claim.permitNumbers!)
-  if (queue.permitNumbers!.isUnused) queue.permitNumbers = undefined
 }
 
 /** It is not granted yet. */

@@ -21,6 +21,8 @@ export const BYTES = {
   semaphore: 640,
   /** For each permit of a claim, and of a grant that a slot stores: the grant keeps the numbers after the release. */
   permit: 12,
+  /** For each permit that a semaphore with holders has. One holder of the last number keeps the bits of all. */
+  capacity: 0.375,
   /** The id of a claim in the grant queue, where it may outlast the claim. */
   queuedId: 10,
   /** A name, without its claims and attributes. */
@@ -52,6 +54,10 @@ export function claimBytes({ names, label, options, data, mode }: Claim): number
 /** The part of `claimBytes` that is allocated only when the claim is granted, which nothing can refuse. */
 export function promisedBytes({ mode, token }: Claim): number {
   return mode.kind === 'permits' && token === undefined ? mode.permits * BYTES.permit : 0
+}
+
+export function permitNumbersBytes({ capacity }: { readonly capacity: number }): number {
+  return Math.floor(capacity * BYTES.capacity)
 }
 
 /** The frequent refusals are shared by all slots, and none of them has a longer message. */

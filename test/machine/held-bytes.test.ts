@@ -31,6 +31,14 @@ function suspension(n: number, name: string): Command {
   return { op: 'suspend', session: 1, key: 101, slot: 0, seq: n + 1, name, note: '', forMs: 1e6 }
 }
 
+/** For each semaphore, 65 claims take all permits, and 64 releases leave only the last one taken. */
+function towardLastPermit(n: number): Command {
+  const [semaphore, step] = [Math.floor(n / 129), n % 129]
+  if (step > 64) return release(1, semaphore * 65 + step - 64, { slot: step - 65, seq: n + 1 })
+  const mode = { kind: 'permits', permits: [1_023, 1][step - 63] ?? 1_024, capacity: 65_536 } as const
+  return lock(semaphore, { slot: step, seq: n + 1, mode })
+}
+
 describe('the estimated memory of the machine', () => {
   const things: readonly (readonly [string, (n: number) => Command])[] = [
     ['plain locks', (n) => lock(n)],
@@ -40,6 +48,7 @@ describe('the estimated memory of the machine', () => {
     ['readers', (n) => lock(n, { mode: SHARED, options: options({ priority: 1 }) })],
     ['claims of owners', (n) => lock(n, { options: options({ owner: text('owner', n) }) })],
     ['permits', (n) => lock(n, { mode: { kind: 'permits', permits: 3, capacity: 5 } })],
+    ['large semaphores with one holder', towardLastPermit],
     ['claims with data', (n) => lock(n, { data: text('д', n, 700) })],
     ['sessions', (n) => open(1_000 + n, 1_000_000)],
     ['refused requests', (n) => release(1, 1e9, { slot: n })],

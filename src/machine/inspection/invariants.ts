@@ -9,6 +9,7 @@ import {
   BYTES,
   claimBytes,
   nameAttributeBytes,
+  permitNumbersBytes,
   promisedBytes,
   sessionBytes,
   slotBytes,
@@ -287,6 +288,8 @@ function checkHeldBytes({ claims, sessions, nameAttributes, heldBytes }: Machine
     promised,
   })
   let expected = claims.queues.size * BYTES.queue + claims.grantQueue.heldBytes
+  for (const { permitNumbers } of claims.queues.values())
+    if (permitNumbers !== undefined) expected += permitNumbersBytes(permitNumbers)
   for (const claim of claims.values()) expected += claimBytes(claim)
   for (const session of sessions.values()) {
     expected += sessionBytes(session)
