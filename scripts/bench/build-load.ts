@@ -12,8 +12,7 @@ type ClientModule = typeof import('../../src/client/index.js')
 /** Imports the first of these files that the build has. */
 function importBuilt<Module>(...files: string[]): Promise<Module> {
   const path = files.map((file) => resolve(process.argv[2]!, 'dist', file)).find(existsSync)
-  if (path === undefined)
-    throw new Error(`${process.argv[2]} has no build; run "npm ci && npm run build" there`)
+  if (path === undefined) throw new Error(`${process.argv[2]} has none of ${files.join(', ')} in its build`)
   return import(pathToFileURL(path).href)
 }
 

@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { countOption, parseCount } from './count-option.js'
 import { measureFullLoad } from './full-load.js'
@@ -70,7 +72,9 @@ const program = new Command('npm run bench --')
     new Option(
       '--against <checkout>',
       'show the speed relative to the build in this directory, from slices of load that the two take in turn',
-    ).conflicts(['connections', 'nodes', 'held', 'secure', 'stalls', 'stages', 'peers']),
+    )
+      .argParser(parseCheckout)
+      .conflicts(['connections', 'nodes', 'held', 'secure', 'stalls', 'stages', 'peers']),
   )
   .addOption(
     new Option(
@@ -120,6 +124,11 @@ function listOption(flags: string, description: string, choices: object): Option
     if (names.every((name) => known.includes(name))) return names
     throw new InvalidArgumentError(`Choose from ${known.join(',')}.`)
   })
+}
+
+function parseCheckout(directory: string): string {
+  if (existsSync(join(directory, 'dist/src'))) return directory
+  throw new InvalidArgumentError('It has no build; run "npm ci && npm run build" there.')
 }
 
 async function bench(options: BenchOptions): Promise<void> {
