@@ -111,6 +111,9 @@ function read(
 
 /** Node.js ignores what is not a certificate. Without any, nobody would be trusted. */
 function authoritiesIn(ca: string): X509Certificate[] {
+  // OpenSSL would accept what these sign, but `checkSignatures` would not.
+  if (ca.includes('-----BEGIN TRUSTED CERTIFICATE-----'))
+    throw new Error('ca.crt has a TRUSTED CERTIFICATE; convert it with "openssl x509"')
   const authorities = ca.match(PEM_CERTIFICATE) ?? []
   if (authorities.length === 0) throw new Error('ca.crt has no certificate')
   if (authorities.length < ca.split(PEM_BEGIN).length - 1)

@@ -2,7 +2,12 @@ import 'reflect-metadata'
 import assert from 'node:assert/strict'
 import { webcrypto, X509Certificate } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { BasicConstraintsExtension, X509CertificateGenerator } from '@peculiar/x509'
+import {
+  AuthorityKeyIdentifierExtension,
+  BasicConstraintsExtension,
+  SubjectKeyIdentifierExtension,
+  X509CertificateGenerator,
+} from '@peculiar/x509'
 import { checkSignatures } from '../../src/tls/certificate-signatures.js'
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
@@ -11,6 +16,8 @@ const HOUR_MS = 3_600_000
 interface KeyOwner {
   readonly name: string
   readonly keys: webcrypto.CryptoKeyPair
+  /** In hexadecimal. */
+  readonly keyId?: string
 }
 
 async function owner(name: string): Promise<KeyOwner> {
@@ -34,7 +41,11 @@ async function signed(
     signingAlgorithm: ALGORITHM,
     notBefore: new Date(Date.now() - 2 * HOUR_MS),
     notAfter,
-    extensions: [new BasicConstraintsExtension(isAuthority)],
+    extensions: [
+      new BasicConstraintsExtension(isAuthority),
+      ...(subject.keyId === undefined ? [] : [new SubjectKeyIdentifierExtension(subject.keyId)]),
+      ...(issuer.keyId === undefined ? [] : [new AuthorityKeyIdentifierExtension(issuer.keyId)]),
+    ],
   })
   return Buffer.from(rawData)
 }
@@ -93,6 +104,15 @@ describe('the chain of a client', () => {
     const expired = signed(upper, root, true, new Date(Date.now() - HOUR_MS))
     await assertRefused(signed(client, upper), expired, signed(upper, stranger, true))
     await assertRefused(signed(stranger, client), signed(client, root))
+  })
+
+  it('is refused if the key identifier that it names is only that of a forged issuer', async () => {
+    const [named, other] = [
+      { ...upper, keyId: '01' },
+      { ...upper, keyId: '02' },
+    ]
+    await check(signed(client, named), signed(named, root, true))
+    await assertRefused(signed(client, named), signed(other, root, true), signed(named, stranger, true))
   })
 
   it('is refused if it has no certificate in DER, but one in PEM', async () => {

@@ -16,6 +16,13 @@ describe('the files of a certificate', () => {
 
   after(() => rm(certificates.root, { recursive: true }))
 
+  it('are refused if ca.crt has an authority in the format that only OpenSSL reads', async () => {
+    const own = await certificates.issue()
+    const ca = await readFile(join(own, 'ca.crt'), 'utf8')
+    await writeFile(join(own, 'ca.crt'), ca + ca.replaceAll('CERTIFICATE', 'TRUSTED CERTIFICATE'))
+    assert.throws(() => new CredentialFiles(own), /ca.crt has a TRUSTED CERTIFICATE; convert it/)
+  })
+
   it('are refused if one is missing, or if the key belongs to another certificate', async () => {
     const [own, other] = [await certificates.issue(), await certificates.issue()]
     await copyFile(join(other, 'tls.key'), join(own, 'tls.key'))
