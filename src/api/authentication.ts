@@ -4,8 +4,9 @@ import type { Clock, Timer } from '../platform/clock.js'
 import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import type { CertificateOwner } from '../tls/certificate-names.js'
+import { type ConnectedClient, listenWhileWaiting } from './caller.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
-import { RefusalError } from './refusal.js'
+import { CALLER_LEFT, RefusalError } from './refusal.js'
 
 const BEARER = /^Bearer (.+)$/i
 /** Three parts. The last one is empty if it has no signature. */
@@ -14,7 +15,7 @@ const JWT = /^[^.]*\.[^.]*\.[^.]*$/
 const IN_PROGRESS_MAX = 2
 /** Of tokens that wait for that. */
 const WAITING_BYTES_MAX = 2 * 1024 * 1024
-/** What a token counts in addition to its length. Each keeps its call in memory, even if that is cancelled. */
+/** What a token counts in addition to its length. */
 const WAITING_TOKEN_BYTES = 2 * 1024
 /** Timers can't be longer than 24 days, and the clock may be set meanwhile. */
 const TIMER_MS_MAX = 60 * 60 * 1_000
@@ -27,7 +28,7 @@ export interface Credential {
 }
 
 /** The client of a call, as the port knows it. */
-export interface CallOrigin {
+export interface CallOrigin extends Pick<ConnectedClient, 'onGone'> {
   /** Clients at the same address share their turns. */
   readonly address: string
   /** Undefined if it has no certificate. */
@@ -50,10 +51,15 @@ export interface AuthenticationOptions {
   readonly workQueue: WorkQueue
 }
 
+interface WaitingToken {
+  /** Undefined once the client has left: it refers to the request, which the port then no longer counts. */
+  verify: (() => Promise<void>) | undefined
+}
+
 /** Finds out who the client of a call is: by its token, or else by its certificate. */
 export class Authentication {
   readonly #options: AuthenticationOptions
-  readonly #waiting = new FairQueue<() => Promise<void>>(WAITING_BYTES_MAX)
+  readonly #waiting = new FairQueue<WaitingToken>(WAITING_BYTES_MAX)
   #inProgress = 0
 
   constructor(options: AuthenticationOptions) {
@@ -72,23 +78,24 @@ export class Authentication {
   }
 
   /**
-   * Rejects with a `RefusalError`: `UNAUTHENTICATED`; `BUSY` if too many tokens wait to be verified; or `NO_LEADER` if
-   * another node may know the token.
+   * Rejects with a `RefusalError`: `UNAUTHENTICATED`; `BUSY` if too many tokens wait to be verified; `NO_LEADER` if
+   * another node may know the token; or `CALLER_LEFT`.
    */
-  async credentialOf({ address, owner, authorization }: CallOrigin): Promise<Credential> {
-    if (authorization !== undefined) return await this.#credentialIn(authorization, address)
+  async credentialOf(origin: CallOrigin): Promise<Credential> {
+    const { owner, authorization } = origin
+    if (authorization !== undefined) return await this.#credentialIn(authorization, origin)
     const principal = { ...ANONYMOUS, ...owner }
     if (principal.name === '' && this.#options.isRequired)
       throw unauthenticated('this client has no name: use a token, or a certificate with a subject')
     return { principal, expiresMs: Number.POSITIVE_INFINITY }
   }
 
-  async #credentialIn(authorization: string, address: string): Promise<Credential> {
+  async #credentialIn(authorization: string, origin: CallOrigin): Promise<Credential> {
     const [, token] = BEARER.exec(authorization) ?? []
     if (token === undefined)
       throw unauthenticated('the header "authorization" is invalid: write "Bearer" and a token')
     const hash = createHash('sha256').update(token).digest('hex')
-    if (JWT.test(token)) return await this.#credentialInJwt(token, hash, address)
+    if (JWT.test(token)) return await this.#credentialInJwt(token, hash, origin)
     const name = this.#options.userOfToken(hash)
     if (name === undefined) throw this.#unknownToken('this token is unknown: it may have been revoked')
     return { principal: { name, roles: [], tokenHash: hash }, expiresMs: Number.POSITIVE_INFINITY }
@@ -101,20 +108,29 @@ export class Authentication {
     return new RefusalError('NO_LEADER', `${problem}; send the same request to another node`)
   }
 
-  async #credentialInJwt(token: string, hash: string, address: string): Promise<Credential> {
+  async #credentialInJwt(token: string, hash: string, origin: CallOrigin): Promise<Credential> {
     const { jwt } = this.#options
     if (jwt === undefined)
       throw unauthenticated('this cluster accepts no JSON web tokens: configure them as auth.jwt')
     const { name, roles, expiresMs } =
-      jwt.remembered(hash) ?? (await this.#inTurn(address, token.length, () => jwt.verify(token, hash)))
+      jwt.remembered(hash) ?? (await this.#inTurn(origin, token.length, () => jwt.verify(token, hash)))
     return { principal: { name, roles, tokenHash: '' }, expiresMs }
   }
 
-  #inTurn<T>(address: string, bytes: number, verify: () => Promise<T>): Promise<T> {
+  #inTurn<T>(origin: CallOrigin, bytes: number, verify: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const run = (): Promise<void> => verify().then(resolve, (error) => reject(toRefusal(error)))
-      if (!this.#waiting.push(address, run, bytes + WAITING_TOKEN_BYTES))
+      const token: WaitingToken = {
+        verify: () => {
+          stopListening()
+          return verify().then(resolve, (error) => reject(toRefusal(error)))
+        },
+      }
+      if (!this.#waiting.push(origin.address, token, bytes + WAITING_TOKEN_BYTES))
         throw new RefusalError('BUSY', 'too many tokens wait to be verified; try again later')
+      const stopListening = listenWhileWaiting(origin, () => {
+        token.verify = undefined
+        reject(CALLER_LEFT)
+      })
       this.#verifyNext()
     })
   }
@@ -126,7 +142,7 @@ export class Authentication {
     this.#inProgress++
     // A malformed or remembered token needs no thread, so all of them would be done in one turn.
     this.#options.workQueue.add(this, () => {
-      void next.item().then(() => {
+      void Promise.resolve(next.item.verify?.()).then(() => {
         this.#inProgress--
         this.#verifyNext()
       })

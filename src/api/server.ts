@@ -1,3 +1,4 @@
+import type { EventEmitter } from 'node:events'
 import type {
   ServerUnaryCall,
   ServerWritableStream,
@@ -44,6 +45,7 @@ const SERVICE = {
 
 type UnaryCall = ServerUnaryCall<Undecoded<never>, unknown>
 type StreamCall = ServerWritableStream<Undecoded<never>, unknown>
+type AnyCall = Pick<UnaryCall, 'getPeer' | 'getDeadline' | 'metadata' | 'cancelled'> & EventEmitter
 
 /** What the process may have open, and what the port for peers uses of it. */
 interface Sockets {
@@ -73,7 +75,7 @@ export interface ApiServerParts {
 
 /** A client that does not use gRPC, and its credential. */
 export interface HttpClient extends Omit<ConnectedClient, 'principal' | 'audit'> {
-  readonly origin: CallOrigin
+  readonly origin: Omit<CallOrigin, 'onGone'>
 }
 
 /** The gRPC server for clients: the contract, the standard health service, and reflection for tools. */
@@ -144,7 +146,11 @@ export class ApiServer {
     { origin, ...client }: HttpClient,
   ): Promise<Buffer> {
     try {
-      const { principal } = await this.#authenticated(method, origin, origin.address)
+      const { principal } = await this.#authenticated(
+        method,
+        { ...origin, onGone: client.onGone },
+        origin.address,
+      )
       const audit = this.#audit?.of(principal, origin.address)
       return await this.#service.call(method, request, { ...client, principal, audit })
     } catch (error) {
@@ -265,15 +271,13 @@ export class ApiServer {
   }
 
   /** Rejects with a `RefusalError`. */
-  async #credentialOf(
-    method: AuditedMethod,
-    call: Pick<UnaryCall, 'getPeer' | 'metadata' | 'cancelled'>,
-  ): Promise<Credential> {
+  async #credentialOf(method: AuditedMethod, call: AnyCall): Promise<Credential> {
     const peer = call.getPeer()
     const origin = {
       address: peer.slice(0, peer.lastIndexOf(':')),
       owner: this.#port.ownerOf(peer),
       authorization: call.metadata.get('authorization')[0]?.toString(),
+      onGone: onGoneOf(call),
     }
     const credential = await this.#authenticated(method, origin, peer)
     if (call.cancelled) throw CALLER_LEFT
@@ -285,17 +289,14 @@ export class ApiServer {
     try {
       return await this.#authentication.credentialOf(origin)
     } catch (error) {
-      if (error instanceof RefusalError) this.#audit?.of(ANONYMOUS, peer)(method, {})(error.code)
+      if (error instanceof RefusalError && error !== CALLER_LEFT)
+        this.#audit?.of(ANONYMOUS, peer)(method, {})(error.code)
       throw error
     }
   }
 
   /** Many streams may have the same token. */
-  #atExpiry(
-    call: Pick<UnaryCall, 'getPeer'>,
-    credential: Credential,
-    end: (refusal: RefusalError) => void,
-  ): () => void {
+  #atExpiry(call: AnyCall, credential: Credential, end: (refusal: RefusalError) => void): () => void {
     const { clock, workQueue } = this.#frontEnd.context
     return atExpiry(clock, credential, () =>
       workQueue.add(call.getPeer(), () => {
@@ -305,23 +306,24 @@ export class ApiServer {
     )
   }
 
-  #callerOf(
-    call: Pick<UnaryCall, 'getPeer' | 'getDeadline' | 'once' | 'cancelled'>,
-    principal: ClientIdentity,
-  ): ConnectedClient {
+  #callerOf(call: AnyCall, principal: ClientIdentity): ConnectedClient {
     const peer = call.getPeer()
     return {
       connection: peer,
       principal,
       audit: this.#audit?.of(principal, peer),
       remainingMs: Number(call.getDeadline()) - Date.now(),
-      onGone: (action) => (call.cancelled ? queueMicrotask(action) : call.once('cancelled', action)),
+      onGone: onGoneOf(call),
     }
   }
 
   #refusalOf(error: unknown): RefusalError {
     return error instanceof RefusalError ? error : internalRefusal(this.#frontEnd.context.logger, error)
   }
+}
+
+function onGoneOf(call: AnyCall): ConnectedClient['onGone'] {
+  return (action) => (call.cancelled ? queueMicrotask(action) : call.once('cancelled', action))
 }
 
 /** The same service, for handlers that may return encoded responses. */

@@ -10,11 +10,13 @@ import { JwtVerifier } from '../../src/platform/jwt/verifier.js'
 import { createLogger } from '../../src/platform/logger.js'
 import { WorkQueue } from '../../src/platform/work-queue.js'
 import { CredentialsError } from '../../src/tls/credential-files.js'
+import { heapBytes } from '../heap-bytes.js'
 import { secondsFromNow, TestIssuer } from '../platform/jwt/issuer.js'
 import { until } from './one-node.js'
 
 const CERTIFICATE = { name: 'deploy', roles: ['operator'] }
 const STATIC = 'lk_5e1f'
+const STAYING = { address: '10.0.0.1', owner: undefined, onGone: () => undefined }
 
 describe('authentication', () => {
   const logger = createLogger('silent', {})
@@ -40,7 +42,7 @@ describe('authentication', () => {
   const shown = (
     token?: string,
     { owner = undefined as typeof CERTIFICATE | undefined, by = authentication } = {},
-  ) => by.credentialOf({ address: '10.0.0.1', owner, authorization: token && `Bearer ${token}` })
+  ) => by.credentialOf({ ...STAYING, owner, authorization: token && `Bearer ${token}` })
 
   /** The message never has the token: it gets into logs. */
   async function assertRefused(token: string, message: RegExp, by = authentication): Promise<void> {
@@ -109,7 +111,7 @@ describe('authentication', () => {
     assert.equal((await shown()).principal.name, '')
     await assert.rejects(shown(undefined, { by: strict }), /has no name/)
     await assert.rejects(shown(undefined, { owner: { name: '', roles: [] }, by: strict }), /has no name/)
-    const invalid = { address: '', owner: CERTIFICATE, authorization: 'invalid' }
+    const invalid = { ...STAYING, owner: CERTIFICATE, authorization: 'invalid' }
     await assert.rejects(authentication.credentialOf(invalid), { code: 'UNAUTHENTICATED' })
   })
 
@@ -169,11 +171,30 @@ describe('authentication', () => {
     const greedy = Array.from({ length: 200 }, (_, k) =>
       shown(`${head}.${k}${'x'.repeat(8_000)}.${signature}`).catch(({ code }) => ended.push(code)),
     )
-    const sender = { address: '10.0.0.2', owner: undefined, authorization: `Bearer ${token}` }
+    const sender = { ...STAYING, address: '10.0.0.2', authorization: `Bearer ${token}` }
     const other = authentication.credentialOf(sender).then(({ principal }) => ended.push(principal.name))
     await Promise.all([...greedy, other])
     assert.deepEqual(new Set(ended), new Set(['BUSY', 'other', 'UNAUTHENTICATED']))
     assert.ok(ended.indexOf('other') < ended.lastIndexOf('UNAUTHENTICATED') - 50)
+  })
+
+  it('does not keep the call of a client that leaves while its token waits', async () => {
+    const token = await issuer.token({ sub: 'leaving' })
+    const ahead = Array.from({ length: 500 }, () => shown('a.b.c').catch(() => undefined))
+    const callAndLeave = async (): Promise<WeakRef<object>> => {
+      const call = {
+        ...STAYING,
+        onGone: (action: () => void) => queueMicrotask(action),
+        authorization: `Bearer ${token}`,
+      }
+      await assert.rejects(authentication.credentialOf(call), { code: 'CANCELLED' })
+      return new WeakRef(call)
+    }
+    const call = await callAndLeave()
+    await new Promise(setImmediate)
+    heapBytes()
+    assert.equal(call.deref(), undefined)
+    await Promise.all(ahead)
   })
 })
 
