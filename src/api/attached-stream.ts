@@ -291,7 +291,11 @@ export class AttachedStream implements RequestSource {
       this.#sessionStreams.add(session.id, this),
     ]
     this.#outgoing.welcome({ session, ttlMs, clusterId, nodeId, topology: this.#topology() })
-    for (const loss of this.#losses(session)) this.#notice(loss)
+    // Not while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
+    this.#context.workQueue.add(this.#outgoing, () => {
+      for (const loss of this.#losses(session)) this.#notice(loss)
+      return false
+    })
     this.#sendSoon()
   }
 

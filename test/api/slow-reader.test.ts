@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { AttachedStream } from '../../src/api/attached-stream.js'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
+import { Outgoing } from '../../src/api/outgoing.js'
 import type { RefusalError } from '../../src/api/refusal.js'
 import { connect } from '../../src/client/index.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
@@ -242,6 +243,25 @@ describe('a stream whose client reads nothing', () => {
       )
       assert.equal(ended.length, 1)
     })
+
+  it('gets the losses of its session in a step of its own, because one entry can welcome a thousand streams', async (t) => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const sessions = Array.from({ length: 20 }, (_, k) => ({ id: 1 + k, key: 7 + k }))
+    for (const { id, key } of sessions) {
+      const claim = { key, names: [`${id}`] }
+      const steal = acquire(id, { ...claim, slot: 1, options: options({ steal: true }) })
+      node.submit(open(key, 60_000), acquire(id, { ...claim, slot: 0 }), steal)
+      await node.clock.pass(10)
+    }
+    node.diskStalled = true
+    for (const session of sessions) await streamByHand(node, 5, session)
+    const { mock } = t.mock.method(Outgoing.prototype, 'notice')
+    node.diskStalled = false
+    await node.sync()
+    assert.ok(mock.callCount() <= 2, `${mock.callCount()} with the welcomes`)
+    await node.clock.pass(100)
+    assert.equal(mock.callCount(), 20)
+  })
 
   it('buffers next to nothing, and is ended, once many others have filled the node with their minimum', async () => {
     const node = await HandDrivenNode.leading()
