@@ -36,7 +36,7 @@ export class AttackStream {
   session: SessionCredentials | undefined
   #received: Buffer = Buffer.alloc(0)
 
-  private constructor(client: ClientHttp2Session) {
+  private constructor(client: ClientHttp2Session, session: SessionCredentials) {
     this.stream = client.request({
       ':method': 'POST',
       ':path': ATTACH,
@@ -49,13 +49,16 @@ export class AttackStream {
         this.isEnded = true
       })
     this.stream.on('data', (bytes: Buffer) => this.#take(bytes))
-    const session = { id: 0, key: randomKey() }
     const hello = { session, ttlMs: TTL_MS, label: 'attacker', clusterId: '' }
     this.#put({ hello, requests: [] })
   }
 
-  static async open(client: ClientHttp2Session): Promise<AttackStream> {
-    const attached = new AttackStream(client)
+  /** With a new session by default. */
+  static async open(
+    client: ClientHttp2Session,
+    session = { id: 0, key: randomKey() },
+  ): Promise<AttackStream> {
+    const attached = new AttackStream(client, session)
     await attached.until(() => attached.session !== undefined)
     return attached
   }
@@ -115,4 +118,8 @@ export function acquire(
 ): NumberedRequest {
   const plain = AcquireRequest.decode(new Uint8Array())
   return { slot, seq, operation: { $case: 'acquire', value: { ...plain, names, ...more } } }
+}
+
+export function cancel(slot: number, seq: number): NumberedRequest {
+  return { slot, seq, operation: { $case: 'cancel', value: { session: undefined, slot: 0, seq: 0 } } }
 }

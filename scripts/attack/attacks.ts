@@ -2,6 +2,7 @@ import type { Attack } from './attack.js'
 import { attack as bursts } from './attacks/bursts.js'
 import { attack as callChurn } from './attacks/call-churn.js'
 import { attack as crowdedWatch } from './attacks/crowded-watch.js'
+import { attack as earlyCancels } from './attacks/early-cancels.js'
 import { attack as endedCalls } from './attacks/ended-calls.js'
 import { attack as flood } from './attacks/flood.js'
 import { attack as halfSent } from './attacks/half-sent.js'
@@ -76,4 +77,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'long-keys': longKeys,
   'slow-certificates': slowCertificates,
   'ended-calls': endedCalls,
+  'early-cancels': earlyCancels,
 }

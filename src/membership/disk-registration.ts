@@ -34,6 +34,7 @@ export class DiskRegistration {
     const onReply = (): void => {
       this.#isSubmitted = false
     }
-    this.#isSubmitted = proposals.submit(command, { onReply, isGone: false })
+    this.#isSubmitted = true
+    proposals.submitAlone(command, { onReply, isGone: false })
   }
 }

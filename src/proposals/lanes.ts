@@ -1,6 +1,5 @@
 import { workOf } from '../machine/budget.js'
 import type { Command, Principal } from '../machine/commands/command.js'
-import { LIMITS } from '../machine/commands/limits.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 
 /** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
@@ -9,6 +8,11 @@ const COMMAND_BYTES = 512
 const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */
 const POLICY_FACTOR = 8
+/**
+ * In names. The claim may have forty times as much, which `endsBatch` allows for. With that weight, two cancels of acquires that never
+ * arrived would fill the window.
+ */
+const UNKNOWN_CLAIM_WORK = 16
 /** For requests without a session that this node knows: opening a session, and guessed session ids. */
 const SHARED_LANE = 0
 const ADMINISTRATIVE_LANE = -1
@@ -38,7 +42,16 @@ export function isUrgent(command: Command): boolean {
  * for each name after the first, since each takes as long as a small command. Names count as in `workOf`.
  */
 export function weightOf(command: Command, machine: ReadonlyMachine): number {
-  return COMMAND_BYTES + textBytesOf(command) + NAME_BYTES * Math.max(0, workOfCommand(command, machine) - 1)
+  const work = workOfCommand(command, machine) ?? UNKNOWN_CLAIM_WORK
+  return COMMAND_BYTES + textBytesOf(command) + NAME_BYTES * Math.max(0, work - 1)
+}
+
+/**
+ * Whether the command may take longer than a full batch, whatever its weight. It may be about a claim that this node does not
+ * know yet, and a client can make a node fall behind.
+ */
+export function endsBatch(command: Command, machine: ReadonlyMachine): boolean {
+  return workOfCommand(command, machine) === undefined
 }
 
 function textBytesOf(command: Command): number {
@@ -76,23 +89,24 @@ function bytesOfPrincipal({ name, roles }: Principal): number {
   return roles.reduce((bytes, role) => bytes + bytesOf(role), bytesOf(name))
 }
 
-/** The work for the claim that the command makes or ends, in names, as far as this node knows the claim. */
-function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number {
+/** The work for the claim that the command makes or ends, in names; undefined if this node may not know the claim yet. */
+function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number | undefined {
   switch (command.op) {
     case 'acquire':
       return workOfClaim(command)
     case 'release':
     case 'downgrade':
     case 'update':
-    case 'forceRelease':
-      // A client can guess the token of a grant that is still on its way.
-      return command.token < claims.nextToken
-        ? workOfClaim(claims.withToken(command.token))
-        : LIMITS.namesPerClaimMax
+    case 'forceRelease': {
+      if (command.token >= claims.nextToken) return undefined
+      const setsCooldown = command.op === 'release' && command.cooldownMs > 0
+      return workOfClaim(claims.withToken(command.token)) * (setsCooldown ? 2 : 1)
+    }
     case 'cancel': {
-      const reply = sessions.get(command.session)?.slots.get(command.slot)?.reply
-      const isOfClaim = reply?.kind === 'queued' || reply?.kind === 'granted'
-      return isOfClaim ? workOfClaim(claims.get(reply.claim)) : 0
+      const slot = sessions.get(command.session)?.slots.get(command.slot)
+      if (slot === undefined || slot.seq < command.seq) return undefined
+      const { reply } = slot
+      return reply.kind === 'queued' || reply.kind === 'granted' ? workOfClaim(claims.get(reply.claim)) : 0
     }
     default:
       return 0

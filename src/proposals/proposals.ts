@@ -8,7 +8,7 @@ import { encodeCommands } from '../replica/payload.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../replica/ports/proposal-batch.js'
 import type { Transport } from '../replica/ports/transport.js'
 import type { Replica } from '../replica/replica.js'
-import { isUrgent, laneOf, weightOf } from './lanes.js'
+import { endsBatch, isUrgent, laneOf, weightOf } from './lanes.js'
 
 /** Gets the reply to a command, once, synchronously when this node has applied it. `queued` is such a reply, too. */
 export interface ReplyListener {
@@ -132,6 +132,11 @@ export class Proposals {
     return true
   }
 
+  /** Sends a command of this node itself at once, in a batch of its own. */
+  submitAlone(command: Command, listener: ReplyListener): void {
+    if (!this.#stopped) this.#sendAlone(command, this.#batchOf([command]), listener)
+  }
+
   /**
    * Adds commands to the log of this node, if it leads, in one entry and ahead of all that wait: never repeated, here or
    * elsewhere, and nobody waits for the replies.
@@ -142,9 +147,7 @@ export class Proposals {
 
   /** Adds a command to the log of this node while it leads. If it stops leading, the command is forgotten and the reply never comes. */
   proposeAsLeader(command: Command, listener: ReplyListener): void {
-    const bytes = weightOf(command, this.#parts.replica.machine)
-    this.#track(this.#queueFor(command), this.#leaderOnlyBatch([command]), [listener], bytes)
-    this.#repeatLater()
+    this.#sendAlone(command, this.#leaderOnlyBatch([command]), listener)
   }
 
   /** From a peer. If this node does not lead, the batch is dropped, and its origin will learn who leads. */
@@ -226,6 +229,7 @@ export class Proposals {
   #sendBatch(queue: SendQueue, roomBytes: number): number {
     const commands: Command[] = []
     const listeners: ReplyListener[] = []
+    const { machine } = this.#parts.replica
     let bytes = 0
     for (let looked = 0; looked < BATCH_COMMANDS_MAX && bytes < roomBytes; looked++) {
       const taken = queue.waiting.take()
@@ -235,13 +239,17 @@ export class Proposals {
       commands.push(command)
       listeners.push(listener)
       // Weighed again: a release counts the names of its claim, which this node may not have known when the release was queued.
-      bytes += Math.max(taken.bytes, weightOf(command, this.#parts.replica.machine))
+      bytes += Math.max(taken.bytes, weightOf(command, machine))
+      if (endsBatch(command, machine)) break
     }
     if (commands.length === 0) return 0
     const batch = this.#batchOf(commands)
     this.#track(queue, batch, listeners, bytes)
-    this.#repeatLater()
     return batch.commands.length
+  }
+
+  #sendAlone(command: Command, batch: ProposalBatch, listener: ReplyListener): void {
+    this.#track(this.#queueFor(command), batch, [listener], weightOf(command, this.#parts.replica.machine))
   }
 
   #batchOf(commands: readonly Command[]): ProposalBatch {
@@ -261,6 +269,7 @@ export class Proposals {
     queue.pendingBytes += bytes
     this.#pending.set(batch.first, pending)
     this.#send(pending)
+    this.#repeatLater()
   }
 
   #send(pending: PendingBatch): void {

@@ -1,4 +1,11 @@
-import type { Entry, LogIndex, LogStart, NodeId, Term } from '../../raft/index.js'
+import {
+  type Entry,
+  entryBytes,
+  type LogIndex,
+  type LogStart,
+  type NodeId,
+  type Term,
+} from '../../raft/index.js'
 import type { Command, CommandReply, MachineEvent } from '../machine/commands/command.js'
 import type { Machine } from '../machine/machine.js'
 import type { NameChange } from '../machine/name-change.js'
@@ -12,10 +19,12 @@ export interface ApplyBudget {
   readonly ms: number
   /** Also bounds what follows in the same turn, such as the replies to clients. An entry counts as one command in addition. */
   readonly commands: number
+  /** With more committed entries left than this, the node adds none to its log: they can't be dropped from memory until they are applied. */
+  readonly backlogBytes: number
 }
 
 /** Ten milliseconds, so that a node with many entries to apply still acknowledges new ones, and hears its leader. */
-export const APPLY_BUDGET: ApplyBudget = { ms: 10, commands: 2_048 }
+export const APPLY_BUDGET: ApplyBudget = { ms: 10, commands: 2_048, backlogBytes: 32 * 1024 * 1024 }
 
 /** What one entry did: the replies to each batch's commands, and the events in the order in which they took effect. */
 export interface AppliedEntry {
@@ -63,6 +72,7 @@ export class Applier {
   /** Committed entries; those from `#next` on are still to be applied. */
   #entries: Entry[] = []
   #next = 0
+  #backlogBytes = 0
 
   constructor({ machine, index, clock, budget, divergence }: ApplierParts, handlers: ApplierHandlers) {
     this.#machine = machine
@@ -99,9 +109,17 @@ export class Applier {
     return this.#next < this.#entries.length
   }
 
+  /** See `ApplyBudget.backlogBytes`. */
+  get isFarBehind(): boolean {
+    return this.#backlogBytes > this.#budget.backlogBytes
+  }
+
   /** Adds entries to be applied next. */
   enqueue(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#entries.push(entry)
+    for (const entry of entries) {
+      this.#entries.push(entry)
+      this.#backlogBytes += entryBytes(entry)
+    }
   }
 
   /** Applies as many of the waiting entries as one turn has time for, and at least one. */
@@ -125,12 +143,14 @@ export class Applier {
     this.#appliedAtMs = this.#clock.nowMs()
     this.#entries = []
     this.#next = 0
+    this.#backlogBytes = 0
     this.#divergence.onRestored()
   }
 
   /** Returns the number of commands in the entry. */
   #applyEntry(entry: Entry): number {
     const isFirstOfTerm = entry.term !== this.#term
+    this.#backlogBytes -= entryBytes(entry)
     this.#index = entry.index
     this.#term = entry.term
     const isForMachine = entry.payload.length > 0 && entry.config === undefined

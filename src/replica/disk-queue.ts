@@ -12,6 +12,7 @@ export class DiskQueue {
   readonly #handlers: DiskHandlers
   #next: Write | undefined
   #writing = false
+  #isPaused = false
   #beganMs = 0
   #failed = false
   #newest = 0
@@ -26,7 +27,7 @@ export class DiskQueue {
   }
 
   get busy(): boolean {
-    return this.#writing
+    return this.#writing || this.#isPaused
   }
 
   /** How long the write in progress has taken so far; 0 without one. */
@@ -34,8 +35,18 @@ export class DiskQueue {
     return this.#writing ? this.#clock.nowMs() - this.#beganMs : 0
   }
 
-  /** Resolves when all that was pushed is on disk, or will never be. */
+  /**
+   * To Raft, a pause looks like a slow disk: without acknowledgements, a leader soon stops sending entries. A write with a term or a
+   * vote does not wait.
+   */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    this.#start()
+  }
+
+  /** Ends a pause. Resolves when all that was pushed is on disk, or will never be. */
   idle(): Promise<void> {
+    this.setPaused(false)
     if (!this.#writing || this.#failed) return Promise.resolve()
     return new Promise((resolve) => this.#awaitingIdle.push(resolve))
   }
@@ -56,6 +67,7 @@ export class DiskQueue {
   #start(): void {
     const write = this.#next
     if (this.#writing || write === undefined) return
+    if (this.#isPaused && write.hardState === undefined) return
     this.#next = undefined
     this.#writing = true
     this.#beganMs = this.#clock.nowMs()

@@ -7,9 +7,8 @@ const INBOX_BYTES_MAX = 64 * 1024 * 1024
 const WRITE_BYTES = 512 * 1024
 /** An entry with this many commands takes no further batch: to apply it takes a few milliseconds, in one turn. */
 const ENTRY_COMMANDS = 1_024
-/** Commands with many names take longer: an entry has at most four batches, which bounds those, too. */
+/** One command with many names can take as long, and ends its batch. */
 const ENTRY_BATCHES = 4
-const ENTRY_COMMANDS_FEW = 64
 /** Commands with long names take longer still. */
 const ENTRY_BYTES = 128 * 1024
 /** What a batch costs in addition to its commands. */
@@ -43,7 +42,7 @@ export class Inbox {
     for (let bytes = 0; bytes < WRITE_BYTES; ) {
       const taken = this.#batches.take()
       if (taken === undefined) break
-      if (isFull(entry, commands) || entryBytes >= ENTRY_BYTES) {
+      if (entry.length >= ENTRY_BATCHES || commands >= ENTRY_COMMANDS || entryBytes >= ENTRY_BYTES) {
         entry = []
         entries.push(entry)
         commands = 0
@@ -61,10 +60,6 @@ export class Inbox {
     this.#own = []
     this.#batches.clear()
   }
-}
-
-function isFull({ length }: readonly ProposalBatch[], commands: number): boolean {
-  return commands >= ENTRY_COMMANDS || (length >= ENTRY_BATCHES && commands >= ENTRY_COMMANDS_FEW)
 }
 
 function countOf(batches: readonly ProposalBatch[]): number {

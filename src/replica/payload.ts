@@ -26,8 +26,10 @@ const packr = new Packr({ useRecords: false, int64AsType: 'number' })
 const UNKNOWN: Command = { op: 'unknown' }
 /** From this number on, commands are requests of sessions. Each of them begins with the numbers of its request. */
 const REQUESTS_FROM = 64
-/** The first two bytes of each `registerDisk`: an array of three, and the opcode. */
-const REGISTRATION_START = packr.pack(writeCommand({ op: 'registerDisk', node: 1, disk: 1 })).subarray(0, 2)
+/** The first bytes of a batch that is one `registerDisk`: an array of one, an array of three, and the opcode. */
+const REGISTRATION_START = Buffer.from(
+  encodeCommands([{ op: 'registerDisk', node: 1, disk: 1 }]).subarray(0, 3),
+)
 /** The texts of a smaller batch may remain slices: a claim takes more memory than that anyway. */
 const SLICED_BYTES_MAX = 512
 /** V8 copies shorter slices. */
@@ -182,7 +184,7 @@ export function commandsOf(
   return commands
 }
 
-/** Only the leader changes cluster settings. A node registers its own disk, and no other. */
+/** Only the leader changes cluster settings. A node registers its own disk and no other, in a batch that `registrationsIn` finds. */
 function mayCarry(batch: ProposalBatch, command: Command): boolean {
   switch (command.op) {
     case 'setMemberAddresses':
@@ -191,21 +193,25 @@ function mayCarry(batch: ProposalBatch, command: Command): boolean {
     case 'foundCluster':
       return isOfLeader(batch)
     case 'registerDisk':
-      return command.node === batch.origin
+      return command.node === batch.origin && isRegistration(batch)
     default:
       return true
   }
 }
 
 /**
- * The disk registrations in the payload of an entry. Most entries have none, and every entry is examined when it
- * is added to the log: one without the bytes with which each registration begins is not decoded.
+ * The disk registrations in the payload of an entry. Every entry is examined when it is added to the log, megabytes of them in one turn. So
+ * the commands of clients are not decoded, even if they contain the bytes of a registration.
  */
 export function registrationsIn(payload: Uint8Array): readonly RegisterDisk[] {
   const { buffer, byteOffset, length } = payload
   if (!Buffer.from(buffer, byteOffset, length).includes(REGISTRATION_START)) return NO_REGISTRATIONS
-  const commands = commandsOf(decodePayload(payload).batches, FEATURE_LEVEL)
+  const commands = commandsOf(decodePayload(payload).batches.filter(isRegistration), FEATURE_LEVEL)
   return commands.filter((command) => command.op === 'registerDisk')
+}
+
+function isRegistration({ commands }: ProposalBatch): boolean {
+  return REGISTRATION_START.equals(commands.subarray(0, REGISTRATION_START.length))
 }
 
 function unpackArray(bytes: Uint8Array): unknown[] {

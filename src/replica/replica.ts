@@ -365,6 +365,7 @@ export class Replica {
    */
   #apply(): void {
     this.#applier.apply()
+    this.#disk.setPaused(this.#applier.isFarBehind)
     if (!this.#status.serving && this.#status.role === 'leader') this.#updateStatus(this.#parts.raft.status())
     this.#reads.onApplied(this.appliedIndex)
     if (!this.#applier.isBehind) return

@@ -68,6 +68,19 @@ describe('a command that a peer forwards', () => {
       assert.equal(node.machine.sessions.size, 2, 'the commands before and after it are performed')
     })
   }
+
+  it('must not be a registration among other commands, which is not found before it is applied', () => {
+    const batch = batchOf(1, { op: 'registerDisk', node: PEER, disk: 77 }, keepAlive(1))
+    assert.deepEqual(
+      commandsOf([batch], FEATURE_LEVEL).map(({ op }) => op),
+      ['unknown', 'keepAlive'],
+    )
+  })
+
+  it('must not register the disk of another node, even in a batch of its own', () => {
+    const batch = batchOf(1, { op: 'registerDisk', node: 3, disk: 77 })
+    assert.deepEqual(commandsOf([batch], FEATURE_LEVEL), [{ op: 'unknown' }])
+  })
 })
 
 describe("a leader's own command", () => {

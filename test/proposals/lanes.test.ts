@@ -3,12 +3,11 @@ import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import type { Command } from '../../src/machine/commands/command.js'
 import { COMMAND } from '../../src/machine/commands/definitions.js'
-import { LIMITS } from '../../src/machine/commands/limits.js'
-import { isUrgent, weightOf } from '../../src/proposals/lanes.js'
+import { endsBatch, isUrgent, weightOf } from '../../src/proposals/lanes.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { heapBytes } from '../heap-bytes.js'
 import { anyOf } from '../machine/any-value.js'
-import { acquire, machineWith, release } from '../machine/commands.js'
+import { acquire, cancel, machineWith, release } from '../machine/commands.js'
 
 const anyCommand = anyOf(COMMAND) as fc.Arbitrary<Command>
 
@@ -26,11 +25,22 @@ describe('the weight of a command', () => {
     assert.equal(weight(['a', 'b', 'c']), 3 * weight(['a']))
   })
 
-  it('is that of the widest claim for a token that this node does not know yet', () => {
+  it('is that of many names for a claim that this node does not know yet, and the command ends its batch', () => {
     const machine = machineWith(1)
     machine.do(acquire(1))
-    const weight = (token: number): number => weightOf(release(1, token), machine)
-    assert.equal(weight(2), LIMITS.namesPerClaimMax * weight(1))
+    const known = [release(1, 1), cancel(1)]
+    const unknown = [release(1, 2), cancel(1, { slot: 9 }), cancel(1, { seq: 2 }), cancel(2)]
+    for (const command of known) assert.equal(endsBatch(command, machine), false)
+    for (const command of unknown) {
+      assert.equal(endsBatch(command, machine), true)
+      assert.equal(weightOf(command, machine), 16 * weightOf(known[0]!, machine))
+    }
+  })
+
+  it('is twice as much for a release that leaves a cooldown', () => {
+    const machine = machineWith(1)
+    machine.do(acquire(1, { names: ['a', 'b'] }))
+    assert.equal(weightOf(release(1, 1, { cooldownMs: 1 }), machine), 2 * weightOf(release(1, 1), machine))
   })
 
   it('is at least the memory of an access policy with short names', () => {

@@ -66,6 +66,16 @@ describe('proposals: from a request to its reply', () => {
     assert.ok(Math.max(...counts) <= 10, `batches of ${counts.join(', ')} commands`)
   })
 
+  it('sends each cancel of a claim that this node does not know yet in a batch of its own', async () => {
+    const node = await following()
+    node.submit(...[0, 1, 2].map((slot): Command => ({ op: 'cancel', session: 1, key: 7, slot, seq: 1 })))
+    await node.clock.turn()
+    assert.deepEqual(
+      node.takeForwarded().map(({ count }) => count),
+      [1, 1, 1],
+    )
+  })
+
   it('sends 1 MiB a second while a checkpoint is overdue, but renewals at once', async () => {
     const node = await HandDrivenNode.leading({ checkpointBytes: 4_096 })
     let endCheckpoint = (): void => undefined

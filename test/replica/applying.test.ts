@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Entry, LogIndex, Message } from '../../raft/index.js'
+import { type Entry, entryBytes, type LogIndex, type Message } from '../../raft/index.js'
 import { encodeCommands, encodePayload } from '../../src/replica/payload.js'
 import { snapshotChunks } from '../suites/checkpoint.js'
 import { HandDrivenNode, heartbeat, keepAlive, open } from './hand-driven.js'
@@ -65,6 +65,41 @@ describe('a backlog of committed entries', () => {
     }
     await node.clock.pass(10)
     assert.equal(node.machine.sessions.size, 109)
+  })
+
+  it('keeps further entries out of the log while it is too large, but not a vote', async () => {
+    const backlogBytes = entries(51, 100).reduce((bytes, entry) => bytes + entryBytes(entry), 0)
+    const node = await HandDrivenNode.start({
+      voters: [1, 2, 3],
+      applyBudget: { commands: 20, backlogBytes },
+    })
+    await takes(node, append(entries(1, 100)))
+    await takes(node, append(entries(101, 101)))
+    assert.deepEqual(acknowledged(node), [100])
+    while (acknowledged(node).length === 0) await node.clock.nextTurn()
+    assert.equal(node.replica.appliedIndex, 60)
+
+    await takes(node, append(entries(102, 300)))
+    await node.clock.nextTurn()
+    await takes(node, heartbeat(2))
+    assert.equal(node.disk.hardState.term, 2)
+    assert.ok(node.replica.appliedIndex < 100)
+  })
+
+  it('keeps a leader from adding entries while it is too large', async () => {
+    const node = await HandDrivenNode.leading({ applyBudget: { commands: 1, backlogBytes: 0 } })
+    const commands = encodeCommands([])
+    for (let k = 0; k < 20; k++) node.replica.propose({ origin: 2, first: 1 + k, count: 1_024, commands })
+    await node.clock.nextTurn()
+    const logged = node.logged.length
+    for (const key of [7, 8]) {
+      node.submit(open(key))
+      await node.clock.nextTurn()
+    }
+    assert.ok(node.replica.appliedIndex < node.replica.status.commitIndex)
+    assert.equal(node.logged.length, logged)
+    await node.clock.pass(100)
+    assert.deepEqual(node.logged[logged]!.firsts, [1, 2], 'both have waited for the same entry')
   })
 
   it('is applied for no longer than a turn may take', async () => {

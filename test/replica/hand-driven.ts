@@ -47,7 +47,7 @@ export interface Circumstances {
   readonly tickMs?: number
   readonly checkpointBytes?: number
   readonly limits?: ProposalLimits
-  readonly applyBudget?: ApplyBudget
+  readonly applyBudget?: Partial<ApplyBudget>
   /** For client requests in each turn of the event loop; with 0 a turn does one step. */
   readonly workBudgetMs?: number
   readonly raft?: Partial<RaftConfig>
@@ -197,7 +197,7 @@ export class HandDrivenNode {
         raft: { ...RAFT_DEFAULTS, ...settings.raft },
         tickMs: settings.tickMs ?? 10,
         checkpointBytes: settings.checkpointBytes ?? CHECKPOINT_BYTES,
-        applyBudget: settings.applyBudget ?? APPLY_BUDGET,
+        applyBudget: { ...APPLY_BUDGET, ...settings.applyBudget },
         proposalLimits: settings.limits ?? PROPOSAL_LIMITS,
         metricsPrefixes: [],
         workBudgetMs: settings.workBudgetMs ?? TURN_BUDGET_MS,

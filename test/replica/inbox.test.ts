@@ -14,13 +14,13 @@ function batches(count: number, commands: number, bytes = 8): Inbox {
   return inbox
 }
 
-it('an entry has few batches or few commands, and not too many of either or too large ones, so that it is applied in one turn', () => {
+it('an entry has few batches, with neither too many commands nor too large ones, so that it is applied in one turn', () => {
   const lengths = (count: number, commands: number, bytes?: number): number[] =>
     batches(count, commands, bytes)
       .takeEntries()
       .map(({ length }) => length)
   assert.deepEqual(lengths(10, 600), [2, 2, 2, 2, 2])
   assert.deepEqual(lengths(10, 20), [4, 4, 2])
-  assert.deepEqual(lengths(40, 1), [40])
+  assert.deepEqual(lengths(10, 1), [4, 4, 2])
   assert.deepEqual(lengths(10, 2, 66_000), [2, 2, 2, 2])
 })

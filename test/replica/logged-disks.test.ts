@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Packr } from 'msgpackr/pack'
 import type { Configuration, Entry, NodeView } from '../../raft/index.js'
 import type { Command } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { Machine } from '../../src/machine/machine.js'
 import { LoggedDisks } from '../../src/replica/logged-disks.js'
 import { encodeCommands, encodePayload, registrationsIn } from '../../src/replica/payload.js'
+import { acquire } from '../machine/commands.js'
 
 const OTHERS: readonly Command[] = [
   { op: 'openSession', key: 0x930a, ttlMs: 1_000, label: '\u0093\n', principal: DEFAULT_PRINCIPAL },
@@ -126,4 +128,12 @@ it('registrations are found among other commands, whatever their numbers, and no
     'no node registers the disk of another',
   )
   assert.deepEqual(registrationsIn(new Uint8Array()), [])
+})
+
+it('the commands of clients are not decoded in search of registrations, whatever bytes they contain', (t) => {
+  const marked = acquire(1, { seq: 0x91930700, data: 'x'.repeat(100) })
+  const bytes = payload(marked, { op: 'registerDisk', node: 3, disk: 33 })
+  const unpack = t.mock.method(Packr.prototype, 'unpack')
+  assert.equal(registrationsIn(bytes).length, 1)
+  assert.equal(unpack.mock.callCount(), 2, 'the payload and the registration')
 })

@@ -121,6 +121,6 @@ function drawTuning(random: Random): Omit<NodeTuning, 'proposalLimits' | 'heapBy
       pendingReadsMax,
     },
     checkpointBytes,
-    applyBudget: { ms: 10, commands },
+    applyBudget: { ms: 10, commands, backlogBytes: checkpointBytes },
   }
 }

@@ -1,5 +1,5 @@
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { AttackStream, acquire, http2To } from '../attached.js'
+import { AttackStream, acquire, cancel, http2To } from '../attached.js'
 import type { Attack } from '../attack.js'
 
 const SESSIONS = 4
@@ -23,11 +23,7 @@ export const attack: Attack = {
         )
       for (const attached of all) await attached.until(() => attached.answered >= first + AT_ONCE)
     }
-    const cancels = Array.from({ length: CLAIMS }, (_, slot) => ({
-      slot,
-      seq: 1,
-      operation: { $case: 'cancel' as const, value: { session: undefined, slot: 0, seq: 0 } },
-    }))
+    const cancels = Array.from({ length: CLAIMS }, (_, slot) => cancel(slot, 1))
     for (const attached of all) attached.send(cancels)
     for (const attached of all) await attached.until(() => attached.answered >= 2 * CLAIMS)
     for (const client of clients) client.destroy()
