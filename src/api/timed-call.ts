@@ -23,7 +23,7 @@ export class TimedCall implements OpenCall {
   #isOver = false
 
   /**
-   * `onFailed` is called once if the node can't serve the call, the caller leaves, or the time is over; `late` returns
+   * `onFailed` is called once if the node can't serve the call, the caller leaves, the time is over, or `respond` fails; `late` returns
    * the refusal for a call that has run out of time. Without a deadline the call waits `timeoutMs`. @throws RefusalError
    */
   constructor(

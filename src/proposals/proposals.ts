@@ -239,7 +239,7 @@ export class Proposals {
       commands.push(command)
       listeners.push(listener)
       // Weighed again: a release counts the names of its claim, which this node may not have known when the release was queued.
-      bytes += Math.max(taken.bytes, weightOf(command, machine))
+      bytes += weightOf(command, machine)
       if (endsBatch(command, machine)) break
     }
     if (commands.length === 0) return 0

@@ -19,12 +19,15 @@ export interface ApplyBudget {
   readonly ms: number
   /** Also bounds what follows in the same turn, such as the replies to clients. An entry counts as one command in addition. */
   readonly commands: number
-  /** With more committed entries left than this, the node adds none to its log: they can't be dropped from memory until they are applied. */
+  /** While the committed entries that wait to be applied take more than this, no entries are written to disk or acknowledged. */
   readonly backlogBytes: number
 }
 
-/** Ten milliseconds, so that a node with many entries to apply still acknowledges new ones, and hears its leader. */
-export const APPLY_BUDGET: ApplyBudget = { ms: 10, commands: 2_048, backlogBytes: 32 * 1024 * 1024 }
+/**
+ * Ten milliseconds, so that a node with many entries to apply still acknowledges new ones, and hears its leader. The backlog may be
+ * the longest log that a leader keeps by default (`LogWindow`), so a node that catches up does not reach the limit.
+ */
+export const APPLY_BUDGET: ApplyBudget = { ms: 10, commands: 2_048, backlogBytes: 128 * 1024 * 1024 }
 
 /** What one entry did: the replies to each batch's commands, and the events in the order in which they took effect. */
 export interface AppliedEntry {

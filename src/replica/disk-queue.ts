@@ -36,8 +36,8 @@ export class DiskQueue {
   }
 
   /**
-   * To Raft, a pause looks like a slow disk: without acknowledgements, a leader soon stops sending entries. A write with a term or a
-   * vote does not wait.
+   * To Raft, a pause looks like a slow disk: without acknowledgements, a leader soon stops sending entries. A new term or a
+   * vote is still written, together with the entries that wait.
    */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused
@@ -45,7 +45,7 @@ export class DiskQueue {
   }
 
   /** Ends a pause. Resolves when all that was pushed is on disk, or will never be. */
-  idle(): Promise<void> {
+  flush(): Promise<void> {
     this.setPaused(false)
     if (!this.#writing || this.#failed) return Promise.resolve()
     return new Promise((resolve) => this.#awaitingIdle.push(resolve))

@@ -7,7 +7,7 @@ const INBOX_BYTES_MAX = 64 * 1024 * 1024
 const WRITE_BYTES = 512 * 1024
 /** An entry with this many commands takes no further batch: to apply it takes a few milliseconds, in one turn. */
 const ENTRY_COMMANDS = 1_024
-/** One command with many names can take as long, and ends its batch. */
+/** A batch may have few commands with many names, which take about 2 ms. */
 const ENTRY_BATCHES = 4
 /** Commands with long names take longer still. */
 const ENTRY_BYTES = 128 * 1024

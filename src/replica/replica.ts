@@ -236,7 +236,7 @@ export class Replica {
     this.#raftSender.flush()
     this.#reads.refuseAll()
     this.#sender.stop()
-    await Promise.all([this.#receiver.stop(), this.#checkpoints.stop(), this.#disk.idle()])
+    await Promise.all([this.#receiver.stop(), this.#checkpoints.stop(), this.#disk.flush()])
   }
 
   /**
@@ -456,7 +456,7 @@ export class Replica {
   /** Resolves when Raft has no write in progress, and knows it. Each finished write may cause another one. */
   async #finishWrites(): Promise<void> {
     do {
-      await this.#disk.idle()
+      await this.#disk.flush()
       const isWritten = ({ kind }: Input): boolean => kind === 'written'
       const written = this.#inputs.filter(isWritten)
       this.#inputs = this.#inputs.filter((input) => !isWritten(input))

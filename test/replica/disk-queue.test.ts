@@ -113,11 +113,11 @@ describe('the queue before the disk (faults 1, 7, 8, 27)', () => {
   it('is idle when everything is on disk, or never will be', async () => {
     for (const failure of [undefined, new Error('no space left')]) {
       const { disk, queue, take } = prepare()
-      await queue.idle()
+      await queue.flush()
       queue.push(write(1), [])
       queue.push(write(2), [])
       let isIdle = false
-      void queue.idle().then(() => {
+      void queue.flush().then(() => {
         isIdle = true
       })
       await disk.end()
@@ -125,7 +125,7 @@ describe('the queue before the disk (faults 1, 7, 8, 27)', () => {
       await disk.end(failure)
       assert.equal(isIdle, true)
       assert.equal(take().length, 2)
-      await queue.idle()
+      await queue.flush()
     }
   })
 })
