@@ -1,3 +1,4 @@
+import type { QueuedWork } from '../platform/work-queue.js'
 import type {
   EncodedResponse,
   NameWatcher,
@@ -5,6 +6,15 @@ import type {
   WatchContext,
   WatchedName,
 } from './watched-name.js'
+
+/** The call of a watch. */
+export interface WatchingCall {
+  /** Watches on the same connection share its turns of the work queue. */
+  readonly connection: unknown
+  readonly put: (response: Buffer) => Promise<void>
+  /** A response can't be made or put. */
+  readonly onFailed: (error: unknown) => void
+}
 
 /**
  * One client that watches one name, at its own pace: one response is in progress at a time, and the next is made of the changes that are
@@ -14,8 +24,9 @@ import type {
 export class Watch implements NameWatcher {
   readonly #context: WatchContext
   readonly #name: WatchedName
-  readonly #put: (response: Buffer) => Promise<void>
-  readonly #onFailed: (error: unknown) => void
+  /** Undefined when the watch has ended: the port no longer counts the call, and a round may still refer to the watch. */
+  #call: WatchingCall | undefined
+  #queued: QueuedWork | undefined
   /** Everything up to here has been sent; undefined: nothing yet. */
   #sent: number | undefined
   /** The first change of the name that may not have been sent, and up to where there may be others. */
@@ -23,23 +34,17 @@ export class Watch implements NameWatcher {
   #last: number
   #isReminderDue = false
   #isBusy = false
-  #isOver = false
 
-  /**
-   * Sends the state at once, or the changes after the revision, even if there are none. `onFailed` is called if a response can't be made or
-   * put.
-   */
+  /** Sends the state at once, or the changes after the revision, even if there are none. */
   constructor(
     context: WatchContext,
     name: WatchedName,
     afterRevision: number | undefined,
-    put: (response: Buffer) => Promise<void>,
-    onFailed: (error: unknown) => void,
+    call: WatchingCall,
   ) {
     this.#context = context
     this.#name = name
-    this.#put = put
-    this.#onFailed = onFailed
+    this.#call = call
     this.#sent = afterRevision
     this.#next = afterRevision === undefined ? undefined : afterRevision + 1
     this.#last = context.replica.machine.revision
@@ -48,7 +53,9 @@ export class Watch implements NameWatcher {
   }
 
   stop(): void {
-    this.#isOver = true
+    this.#call = undefined
+    this.#queued?.cancel()
+    this.#queued = undefined
     this.#name.remove(this)
   }
 
@@ -58,35 +65,40 @@ export class Watch implements NameWatcher {
       this.#next ??= Math.max(first, (this.#sent ?? 0) + 1)
       this.#last = last
     }
-    if (!this.#isBusy) this.#send()
+    this.#sendIfDue()
+  }
+
+  #sendIfDue(): void {
+    if (!this.#isBusy && (this.#next !== undefined || this.#isReminderDue)) this.#sendSoon()
   }
 
   #sendSoon(): void {
+    const call = this.#call
+    if (call === undefined) return
     this.#isBusy = true
-    this.#context.watchQueue.add(this, () => {
+    this.#queued = this.#context.watchQueue.add(call.connection, () => {
       this.#isBusy = false
-      this.#send()
+      this.#send(call)
       return false
     })
   }
 
-  #send(): void {
-    if (this.#isOver) return
+  #send({ put, onFailed }: WatchingCall): void {
     try {
       const response = this.#response()
       if (response === undefined) return
       this.#sent = response.revision
       this.#next = response.rest
       this.#isBusy = true
-      this.#put(response.bytes).then(() => this.#onWritten(), this.#onFailed)
+      put(response.bytes).then(() => this.#onWritten(), onFailed)
     } catch (error) {
-      this.#onFailed(error)
+      onFailed(error)
     }
   }
 
   #onWritten(): void {
     this.#isBusy = false
-    if (this.#next !== undefined || this.#isReminderDue) this.#sendSoon()
+    this.#sendIfDue()
   }
 
   /** Undefined if there is nothing to send. */

@@ -3,6 +3,7 @@ import type { AccessRules } from '../machine/access/access-rules.js'
 import type { Principal } from '../machine/commands/command.js'
 import { emptyView } from '../machine/inspection/views.js'
 import type { Timer } from '../platform/clock.js'
+import type { QueuedWork } from '../platform/work-queue.js'
 import { type ClaimChange, WatchResponse } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { ServiceContext } from './service-context.js'
 import { bytesMaxOf, changeState, nameState } from './state-messages.js'
@@ -53,7 +54,8 @@ export class WatchedName {
   /** The name has not changed after this revision. */
   #changedAt: number
   #nextRound: NotificationRound | undefined
-  #isInRound = false
+  /** Undefined between rounds. */
+  #notifying: QueuedWork | undefined
   #reminder: Timer
 
   /** All of its watchers see the same, of all names of a claim. */
@@ -84,6 +86,7 @@ export class WatchedName {
     this.#stopListening()
     this.#reminder.cancel()
     this.#keeping?.cancel()
+    this.#notifying?.cancel()
   }
 
   /** Sends the current revision to its watchers. */
@@ -158,9 +161,7 @@ export class WatchedName {
       changed === undefined
         ? { first, last, isReminder: true }
         : { first: first ?? changed.first, last: changed.last, isReminder }
-    if (this.#isInRound) return
-    this.#isInRound = true
-    this.#context.watchQueue.add(this, this.#rounds())
+    this.#notifying ??= this.#context.watchQueue.add(this, this.#rounds())
   }
 
   /** Watchers may come and go meanwhile. Those that know more than this round ignore it. */
@@ -173,8 +174,8 @@ export class WatchedName {
       else if (this.#nextRound !== undefined) {
         round = this.#takeRound()
         watches = this.#watches.values()
-      } else this.#isInRound = false
-      return this.#isInRound
+      } else this.#notifying = undefined
+      return this.#notifying !== undefined
     }
   }
 

@@ -54,7 +54,11 @@ export class Watches {
       this.#count(caller, 1)
       caller.onGone(() => end(CALLER_LEFT))
       const watched = this.#watched(name, this.#viewerOf(caller))
-      const watch = new Watch(this.#frontEnd.context, watched, afterRevision, put, end)
+      const watch = new Watch(this.#frontEnd.context, watched, afterRevision, {
+        connection: caller.connection,
+        put,
+        onFailed: end,
+      })
     })
   }
 

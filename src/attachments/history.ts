@@ -1,10 +1,10 @@
-import { LinearHashMap } from '../collections/linear-hash-map.js'
+import { hashOfKey, LinearHashMap } from '../collections/linear-hash-map.js'
 import type { NameChange } from '../machine/name-change.js'
 import { Listeners } from './listeners.js'
 
 /** Changes that a node remembers for those who watch. */
 export const CHANGES_MAX = 8_192
-/** Characters of data in those changes. No quota counts them, and a single claim that is updated can fill the history. */
+/** Characters of data in those changes, and four for each permit number. No quota counts them, and a single claim that is updated can fill the history. */
 export const DATA_LENGTH_MAX = 8 * 1024 * 1024
 
 /** The revisions of the first and the last change of a name in one log entry. */
@@ -22,14 +22,19 @@ export class ChangeHistory {
   onHalfReplaced: () => void = () => undefined
   /** A change is at its revision modulo the size of the ring. */
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
+  /** Of the names in the ring, up to revision `#hashedTo`. To compare a long name with all of them would take 4 ms. */
+  readonly #hashes = new Int32Array(CHANGES_MAX)
+  readonly #hashSeed: number
   readonly #watchers: Listeners<string, ChangedRevisions>
   #oldest = 1
   #newest = 0
+  #hashedTo = 0
   /** Characters of data in all changes of the ring. */
   #dataLength = 0
 
   /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
+    this.#hashSeed = hashSeed
     this.#watchers = new Listeners(new LinearHashMap(hashSeed))
   }
 
@@ -50,15 +55,24 @@ export class ChangeHistory {
 
   /** The changes of `name` from `revision` on, in order, as far as the history has them. */
   *of(name: string, revision: number): Generator<NameChange, void> {
+    this.#hashNewNames()
+    const hash = hashOfKey(this.#hashSeed, name)
     for (let at = Math.max(revision, this.#oldest); at <= this.#newest; at++) {
-      const change = this.#ring[at % CHANGES_MAX]!
-      if (change.name === name) yield change
+      const index = at % CHANGES_MAX
+      if (this.#hashes[index] === hash && this.#ring[index]!.name === name) yield this.#ring[index]!
     }
   }
 
   /** Calls `wake` when the name has changed. Returns a function that ends the watch. */
   watch(name: string, wake: (changed: ChangedRevisions) => void): () => void {
     return this.#watchers.add(name, wake)
+  }
+
+  /** Only when the history is read: most changes never are. */
+  #hashNewNames(): void {
+    for (let at = Math.max(this.#hashedTo + 1, this.#oldest); at <= this.#newest; at++)
+      this.#hashes[at % CHANGES_MAX] = hashOfKey(this.#hashSeed, this.#ring[at % CHANGES_MAX]!.name)
+    this.#hashedTo = this.#newest
   }
 
   /** Once for each name: it may have thousands of changes, and as many watchers. */
@@ -71,7 +85,7 @@ export class ChangeHistory {
   }
 
   #append(change: NameChange): void {
-    this.#dataLength += change.claim.data.length
+    this.#dataLength += dataLengthOf(change)
     this.#newest = change.revision
     const isFull = this.#newest - this.#oldest === CHANGES_MAX
     if (isFull) this.#dropOldest()
@@ -81,7 +95,7 @@ export class ChangeHistory {
 
   #dropOldest(): void {
     const index = this.#oldest++ % CHANGES_MAX
-    this.#dataLength -= this.#ring[index]!.claim.data.length
+    this.#dataLength -= dataLengthOf(this.#ring[index]!)
     this.#ring[index] = undefined
   }
 
@@ -90,7 +104,12 @@ export class ChangeHistory {
     this.#dataLength = 0
     this.#oldest = next
     this.#newest = next - 1
+    this.#hashedTo = 0
   }
+}
+
+function dataLengthOf({ claim }: NameChange): number {
+  return claim.data.length + 4 * claim.permitNumbers.length
 }
 
 /** The number of half rings up to a revision. It changes each time that half of the ring has been filled. */

@@ -1,12 +1,17 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { Watch } from '../../src/api/watch.js'
+import { Watch, type WatchingCall } from '../../src/api/watch.js'
 import { WatchedName } from '../../src/api/watched-name.js'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { WorkQueue } from '../../src/platform/work-queue.js'
 import { WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { heapBytes } from '../heap-bytes.js'
 import { acquire, release } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
+
+function callOf(put: WatchingCall['put'], connection: unknown = {}): WatchingCall {
+  return { connection, put, onFailed: (error) => assert.fail(String(error)) }
+}
 
 it('a reminder of the current revision does not skip changes that wait for the next round', async () => {
   const node = await HandDrivenNode.leading()
@@ -21,7 +26,7 @@ it('a reminder of the current revision does not skip changes that wait for the n
   const parts: WatchResponse[] = []
   const put = async (part: Buffer): Promise<void> => void parts.push(WatchResponse.decode(part))
   const context = { attachments, clock, replica, watchQueue: new WorkQueue(clock) }
-  const watch = new Watch(context, watched, undefined, put, (error) => assert.fail(String(error)))
+  const watch = new Watch(context, watched, undefined, callOf(put))
   await clock.turn()
   attachments.history.watch('door', () => watch.notify({ first: undefined, last: 0, isReminder: true }))
   node.submit(acquire(1))
@@ -88,11 +93,40 @@ it('a reminder of a quiet name does not search the history, and reads do not wai
   const put = async (part: Buffer): Promise<void> => void revisions.push(WatchResponse.decode(part).revision)
   const reads = t.mock.method(context.readQueue, 'add')
   const searches = t.mock.method(context.attachments.history, 'of')
-  new Watch(context, watched, undefined, put, (error) => assert.fail(String(error)))
+  new Watch(context, watched, undefined, callOf(put))
   await node.clock.turn()
   node.submit(acquire(1))
   await node.clock.pass(10_100)
   assert.equal(revisions.length, 2)
   assert.deepEqual([searches.mock.callCount(), reads.mock.callCount()], [0, 0])
   watched.stop()
+})
+
+it('connections take turns, however many watches one of them has', async () => {
+  const node = await HandDrivenNode.leading()
+  const { context } = node.frontEnd
+  const served: string[] = []
+  for (const connection of [...Array<string>(100).fill('greedy'), 'other']) {
+    const watched = new WatchedName(context, `${served.length}`, DEFAULT_PRINCIPAL)
+    new Watch(
+      context,
+      watched,
+      undefined,
+      callOf(async () => void served.push(connection), connection),
+    )
+  }
+  await node.clock.pass(10)
+  assert.equal(served.indexOf('other'), 1)
+})
+
+it('a watch that has ended does not keep its call, even while a step or a round refers to it', async () => {
+  const { context } = (await HandDrivenNode.leading()).frontEnd
+  const watched = new WatchedName(context, 'door', DEFAULT_PRINCIPAL)
+  const call = new WeakRef(callOf(async () => undefined))
+  const watch = new Watch(context, watched, undefined, call.deref()!)
+  watch.stop()
+  await new Promise(setImmediate)
+  heapBytes()
+  assert.equal(call.deref(), undefined)
+  assert.ok(watch instanceof Watch && context.watchQueue instanceof WorkQueue)
 })

@@ -39,6 +39,29 @@ describe('the history of changes', () => {
   const revisions = (name: string, from: number) =>
     [...history.of(name, from)].map(({ revision }) => revision)
 
+  it('looks at the name of each change once, however many other names are searched for', () => {
+    let looks = 0
+    const counted = (change: NameChange): NameChange => ({
+      ...change,
+      get name() {
+        looks++
+        return change.name
+      },
+    })
+    history.onChanges(acquireAndCancel(['a', 'b']).map(counted))
+    for (let k = 0; k < 100; k++) assert.deepEqual(revisions(`other ${k}`, 1), [])
+    assert.equal(looks, 4)
+  })
+
+  it('is shorter if its changes have many permit numbers', () => {
+    const mode = { kind: 'permits', permits: 1_024, capacity: 1_024 } as const
+    for (let k = 1; k <= 2_000; k++)
+      history.onChanges(
+        apply(acquire(1, { ...SESSION, seq: k, mode, names: ['a'] }), { op: 'cancel', ...SESSION, seq: k }),
+      )
+    assert.equal(revisions('a', 1).length, DATA_LENGTH_MAX / 4_096)
+  })
+
   it('has the changes of a name from a revision on', () => {
     history.onChanges(acquireAndCancel(['a', 'b']))
     history.onChanges(acquireAndCancel(['b']))
