@@ -60,14 +60,15 @@ export async function bodyOf(request: IncomingMessage): Promise<Buffer | undefin
   const timeout = setTimeout(() => request.destroy(), REQUEST_MS_MAX)
   // Otherwise the client would get no reply that says so.
   const body: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false })
-  // One buffer, because the pieces may be single bytes.
-  const whole = Buffer.allocUnsafeSlow(
-    Math.min(REQUEST_BYTES_MAX, Number(request.headers['content-length'] ?? REQUEST_BYTES_MAX)),
-  )
+  // One buffer, because the pieces may be single bytes. It grows with them: V8 collects garbage more often the more is allocated.
+  let whole = Buffer.alloc(0)
   let bytes = 0
   try {
     for await (const piece of body) {
-      if (bytes + piece.length > whole.length) return undefined
+      const needed = bytes + piece.length
+      if (needed > REQUEST_BYTES_MAX) return undefined
+      if (needed > whole.length)
+        whole = Buffer.concat([whole], Math.min(Math.max(needed, 2 * bytes), REQUEST_BYTES_MAX))
       bytes += piece.copy(whole, bytes)
     }
     return copyIfSmallView(whole.subarray(0, bytes))

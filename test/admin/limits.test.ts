@@ -194,6 +194,22 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     assert.ok(more < 1_000_000, `${more} bytes`)
   })
 
+  it('allocates no memory for a body that is only announced', async (t) => {
+    const { address, received } = await startPort(t)
+    await send(
+      t,
+      address,
+      Buffer.from('POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 190000\r\n\r\n'),
+    )
+    await until(() => received.length === 1)
+    const [request] = received[0]!
+    const before = process.memoryUsage().arrayBuffers
+    const body = bodyOf(request)
+    assert.ok(process.memoryUsage().arrayBuffers - before < 100_000)
+    request.destroy()
+    assert.equal(await body, undefined)
+  })
+
   it('stops reading a request that nobody reads', async (t) => {
     const { address, received } = await startPort(t)
     const head = 'POST / HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked\r\n\r\n'
