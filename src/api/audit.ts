@@ -171,10 +171,11 @@ export class Audit {
     return (token && this.#context.replica.machine.claims.withToken(token)?.names) || []
   }
 
-  #onChange({ kind, name, claim: { token }, reason }: NameChange): void {
-    if (kind !== 'left' || token === undefined || !LOSSES.has(reason)) return
+  #onChange({ kind, name, claim: { token, names }, reason }: NameChange): void {
+    // A claim has a change for each of its names, and gets one line.
+    if (kind !== 'left' || token === undefined || !LOSSES.has(reason) || name !== names[0]) return
     const applied = this.#context.replica.appliedIndex
-    this.#log.record({ event: 'lock lost', names: [name], token, reason, applied })
+    this.#log.record({ event: 'lock lost', names, token, reason, applied })
   }
 }
 

@@ -220,9 +220,9 @@ describe('an audit log of all operations', { timeout: 60_000 }, () => {
     const ann = await connect(node.address, { token: await audited.tokenOf(client) })
     const lock = await ann.lock('a')
     await lock.release()
-    const { token } = await ann.lock('b')
+    const names = ['b', 'c']
+    const { token } = await ann.lock(names)
     await ann.close()
-    const names = ['b']
     await audited.linesAfter(1, [
       { client, roles: [], call: 'acquire', names: ['a'], result: 'OK', token: lock.token },
       { client, roles: [], call: 'release', names: ['a'], token: lock.token, result: 'OK' },
