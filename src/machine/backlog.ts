@@ -16,6 +16,8 @@ import type { Session, Sessions } from './sessions.js'
 
 /** To remove this many slots takes as long as the work for one name. */
 const SLOTS_PER_NAME = 8
+/** Of the budget that they share, each kind of work before the commands of an entry gets at least this part. */
+const SHARE_MIN = 1 / 4
 
 export interface BacklogParts {
   readonly expiries: Deadlines
@@ -27,9 +29,8 @@ export interface BacklogParts {
   readonly interventionHandler: InterventionHandler
   readonly budget: Budget
   /**
-   * The budget of an entry for each kind of work: expiries of sessions, other deadlines, the removal of ended sessions,
-   * work left by earlier entries, and what follows from its commands. So a large amount of one does not delay the
-   * others.
+   * The budget of an entry for what follows from its commands. The work before them shares as much again: expiries of
+   * sessions, other deadlines, the removal of ended sessions, and work left by earlier entries.
    */
   readonly workMax: number
 }
@@ -64,14 +65,17 @@ export class Backlog {
   beginEntry(): void {
     const { budget, workMax, lifecycle } = this.#parts
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
+    let left = workMax
     for (const part of [
       this.#expireSessions,
       this.#endDeadlines,
       this.#removeEndedSessions,
       this.#continueGrants,
     ]) {
-      budget.refill(workMax)
+      const share = Math.max(left, Math.ceil(workMax * SHARE_MIN))
+      budget.refill(share)
       part.call(this)
+      left -= share - budget.left
     }
     budget.refill(workMax)
   }

@@ -5,24 +5,29 @@ const PERMITS_PER_NAME = 16
 /** The same for looking at names, and checking the permission for them. */
 const EXAMINED_PER_NAME = 4
 /** A long name counts once more for each this many characters, which are hashed and compared. */
-const CHARACTERS_PER_NAME = 128
+const CHARACTERS_PER_NAME = 64
 
 /** The work of adding or removing a claim on this name, or an attribute of it. */
 export function workOfName(name: string): number {
   return 1 + Math.floor(name.length / CHARACTERS_PER_NAME)
 }
 
-/** The work of removing or granting a claim. It is twice as much if its names may get a cooldown. */
+/** The work of removing or granting a claim. It is twice as much if its names may get a cooldown. A long owner counts as a long name does. */
 export function workOf({ names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>): number {
-  let work = 0
-  for (const name of names) work += workOfName(name)
+  let work = workOfNames(names) + workOfName(options.owner) - 1
   if (options.minHoldMs + options.lockDelayMs > 0) work *= 2
   return work + (mode.kind === 'permits' ? mode.permits / PERMITS_PER_NAME : 0)
 }
 
 /** The work of finding that a claim can't be granted yet. */
 export function examinationOf({ names }: { readonly names: readonly string[] }): number {
-  return names.length / EXAMINED_PER_NAME
+  return workOfNames(names) / EXAMINED_PER_NAME
+}
+
+function workOfNames(names: readonly string[]): number {
+  let work = 0
+  for (const name of names) work += workOfName(name)
+  return work
 }
 
 /**

@@ -233,7 +233,7 @@ export class ClaimLifecycle {
 
   release(claim: Claim, cooldownMs: number): void {
     this.leave(claim, 'released')
-    for (const name of claim.names) this.startCooldown(name, this.at + cooldownMs)
+    this.#startCooldowns(claim, this.at + cooldownMs)
   }
 
   /**
@@ -247,7 +247,7 @@ export class ClaimLifecycle {
     this.sessions.dropClaim(claim)
     this.claims.leave(claim)
     this.entryEvents.change('left', claim, reason, this.at - claim.since)
-    this.#startCooldowns(claim, reason)
+    this.#startCooldowns(claim, cooldownEndOf(claim, reason, this.at))
   }
 
   /**
@@ -296,14 +296,9 @@ export class ClaimLifecycle {
     this.claims.leave(claim)
   }
 
-  /** The name is granted to nobody until then. A cooldown that lasts longer stays as it is. */
-  startCooldown(name: string, untilAt: number): void {
-    if (untilAt <= this.at || untilAt <= (this.claims.queues.get(name)?.cooldown?.untilAt ?? 0)) return
-    this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt })
-  }
-
   /** The result of the work that this claim, which is held, was for. */
-  storeResult({ names, token, options }: Claim, { result, resultTtlMs }: WorkResult): void {
+  storeResult(claim: Claim, { result, resultTtlMs }: WorkResult): void {
+    const { names, token, options } = claim
     const queue = this.nameAttributes.set({
       kind: 'storedResult',
       id: this.claims.nextId++,
@@ -312,6 +307,7 @@ export class ClaimLifecycle {
       token: token!,
       fingerprint: options.fingerprint!,
       data: result,
+      user: this.#userOf(claim),
     })
     this.claims.reconsider(queue)
   }
@@ -335,18 +331,23 @@ export class ClaimLifecycle {
     this.sessions.startHolding(claim)
     this.entryEvents.change('granted', claim, '', waitedMs)
     const { upgradeToken } = claim.options
-    if (upgradeToken > 0) this.leave(this.claims.withToken(upgradeToken)!, 'upgraded')
+    if (upgradeToken === 0) return
+    const base = this.claims.withToken(upgradeToken)!
+    this.budget.spend(workOf(base))
+    this.leave(base, 'upgraded')
   }
 
-  #startCooldowns(claim: Claim, reason: EndReason): void {
-    if (claim.token === undefined || reason === 'cancelled') return
-    const { lockDelayMs, minHoldMs } = claim.options
-    const isLost = reason === 'expired' || reason === 'forced'
-    const untilAt = Math.max(
-      minHoldMs > 0 ? claim.since + minHoldMs : 0,
-      isLost && lockDelayMs > 0 ? this.at + lockDelayMs : 0,
-    )
-    if (untilAt > this.at) for (const name of claim.names) this.startCooldown(name, untilAt)
+  /** The names of the claim are granted to nobody until then. A cooldown that lasts longer stays as it is. */
+  #startCooldowns(claim: Claim, untilAt: number): void {
+    if (untilAt <= this.at) return
+    const user = this.#userOf(claim)
+    for (const name of claim.names)
+      if (untilAt > (this.claims.queues.get(name)?.cooldown?.untilAt ?? 0))
+        this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt, user })
+  }
+
+  #userOf({ session }: Claim): string {
+    return this.sessions.get(session)!.principal.name
   }
 
   /** Stores the outcome as the reply of the request that waits, and reports it. */
@@ -357,6 +358,14 @@ export class ClaimLifecycle {
     this.sessions.setReply(slot, outcome)
     this.entryEvents.event({ kind: 'decided', claim: claim.id, outcome })
   }
+}
+
+/** When the cooldowns end that the options of a claim ask for, if it leaves at `at`; 0 without any. */
+function cooldownEndOf({ token, options, since }: Claim, reason: EndReason, at: number): number {
+  if (token === undefined || reason === 'cancelled') return 0
+  const { lockDelayMs, minHoldMs } = options
+  const isLost = reason === 'expired' || reason === 'forced'
+  return Math.max(minHoldMs > 0 ? since + minHoldMs : 0, isLost && lockDelayMs > 0 ? at + lockDelayMs : 0)
 }
 
 /** The result that a claim for work that is done once waits for. */

@@ -4,7 +4,7 @@
  * `test/machine/held-bytes.test.ts` compares. The entries of maps are included.
  */
 
-import type { CommandReply, Notice, Principal } from './commands/command.js'
+import type { CommandReply, Notice, Principal, Refused } from './commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS } from './commands/generated.js'
 import type { Claim, NameAttribute } from './queues.js'
 
@@ -19,7 +19,7 @@ export const BYTES = {
   owner: 340,
   /** Of a claim on a semaphore. */
   semaphore: 640,
-  /** For each permit of a claim, and of a grant that a slot stores: the grant keeps the numbers after the release. */
+  /** For each permit of a claim, and of a grant that a slot stores: the grant may keep the numbers after the release. */
   permit: 12,
   /** For each permit that a semaphore with holders has. One holder of the last number keeps the bits of all. */
   capacity: 0.375,
@@ -65,8 +65,11 @@ const SHARED_MESSAGE_MAX = 140
 
 export function slotBytes({ reply }: { readonly reply: CommandReply }): number {
   if (reply.kind === 'granted') return BYTES.slot + (reply.permitNumbers?.length ?? 0) * BYTES.permit
-  const hasOwnMessage = reply.kind === 'refused' && reply.message.length > SHARED_MESSAGE_MAX
-  return hasOwnMessage ? BYTES.slot + textBytes(reply.message) : BYTES.slot
+  return hasLongMessage(reply) ? BYTES.slot + textBytes(reply.message) : BYTES.slot
+}
+
+export function hasLongMessage(reply: CommandReply): reply is Refused {
+  return reply.kind === 'refused' && reply.message.length > SHARED_MESSAGE_MAX
 }
 
 export function sessionBytes({
@@ -97,11 +100,11 @@ export function nameAttributeBytes(attribute: NameAttribute): number {
   const bytes = BYTES.nameAttribute + textBytes(attribute.name)
   switch (attribute.kind) {
     case 'cooldown':
-      return bytes
+      return bytes + textBytes(attribute.user)
     case 'suspension':
       return bytes + textBytes(attribute.note)
     case 'storedResult':
-      return bytes + textBytes(attribute.fingerprint) + textBytes(attribute.data)
+      return bytes + textBytes(attribute.user) + textBytes(attribute.fingerprint) + textBytes(attribute.data)
   }
 }
 

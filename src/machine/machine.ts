@@ -97,7 +97,12 @@ export class Machine {
   ) {
     this.sessions = new Sessions(this.expiries, this.dirtyRecords, hashSeed)
     this.claims = new Claims(this.deadlines, this.dirtyRecords, Math.min(workMax, LIMITS.workMax), hashSeed)
-    this.nameAttributes = new NameAttributes(this.deadlines, this.dirtyRecords, this.claims.queues)
+    this.nameAttributes = new NameAttributes(
+      this.deadlines,
+      this.dirtyRecords,
+      this.claims.queues,
+      this.sessions.usages,
+    )
     const { expiries, deadlines, sessions, claims, nameAttributes } = this
     const budget = this.#budget
     const lifecycle = new ClaimLifecycle(

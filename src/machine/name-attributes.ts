@@ -1,6 +1,7 @@
 /** The cooldowns, suspensions and stored results of all names. Each ends by itself at its deadline, if it has one. */
 
 import { IdMap } from '../collections/id-map.js'
+import type { UserUsages } from './access/user-usage.js'
 import type { Deadline, Deadlines } from './deadlines.js'
 import { nameAttributeBytes } from './held-bytes.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
@@ -10,14 +11,21 @@ export class NameAttributes {
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<NameAttribute>
   readonly #queues: Queues
+  readonly #usages: UserUsages
   readonly #byId = new IdMap<NameAttribute>()
   #dataLength = 0
   #heldBytes = 0
 
-  constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<NameAttribute>, queues: Queues) {
+  constructor(
+    deadlines: Deadlines,
+    dirtyRecords: ChangeTracker<NameAttribute>,
+    queues: Queues,
+    usages: UserUsages,
+  ) {
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords
     this.#queues = queues
+    this.#usages = usages
   }
 
   get size(): number {
@@ -85,6 +93,7 @@ export class NameAttributes {
 
   #count(attribute: NameAttribute, sign: 1 | -1): void {
     this.#heldBytes += sign * nameAttributeBytes(attribute)
+    if (attribute.kind !== 'suspension') this.#usages.countAttribute(attribute.user, sign)
     if (attribute.kind === 'storedResult') this.#dataLength += sign * attribute.data.length
   }
 }
@@ -94,15 +103,15 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
   const { id, name } = record
   switch (record.kind) {
     case 'cooldown': {
-      const { kind, untilAt } = record
-      return { kind, id, name, untilAt, deadline, isRecorded: false, isGone: false, dirty: undefined }
+      const { kind, untilAt, user } = record
+      return { kind, id, name, untilAt, user, deadline, isRecorded: false, isGone: false, dirty: undefined }
     }
     case 'suspension': {
       const { kind, untilAt, note } = record
       return { kind, id, name, untilAt, note, deadline, isRecorded: false, isGone: false, dirty: undefined }
     }
     case 'storedResult': {
-      const { kind, untilAt, token, fingerprint, data } = record
+      const { kind, untilAt, token, fingerprint, data, user } = record
       return {
         kind,
         id,
@@ -111,6 +120,7 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
         token,
         fingerprint,
         data,
+        user,
         deadline,
         isRecorded: false,
         isGone: false,

@@ -18,9 +18,15 @@ import type {
   UserQuota,
 } from './commands/command.js'
 import { LIMITS } from './commands/limits.js'
-import { limitReached, SESSION_EXPIRED, SESSION_FOREIGN, SESSION_UNKNOWN } from './commands/refusals.js'
+import {
+  limitReached,
+  PERMITS_GONE,
+  SESSION_EXPIRED,
+  SESSION_FOREIGN,
+  SESSION_UNKNOWN,
+} from './commands/refusals.js'
 import { type Deadline, Deadlines } from './deadlines.js'
-import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
+import { hasLongMessage, lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from './records/generated.js'
@@ -64,6 +70,9 @@ export interface RequestSlot extends Bookkeeping {
 
 /** Stored instead of a result, which may be large. A repeated request looks for the result again. */
 const FOUND: StoredResultReply = Object.freeze({ kind: 'storedResult', token: 0, data: '' })
+
+/** Clients use the lowest slots first. Long messages in all slots would take 100 MiB for one session. */
+const LONG_MESSAGE_SLOTS = 1_024
 
 export class Sessions {
   /** Sessions that have ended and still have claims or slots, by the time of their end. */
@@ -171,7 +180,7 @@ export class Sessions {
   setReply(slot: RequestSlot, reply: CommandReply): void {
     this.#dirtyRecords.touch(slot)
     this.#heldBytes -= slotBytes(slot)
-    slot.reply = reply.kind === 'storedResult' ? FOUND : reply
+    slot.reply = toStored(reply, slot.number)
     this.#heldBytes += slotBytes(slot)
   }
 
@@ -277,11 +286,18 @@ export class Sessions {
   }
 
   dropClaim(claim: Claim): void {
-    const { claims, usage } = this.get(claim.session)!
+    const { claims, usage, slots } = this.get(claim.session)!
+    if ((claim.permitNumbers?.length ?? 0) > LIMITS.permitsRememberedMax)
+      this.#forgetGrant(slots.get(claim.slot)!, claim)
     claims.remove(claim)
     usage.names -= claim.names.length
     if (claim.token === undefined) usage.waiters--
     this.tasks.remove(claim)
+  }
+
+  /** Otherwise the slots of a session that holds nothing could keep 700 MiB. A grant without its numbers could not be fenced. */
+  #forgetGrant(slot: RequestSlot, { seq }: Claim): void {
+    if (slot.seq === seq && slot.reply.kind === 'granted') this.setReply(slot, PERMITS_GONE)
   }
 
   #add(record: SessionRecord): Session {
@@ -316,6 +332,12 @@ export class Sessions {
 /** Whether or not its end has been reported. */
 export function isOver({ ended, expiry }: Session, at: number): boolean {
   return ended !== '' || expiry.at <= at
+}
+
+function toStored(reply: CommandReply, slot: number): CommandReply {
+  if (reply.kind === 'storedResult') return FOUND
+  if (slot < LONG_MESSAGE_SLOTS || !hasLongMessage(reply)) return reply
+  return { ...reply, message: 'this request was refused before, and the reason is no longer stored' }
 }
 
 function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord): RequestSlot {

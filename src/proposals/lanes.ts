@@ -9,7 +9,7 @@ const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */
 const POLICY_FACTOR = 8
 /**
- * In names. The largest claim has 640, which `endsBatch` allows for. If 640 were assumed, two cancels of acquires that never
+ * In names. The largest claim has over 1,100, which `endsBatch` allows for. If that were assumed, one cancel of an acquire that never
  * arrived would fill the window.
  */
 const UNKNOWN_CLAIM_WORK = 16

@@ -3,7 +3,17 @@ import { describe, it } from 'node:test'
 import type { Command, PolicyRule } from '../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { Machine } from '../../src/machine/machine.js'
-import { acquire, CheckedMachine, EXCLUSIVE, open, options, outcome, release, SHARED } from './commands.js'
+import {
+  acquire,
+  CheckedMachine,
+  close,
+  EXCLUSIVE,
+  open,
+  options,
+  outcome,
+  release,
+  SHARED,
+} from './commands.js'
 import { allow, deny, GuardedMachine, NOTHING, named, ROOT } from './guarded-machine.js'
 
 describe('access control', () => {
@@ -317,6 +327,27 @@ describe('access control', () => {
     const upgrade = acquire(2, { slot: 2, options: options({ owner: 'task', upgradeToken: 1 }) })
     assert.equal(outcome(machine.do(upgrade)), 'granted')
     assert.equal(outcome(machine.do(acquire(2, { slot: 3, names: ['other'] }))), 'LIMIT')
+  })
+
+  it('counts the cooldowns and stored results of a user as its names, beyond its sessions and a restart', () => {
+    const rules = { ann: [allow('acquire', '')] }
+    const machine = new GuardedMachine(rules)
+    machine.quota = { ...DEFAULT_USER_QUOTA, names: 2 }
+    machine.setRules(rules)
+    machine.do(acquire(2, { names: ['a'] }))
+    machine.do(release(2, 1, { slot: 2, cooldownMs: 500 }))
+    machine.do(acquire(2, { slot: 1, names: ['b'], options: options({ fingerprint: 'work' }) }))
+    machine.do(release(2, 2, { slot: 3, result: { result: '', resultTtlMs: 900 } }))
+    machine.do(close(2))
+    const records = [machine.beginCheckpoint(), ...machine.dirtyRecords.take(Infinity)]
+    const restored = Machine.restore(records.map(({ key, fields }) => [key, structuredClone(fields)]))
+    const again = { ...open(103), principal: named('ann') } as Command
+    for (const each of [machine, restored]) {
+      const outcomesAt = (at: number, ...commands: Command[]) =>
+        each.apply({ at, commands }).replies.map(outcome)
+      assert.deepEqual(outcomesAt(1_499, again, acquire(3)), ['opened', 'LIMIT'])
+      assert.deepEqual(outcomesAt(1_500, acquire(3, { seq: 2 })), ['granted'])
+    }
   })
 
   it('limits what the sessions of one user have together', () => {

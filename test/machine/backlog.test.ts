@@ -60,8 +60,8 @@ describe('a session that expires with many claims', () => {
     assert.deepEqual(endedIn(machine.pass(10_999)), [])
     const applied = machine.pass(11_000)
     assert.deepEqual(endedIn(applied), [1])
-    // Three next to the session itself, and then as many as an entry clears up after those that are over.
-    assert.deepEqual(leftIn(applied), ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'n6'])
+    // Three next to the session itself, and then the quarter of the budget that is always left for those that are over.
+    assert.deepEqual(leftIn(applied), ['n0', 'n1', 'n2', 'n3'])
     assert.equal(machine.session(1), undefined)
     assert.equal(outcome(machine.do({ op: 'keepAlive', session: 1, key: 101 })), 'SESSION_EXPIRED')
     assert.equal(machine.nextDeadline(), machine.at)
@@ -71,7 +71,7 @@ describe('a session that expires with many claims', () => {
     assert.equal(machine.nextDeadline(), 61_000)
   })
 
-  it('expires in time, although many wait limits pass before it: each kind of work has its own budget', () => {
+  it('expires in time, although many wait limits pass before it: each kind of work gets a part of the budget', () => {
     const machine = loaded()
     machine.apply({ at: 1_000, commands: [acquire(2, { names: ['n9'] })] })
     const wide = (slot: number) =>
@@ -84,7 +84,7 @@ describe('a session that expires with many claims', () => {
     let entries = 1
     for (let last = applied; !granted(last); entries++)
       last = machine.apply({ at: 11_000 + entries, commands: [wide(100 + entries)] })
-    assert.ok(entries <= 4, `${entries} entries`)
+    assert.equal(entries, 7, 'four names in the first entry, and one in each of the others')
   })
 
   it('does not keep its locks from others, even before its claims are removed', () => {

@@ -47,6 +47,11 @@ describe('the budget of an entry', () => {
 
   for (const [what, rest, each] of [
     ['the length of names', (slot: number) => ({ names: [String(slot).padEnd(512)] }), 2],
+    [
+      'the length of owners',
+      (slot: number) => ({ names: [String(slot)], options: options({ owner: 'o'.repeat(256) }) }),
+      2,
+    ],
     ['cooldowns', (slot: number) => ({ names: [String(slot)], options: options({ minHoldMs: 1 }) }), 5],
   ] as const)
     it(`is spent on ${what}`, () => {
@@ -54,6 +59,28 @@ describe('the budget of an entry', () => {
       machine.apply({ at: 1, commands: range(20).map((slot) => acquire(1, { slot, ...rest(slot) })) })
       assert.equal(machine.apply({ at: 1, commands: [close(1)] }).changes.length, each)
     })
+
+  it('is shared by the kinds of work that are due together', () => {
+    const machine = machineWithBudget(40)
+    machine.apply({ at: 1, commands: [open(104, 1_000), acquire(3, { names: ['held'] })] })
+    for (const slot of range(200)) {
+      const commands = [1, 4].map((session) => acquire(session, { slot, names: [`${session}/${slot}`] }))
+      machine.apply({ at: 1, commands: [...commands, acquire(2, { slot, names: ['held'], waitMs: 1_000 })] })
+    }
+    machine.do(close(1))
+    assert.equal(machine.pass(1_001).changes.length, 39 + 3 * 10)
+  })
+
+  it('is spent on the claim that an upgrade replaces', () => {
+    const machine = machineWithBudget(9)
+    machine.do(acquire(2, { names: namesOf('n', 10), mode: SHARED }))
+    for (const slot of range(10)) {
+      const names = [`n${slot}`]
+      machine.do(acquire(1, { slot, names, mode: SHARED }))
+      machine.do(acquire(1, { slot, seq: 2, names, options: options({ upgradeToken: 2 + slot }) }))
+    }
+    assert.equal(grantsIn(machine.apply({ at: 1, commands: [release(2, 1)] })), 5)
+  })
 
   it('lets a successor go before an earlier one that was chosen while a steal waited for it', () => {
     const machine = machineWithBudget(1)

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { Acquire, Command } from '../../src/machine/commands/command.js'
+import type { Acquire, Command, Refused } from '../../src/machine/commands/command.js'
 import { Machine } from '../../src/machine/machine.js'
 import { heapBytes } from '../heap-bytes.js'
-import { acquire, open, options, release, SHARED } from './commands.js'
+import { acquire, machineWith, open, options, outcome, release, SHARED } from './commands.js'
 
 /** A text of its own, as one that was read from the log. */
 function text(prefix: string, n: number, length = 15): string {
@@ -75,5 +75,34 @@ describe('the estimated memory of the machine', () => {
         machine.apply({ at: at * 1_000_000, commands: [] })
       assert.equal(machine.heldBytes, 0)
     })
+  }
+})
+
+it('a grant of many permits is stored only as long as its claim lasts, and is never performed again', () => {
+  for (const [permits, afterwards] of [
+    [16, 'granted'],
+    [17, 'STALE_REQUEST'],
+  ] as const) {
+    const machine = machineWith(1)
+    const request = acquire(1, { mode: { kind: 'permits', permits, capacity: 20 } })
+    assert.deepEqual(machine.do(request), machine.do(request))
+    machine.do(release(1, 1))
+    assert.deepEqual([outcome(machine.do(request)), machine.claims.size], [afterwards, 0])
+  }
+})
+
+it('a long refusal is stored with its message only in the first 1,024 slots', () => {
+  const machine = machineWith(1)
+  const names = ['door'.repeat(100)]
+  machine.do(acquire(1, { names }))
+  for (const [slot, stored] of [
+    [1_023, /is in use as/],
+    [1_024, /no longer stored/],
+  ] as const) {
+    const request = acquire(1, { slot, names, mode: { kind: 'permits', permits: 1, capacity: 2 } })
+    const [first, again] = [machine.do(request), machine.do(request)] as [Refused, Refused]
+    assert.deepEqual([first.code, again.code], ['CONFLICT', 'CONFLICT'])
+    assert.match(first.message, /is in use as/)
+    assert.match(again.message, stored)
   }
 })

@@ -222,7 +222,9 @@ export class TwinNames {
     this.change('granted', claim, '', waitedMs)
     if (claim.options.upgradeToken === 0) return
     this.saw('upgraded')
-    this.leave(this.claims.find(({ token }) => token === claim.options.upgradeToken)!, 'upgraded')
+    const base = this.claims.find(({ token }) => token === claim.options.upgradeToken)!
+    this.spendOn(base)
+    this.leave(base, 'upgraded')
   }
 
   leave(claim: TwinClaim, reason: string): void {

@@ -51,14 +51,18 @@ export class TwinSessions extends TwinNames {
 
   /** What comes before the commands of an entry. */
   begin(): void {
-    this.budget = this.workMax
-    this.expireSessions()
-    this.budget = this.workMax
-    this.endDeadlines()
-    this.budget = this.workMax
-    this.removeEndedSessions()
-    this.budget = this.workMax
-    this.continueGrants()
+    let spent = 0
+    for (const part of [
+      this.expireSessions,
+      this.endDeadlines,
+      this.removeEndedSessions,
+      this.continueGrants,
+    ]) {
+      const share = Math.max(this.workMax - spent, Math.ceil(this.workMax / 4))
+      this.budget = share
+      part.call(this)
+      spent += share - this.budget
+    }
     this.budget = this.workMax
     if (this.isBehind()) this.saw('left to the next entry')
   }

@@ -225,7 +225,7 @@ describe('proposals: from a request to its reply', () => {
     const node = await HandDrivenNode.leading()
     node.submit(open(7))
     await node.clock.turn()
-    const claims = Array.from({ length: 200 }, (_, slot) => bulky(1, 7, slot))
+    const claims = Array.from({ length: 100 }, (_, slot) => bulky(1, 7, slot))
     const answers = claims.map((claim) => node.submit(claim))
     await node.clock.turn()
     const largest = Math.max(...node.disk.entries.map(({ payload }) => payload.length))

@@ -1,6 +1,7 @@
 /** What the sessions of one user have together: see `UserQuota`. */
 export interface UserUsage {
   sessions: number
+  /** Of claims, and of the cooldowns and stored results that they have left, which outlast the sessions. */
   names: number
   waiters: number
 }
@@ -15,15 +16,24 @@ export class UserUsages {
 
   /** For a new session of the user. */
   join(user: string): UserUsage {
-    const usage = this.#byUser.get(user) ?? { sessions: 0, names: 0, waiters: 0 }
-    this.#byUser.set(user, usage)
-    usage.sessions++
-    return usage
+    return this.#add(user, 'sessions', 1)
   }
 
   /** A session of the user is gone, and its claims are. */
   leave(user: string): void {
-    const usage = this.#byUser.get(user)!
-    if (--usage.sessions === 0) this.#byUser.delete(user)
+    this.#add(user, 'sessions', -1)
+  }
+
+  /** A cooldown or a stored result of the user begins or ends. */
+  countAttribute(user: string, sign: 1 | -1): void {
+    this.#add(user, 'names', sign)
+  }
+
+  #add(user: string, what: 'sessions' | 'names', count: number): UserUsage {
+    const usage = this.#byUser.get(user) ?? { sessions: 0, names: 0, waiters: 0 }
+    usage[what] += count
+    if (usage.sessions + usage.names === 0) this.#byUser.delete(user)
+    else this.#byUser.set(user, usage)
+    return usage
   }
 }

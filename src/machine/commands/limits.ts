@@ -19,6 +19,8 @@ export const LIMITS = {
   /** Permits of a semaphore, and of one claim on it. */
   capacityMax: 65_536,
   permitsPerClaimMax: 1_024,
+  /** A grant of more permits is stored only until its claim ends. */
+  permitsRememberedMax: 16,
   /** With a shorter TTL, a session would expire during an ordinary pause of its process. */
   ttlMsMin: 100,
   ttlMsMax: 24 * 60 * 60 * 1000,
@@ -41,8 +43,7 @@ export const LIMITS = {
   /** Claims lost by force that are remembered for a session that is disconnected. */
   lossesPerSessionMax: 64,
   /**
-   * What one log entry may do in addition to its commands, for each kind of work: expiries of sessions, other
-   * deadlines, the removal of ended sessions, work left by earlier entries, and grants that follow from its commands.
+   * What one log entry may do for the grants that follow from its commands, and again for other work: see `Backlog`.
    * The unit is one name of a claim that is removed or granted; 1,000 take about 3 ms. See `Budget`.
    */
   workMax: 1_000,

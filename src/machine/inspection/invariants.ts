@@ -247,8 +247,10 @@ function checkWaits({ claims }: Machine): void {
   )
 }
 
-function checkUsages({ sessions }: Machine): void {
+function checkUsages({ sessions, nameAttributes }: Machine): void {
   const expected = new UserUsages()
+  for (const each of nameAttributes.values())
+    if (each.kind !== 'suspension') expected.countAttribute(each.user, 1)
   for (const { principal, claims } of sessions.values()) {
     const usage = expected.join(principal.name)
     for (const { names, token } of claims) {

@@ -94,6 +94,7 @@ const EVICTION = struct('Eviction', {
 
 /** A name can have these without any claim on it. */
 const OF_NAME = { id: [NUMBER, 'From the counter of claims.'], name: [TEXT] } as const
+const OF_USER = { user: [TEXT, 'Whose claim has left it. It counts as one name in their quota.'] } as const
 const UNTIL = [NUMBER, 'Cluster clock.'] as const
 
 export const RECORD = union(
@@ -171,6 +172,7 @@ export const RECORD = union(
       number: 5,
       doc: 'The name is granted to nobody until then.',
       common: { ...OF_NAME, untilAt: UNTIL },
+      rare: OF_USER,
     },
     suspension: {
       number: 6,
@@ -191,6 +193,7 @@ export const RECORD = union(
         fingerprint: [TEXT],
         data: [TEXT],
       },
+      rare: OF_USER,
     },
     members: { number: 8, common: { all: [list(MEMBER)] } },
     disks: { number: 9, common: { registered: [list(DISK)] } },

@@ -137,6 +137,8 @@ export interface CooldownRecord {
   readonly name: string
   /** Cluster clock. */
   readonly untilAt: number
+  /** Whose claim has left it. It counts as one name in their quota. */
+  readonly user: string
 }
 
 /** An operator has closed the name: it is granted to nobody. */
@@ -162,6 +164,8 @@ export interface StoredResultRecord {
   readonly token: number
   readonly fingerprint: string
   readonly data: string
+  /** Whose claim has left it. It counts as one name in their quota. */
+  readonly user: string
 }
 
 export interface MembersRecord {
@@ -285,11 +289,11 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
     case 'claim':
       return writeClaimRecord(value)
     case 'cooldown':
-      return [5, value.id, value.name, value.untilAt]
+      return writeCooldownRecord(value)
     case 'suspension':
       return [6, value.id, value.name, value.untilAt ?? null, value.note]
     case 'storedResult':
-      return [7, value.id, value.name, value.untilAt, value.token, value.fingerprint, value.data]
+      return writeStoredResultRecord(value)
     case 'members':
       return [8, value.all.map(writeMemberAddresses)]
     case 'disks':
@@ -443,6 +447,17 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
     value.options.fingerprint ?? null,
     value.options.traceParent,
   ]
+}
+
+function writeCooldownRecord(value: CooldownRecord): unknown[] {
+  if (value.user === '') return [5, value.id, value.name, value.untilAt]
+  return [5, value.id, value.name, value.untilAt, value.user]
+}
+
+function writeStoredResultRecord(value: StoredResultRecord): unknown[] {
+  if (value.user === '')
+    return [7, value.id, value.name, value.untilAt, value.token, value.fingerprint, value.data]
+  return [7, value.id, value.name, value.untilAt, value.token, value.fingerprint, value.data, value.user]
 }
 
 export function readEviction(tuple: unknown): Eviction | undefined {
@@ -951,9 +966,11 @@ function readCooldownRecord(tuple: readonly unknown[]): CooldownRecord | undefin
   const id = tuple[1]
   const name = tuple[2]
   const untilAt = tuple[3]
-  if (tuple.length !== 4 || typeof id !== 'number' || typeof name !== 'string' || typeof untilAt !== 'number')
-    return undefined
-  return { kind: 'cooldown', id, name, untilAt }
+  if (typeof id !== 'number' || typeof name !== 'string' || typeof untilAt !== 'number') return undefined
+  if (tuple.length === 4) return { kind: 'cooldown', id, name, untilAt, user: '' }
+  const user = tuple[4]
+  if (tuple.length !== 5 || typeof user !== 'string') return undefined
+  return { kind: 'cooldown', id, name, untilAt, user }
 }
 
 function readSuspensionRecord(tuple: readonly unknown[]): SuspensionRecord | undefined {
@@ -980,7 +997,6 @@ function readStoredResultRecord(tuple: readonly unknown[]): StoredResultRecord |
   const fingerprint = tuple[5]
   const data = tuple[6]
   if (
-    tuple.length !== 7 ||
     typeof id !== 'number' ||
     typeof name !== 'string' ||
     typeof untilAt !== 'number' ||
@@ -989,7 +1005,11 @@ function readStoredResultRecord(tuple: readonly unknown[]): StoredResultRecord |
     typeof data !== 'string'
   )
     return undefined
-  return { kind: 'storedResult', id, name, untilAt, token, fingerprint, data }
+  if (tuple.length === 7)
+    return { kind: 'storedResult', id, name, untilAt, token, fingerprint, data, user: '' }
+  const user = tuple[7]
+  if (tuple.length !== 8 || typeof user !== 'string') return undefined
+  return { kind: 'storedResult', id, name, untilAt, token, fingerprint, data, user }
 }
 
 function readMembersRecord(tuple: readonly unknown[]): MembersRecord | undefined {

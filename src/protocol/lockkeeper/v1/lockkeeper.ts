@@ -969,7 +969,10 @@ export interface AccessRole {
  */
 export interface AccessQuota {
   sessions: number;
-  /** Of its claims, held and waiting, each counted once for each claim. */
+  /**
+   * Of its claims, held and waiting, each counted once for each claim. The cooldowns and stored results that its claims have left
+   * count as one each, until they end.
+   */
   names: number;
   /** Claims that wait. */
   waiters: number;
