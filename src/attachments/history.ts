@@ -6,6 +6,7 @@ import { Listeners } from './listeners.js'
 export const CHANGES_MAX = 8_192
 /** Characters of data in those changes, and four for each permit number. No quota counts them, and a single claim that is updated can fill the history. */
 export const DATA_LENGTH_MAX = 8 * 1024 * 1024
+const NO_HASH = -1
 
 /** The revisions of the first and the last change of a name in one log entry. */
 export interface ChangedRevisions {
@@ -22,13 +23,12 @@ export class ChangeHistory {
   onHalfReplaced: () => void = () => undefined
   /** A change is at its revision modulo the size of the ring. */
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
-  /** Of the names in the ring, up to revision `#hashedTo`. To compare a long name with all of them would take 4 ms. */
+  /** Of the names in the ring, made when they are needed. To compare a long name with all of them would take 4 ms each time. */
   readonly #hashes = new Int32Array(CHANGES_MAX)
   readonly #hashSeed: number
   readonly #watchers: Listeners<string, ChangedRevisions>
   #oldest = 1
   #newest = 0
-  #hashedTo = 0
   /** Characters of data in all changes of the ring. */
   #dataLength = 0
 
@@ -55,24 +55,19 @@ export class ChangeHistory {
 
   /** The changes of `name` from `revision` on, in order, as far as the history has them. */
   *of(name: string, revision: number): Generator<NameChange, void> {
-    this.#hashNewNames()
     const hash = hashOfKey(this.#hashSeed, name)
     for (let at = Math.max(revision, this.#oldest); at <= this.#newest; at++) {
       const index = at % CHANGES_MAX
-      if (this.#hashes[index] === hash && this.#ring[index]!.name === name) yield this.#ring[index]!
+      const change = this.#ring[index]!
+      if (this.#hashes[index] === NO_HASH && change.name.length === name.length)
+        this.#hashes[index] = hashOfKey(this.#hashSeed, change.name)
+      if (this.#hashes[index] === hash && change.name === name) yield change
     }
   }
 
   /** Calls `wake` when the name has changed. Returns a function that ends the watch. */
   watch(name: string, wake: (changed: ChangedRevisions) => void): () => void {
     return this.#watchers.add(name, wake)
-  }
-
-  /** Only when the history is read: most changes never are. */
-  #hashNewNames(): void {
-    for (let at = Math.max(this.#hashedTo + 1, this.#oldest); at <= this.#newest; at++)
-      this.#hashes[at % CHANGES_MAX] = hashOfKey(this.#hashSeed, this.#ring[at % CHANGES_MAX]!.name)
-    this.#hashedTo = this.#newest
   }
 
   /** Once for each name: it may have thousands of changes, and as many watchers. */
@@ -90,6 +85,7 @@ export class ChangeHistory {
     const isFull = this.#newest - this.#oldest === CHANGES_MAX
     if (isFull) this.#dropOldest()
     this.#ring[change.revision % CHANGES_MAX] = change
+    this.#hashes[change.revision % CHANGES_MAX] = NO_HASH
     while (this.#dataLength > DATA_LENGTH_MAX) this.#dropOldest()
   }
 
@@ -104,7 +100,6 @@ export class ChangeHistory {
     this.#dataLength = 0
     this.#oldest = next
     this.#newest = next - 1
-    this.#hashedTo = 0
   }
 }
 

@@ -16,7 +16,7 @@ import type { Session, Sessions } from './sessions.js'
 
 /** To remove this many slots takes as long as the work for one name. */
 const SLOTS_PER_NAME = 8
-/** Of the budget that they share, each kind of work before the commands of an entry gets at least this part. */
+/** Each kind of work that ends something gets at least this part of the budget that they share. */
 const SHARE_MIN = 1 / 4
 
 export interface BacklogParts {
@@ -29,8 +29,8 @@ export interface BacklogParts {
   readonly interventionHandler: InterventionHandler
   readonly budget: Budget
   /**
-   * The budget of an entry for what follows from its commands. The work before them shares as much again: expiries of
-   * sessions, other deadlines, the removal of ended sessions, and work left by earlier entries.
+   * An entry has this budget three times: for what ends (sessions, other deadlines, the claims of ended sessions), for the
+   * grants and evictions that wait, and for what follows from its commands. So grants keep pace with what ends.
    */
   readonly workMax: number
 }
@@ -66,17 +66,14 @@ export class Backlog {
     const { budget, workMax, lifecycle } = this.#parts
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
     let left = workMax
-    for (const part of [
-      this.#expireSessions,
-      this.#endDeadlines,
-      this.#removeEndedSessions,
-      this.#continueGrants,
-    ]) {
+    for (const part of [this.#expireSessions, this.#endDeadlines, this.#removeEndedSessions]) {
       const share = Math.max(left, Math.ceil(workMax * SHARE_MIN))
       budget.refill(share)
       part.call(this)
       left -= share - budget.left
     }
+    budget.refill(workMax)
+    this.#continueGrants()
     budget.refill(workMax)
   }
 

@@ -199,7 +199,11 @@ export class Requests {
     const { names: max } = this.#quotaOf(session)
     const isMore = max > 0 && options.upgradeToken === 0
     if (!isMore || session.usage.names + names.length <= max) return undefined
-    return refusals.limitReached('names of this user', max)
+    return refusals.limitReached(
+      'names of this user',
+      max,
+      'release some, or wait until its cooldowns and stored results end',
+    )
   }
 
   #findStoredResult({ names, mode, options }: Acquire): CommandReply | undefined {

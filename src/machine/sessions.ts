@@ -295,7 +295,7 @@ export class Sessions {
     this.tasks.remove(claim)
   }
 
-  /** Otherwise the slots of a session that holds nothing could keep 700 MiB. A grant without its numbers could not be fenced. */
+  /** With the numbers of released permits, the slots of one session could keep 700 MiB. Clients can't use a grant without them. */
   #forgetGrant(slot: RequestSlot, { seq }: Claim): void {
     if (slot.seq === seq && slot.reply.kind === 'granted') this.setReply(slot, PERMITS_GONE)
   }

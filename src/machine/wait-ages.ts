@@ -4,7 +4,7 @@ const BUCKET_MS = 1_000
 export class WaitAges {
   /** By the second in which they began. Claims enter in the order of time, so the oldest second comes first. */
   readonly #counts = new Map<number, number>()
-  /** It stays in the Map while it is empty. A key that is deleted and added over and over makes a large Map slow. */
+  /** The newest second stays in `#counts` even without waits. A key that is deleted and added over and over makes a large Map slow. */
   #newest = 0
   #count = 0
 

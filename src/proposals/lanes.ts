@@ -8,10 +8,7 @@ const COMMAND_BYTES = 512
 const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */
 const POLICY_FACTOR = 8
-/**
- * In names. The largest claim has over 1,100, which `endsBatch` allows for. If that were assumed, one cancel of an acquire that never
- * arrived would fill the window.
- */
+/** In names. Far less than the largest claim, or one cancel of an acquire that never arrived would fill the window. See `endsBatch`. */
 const UNKNOWN_CLAIM_WORK = 16
 /** For requests without a session that this node knows: opening a session, and guessed session ids. */
 const SHARED_LANE = 0

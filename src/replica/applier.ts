@@ -25,7 +25,7 @@ export interface ApplyBudget {
 
 /**
  * Ten milliseconds, so that a node with many entries to apply still acknowledges new ones, and hears its leader. The backlog may be
- * the longest log that a leader keeps by default (`LogWindow`), so a node that catches up does not reach the limit.
+ * about the longest log that a leader keeps by default (`LogWindow`), so a node that catches up rarely reaches the limit.
  */
 export const APPLY_BUDGET: ApplyBudget = { ms: 10, commands: 2_048, backlogBytes: 128 * 1024 * 1024 }
 

@@ -39,7 +39,7 @@ describe('the history of changes', () => {
   const revisions = (name: string, from: number) =>
     [...history.of(name, from)].map(({ revision }) => revision)
 
-  it('looks at the name of each change once, however many other names are searched for', () => {
+  it('looks at the name of a change only at first, however many other names are searched for', () => {
     let looks = 0
     const counted = (change: NameChange): NameChange => ({
       ...change,
@@ -49,8 +49,10 @@ describe('the history of changes', () => {
       },
     })
     history.onChanges(acquireAndCancel(['a', 'b']).map(counted))
-    for (let k = 0; k < 100; k++) assert.deepEqual(revisions(`other ${k}`, 1), [])
-    assert.equal(looks, 4)
+    assert.deepEqual(revisions('c', 4), [])
+    assert.equal(looks, 2, 'only at the newest one')
+    for (const name of 'defghijk') assert.deepEqual(revisions(name, 1), [])
+    assert.equal(looks, 2 * 4)
   })
 
   it('is shorter if its changes have many permit numbers', () => {

@@ -60,7 +60,7 @@ describe('the budget of an entry', () => {
       assert.equal(machine.apply({ at: 1, commands: [close(1)] }).changes.length, each)
     })
 
-  it('is shared by the kinds of work that are due together', () => {
+  it('is shared by sessions and waits that end together', () => {
     const machine = machineWithBudget(40)
     machine.apply({ at: 1, commands: [open(104, 1_000), acquire(3, { names: ['held'] })] })
     for (const slot of range(200)) {
@@ -68,7 +68,11 @@ describe('the budget of an entry', () => {
       machine.apply({ at: 1, commands: [...commands, acquire(2, { slot, names: ['held'], waitMs: 1_000 })] })
     }
     machine.do(close(1))
-    assert.equal(machine.pass(1_001).changes.length, 39 + 3 * 10)
+    assert.equal(
+      machine.pass(1_001).changes.length,
+      39 + 10 + 10 + 40,
+      'the last are waiters that are found to have timed out',
+    )
   })
 
   it('is spent on the claim that an upgrade replaces', () => {

@@ -81,7 +81,7 @@ describe('the estimated memory of the machine', () => {
 it('a grant of many permits is stored only as long as its claim lasts, and is never performed again', () => {
   for (const [permits, afterwards] of [
     [16, 'granted'],
-    [17, 'STALE_REQUEST'],
+    [17, 'NOT_HELD'],
   ] as const) {
     const machine = machineWith(1)
     const request = acquire(1, { mode: { kind: 'permits', permits, capacity: 20 } })

@@ -52,17 +52,14 @@ export class TwinSessions extends TwinNames {
   /** What comes before the commands of an entry. */
   begin(): void {
     let spent = 0
-    for (const part of [
-      this.expireSessions,
-      this.endDeadlines,
-      this.removeEndedSessions,
-      this.continueGrants,
-    ]) {
+    for (const part of [this.expireSessions, this.endDeadlines, this.removeEndedSessions]) {
       const share = Math.max(this.workMax - spent, Math.ceil(this.workMax / 4))
       this.budget = share
       part.call(this)
       spent += share - this.budget
     }
+    this.budget = this.workMax
+    this.continueGrants()
     this.budget = this.workMax
     if (this.isBehind()) this.saw('left to the next entry')
   }

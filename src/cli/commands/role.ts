@@ -38,7 +38,8 @@ if not all. What is denied is not allowed by any other rule or role. Verbs:
   members         change the members and the leader
 
 Limits are sessions, names and waiters, of one user in the whole cluster, and
-watches and requests (per second), on one node.
+watches and requests (per second), on one node. A cooldown or a stored result
+counts as a name until it ends.
 
 ${exitCodesOfConnecting({ 0: 'the role has these rules, and no others' })}`
 

@@ -122,7 +122,10 @@ const QUOTA = struct('UserQuota', {
   doc: 'How much one user may use. 0: as much as the cluster allows.',
   common: {
     sessions: [NO_LIMIT_OR],
-    names: [NO_LIMIT_OR, 'Of its claims, held and waiting, each counted once for each claim.'],
+    names: [
+      NO_LIMIT_OR,
+      'Of its claims, held and waiting, each counted once for each claim; and the cooldowns and stored results that they have left.',
+    ],
     waiters: [NO_LIMIT_OR, 'Claims that wait.'],
     watches: [NO_LIMIT_OR, 'On one node.'],
     requestsPerSecond: [NO_LIMIT_OR, 'On one node. Renewals and releases are not counted.'],

@@ -30,7 +30,10 @@ export interface PolicyRule {
 /** How much one user may use. 0: as much as the cluster allows. */
 export interface UserQuota {
   readonly sessions: number
-  /** Of its claims, held and waiting, each counted once for each claim. */
+  /**
+   * Of its claims, held and waiting, each counted once for each claim; and the cooldowns and stored results that
+   * they have left.
+   */
   readonly names: number
   /** Claims that wait. */
   readonly waiters: number

@@ -43,7 +43,7 @@ export const LIMITS = {
   /** Claims lost by force that are remembered for a session that is disconnected. */
   lossesPerSessionMax: 64,
   /**
-   * What one log entry may do for the grants that follow from its commands, and again for other work: see `Backlog`.
+   * Of each budget of a log entry, for work in addition to its commands: see `Backlog`.
    * The unit is one name of a claim that is removed or granted; 1,000 take about 3 ms. See `Budget`.
    */
   workMax: 1_000,

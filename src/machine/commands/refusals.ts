@@ -93,8 +93,8 @@ export const NOBODY_HOLDS = refuse(
 export const NOT_SUSPENDED = refuse('NOT_HELD', 'the name is not suspended')
 export const TOKEN_GONE = refuse('NOT_HELD', 'this session has released the claim already, or never held it')
 export const PERMITS_GONE = refuse(
-  'STALE_REQUEST',
-  'the permits of this request were granted, and are no longer held; acquire again with the next seq',
+  'NOT_HELD',
+  'the permits were granted, but have been lost or released since; acquire them again',
 )
 export const STORED_RESULT_GONE = refuse(
   'STALE_REQUEST',

@@ -258,10 +258,15 @@ function checkUsages({ sessions, nameAttributes }: Machine): void {
       if (token === undefined) usage.waiters++
     }
   }
+  for (const each of nameAttributes.values())
+    if (each.kind !== 'suspension') {
+      const isCounted = sessions.usages.get(each.user)?.names === expected.get(each.user)!.names
+      assert(isCounted, 'what a user has left counts as its names', { user: each.user })
+    }
   for (const { principal, usage } of sessions.values()) {
     const { names, waiters, sessions: count } = expected.get(principal.name)!
     const isRight = usage.names === names && usage.waiters === waiters && usage.sessions === count
-    assert(isRight, 'the usage of a user is that of its sessions', {
+    assert(isRight, 'the usage of a user is that of its sessions, and of what they have left', {
       user: principal.name,
       names,
       waiters,
