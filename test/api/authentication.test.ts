@@ -90,12 +90,14 @@ describe('authentication', () => {
     await assertRefused('a.b.c', /not a valid JWT/)
   })
 
-  it('does not parse the header of a token if it has many fields', async () => {
-    const header = Object.fromEntries(Array.from({ length: 33 }, (_, k) => [`k${k}`, 0]))
-    await assertRefused(
-      `${Buffer.from(JSON.stringify(header)).toString('base64url')}.b.c`,
-      /more than 32 fields/,
-    )
+  it('does not parse the header of a token if it has many values', async () => {
+    const fields = Object.fromEntries(Array.from({ length: 33 }, (_, k) => [`k${k}`, 0]))
+    const nested = JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`)
+    for (const header of [fields, { list: Object.keys(fields) }, { nested }])
+      await assertRefused(
+        `${Buffer.from(JSON.stringify(header)).toString('base64url')}.b.c`,
+        /more than 32 values/,
+      )
   })
 
   it('knows static tokens by their hash', async () => {

@@ -1,6 +1,7 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import { Reloaded } from '../../tls/reloaded.js'
 import type { JwtConfig } from '../config-schema.js'
+import { countGarbage } from '../garbage-collection.js'
 import type { Logger } from '../logger.js'
 import { type IssuerKeys, readKeys } from './key-file.js'
 
@@ -11,8 +12,11 @@ const ALGORITHMS = [
 ]
 /** How far the clocks of the issuer and of this node may differ. */
 const TOLERANCE_S = 10
-/** The header is parsed before the signature is checked, and V8 makes a hidden class for each new order of keys. */
-const HEADER_FIELDS_MAX = 32
+/**
+ * The header is parsed before the signature is checked. V8 makes a hidden class for each new order of keys, and keeps keys and short
+ * values in one table, which it rebuilds in one pause.
+ */
+const HEADER_VALUES_MAX = 32
 /** Verified tokens that are remembered. */
 const REMEMBERED_MAX = 10_000
 
@@ -86,8 +90,10 @@ export class JwtVerifier {
 
   async #payloadOf(token: string, keys: IssuerKeys): Promise<JWTPayload> {
     const header = Buffer.from(token.split('.', 1)[0]!, 'base64url').toString('latin1')
-    if (header.split(/"\s*:/, HEADER_FIELDS_MAX + 2).length > HEADER_FIELDS_MAX + 1)
-      throw new InvalidTokenError(`the header of the token has more than ${HEADER_FIELDS_MAX} fields`)
+    const values = header.split(/[,[{]/, HEADER_VALUES_MAX + 2).length - 1
+    if (values > HEADER_VALUES_MAX)
+      throw new InvalidTokenError(`the header of the token has more than ${HEADER_VALUES_MAX} values`)
+    countGarbage('key', 2 * values)
     try {
       return await verifyWith(keys, token, this.#options)
     } catch (error) {
