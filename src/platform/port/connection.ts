@@ -5,6 +5,8 @@ import { type CertificateOwner, ownerOf } from '../../tls/certificate-names.js'
 import { setReading } from './internals.js'
 import type { PacedInput } from './paced-input.js'
 
+const STATUS_BYTES_FREE = 16 * 1024
+
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
  * connections, silent and idle ones are closed.
@@ -38,7 +40,7 @@ export class PortConnection {
   sinceMs: number
   /** When the port first asked its client to close it. */
   endedAtMs: number | undefined
-  /** Incomplete and unread messages, and the headers of calls. */
+  /** Incomplete and unread messages, the headers of calls, and what HTTP/2 keeps for sending statuses. */
   receivedBytes = 0
   /** The part of `receivedBytes` that was unread at the last measurement. */
   #unreadBytes = 0
@@ -48,6 +50,9 @@ export class PortConnection {
   #acknowledgedPingAtMs: number
   /** Replies that the client has not accepted. */
   waitingBytes = 0
+  /** Of the statuses of calls that are not closed yet, and the most that this has ever been. */
+  statusBytes = 0
+  statusBytesMax = STATUS_BYTES_FREE
   /** When the client last accepted a reply, or the first one began to wait. */
   takenAtMs = 0
   /** Calls since the last sweep that the client cancelled before they were passed to gRPC. */

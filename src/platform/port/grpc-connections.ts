@@ -1,3 +1,4 @@
+import type { ServerHttp2Stream } from 'node:http2'
 import { CallShares } from './call-shares.js'
 import { type CallSteps, STEPS_PER_ACTION } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
@@ -19,6 +20,8 @@ const MEASURE_MS = 50
 const WRITTEN_AT_ONCE = 64
 /** How long services may handle messages in one turn. */
 const MESSAGES_MS = 10
+/** A message is sent twice: with percent signs, and in base64. */
+const STATUS_BYTES_PER_BYTE = 4
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
 
@@ -113,6 +116,19 @@ export class GrpcConnections extends Connections implements CallMeter {
     const beganMs = this.turnNowMs()
     action()
     this.#messagesMs += this.turnNowMs() - beganMs
+  }
+
+  /** Node.js writes the statuses that wait together through one buffer, and keeps it for as long as the connection. */
+  countStatus(connection: PortConnection, stream: ServerHttp2Stream, message: string): void {
+    if (stream.destroyed) return
+    const bytes = STATUS_BYTES_PER_BYTE * Buffer.byteLength(message)
+    connection.statusBytes += bytes
+    stream.once('close', () => {
+      connection.statusBytes -= bytes
+    })
+    const more = Math.max(0, connection.statusBytes - connection.statusBytesMax)
+    connection.statusBytesMax += more
+    this.countReceived(connection, more)
   }
 
   onCallOpened(connection: PortConnection, call: PortCall): void {

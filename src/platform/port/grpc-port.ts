@@ -244,6 +244,7 @@ export class GrpcPort {
     const bytes = headers.bytes + CALL_BYTES
     this.connections.countReceived(connection, bytes)
     stream.once('close', () => this.connections.countReceived(connection, -bytes))
+    this.connections.countStatus(connection, stream, headers.forGrpc[':path'] ?? '')
     stream.close(constants.NGHTTP2_NO_ERROR)
   }
 

@@ -38,6 +38,8 @@ export interface CallMeter {
   countReceived(connection: PortConnection, bytes: number): void
   /** Adds `bytes`, which may be negative, to the replies that wait for the client. */
   replyWaits(connection: PortConnection, bytes: number): void
+  /** The call ends with this message. */
+  countStatus(connection: PortConnection, stream: ServerHttp2Stream, message: string): void
   /** A complete message has arrived. */
   messageReceived(connection: PortConnection): void
   tooLarge(what: string, bytes: number, max: number): GrpcStatus
@@ -178,9 +180,11 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#countReply(bytes)
   }
 
-  override sendStatus(status: GrpcStatus): void {
+  override sendStatus(ending: GrpcStatus): void {
     this.#input.discard()
-    this.#base.sendStatus(status)
+    if (ending.code !== status.OK && !this.#isOver)
+      this.#meter.countStatus(this.#connection, this.#stream, ending.details)
+    this.#base.sendStatus(ending)
   }
 
   sweep(nowMs: number, messageMsMax: number): void {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
+import type { ServerDuplexStream } from '@grpc/grpc-js'
 import { FRAME, frame, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
 import { until } from '../../api/one-node.js'
 import { portsForTests, type RawClient } from './test-port.js'
@@ -30,6 +31,28 @@ describe('calls without a request', TIMEOUT, () => {
     const client = await (await portWith({ bufferedBytesMax: 500_000, callsMax: 1_000 })).client()
     for (let k = 0; k < 40; k++) client.call('Wait').send(Buffer.from('1'))
     await client.closed
+  })
+})
+
+describe('the statuses that were sent together', TIMEOUT, () => {
+  it('count as buffered data for as long as their connection lasts, but not those sent one by one', async () => {
+    const port = await portWith()
+    const client = await port.client()
+    const started: ServerDuplexStream<Buffer, Buffer>[] = []
+    port.onListen = (call) => started.push(call)
+    const refuse = async (count: number): Promise<void> => {
+      const calls = Array.from({ length: count }, () => client.call('Listen').read())
+      await until(() => started.length === count)
+      for (const call of started.splice(0)) call.emit('error', { code: 5, details: 'x'.repeat(2_000) })
+      for (const call of calls) await call.end().status
+      await until(() => port.figures.calls === 0)
+    }
+    for (let k = 0; k < 20; k++) await refuse(1)
+    assert.equal(port.figures.bufferedBytes, 0)
+    await refuse(20)
+    assert.ok(port.figures.bufferedBytes > 20 * 2_000, `${port.figures.bufferedBytes} bytes`)
+    client.destroy()
+    await until(() => port.figures.bufferedBytes === 0)
   })
 })
 
