@@ -8,6 +8,7 @@ import { setFlagsFromString } from 'node:v8'
 const PAUSE_US = { key: 0.15, call: 0.5, connection: 20 } as const
 /** A full collection starts when there is this much to do. What clients add until it ends makes the next pause longer. */
 const PAUSE_US_MAX = 20_000
+const POOL_BYTES = 2 * 1024
 
 /** A performance entry of type `gc`. The types of Node.js lack `detail`. */
 interface GarbageCollection {
@@ -30,10 +31,13 @@ let state: 'off' | 'counting' | 'collecting' = 'off'
  * allocations: at most 45 ms.
  *
  * V8 also lets the heap grow to four times its live size between two full collections. Here it may only double.
+ *
+ * A small buffer keeps the whole pool that it is a part of, which has 64 KiB on Node.js 26: also a reply that its client does not read.
  */
 export function tuneGarbageCollection(): void {
   setFlagsFromString('--no-incremental-marking-task')
   setFlagsFromString('--heap-growing-percent=100')
+  Buffer.poolSize = POOL_BYTES
   state = 'counting'
   observeFullCollections(() => {
     if (state === 'counting') pauseUs = 0

@@ -80,3 +80,9 @@ describe('a process with a large heap', { timeout: 120_000 }, () => {
     assert.ok(grownMib > STATE_MIB / 2, `it has grown by ${grownMib} MiB`)
   })
 })
+
+it('a small buffer of a node keeps little other memory', () => {
+  tuneGarbageCollection()
+  const buffers = Array.from({ length: 1_000 }, () => Buffer.allocUnsafe(100))
+  assert.ok(buffers.at(-1)!.buffer.byteLength <= 4 * 1024)
+})
