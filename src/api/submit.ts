@@ -34,7 +34,7 @@ export function submit(
   if (nearShortage !== undefined && growsLargeSession(command, replica.machine))
     return new RefusalError(
       'BUSY',
-      `sessions with ${LARGE_SESSION_CLAIMS} claims or more get no new ones because of ${nearShortage}. Send the same request again later`,
+      `sessions with ${LARGE_SESSION_CLAIMS} claims or more get no new ones, and no session gets many more slots than claims, because of ${nearShortage}. Send the same request again later`,
     )
   return proposals.submit(command, listener) ? undefined : tooManyInProgress()
 }
@@ -50,6 +50,7 @@ export function tooManyInProgress(): RefusalError {
 const LARGE_SESSION_CLAIMS = 100
 
 function growsLargeSession(command: Command, machine: ReadonlyMachine): boolean {
+  if (takesNeedlessSlot(command, machine)) return true
   if (command.op !== 'acquire') return false
   const claims = machine.sessions.get(command.session)?.claims.size ?? 0
   return claims >= LARGE_SESSION_CLAIMS && growsState(command, machine)
@@ -62,19 +63,24 @@ const SPARE_SLOTS = 64
  * Whether the cluster would keep more afterwards than before. A copy of what is in the log does not add anything; it must pass, because a
  * client that moves to this node while it waits in a queue is notified of its grant here.
  */
-function growsState(command: Command, { sessions, claims }: ReadonlyMachine): boolean {
+function growsState(command: Command, machine: ReadonlyMachine): boolean {
+  const { sessions, claims } = machine
   if (command.op === 'openSession') return sessions.withKey(command.key) === undefined
   if (!('slot' in command)) return false
-  const session = sessions.get(command.session)
-  const seq = session?.slots.get(command.slot)?.seq
+  const seq = sessions.get(command.session)?.slots.get(command.slot)?.seq
   if (command.op === 'acquire' || command.op === 'suspend') return command.seq > (seq ?? 0)
   if (command.op === 'update' && command.data.length > (claims.withToken(command.token)?.data.length ?? 0))
     return true
   if (command.op === 'release' && leavesMore(command, claims.withToken(command.token))) return true
-  // Each slot remembers a reply, whatever was asked in it.
-  return (
-    seq === undefined && session !== undefined && session.slots.size > 2 * session.claims.size + SPARE_SLOTS
-  )
+  return takesNeedlessSlot(command, machine)
+}
+
+/** Each slot remembers a reply, whatever was asked in it. */
+function takesNeedlessSlot(command: Command, { sessions }: ReadonlyMachine): boolean {
+  if (!('slot' in command)) return false
+  const session = sessions.get(command.session)
+  if (session === undefined || session.slots.get(command.slot) !== undefined) return false
+  return session.slots.size > 2 * session.claims.size + SPARE_SLOTS
 }
 
 /** What `growsState` lets pass adds up too: spare slots, and a waiting request for each copy of an acquire. */

@@ -4,7 +4,7 @@
  * `test/machine/held-bytes.test.ts` compares. The entries of maps are included.
  */
 
-import type { CommandReply, Notice, Principal, Refused } from './commands/command.js'
+import type { CommandReply, Notice, Principal } from './commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS } from './commands/generated.js'
 import type { Claim, NameAttribute } from './queues.js'
 
@@ -65,11 +65,8 @@ const SHARED_MESSAGE_MAX = 140
 
 export function slotBytes({ reply }: { readonly reply: CommandReply }): number {
   if (reply.kind === 'granted') return BYTES.slot + (reply.permitNumbers?.length ?? 0) * BYTES.permit
-  return hasLongMessage(reply) ? BYTES.slot + textBytes(reply.message) : BYTES.slot
-}
-
-export function hasLongMessage(reply: CommandReply): reply is Refused {
-  return reply.kind === 'refused' && reply.message.length > SHARED_MESSAGE_MAX
+  const hasOwnMessage = reply.kind === 'refused' && reply.message.length > SHARED_MESSAGE_MAX
+  return hasOwnMessage ? BYTES.slot + textBytes(reply.message) : BYTES.slot
 }
 
 export function sessionBytes({

@@ -10,7 +10,10 @@ export class InterventionLog implements Bookkeeping {
   isGone = false
   dirty: DirtyLink | undefined = undefined
   readonly #dirtyRecords: ChangeTracker<InterventionLog>
-  #all: readonly Intervention[] = []
+  /** Up to twice as many as are kept, so that one more does not copy the others: an entry may evict thousands. */
+  #recent: Intervention[] = []
+  /** Made when it is read. */
+  #all: readonly Intervention[] | undefined
   /** Made when it is read. It is too small to need a secret seed. */
   #byName: LinearHashMap<Intervention[]> | undefined
 
@@ -19,6 +22,7 @@ export class InterventionLog implements Bookkeeping {
   }
 
   get all(): readonly Intervention[] {
+    this.#all ??= this.#recent.slice(-LIMITS.interventionsMax)
     return this.#all
   }
 
@@ -26,20 +30,22 @@ export class InterventionLog implements Bookkeeping {
   of(name: string): readonly Intervention[] {
     if (this.#byName === undefined) {
       this.#byName = new LinearHashMap(0)
-      for (const each of this.#all)
-        this.#byName.set(each.name, [...(this.#byName.get(each.name) ?? []), each])
+      for (const each of this.all) this.#byName.set(each.name, [...(this.#byName.get(each.name) ?? []), each])
     }
     return this.#byName.get(name) ?? []
   }
 
   add(intervention: Intervention): void {
     this.#dirtyRecords.touch(this)
-    this.#all = [...this.#all, intervention].slice(-LIMITS.interventionsMax)
+    if (this.#recent.push(intervention) === 2 * LIMITS.interventionsMax)
+      this.#recent.splice(0, LIMITS.interventionsMax)
+    this.#all = undefined
     this.#byName = undefined
   }
 
   restore(all: readonly Intervention[]): void {
-    this.#all = all
+    this.#recent = [...all]
+    this.#all = undefined
     this.#byName = undefined
     this.isRecorded = true
   }

@@ -21,12 +21,14 @@ import { LIMITS } from './commands/limits.js'
 import {
   limitReached,
   PERMITS_GONE,
+  REFUSAL_CODES,
+  refuse,
   SESSION_EXPIRED,
   SESSION_FOREIGN,
   SESSION_UNKNOWN,
 } from './commands/refusals.js'
 import { type Deadline, Deadlines } from './deadlines.js'
-import { hasLongMessage, lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
+import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from './records/generated.js'
@@ -71,8 +73,14 @@ export interface RequestSlot extends Bookkeeping {
 /** Stored instead of a result, which may be large. A repeated request looks for the result again. */
 const FOUND: StoredResultReply = Object.freeze({ kind: 'storedResult', token: 0, data: '' })
 
-/** Clients use the lowest slots first. Long messages in all slots would take 100 MiB for one session. */
-const LONG_MESSAGE_SLOTS = 1_024
+/** Clients use the lowest slots first. With a message of its own in each slot, a session could take 100 MiB. */
+const SLOTS_WITH_MESSAGES = 1_024
+const WITHOUT_REASON = new Map(
+  REFUSAL_CODES.map((code) => [
+    code,
+    refuse(code, 'this request was refused before, and the reason is no longer stored'),
+  ]),
+)
 
 export class Sessions {
   /** Sessions that have ended and still have claims or slots, by the time of their end. */
@@ -336,8 +344,7 @@ export function isOver({ ended, expiry }: Session, at: number): boolean {
 
 function toStored(reply: CommandReply, slot: number): CommandReply {
   if (reply.kind === 'storedResult') return FOUND
-  if (slot < LONG_MESSAGE_SLOTS || !hasLongMessage(reply)) return reply
-  return { ...reply, message: 'this request was refused before, and the reason is no longer stored' }
+  return reply.kind === 'refused' && slot >= SLOTS_WITH_MESSAGES ? WITHOUT_REASON.get(reply.code)! : reply
 }
 
 function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord): RequestSlot {
@@ -347,7 +354,7 @@ function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord):
     number,
     seq,
     hash,
-    reply,
+    reply: toStored(reply, number),
     refusedSeq,
     isRecorded: false,
     isGone: false,

@@ -29,6 +29,20 @@ function ask(node: HandDrivenNode, command: Command): (string | undefined)[] {
   return answers
 }
 
+it('when memory begins to run low, a session with far more slots than claims is refused before the others', async () => {
+  const node = await HandDrivenNode.leading()
+  const refused = (slot: number): Command => release(1, 99, { key: 1, slot })
+  node.submit(open(1), open(2), ...Array.from({ length: 65 }, (_, slot) => refused(slot)))
+  await node.clock.pass(100)
+  node.freeHeapBytes = RESERVE_BYTES
+  await node.clock.pass(NOTICED_MS)
+  const answers = [refused(100), acquire(1, 101), refused(0), acquire(2, 0)].map((command) =>
+    ask(node, command),
+  )
+  await node.clock.pass(100)
+  assert.deepEqual(answers, [['BUSY'], ['BUSY'], ['refused'], ['granted']])
+})
+
 describe('while the disks are low on space (fault 29)', () => {
   it('requests that are in the log already are taken, so that a client that moves here gets its grant', async () => {
     const node = await HandDrivenNode.leading()

@@ -91,7 +91,7 @@ it('a grant of many permits is stored only as long as its claim lasts, and is ne
   }
 })
 
-it('a long refusal is stored with its message only in the first 1,024 slots', () => {
+it('a refusal is stored with its message only in the first 1,024 slots', () => {
   const machine = machineWith(1)
   const names = ['door'.repeat(100)]
   machine.do(acquire(1, { names }))
