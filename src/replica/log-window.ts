@@ -4,8 +4,6 @@ import type { FollowerProgress, LogIndex, LogStart, NodeId, RaftNode } from '../
 const WINDOW_INTERVALS = 8
 /** At most this much stays, even if followers that make progress, or receive a snapshot, will need more. */
 const WINDOW_INTERVALS_MAX = 64
-/** An entry takes some 300 bytes of memory in addition to its payload, and a client can cause very small ones. */
-const WINDOW_ENTRIES_MAX = 262_144
 
 export interface LogWindowParts {
   readonly raft: Pick<RaftNode, 'startAt' | 'compactionIndex'>
@@ -45,7 +43,7 @@ export class LogWindow {
     // A follower without progress for a whole window, for example because its disk has stalled, does not count.
     const matches = [...this.#seen.values()].filter(({ since }) => since > window).map(({ match }) => match)
     const unneeded = Math.min(window, oldestSnapshot(), ...matches)
-    const last = Math.max(unneeded, leaving(WINDOW_INTERVALS_MAX), index - WINDOW_ENTRIES_MAX)
+    const last = Math.max(unneeded, leaving(WINDOW_INTERVALS_MAX))
     return last === leaving(Number.POSITIVE_INFINITY) ? undefined : raft.startAt(last)
   }
 

@@ -30,15 +30,6 @@ describe('the log behind a checkpoint', () => {
     assert.equal(startFor(8), undefined)
   })
 
-  it('has a limited number of entries, however small they are', () => {
-    const raft = {
-      compactionIndex: () => 0,
-      startAt: (index: number) => ({ ...leaderOne().startAt(1), index }),
-    }
-    const window = new LogWindow({ raft, intervalBytes: 1e9, followers: () => [], oldestSnapshot: () => 1 })
-    assert.equal(window.startFor(1_000_000)?.index, 1_000_000 - 262_144)
-  })
-
   it('begins with what a follower still needs, even at checkpoints in quick succession', () => {
     let match = 60
     const startFor = windowOf(() => [follower(match)])
