@@ -1,6 +1,7 @@
 import type { Command, Release } from '../machine/commands/command.js'
 import { BYTES, textBytes } from '../machine/held-bytes.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
+import { isPlainRelease } from '../machine/requests.js'
 import type { ReplyListener } from '../proposals/proposals.js'
 import { RefusalError } from './refusal.js'
 import type { ServiceContext } from './service-context.js'
@@ -34,7 +35,7 @@ export function submit(
   if (nearShortage !== undefined && growsLargeSession(command, replica.machine))
     return new RefusalError(
       'BUSY',
-      `sessions with ${LARGE_SESSION_CLAIMS} claims or more get no new ones, and no session gets many more slots than claims, because of ${nearShortage}. Send the same request again later`,
+      `sessions with ${LARGE_SESSION.claims} claims or more, or with ${LARGE_SESSION.slots} slots, may not grow because of ${nearShortage}. Send the same request again later`,
     )
   return proposals.submit(command, listener) ? undefined : tooManyInProgress()
 }
@@ -46,17 +47,17 @@ export function tooManyInProgress(): RefusalError {
   )
 }
 
-/** When memory runs low, sessions with this many claims are refused first: a client that leaks locks does not stop the others. */
-const LARGE_SESSION_CLAIMS = 100
+/** When memory runs low, sessions with this much of either are refused first: a client that leaks does not stop the others. */
+const LARGE_SESSION = { claims: 100, slots: 1_024 } as const
 
 function growsLargeSession(command: Command, machine: ReadonlyMachine): boolean {
-  if (takesNeedlessSlot(command, machine)) return true
-  if (command.op !== 'acquire') return false
-  const claims = machine.sessions.get(command.session)?.claims.size ?? 0
-  return claims >= LARGE_SESSION_CLAIMS && growsState(command, machine)
+  const session = 'slot' in command ? machine.sessions.get(command.session) : undefined
+  if (session === undefined) return false
+  if (session.claims.size < LARGE_SESSION.claims && session.slots.size < LARGE_SESSION.slots) return false
+  return command.op === 'acquire' ? growsState(command, machine) : takesNeedlessSlot(command, machine)
 }
 
-/** Slots that a session may use during a shortage beyond two for each of its claims: enough to release all of them. */
+/** Slots that a session may use during a shortage beyond two for each of its claims. */
 const SPARE_SLOTS = 64
 
 /**
@@ -75,11 +76,17 @@ function growsState(command: Command, machine: ReadonlyMachine): boolean {
   return takesNeedlessSlot(command, machine)
 }
 
-/** Each slot remembers a reply, whatever was asked in it. */
-function takesNeedlessSlot(command: Command, { sessions }: ReadonlyMachine): boolean {
+/** Each slot remembers a reply, whatever was asked in it. A release that can't fail must pass: its client would repeat it in the same slot forever. */
+function takesNeedlessSlot(command: Command, { sessions, claims }: ReadonlyMachine): boolean {
   if (!('slot' in command)) return false
   const session = sessions.get(command.session)
   if (session === undefined || session.slots.get(command.slot) !== undefined) return false
+  if (
+    command.op === 'release' &&
+    isPlainRelease(command) &&
+    claims.withToken(command.token)?.session === session.id
+  )
+    return false
   return session.slots.size > 2 * session.claims.size + SPARE_SLOTS
 }
 

@@ -106,11 +106,10 @@ export class Requests {
         return rules.check(principal, 'force', [request.name])
       case 'requestRelease':
         return rules.check(principal, 'release-others', [request.name])
-      case 'release': {
-        const { token, successor, cooldownMs, result } = request
-        const isPlain = successor === 0 && cooldownMs === 0 && result === undefined
-        return isPlain ? undefined : rules.check(principal, 'acquire', this.#namesHeld(session, token))
-      }
+      case 'release':
+        return isPlainRelease(request)
+          ? undefined
+          : rules.check(principal, 'acquire', this.#namesHeld(session, request.token))
       case 'unknownRequest':
         return undefined
     }
@@ -359,6 +358,11 @@ export class Requests {
   #remember(session: Session, { slot, seq }: Request, hash: number, reply: CommandReply): void {
     this.#lifecycle.sessions.remember(session, slot, seq, hash, reply)
   }
+}
+
+/** It leaves nothing in the names of its claim, so the holder is always allowed to do it. */
+export function isPlainRelease({ successor, cooldownMs, result }: Release): boolean {
+  return successor === 0 && cooldownMs === 0 && result === undefined
 }
 
 /** Queues are compared, not names: those may be long, and differ only at their ends. */

@@ -32,7 +32,7 @@ let state: 'off' | 'counting' | 'collecting' = 'off'
  *
  * V8 also lets the heap grow to four times its live size between two full collections. Here it may only double.
  *
- * A small buffer keeps the whole pool that it is a part of, which has 64 KiB on Node.js 26: also a reply that its client does not read.
+ * The pool for small buffers gets smaller. Each unread reply keeps its pool in memory, which has 64 KiB on Node.js 26.
  */
 export function tuneGarbageCollection(): void {
   setFlagsFromString('--no-incremental-marking-task')

@@ -29,18 +29,24 @@ function ask(node: HandDrivenNode, command: Command): (string | undefined)[] {
   return answers
 }
 
-it('when memory begins to run low, a session with far more slots than claims is refused before the others', async () => {
+it('when memory begins to run low, a session with many slots is refused before the others, but can release', async () => {
   const node = await HandDrivenNode.leading()
-  const refused = (slot: number): Command => release(1, 99, { key: 1, slot })
-  node.submit(open(1), open(2), ...Array.from({ length: 65 }, (_, slot) => refused(slot)))
+  const releaseOf = (token: number, slot: number): Command => release(1, token, { key: 1, slot })
+  node.submit(
+    open(1),
+    open(2),
+    acquire(1, 0),
+    ...Array.from({ length: 1_023 }, (_, k) => releaseOf(99, 1 + k)),
+  )
   await node.clock.pass(100)
   node.freeHeapBytes = RESERVE_BYTES
   await node.clock.pass(NOTICED_MS)
-  const answers = [refused(100), acquire(1, 101), refused(0), acquire(2, 0)].map((command) =>
-    ask(node, command),
-  )
+  const again = { ...acquire(1, 5), seq: 2 } as Command
+  const failing = release(1, 1, { key: 1, slot: 2_002, successor: 99 })
+  const commands = [releaseOf(99, 2_000), failing, again, releaseOf(1, 2_001), acquire(2, 0)]
+  const answers = commands.map((command) => ask(node, command))
   await node.clock.pass(100)
-  assert.deepEqual(answers, [['BUSY'], ['BUSY'], ['refused'], ['granted']])
+  assert.deepEqual(answers, [['BUSY'], ['BUSY'], ['BUSY'], ['released'], ['granted']])
 })
 
 describe('while the disks are low on space (fault 29)', () => {

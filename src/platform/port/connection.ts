@@ -5,6 +5,7 @@ import { type CertificateOwner, ownerOf } from '../../tls/certificate-names.js'
 import { setReading } from './internals.js'
 import type { PacedInput } from './paced-input.js'
 
+/** Enough for some twenty refusals at once, which are not counted as buffered data. */
 const STATUS_BYTES_FREE = 16 * 1024
 
 /**
@@ -52,7 +53,7 @@ export class PortConnection {
   waitingBytes = 0
   /** Of the statuses of calls that are not closed yet, and the most that this has ever been. */
   statusBytes = 0
-  statusBytesMax = STATUS_BYTES_FREE
+  statusPeakBytes = STATUS_BYTES_FREE
   /** When the client last accepted a reply, or the first one began to wait. */
   takenAtMs = 0
   /** Calls since the last sweep that the client cancelled before they were passed to gRPC. */

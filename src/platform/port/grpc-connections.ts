@@ -20,8 +20,8 @@ const MEASURE_MS = 50
 const WRITTEN_AT_ONCE = 64
 /** How long services may handle messages in one turn. */
 const MESSAGES_MS = 10
-/** A message is sent twice: with percent signs, and in base64. */
-const STATUS_BYTES_PER_BYTE = 4
+/** The text of a status is sent twice: with percent signs, and in base64. */
+const STATUS_BYTES = { fixed: 128, perByte: 4 } as const
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
 
@@ -119,15 +119,15 @@ export class GrpcConnections extends Connections implements CallMeter {
   }
 
   /** Node.js writes the statuses that wait together through one buffer, and keeps it for as long as the connection. */
-  countStatus(connection: PortConnection, stream: ServerHttp2Stream, message: string): void {
+  countStatus(connection: PortConnection, stream: ServerHttp2Stream, text: string): void {
     if (stream.destroyed) return
-    const bytes = STATUS_BYTES_PER_BYTE * Buffer.byteLength(message)
+    const bytes = STATUS_BYTES.fixed + STATUS_BYTES.perByte * Buffer.byteLength(text)
     connection.statusBytes += bytes
     stream.once('close', () => {
       connection.statusBytes -= bytes
     })
-    const more = Math.max(0, connection.statusBytes - connection.statusBytesMax)
-    connection.statusBytesMax += more
+    const more = Math.max(0, connection.statusBytes - connection.statusPeakBytes)
+    connection.statusPeakBytes += more
     this.countReceived(connection, more)
   }
 

@@ -38,8 +38,8 @@ export interface CallMeter {
   countReceived(connection: PortConnection, bytes: number): void
   /** Adds `bytes`, which may be negative, to the replies that wait for the client. */
   replyWaits(connection: PortConnection, bytes: number): void
-  /** The call ends with this message. */
-  countStatus(connection: PortConnection, stream: ServerHttp2Stream, message: string): void
+  /** The call fails with a status that has this text. */
+  countStatus(connection: PortConnection, stream: ServerHttp2Stream, text: string): void
   /** A complete message has arrived. */
   messageReceived(connection: PortConnection): void
   tooLarge(what: string, bytes: number, max: number): GrpcStatus
