@@ -76,17 +76,14 @@ function growsState(command: Command, machine: ReadonlyMachine): boolean {
   return takesNeedlessSlot(command, machine)
 }
 
-/** Each slot remembers a reply, whatever was asked in it. A release that can't fail must pass: its client would repeat it in the same slot forever. */
+/** Each slot remembers a reply, whatever was asked in it. */
 function takesNeedlessSlot(command: Command, { sessions, claims }: ReadonlyMachine): boolean {
   if (!('slot' in command)) return false
   const session = sessions.get(command.session)
   if (session === undefined || session.slots.get(command.slot) !== undefined) return false
-  if (
-    command.op === 'release' &&
-    isPlainRelease(command) &&
-    claims.withToken(command.token)?.session === session.id
-  )
-    return false
+  // A release that can't fail must pass: its client would repeat it in the same slot forever.
+  const endsOwnClaim = command.op === 'release' && claims.withToken(command.token)?.session === session.id
+  if (endsOwnClaim && isPlainRelease(command)) return false
   return session.slots.size > 2 * session.claims.size + SPARE_SLOTS
 }
 

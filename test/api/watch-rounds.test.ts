@@ -106,17 +106,15 @@ it('connections take turns, however many watches one of them has', async () => {
   const node = await HandDrivenNode.leading()
   const { context } = node.frontEnd
   const served: string[] = []
-  for (const connection of [...Array<string>(100).fill('greedy'), 'other']) {
-    const watched = new WatchedName(context, `${served.length}`, DEFAULT_PRINCIPAL)
-    new Watch(
-      context,
-      watched,
-      undefined,
-      callOf(async () => void served.push(connection), connection),
-    )
-  }
+  const names = [...Array<string>(100).fill('greedy'), 'other'].map((connection, k) => {
+    const watched = new WatchedName(context, `door/${k}`, DEFAULT_PRINCIPAL)
+    const call = callOf(async () => void served.push(connection), connection)
+    new Watch(context, watched, undefined, call)
+    return watched
+  })
   await node.clock.pass(10)
   assert.equal(served.indexOf('other'), 1)
+  for (const watched of names) watched.stop()
 })
 
 it('a watch that has ended does not keep its call, even while a step or a round refers to it', async () => {
@@ -128,5 +126,7 @@ it('a watch that has ended does not keep its call, even while a step or a round 
   await new Promise(setImmediate)
   heapBytes()
   assert.equal(call.deref(), undefined)
-  assert.ok(watch instanceof Watch && context.watchQueue instanceof WorkQueue)
+  // Uses the watch and its queue, so that they were not collected either.
+  watch.notify({ first: 1, last: 1, isReminder: true })
+  watched.stop()
 })

@@ -67,7 +67,7 @@ describe('a backlog of committed entries', () => {
     assert.equal(node.machine.sessions.size, 109)
   })
 
-  it('keeps further entries out of the log while it is too large, but not a vote', async () => {
+  it('keeps further entries out of the log while it is too large, but saves a new term', async () => {
     const backlogBytes = entries(51, 100).reduce((bytes, entry) => bytes + entryBytes(entry), 0)
     const node = await HandDrivenNode.start({
       voters: [1, 2, 3],

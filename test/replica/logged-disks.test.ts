@@ -138,7 +138,7 @@ it('the commands of clients are not decoded in search of registrations, whatever
   assert.equal(unpack.mock.callCount(), 2, 'the payload and the registration')
 })
 
-it('a registration is found in the bytes of existing logs, even if later versions add fields to it', () => {
+it('a registration is found in the bytes of existing logs', () => {
   const commands = Buffer.from('9193070321', 'hex')
   const bytes = encodePayload(1, [{ origin: 3, first: 1, count: 1, commands }])
   assert.deepEqual(registrationsIn(bytes), [{ op: 'registerDisk', node: 3, disk: 33 }])

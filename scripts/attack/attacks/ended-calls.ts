@@ -18,7 +18,7 @@ const FIRST_RELEASES = 500
 const CALLS_AT_ONCE = 1_600
 const DEADLINE_MS = 700
 const SECONDS = 25
-/** No claim has this token, so a node gives its release the weight of a claim with the most names. */
+/** No claim has this token, so its release is heavy and ends a batch: the lanes move slowly. */
 const UNKNOWN_TOKEN = { ...ReleaseRequest.decode(new Uint8Array()), token: 2 ** 52 }
 
 /** A command stays in its lane after its call has ended, and must not keep the call in memory. */

@@ -1,4 +1,4 @@
-/** What the sessions of one user have together: see `UserQuota`. */
+/** What one user has in the cluster: see `UserQuota`. */
 export interface UserUsage {
   sessions: number
   /** Of claims, and of the cooldowns and stored results that they have left, which outlast the sessions. */
