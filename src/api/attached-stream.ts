@@ -338,7 +338,7 @@ export class AttachedStream implements RequestSource {
 
   #notice(notice: Notice): void {
     if (this.#isClosing) return
-    if (!this.#outgoing.hasRoomForNotice) return this.#cutOff('while more notices came')
+    if (!this.#outgoing.hasRoomForNotice) return this.#cutOffSoon('while more notices came')
     this.#outgoing.notice(toClaimNotice(notice))
     this.#sendSoon()
   }
@@ -389,15 +389,21 @@ export class AttachedStream implements RequestSource {
     const ms = this.#outgoingBuffer.isNodeOverflowing ? UNREAD_MS_IF_OVERFLOWING : UNREAD_MS
     this.#unreadTimer ??= queuedTimer(this.#context, this.#outgoing, ms, () => {
       this.#unreadTimer = undefined
-      if (this.#readFrames === readFrames) this.#cutOff(`for ${ms} ms`)
+      if (this.#readFrames === readFrames) this.#cutOffSoon(`for ${ms} ms`)
       else if (this.#outgoingBuffer.isFull || this.#ending !== undefined) this.#watchReader()
     })
   }
 
-  #cutOff(when: string): void {
+  /** Not at once: one log entry can have notices for thousands of streams. */
+  #cutOffSoon(when: string): void {
     const unread = `the client left ${this.#outgoingBuffer.bytes} bytes unread ${when}`
-    this.#stopReceiving()
-    this.#endStream(new RefusalError('BUSY', `${unread}; read faster, or request less at once`))
+    this.halt()
+    this.#discardUnsent()
+    this.#context.workQueue.add(this.#outgoing, () => {
+      this.#stopReceiving()
+      this.#endStream(new RefusalError('BUSY', `${unread}; read faster, or request less at once`))
+      return false
+    })
   }
 
   #endAfterReplies(ending: { readonly frame?: Uint8Array; readonly refusal?: RefusalError }): void {

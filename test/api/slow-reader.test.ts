@@ -229,7 +229,7 @@ describe('a stream whose client reads nothing', () => {
     ['many notices wait for it', 1, ''],
     ['too many bytes of notices wait on the node', 4, 'n'.repeat(LIMITS.labelBytesMax)],
   ] as const)
-    it(`is ended at once when ${what}`, async () => {
+    it(`is ended when ${what}, but not while the entry is applied`, async () => {
       const node = await HandDrivenNode.leading()
       const states: { ending?: RefusalError | undefined }[] = []
       for (let k = 0; k < streams; k++) states.push((await streamByHand(node)).state)
@@ -238,6 +238,8 @@ describe('a stream whose client reads nothing', () => {
         const notice = { kind: 'lost', token, note } as const
         node.attachments.onEvents(states.map((_, k) => ({ kind: 'noticed', session: k + 1, notice })))
       }
+      assert.ok(states.every(({ ending }) => ending === undefined))
+      await node.clock.turn()
       const ended = states.filter(({ ending }) =>
         /unread while more notices came/.test(ending?.message ?? ''),
       )
