@@ -82,11 +82,18 @@ export interface QueuePlace {
   next: QueuePlace | undefined
 }
 
+/**
+ * A list of waiters gets an index of its ranks at the first length, and loses it at the second. An index takes as much memory as 16
+ * places, and nothing counts it. Shorter lists are searched.
+ */
+const INDEXED_LENGTH = 32
+const UNINDEXED_LENGTH = 16
+
 /** A doubly linked list, because 100,000 claims may leave from its middle. */
 export class LinkedClaims {
   first: QueuePlace | undefined = undefined
   #last: QueuePlace | undefined = undefined
-  /** The last place of each rank. Undefined while all ranks have been equal. */
+  /** The last place of each rank. Undefined while the list is short. */
   #lastOfRank: RankMap<QueuePlace> | undefined = undefined
   count = 0
 
@@ -97,13 +104,9 @@ export class LinkedClaims {
   /** Inserts by rank, then by arrival. Fast for any length, because most claims come last, or last of their rank. */
   enter(place: QueuePlace): void {
     const { rank } = place.claim
-    const last = this.#last
-    if (last !== undefined && last.claim.rank !== rank && this.#lastOfRank === undefined) {
-      this.#lastOfRank = new RankMap()
-      this.#lastOfRank.set(last.claim.rank, last)
-    }
     this.#insert(place, this.#placeBefore(place.claim))
     if (place.next?.claim.rank !== rank) this.#lastOfRank?.set(rank, place)
+    if (this.count === INDEXED_LENGTH) this.#lastOfRank ??= this.#index()
   }
 
   remove(place: QueuePlace): void {
@@ -118,17 +121,25 @@ export class LinkedClaims {
     else place.next.previous = place.previous
     place.previous = undefined
     place.next = undefined
-    this.count--
+    if (--this.count === UNINDEXED_LENGTH) this.#lastOfRank = undefined
   }
 
   /** The first place whose rank is less than this. */
   firstBelow(rank: number): QueuePlace | undefined {
-    if (this.first === undefined || this.first.claim.rank < rank) return this.first
-    return this.#lastOfRank?.from(rank)?.next
+    let place = this.#lastOfRank?.from(rank) ?? this.first
+    while (place !== undefined && place.claim.rank >= rank) place = place.next
+    return place
   }
 
   [Symbol.iterator](): Generator<Claim, void> {
     return claimsFrom(this.first)
+  }
+
+  #index(): RankMap<QueuePlace> {
+    const lastOfRank = new RankMap<QueuePlace>()
+    for (let place = this.first; place !== undefined; place = place.next)
+      if (place.next?.claim.rank !== place.claim.rank) lastOfRank.set(place.claim.rank, place)
+    return lastOfRank
   }
 
   #placeBefore(claim: Claim): QueuePlace | undefined {

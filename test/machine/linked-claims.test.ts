@@ -3,34 +3,63 @@ import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src/machine/queues.js'
 import { largestMapIn } from '../collections/largest-map.js'
+import { heapBytes } from '../heap-bytes.js'
 
 function placeOf(claim: Pick<Claim, 'id' | 'rank'>): QueuePlace {
   return { claim: claim as Claim, queue: {} as Queue, previous: undefined, next: undefined }
 }
 
 describe('the list of waiters', () => {
-  const ordered = (ranksMax: number, lengthMax: number): void => {
-    const step = fc.record({ rank: fc.integer({ min: 0, max: ranksMax }), leaves: fc.option(fc.nat()) })
+  const ordered = (ranksMax: number): void => {
+    const rank = fc.integer({ min: 0, max: ranksMax })
+    // Long runs of both kinds, so that the list gets its index and loses it again.
+    const long = { maxLength: 60, size: 'max' } as const
+    const round = fc.record({
+      entering: fc.array(rank, long),
+      leaving: fc.array(fc.nat(), long),
+      below: rank,
+    })
     fc.assert(
-      fc.property(fc.array(step, { maxLength: lengthMax }), (steps) => {
+      fc.property(fc.array(round), (rounds) => {
         const line = new LinkedClaims()
         const places: QueuePlace[] = []
-        for (const [id, { rank, leaves }] of steps.entries()) {
-          places.push(placeOf({ id, rank }))
-          line.enter(places.at(-1)!)
-          if (leaves !== null) line.remove(places.splice(leaves % places.length, 1)[0]!)
+        let id = 0
+        for (const { entering, leaving, below } of rounds) {
+          for (const rank of entering) {
+            places.push(placeOf({ id: id++, rank }))
+            line.enter(places.at(-1)!)
+          }
+          for (const k of leaving.slice(0, places.length))
+            line.remove(places.splice(k % places.length, 1)[0]!)
+          const expected = places.map(({ claim }) => claim).sort((a, b) => b.rank - a.rank || a.id - b.id)
+          assert.deepEqual([...line], expected)
+          assert.equal(line.count, expected.length)
+          assert.equal(
+            line.firstBelow(below)?.claim,
+            expected.find((claim) => claim.rank < below),
+          )
         }
-        const expected = places.map(({ claim }) => claim).sort((a, b) => b.rank - a.rank || a.id - b.id)
-        assert.deepEqual([...line], expected)
-        assert.equal(line.count, expected.length)
       }),
       { numRuns: 1_000 },
     )
   }
 
-  it('is ordered by rank and then by arrival, whichever claims enter and leave', () => ordered(4, 60))
+  it('is ordered by rank and then by arrival, whichever claims enter and leave', () => ordered(4))
 
-  it('is ordered in the same way if there are many ranks', () => ordered(1_000, 120))
+  it('is ordered in the same way if there are many ranks', () => ordered(1_000))
+
+  it('takes no more memory after many waiters than before them, even if two remain', () => {
+    const lines = Array.from({ length: 10_000 }, () => new LinkedClaims())
+    for (const line of lines) for (const id of [0, 1]) line.enter(placeOf({ id, rank: id }))
+    const before = heapBytes()
+    for (const line of lines) {
+      const places = Array.from({ length: 40 }, (_, k) => placeOf({ id: 2 + k, rank: k }))
+      for (const place of places) line.enter(place)
+      for (const place of places) line.remove(place)
+    }
+    const bytes = (heapBytes() - before) / lines.length
+    assert(bytes < 100, `${bytes} bytes each`)
+  })
 
   it('is not searched from end to end for the first claim with another rank', () => {
     let looks = 0
