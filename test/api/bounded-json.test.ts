@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { parseBounded } from '../../src/api/bounded-json.js'
+import fc from '../fast-check.js'
 
 const LIMITS = { valuesMax: 10_000, textLengthMax: 1_000 }
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { formatDuration } from '../../src/cli/printing/durations.js'
 import { durationText, parseDuration } from '../../src/client/durations.js'
+import fc from '../fast-check.js'
 
 describe('a duration on the command line', () => {
   it('is a number with a unit', () => {

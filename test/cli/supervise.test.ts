@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { EXIT } from '../../src/cli/exit-codes.js'
 import type { ProcessGroup } from '../../src/cli/running/process-group.js'
 import { graceMs, lostMarginMs, supervise } from '../../src/cli/running/supervise.js'
 import { Lease } from '../../src/client/renewal/lease.js'
 import { FakeClock } from '../fake-clock.js'
+import fc from '../fast-check.js'
 
 const TTL_MS = 10_000
 const GRACE_MS = graceMs(TTL_MS)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
+import fc from '../fast-check.js'
 import type { Passage } from './history.js'
 import { verify } from './verify.js'
 

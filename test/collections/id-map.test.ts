@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { InvariantError } from '../../raft/index.js'
 import { IdMap } from '../../src/collections/id-map.js'
+import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 import { splicesIn } from './splices.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { hashOfKey, LinearHashMap } from '../../src/collections/linear-hash-map.js'
+import fc from '../fast-check.js'
 
 type MapChange = readonly [key: string, value: number | undefined]
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { hashOfKey } from '../../src/collections/linear-hash-map.js'
 import { OrderedKeys } from '../../src/collections/ordered-keys.js'
+import fc from '../fast-check.js'
 import { splicesIn } from './splices.js'
 
 describe('the keys of a map in order', () => {

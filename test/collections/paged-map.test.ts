@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { PagedMap } from '../../src/collections/paged-map.js'
+import fc from '../fast-check.js'
 import { largestMapIn } from './largest-map.js'
 
 describe('a paged map', () => {

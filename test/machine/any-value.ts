@@ -1,5 +1,5 @@
-import fc from 'fast-check'
 import type { Fields, Kind, Shape, Text, Union } from '../../src/schema/kinds.js'
+import fc from '../fast-check.js'
 
 /** As readers make them. */
 const PLAIN = { noNullPrototype: true }

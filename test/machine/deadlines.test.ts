@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { type Deadline, Deadlines } from '../../src/machine/deadlines.js'
+import fc from '../fast-check.js'
 
 const change = fc.record({
   what: fc.constantFrom('add', 'add', 'move', 'remove'),

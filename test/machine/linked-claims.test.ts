@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src/machine/queues.js'
 import { largestMapIn } from '../collections/largest-map.js'
+import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 
 function placeOf(claim: Pick<Claim, 'id' | 'rank'>): QueuePlace {
@@ -13,7 +13,7 @@ describe('the list of waiters', () => {
   const ordered = (ranksMax: number): void => {
     const rank = fc.integer({ min: 0, max: ranksMax })
     // Long runs of both kinds, so that the list gets its index and loses it again.
-    const long = { maxLength: 60, size: 'max' } as const
+    const long = { maxLength: 60 } as const
     const round = fc.record({
       entering: fc.array(rank, long),
       leaving: fc.array(fc.nat(), long),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { PermitNumbers } from '../../src/machine/permit-numbers.js'
+import fc from '../fast-check.js'
 
 const CAPACITY = 100
 const turn = fc.record({ count: fc.integer({ min: 1, max: 40 }), which: fc.nat() })

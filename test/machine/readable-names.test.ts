@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { AccessRules } from '../../src/machine/access/access-rules.js'
 import { NameRanges } from '../../src/machine/access/name-ranges.js'
 import type { PolicyRule } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL, DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
+import fc from '../fast-check.js'
 import { acquire, namesQuery } from './commands.js'
 import { allow, deny, GuardedMachine, NOTHING, named } from './guarded-machine.js'
 

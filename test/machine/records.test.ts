@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { RECORD } from '../../src/machine/records/definitions.js'
 import {
   type MachineRecord,
   readMachineRecord,
   writeMachineRecord,
 } from '../../src/machine/records/generated.js'
+import fc from '../fast-check.js'
 import { anyOf } from './any-value.js'
 
 const anyRecord = anyOf(RECORD) as fc.Arbitrary<MachineRecord>

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { API_LIMITS } from '../../src/api/limits.js'
 import type { Acquire, Command } from '../../src/machine/commands/command.js'
 import { utf8Bytes } from '../../src/machine/commands/fields.js'
@@ -8,6 +7,7 @@ import { LIMITS } from '../../src/machine/commands/limits.js'
 import { permissionDenied, quoted } from '../../src/machine/commands/refusals.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
 import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
+import fc from '../fast-check.js'
 import {
   acquire,
   cancel,
@@ -140,7 +140,7 @@ describe('the clock of the log', () => {
 })
 
 it('a message quotes the first and the last 32 characters of a longer text', () => {
-  const characters = fc.array(fc.constantFrom('a', '€', '😀', '\n'), { maxLength: 100, size: 'max' })
+  const characters = fc.array(fc.constantFrom('a', '€', '😀', '\n'), { maxLength: 100 })
   const property = fc.property(characters, (all) => {
     const shown = all.length > 64 ? [...all.slice(0, 32), '...', ...all.slice(-32)] : all
     assert.equal(quoted(all.join('')), `'${shown.join('')}'`)

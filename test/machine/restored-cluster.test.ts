@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import type { Command, CommandReply } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { firstTokenAt } from '../../src/machine/founding.js'
 import { Machine } from '../../src/machine/machine.js'
+import fc from '../fast-check.js'
 import { acquire } from './commands.js'
 
 const KEY = 7

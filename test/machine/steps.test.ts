@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { Machine } from '../../src/machine/machine.js'
 import type { ClaimRecord } from '../../src/machine/records/generated.js'
 import { finish, forEach, type Steps, sorted } from '../../src/machine/steps.js'
+import fc from '../fast-check.js'
 import { acquire } from './commands.js'
 
 /** What `work` did in each step, by the count that `done` gives. */

@@ -3,12 +3,13 @@
  * strangers, crossings. What a command refers to (a token, a waiter, the next number of a slot) is picked from what a twin
  * has by then, so that most of them mean something.
  */
-import fc from 'fast-check'
+
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { Acquire, Command, EntryCommands, Mode, RequestId } from '../../src/machine/commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
 import type { Machine } from '../../src/machine/machine.js'
+import fc from '../fast-check.js'
 import { namesQuery, options as optionsOf } from './commands.js'
 import { Twin } from './twin.js'
 import { isHeld, type TwinClaim } from './twin-names.js'
@@ -373,14 +374,14 @@ const FIRST: readonly Command[] = [101, 102, 103, 104].map((key) => ({
 }))
 const step = fc.record({
   afterMs: fc.constantFrom(0, 0, 1, 50, 100, 300),
-  wishes: fc.array(wish, { maxLength: 8, size: 'max' }),
+  wishes: fc.array(wish, { maxLength: 8 }),
 })
 /**
  * Random logs, with time passing between entries. `workMax`: how much one entry does of what nobody asked for
  * in it.
  */
 export const entriesWith = (workMax: number): fc.Arbitrary<EntryCommands[]> =>
-  fc.array(step, { maxLength: 40, size: 'max' }).map((steps) => {
+  fc.array(step, { maxLength: 40 }).map((steps) => {
     const twin = new Twin(workMax)
     const story: EntryCommands[] = [{ at: 10, commands: FIRST }]
     twin.apply(story[0]!)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
+import fc from '../fast-check.js'
 import { CheckedMachine, outcome } from './commands.js'
 import { disksOf, entries, entriesWith, membersOf, portrait } from './stories.js'
 import { Twin } from './twin.js'

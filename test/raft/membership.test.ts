@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import type { Configuration, Entry, Input, MemberSet, Message, NodeId, RaftNode } from '../../raft/index.js'
 import {
   ConfigurationHistory,
@@ -12,6 +11,7 @@ import {
   quorumValue,
   votersOf,
 } from '../../raft/membership.js'
+import fc from '../fast-check.js'
 import { accepted, append, entry, leaderOne, nodeOne, received, ticks, votersOnly } from './one-node.js'
 
 const IDS = [1, 2, 3, 4, 5, 6]

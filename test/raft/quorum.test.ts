@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { Log } from '../../raft/log.js'
 import { majorityOf, quorumValueOf } from '../../raft/quorum.js'
+import fc from '../fast-check.js'
 import { entry, votersOnly } from './one-node.js'
 
 const valuesOfVoters = fc.array(fc.nat(20), { minLength: 1, maxLength: 9 })

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import {
   checkLog,
   type Entry,
@@ -11,6 +10,7 @@ import {
   TERM_MAX,
   type ViolationReason,
 } from '../../raft/index.js'
+import fc from '../fast-check.js'
 import { anyMessage } from './any-message.js'
 import { RaftCluster, SHORT_TIMEOUTS, seeded } from './cluster.js'
 import { accepted, append, entry, leaderOne, nodeOne, received, ticks } from './one-node.js'

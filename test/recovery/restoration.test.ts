@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { type LogIndex, NO_MEMBERS, type Term } from '../../raft/index.js'
 import {
   type RecoveryBase,
@@ -12,6 +11,7 @@ import type { LogPosition } from '../../src/replica/ports/log-store.js'
 import type { IntactParts } from '../../src/replica/ports/node-disk.js'
 import type { SnapshotSource } from '../../src/replica/ports/snapshot.js'
 import { encodeEntry } from '../../src/storage/log/format.js'
+import fc from '../fast-check.js'
 import { History, type HistoryStep, isUpToDate, type NodeLog } from './histories.js'
 
 /** What is damaged on the disk of one node. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { ClusterClock, TURN_MS_MAX } from '../../src/replica/cluster-clock.js'
+import fc from '../fast-check.js'
 
 const TICK_MS = 10
 

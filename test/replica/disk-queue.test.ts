@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import type { OutgoingMessage, Write } from '../../raft/index.js'
 import { DiskQueue, merge } from '../../src/replica/disk-queue.js'
 import type { LogStore } from '../../src/replica/ports/log-store.js'
 import { LogTermIndex } from '../../src/storage/log/log-term-index.js'
 import { FakeClock } from '../fake-clock.js'
+import fc from '../fast-check.js'
 import { entry } from '../raft/one-node.js'
 
 /** A disk whose writes end when the test says so. */

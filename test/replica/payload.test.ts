@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { Command } from '../../src/machine/commands/command.js'
@@ -15,6 +14,7 @@ import {
   encodePayload,
   PayloadError,
 } from '../../src/replica/payload.js'
+import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 import { anyOf } from '../machine/any-value.js'
 import { acquire, release } from '../machine/commands.js'

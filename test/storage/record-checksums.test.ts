@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { Checksums } from '../../src/storage/checkpoints/checksums.js'
 import type { Totals } from '../../src/storage/checkpoints/totals.js'
+import fc from '../fast-check.js'
 
 describe('the table of checksums', () => {
   it('has the totals of a naive model after any sequence of changes', () => {

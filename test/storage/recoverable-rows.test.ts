@@ -3,9 +3,9 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import fc from 'fast-check'
 import { Level } from 'level'
 import { GAP, recordsIn } from '../../src/storage/leveldb/log-file.js'
+import fc from '../fast-check.js'
 
 const BLOCK_BYTES = 32 * 1024
 /** Some share a block, and some take several blocks. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import fc from 'fast-check'
 import { type Entry, type HardState, InvariantError, type LogStart, type Write } from '../../raft/index.js'
 import type { LogStore, RecoveredLog } from '../../src/replica/ports/log-store.js'
+import fc from '../fast-check.js'
 
 /** One disk under test: `open` is called again after the store that it returned before has been closed. */
 export interface LogStoreUnderTest {

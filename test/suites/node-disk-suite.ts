@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import fc from 'fast-check'
 import { InvariantError, type LogStart } from '../../raft/index.js'
 import { DamagedLogError, DamagedRecordsError } from '../../src/replica/ports/disk-errors.js'
 import type { NodeDisk, RecoveredDisk } from '../../src/replica/ports/node-disk.js'
 import { DamagedSnapshotError, NoSuchChunkError, type Staging } from '../../src/replica/ports/snapshot.js'
 import type { StateRecordChange } from '../../src/replica/ports/state-record.js'
 import { CHUNK_BYTES_MAX, lastChunk } from '../../src/storage/checkpoints/chunks.js'
+import fc from '../fast-check.js'
 import { writeCheckpoint } from './checkpoint.js'
 import { plain, run, startAt, write } from './log-store-suite.js'
 

@@ -45,7 +45,8 @@ const LAYERS = `
                         | src/admin/ src/cli/sale/
   examples/
   scripts/              raft/index.ts src/
-  test/raft/            raft/
+  test/fast-check.ts
+  test/raft/            raft/ test/fast-check.ts
   test/                 raft/index.ts src/ scripts/
 `
 

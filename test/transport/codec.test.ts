@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { type Message, RAFT_DEFAULTS } from '../../raft/index.js'
 import { BATCH_BYTES_MAX, BATCH_COMMANDS_MAX } from '../../src/replica/ports/proposal-batch.js'
@@ -10,6 +9,7 @@ import { MESSAGE, NODE_ITEM } from '../../src/transport/definitions.js'
 import { FrameError } from '../../src/transport/frame-error.js'
 import { decodeHello, encodeHello, refusal, rollback } from '../../src/transport/hello.js'
 import { FRAME_BYTES } from '../../src/transport/limits.js'
+import fc from '../fast-check.js'
 import { anyOf } from '../machine/any-value.js'
 
 const messageArbitrary = anyOf(MESSAGE) as fc.Arbitrary<Message>

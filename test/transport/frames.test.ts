@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
-import fc from 'fast-check'
 import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { portOf } from '../../src/dns/names.js'
 import { encodeItems } from '../../src/transport/codec.js'
@@ -10,6 +9,7 @@ import { FRAME_TYPE, FrameReader, withHeader } from '../../src/transport/frame-r
 import { encodeHello, encodeWelcome } from '../../src/transport/hello.js'
 import { HELLO_MS, OPEN_PINGS_MAX, PING_MS, SILENT_PINGS_MAX } from '../../src/transport/limits.js'
 import { FakeClock } from '../fake-clock.js'
+import fc from '../fast-check.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'
 
 const NOTHING = Buffer.alloc(0)
