@@ -43,7 +43,7 @@ export class FrontEnd {
     this.#streamParts = {
       service: context,
       topology,
-      sessionStreams: new SessionStreams(),
+      sessionStreams: new SessionStreams(context.replica.machine.hashSeed),
       rates: this.rates,
       incoming: new NodeBuffer(),
       outgoing: new NodeBuffer(),

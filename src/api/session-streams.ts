@@ -1,3 +1,4 @@
+import { LinearHashMap } from '../collections/linear-hash-map.js'
 import type { SessionId } from '../machine/commands/command.js'
 import { RefusalError } from './refusal.js'
 
@@ -13,12 +14,18 @@ interface RefusableStream {
 
 /** The streams of each session. If there are too many, the oldest one is ended. */
 export class SessionStreams {
-  readonly #bySession = new Map<SessionId, Set<RefusableStream>>()
+  readonly #bySession: LinearHashMap<Set<RefusableStream>>
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.#bySession = new LinearHashMap(hashSeed)
+  }
 
   /** Returns how to remove it. */
   add(session: SessionId, stream: RefusableStream): () => void {
-    const streams = this.#bySession.get(session) ?? new Set()
-    this.#bySession.set(session, streams.add(stream))
+    const key = String(session)
+    const streams = this.#bySession.get(key) ?? new Set()
+    this.#bySession.set(key, streams.add(stream))
     const [oldest] = streams
     if (streams.size > STREAMS_PER_SESSION_MAX)
       oldest!.refuse(
@@ -26,7 +33,7 @@ export class SessionStreams {
       )
     return () => {
       streams.delete(stream)
-      if (streams.size === 0) this.#bySession.delete(session)
+      if (streams.size === 0) this.#bySession.delete(key)
     }
   }
 }

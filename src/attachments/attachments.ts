@@ -1,4 +1,3 @@
-import { PagedMap } from '../collections/paged-map.js'
 import type { ClaimId, ClaimOutcome, MachineEvent, Notice, SessionId } from '../machine/commands/command.js'
 import type { NameChange } from '../machine/name-change.js'
 import { ChangeHistory } from './history.js'
@@ -24,16 +23,20 @@ export type NoticeListener = (notice: Notice) => void
 export class Attachments {
   readonly history: ChangeHistory
   readonly usage: UsageStatistics
-  readonly releaseRequests = new ReleaseRequests()
-  readonly #claims = new Listeners<ClaimId, ClaimOutcome>(new PagedMap())
-  readonly #sessions = new Listeners<SessionId, 'expired' | 'closed'>()
-  readonly #notices = new Listeners<SessionId, Notice>()
+  readonly releaseRequests: ReleaseRequests
+  readonly #claims: Listeners<ClaimId, ClaimOutcome>
+  readonly #sessions: Listeners<SessionId, 'expired' | 'closed'>
+  readonly #notices: Listeners<SessionId, Notice>
   readonly #changeListeners: ((change: NameChange) => void)[] = []
 
   /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.history = new ChangeHistory(hashSeed)
     this.usage = new UsageStatistics(hashSeed)
+    this.releaseRequests = new ReleaseRequests(hashSeed)
+    this.#claims = new Listeners(hashSeed)
+    this.#sessions = new Listeners(hashSeed)
+    this.#notices = new Listeners(hashSeed)
   }
 
   /** Approximate memory of all requests that wait for claims. */

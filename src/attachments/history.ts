@@ -1,4 +1,4 @@
-import { hashOfKey, LinearHashMap } from '../collections/linear-hash-map.js'
+import { hashOfKey } from '../collections/linear-hash-map.js'
 import type { NameChange } from '../machine/name-change.js'
 import { Listeners } from './listeners.js'
 
@@ -35,7 +35,7 @@ export class ChangeHistory {
   /** `hashSeed`: see `LinearHashMap`. */
   constructor(hashSeed: number) {
     this.#hashSeed = hashSeed
-    this.#watchers = new Listeners(new LinearHashMap(hashSeed))
+    this.#watchers = new Listeners(hashSeed)
   }
 
   /** To be called with the changes of each batch, in the order in which the state machine applied them. */

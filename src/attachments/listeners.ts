@@ -1,20 +1,13 @@
-type ListenerSet<Value> = Set<(value: Value) => void>
-
-/** What is needed of a Map. */
-interface ListenersByKey<Key, Value> {
-  get(key: Key): ListenerSet<Value> | undefined
-  set(key: Key, listeners: ListenerSet<Value>): unknown
-  delete(key: Key): unknown
-}
+import { LinearHashMap } from '../collections/linear-hash-map.js'
 
 /** Functions that are called when something happens to a key. */
-export class Listeners<Key, Value> {
-  readonly #byKey: ListenersByKey<Key, Value>
+export class Listeners<Key extends number | string, Value> {
+  readonly #byKey: LinearHashMap<Set<(value: Value) => void>>
   #size = 0
 
-  /** `byKey`: an empty map. A Map is too slow to rehash if there can be hundreds of thousands of keys. */
-  constructor(byKey: ListenersByKey<Key, Value> = new Map()) {
-    this.#byKey = byKey
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.#byKey = new LinearHashMap(hashSeed)
   }
 
   /** The number of listeners, of all keys. */
@@ -23,32 +16,32 @@ export class Listeners<Key, Value> {
   }
 
   has(key: Key): boolean {
-    return this.#byKey.get(key) !== undefined
+    return this.#byKey.get(String(key)) !== undefined
   }
 
   /** Returns a function that removes the listener. */
   add(key: Key, listener: (value: Value) => void): () => void {
-    const listeners = this.#byKey.get(key) ?? new Set()
+    const listeners = this.#byKey.get(String(key)) ?? new Set()
     if (!listeners.has(listener)) this.#size++
-    this.#byKey.set(key, listeners.add(listener))
+    this.#byKey.set(String(key), listeners.add(listener))
     return () => {
-      if (listeners.delete(listener) && this.#byKey.get(key) === listeners) {
+      if (listeners.delete(listener) && this.#byKey.get(String(key)) === listeners) {
         this.#size--
-        if (listeners.size === 0) this.#byKey.delete(key)
+        if (listeners.size === 0) this.#byKey.delete(String(key))
       }
     }
   }
 
   notify(key: Key, value: Value): void {
-    const listeners = this.#byKey.get(key)
+    const listeners = this.#byKey.get(String(key))
     if (listeners !== undefined) for (const listener of listeners) listener(value)
   }
 
   /** Notifies the listeners of a key for the last time, and removes them. */
   notifyLast(key: Key, value: Value): void {
-    const listeners = this.#byKey.get(key)
+    const listeners = this.#byKey.get(String(key))
     if (listeners === undefined) return
-    this.#byKey.delete(key)
+    this.#byKey.delete(String(key))
     this.#size -= listeners.size
     for (const listener of listeners) listener(value)
   }

@@ -1,31 +1,50 @@
+import { LinearHashMap } from '../collections/linear-hash-map.js'
+import { type Linked, LinkedList } from '../collections/linked-list.js'
 import type { Notice, SessionId, Token } from '../machine/commands/command.js'
 
 /** Beyond this, the requests to the sessions that have waited for longest are forgotten. */
 const REQUESTS_MAX = 10_000
-/** What is left then. To find the oldest key of a Map takes as long as to skip all that were deleted, so it is rarely done. */
-const REQUESTS_KEPT = 9_000
 /** Holders ask often, so the others follow soon. */
 const REQUESTS_PER_REPLY_MAX = 64
+
+interface RememberedRequest extends Linked<RememberedRequest> {
+  notice: Notice
+}
+
+interface AskedSession extends Linked<AskedSession> {
+  readonly id: SessionId
+  /** In the order in which they are returned next. */
+  readonly requests: LinkedList<RememberedRequest>
+}
 
 /**
  * Requests to release a claim, for holders without a stream, which ask now and then. Each node remembers those that it has applied
  * since it was started.
  */
 export class ReleaseRequests {
-  readonly #bySession = new Map<SessionId, Map<Token, Notice>>()
-  #count = 0
+  /** The one that has waited for longest comes first. */
+  readonly #sessions = new LinkedList<AskedSession>()
+  readonly #bySession: LinearHashMap<AskedSession>
+  readonly #byClaim: LinearHashMap<RememberedRequest>
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.#bySession = new LinearHashMap(hashSeed)
+    this.#byClaim = new LinearHashMap(hashSeed)
+  }
 
   add(session: SessionId, notice: Notice): void {
-    const requests = this.#bySession.get(session) ?? new Map<Token, Notice>()
-    this.#bySession.set(session, requests)
-    this.#count -= requests.size
-    requests.set(notice.token, notice)
-    this.#count += requests.size
-    if (this.#count <= REQUESTS_MAX) return
-    for (const oldest of this.#bySession.keys()) {
-      if (this.#count <= REQUESTS_KEPT) return
-      this.forget(oldest)
+    const key = keyOf(session, notice)
+    const known = this.#byClaim.get(key)
+    if (known !== undefined) {
+      known.notice = notice
+      return
     }
+    const request = { notice, previous: undefined, next: undefined }
+    const { requests } = this.#bySession.get(String(session)) ?? this.#addSession(session)
+    requests.append(request)
+    this.#byClaim.set(key, request)
+    if (this.#byClaim.size > REQUESTS_MAX) this.#forgetFirst(this.#sessions.oldest!)
   }
 
   /**
@@ -33,23 +52,48 @@ export class ReleaseRequests {
    * Requests for other claims are forgotten.
    */
   next(session: SessionId, isHeld: (token: Token) => boolean): readonly Notice[] {
-    const requests = this.#bySession.get(session)
-    if (requests === undefined) return []
-    this.forget(session)
+    const asked = this.#bySession.get(String(session))
+    if (asked === undefined) return []
+    moveToEnd(this.#sessions, asked)
     const held: Notice[] = []
-    for (const [token, notice] of requests) {
-      if (held.length === REQUESTS_PER_REPLY_MAX) break
-      requests.delete(token)
-      if (isHeld(token)) held.push(notice)
+    while (held.length < Math.min(asked.requests.size, REQUESTS_PER_REPLY_MAX)) {
+      const request = asked.requests.oldest!
+      if (isHeld(request.notice.token)) {
+        held.push(request.notice)
+        moveToEnd(asked.requests, request)
+      } else this.#forgetFirst(asked)
     }
-    for (const notice of held) requests.set(notice.token, notice)
-    if (requests.size > 0) this.#bySession.set(session, requests)
-    this.#count += requests.size
     return held
   }
 
   forget(session: SessionId): void {
-    this.#count -= this.#bySession.get(session)?.size ?? 0
-    this.#bySession.delete(session)
+    const asked = this.#bySession.get(String(session))
+    while (asked !== undefined && asked.requests.size > 0) this.#forgetFirst(asked)
   }
+
+  #addSession(id: SessionId): AskedSession {
+    const asked: AskedSession = { id, requests: new LinkedList(), previous: undefined, next: undefined }
+    this.#sessions.append(asked)
+    this.#bySession.set(String(id), asked)
+    return asked
+  }
+
+  #forgetFirst(asked: AskedSession): void {
+    const { id, requests } = asked
+    const request = requests.oldest!
+    requests.remove(request)
+    this.#byClaim.delete(keyOf(id, request.notice))
+    if (requests.size > 0) return
+    this.#sessions.remove(asked)
+    this.#bySession.delete(String(id))
+  }
+}
+
+function keyOf(session: SessionId, { token }: Notice): string {
+  return `${session}/${token}`
+}
+
+function moveToEnd<T extends Linked<T>>(list: LinkedList<T>, item: T): void {
+  list.remove(item)
+  list.append(item)
 }

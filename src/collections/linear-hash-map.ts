@@ -15,7 +15,8 @@ type BucketPage<V> = (HashEntry<V> | undefined)[]
  * time (linear hashing, Litwin 1980), and keeps its buckets, 8 bytes each, when it shrinks.
  *
  * A Map can't do this. It is rehashed as a whole, which takes a tenth of a second for a million entries. And it keeps deleted
- * entries until then, so a key that is added and deleted again and again gets slower each time.
+ * entries until then, so a key that is added and deleted again and again gets slower each time, and so does a search for any
+ * other key of its bucket. So a Map with thousands of keys that clients add and delete must not be read while a log entry is applied.
  *
  * The names of all locks must not even pass through a small Map or Set. Node.js 26 then adds them to its table of all unique strings, which is
  * rehashed as a whole too, and read in the pause of every full garbage collection.

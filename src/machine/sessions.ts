@@ -86,7 +86,7 @@ export class Sessions {
   /** Sessions that have ended and still have claims or slots, by the time of their end. */
   readonly endings = new Deadlines()
   nextId: SessionId = 1
-  readonly usages = new UserUsages()
+  readonly usages: UserUsages
   readonly tasks: Tasks
 
   readonly #deadlines: Deadlines
@@ -98,6 +98,7 @@ export class Sessions {
 
   constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>, hashSeed: number) {
     this.#byKey = new LinearHashMap(hashSeed)
+    this.usages = new UserUsages(hashSeed)
     this.tasks = new Tasks(hashSeed)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords

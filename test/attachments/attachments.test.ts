@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { SessionStreams } from '../../src/api/session-streams.js'
 import { Attachments } from '../../src/attachments/attachments.js'
 import type { CommandReply } from '../../src/machine/commands/command.js'
+import { Machine } from '../../src/machine/machine.js'
 import { largestMapIn } from '../collections/largest-map.js'
 import { acquire, release } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
@@ -37,6 +39,24 @@ describe('attachments', () => {
     const largest = largestMapIn(() => {
       for (let claim = 1; claim <= 10_000; claim++) attachments.onDecided(claim, () => undefined)
     })
+    assert.ok(largest <= 512, `${largest} entries`)
+  })
+
+  it('and all that an entry reads by session or by user are in small Maps, because clients can make a large one slow', () => {
+    const [attachments, streams, machine] = [new Attachments(0), new SessionStreams(0), new Machine()]
+    const largest = largestMapIn(() => {
+      for (let session = 1; session <= 2_000; session++) {
+        const principal = { name: `user ${session}`, roles: [] }
+        const opening = { op: 'openSession', key: session, ttlMs: 1_000, label: '', principal } as const
+        machine.apply({ at: 1, commands: [opening] })
+        streams.add(session, { refuse: () => undefined })
+        attachments.onSessionEnded(session, () => undefined)
+        attachments.onNoticed(session, () => undefined)
+        const notice = { kind: 'releaseRequested', token: session, note: '' } as const
+        attachments.onEvents([session, 1].map((session) => ({ kind: 'noticed', session, notice })))
+      }
+    })
+    assert.equal(machine.sessions.size, 2_000)
     assert.ok(largest <= 512, `${largest} entries`)
   })
 

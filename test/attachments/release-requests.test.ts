@@ -4,7 +4,7 @@ import { ReleaseRequests } from '../../src/attachments/release-requests.js'
 
 /** Requests to session 1 to release the claims with the tokens from 1 to `count`. */
 function requestsFor(count: number): ReleaseRequests {
-  const requests = new ReleaseRequests()
+  const requests = new ReleaseRequests(0)
   for (let token = 1; token <= count; token++)
     requests.add(1, { kind: 'releaseRequested', token, note: 'please' })
   return requests
@@ -26,11 +26,20 @@ describe('requests to release', () => {
   })
 
   it('are forgotten for the sessions that have waited longest if there are too many', () => {
-    const requests = new ReleaseRequests()
+    const requests = new ReleaseRequests(0)
     for (let session = 1; session <= 10_001; session++)
       requests.add(session, { kind: 'releaseRequested', token: session, note: '' })
-    const counts = [1, 1_001, 1_002, 10_001].map((session) => requests.next(session, () => true).length)
-    assert.deepEqual(counts, [0, 0, 1, 1])
+    const counts = [1, 2, 10_001].map((session) => requests.next(session, () => true).length)
+    assert.deepEqual(counts, [0, 1, 1])
+  })
+
+  it('are remembered once for each claim, with the newest note, until the session ends', () => {
+    const requests = requestsFor(2)
+    requests.add(1, { kind: 'releaseRequested', token: 1, note: 'now' })
+    const notes = (): string[] => requests.next(1, () => true).map(({ note }) => note)
+    assert.deepEqual(notes(), ['now', 'please'])
+    requests.forget(1)
+    assert.deepEqual(notes(), [])
   })
 
   it('are repeated in the same order if there are few', () => {

@@ -1,3 +1,5 @@
+import { LinearHashMap } from '../../collections/linear-hash-map.js'
+
 /** What one user has in the cluster: see `UserQuota`. */
 export interface UserUsage {
   sessions: number
@@ -8,7 +10,12 @@ export interface UserUsage {
 
 /** The usage of each user, by its name. Clients without a credential are one user. */
 export class UserUsages {
-  readonly #byUser = new Map<string, UserUsage>()
+  readonly #byUser: LinearHashMap<UserUsage>
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.#byUser = new LinearHashMap(hashSeed)
+  }
 
   get(user: string): Readonly<UserUsage> | undefined {
     return this.#byUser.get(user)

@@ -248,7 +248,7 @@ function checkWaits({ claims }: Machine): void {
 }
 
 function checkUsages({ sessions, nameAttributes }: Machine): void {
-  const expected = new UserUsages()
+  const expected = new UserUsages(0)
   for (const each of nameAttributes.values())
     if (each.kind !== 'suspension') expected.countAttribute(each.user, 1)
   for (const { principal, claims } of sessions.values()) {
