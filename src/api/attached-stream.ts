@@ -146,7 +146,7 @@ export class AttachedStream implements RequestSource {
     this.#discardUnsent()
   }
 
-  /** From now on it does nothing for its client. To be followed by `refuse`, which takes too long for thousands of streams at once. */
+  /** From now on it does nothing for its client. The stream must be ended later: that takes too long for thousands of streams at once. */
   halt(): void {
     this.#isClosing = true
     this.#hello?.leave()
@@ -389,21 +389,26 @@ export class AttachedStream implements RequestSource {
     const ms = this.#outgoingBuffer.isNodeOverflowing ? UNREAD_MS_IF_OVERFLOWING : UNREAD_MS
     this.#unreadTimer ??= queuedTimer(this.#context, this.#outgoing, ms, () => {
       this.#unreadTimer = undefined
-      if (this.#readFrames === readFrames) this.#cutOffSoon(`for ${ms} ms`)
+      if (this.#readFrames === readFrames) this.#cutOff(`for ${ms} ms`)
       else if (this.#outgoingBuffer.isFull || this.#ending !== undefined) this.#watchReader()
     })
   }
 
   /** Not at once: one log entry can have notices for thousands of streams. */
   #cutOffSoon(when: string): void {
-    const unread = `the client left ${this.#outgoingBuffer.bytes} bytes unread ${when}`
+    const { bytes } = this.#outgoingBuffer
     this.halt()
     this.#discardUnsent()
     this.#context.workQueue.add(this.#outgoing, () => {
-      this.#stopReceiving()
-      this.#endStream(new RefusalError('BUSY', `${unread}; read faster, or request less at once`))
+      if (!this.#hasStoppedReceiving) this.#cutOff(when, bytes)
       return false
     })
+  }
+
+  #cutOff(when: string, bytes = this.#outgoingBuffer.bytes): void {
+    const unread = `the client left ${bytes} bytes unread ${when}`
+    this.#stopReceiving()
+    this.#endStream(new RefusalError('BUSY', `${unread}; read faster, or request less at once`))
   }
 
   #endAfterReplies(ending: { readonly frame?: Uint8Array; readonly refusal?: RefusalError }): void {

@@ -3,7 +3,7 @@ import { after, before, describe, it } from 'node:test'
 import type { AttachedStream } from '../../src/api/attached-stream.js'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { Outgoing } from '../../src/api/outgoing.js'
-import type { RefusalError } from '../../src/api/refusal.js'
+import { RefusalError } from '../../src/api/refusal.js'
 import { connect } from '../../src/client/index.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import {
@@ -128,7 +128,7 @@ async function streamByHand(node: HandDrivenNode, welcomeMs = 100, session = { i
   await node.clock.pass(welcomeMs)
   if (session.id === 0) await take()
   const answers = (): number => sent.reduce((sum, frame) => sum + frame.replies.length, 0)
-  return { sent, state, send, take, answers }
+  return { stream, sent, state, send, take, answers }
 }
 
 function frameOf(requests: NumberedRequest[]): AttachRequest {
@@ -245,6 +245,16 @@ describe('a stream whose client reads nothing', () => {
       )
       assert.equal(ended.length, 1)
     })
+
+  it('is not ended again for its notices if it is refused meanwhile', async () => {
+    const node = await HandDrivenNode.leading()
+    const { stream, state } = await streamByHand(node)
+    for (let token = 1; token <= 70_000; token++)
+      node.attachments.onEvents([{ kind: 'noticed', session: 1, notice: { kind: 'lost', token, note: '' } }])
+    stream.refuse(new RefusalError('STOPPING', 'this node stops'))
+    await node.clock.pass(11_000)
+    assert.equal(state.ending?.code, 'STOPPING')
+  })
 
   it('gets the losses of its session in a step of its own, because one entry can welcome a thousand streams', async (t) => {
     const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
