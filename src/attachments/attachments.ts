@@ -6,7 +6,7 @@ import { ReleaseRequests } from './release-requests.js'
 import { UsageStatistics } from './usage.js'
 
 /** Memory of a request that waits for a claim. Measured with 200,000 of them. */
-const WAITING_REQUEST_BYTES = 530
+const WAITING_REQUEST_BYTES = 585
 
 export type OutcomeListener = (outcome: ClaimOutcome) => void
 export type SessionListener = (reason: 'expired' | 'closed') => void
@@ -76,10 +76,7 @@ export class Attachments {
       else if (event.kind === 'noticed') {
         if (event.notice.kind === 'releaseRequested') this.releaseRequests.add(event.session, event.notice)
         this.#notices.notify(event.session, event.notice)
-      } else {
-        this.releaseRequests.forget(event.session)
-        this.#sessions.notifyLast(event.session, event.reason)
-      }
+      } else this.#sessions.notifyLast(event.session, event.reason)
     }
   }
 }

@@ -2,7 +2,7 @@ import { LinearHashMap } from '../collections/linear-hash-map.js'
 import { type Linked, LinkedList } from '../collections/linked-list.js'
 import type { Notice, SessionId, Token } from '../machine/commands/command.js'
 
-/** Beyond this, the requests to the sessions that have waited for longest are forgotten. */
+/** Beyond this, the requests to the sessions that have waited for longest are forgotten, which includes those that have ended. */
 const REQUESTS_MAX = 10_000
 /** Holders ask often, so the others follow soon. */
 const REQUESTS_PER_REPLY_MAX = 64
@@ -22,7 +22,7 @@ interface AskedSession extends Linked<AskedSession> {
  * since it was started.
  */
 export class ReleaseRequests {
-  /** The one that has waited for longest comes first. */
+  /** By their last request or reply, the oldest first. */
   readonly #sessions = new LinkedList<AskedSession>()
   readonly #bySession: LinearHashMap<AskedSession>
   readonly #byClaim: LinearHashMap<RememberedRequest>
@@ -34,6 +34,8 @@ export class ReleaseRequests {
   }
 
   add(session: SessionId, notice: Notice): void {
+    const asked = this.#bySession.get(String(session)) ?? this.#addSession(session)
+    moveToEnd(this.#sessions, asked)
     const key = keyOf(session, notice)
     const known = this.#byClaim.get(key)
     if (known !== undefined) {
@@ -41,8 +43,7 @@ export class ReleaseRequests {
       return
     }
     const request = { notice, previous: undefined, next: undefined }
-    const { requests } = this.#bySession.get(String(session)) ?? this.#addSession(session)
-    requests.append(request)
+    asked.requests.append(request)
     this.#byClaim.set(key, request)
     if (this.#byClaim.size > REQUESTS_MAX) this.#forgetFirst(this.#sessions.oldest!)
   }
@@ -64,11 +65,6 @@ export class ReleaseRequests {
       } else this.#forgetFirst(asked)
     }
     return held
-  }
-
-  forget(session: SessionId): void {
-    const asked = this.#bySession.get(String(session))
-    while (asked !== undefined && asked.requests.size > 0) this.#forgetFirst(asked)
   }
 
   #addSession(id: SessionId): AskedSession {

@@ -33,13 +33,18 @@ describe('requests to release', () => {
     assert.deepEqual(counts, [0, 1, 1])
   })
 
-  it('are remembered once for each claim, with the newest note, until the session ends', () => {
+  it('are not forgotten for a session that has just got one, however old its others are', () => {
+    const requests = requestsFor(1)
+    for (const session of [...Array.from({ length: 9_999 }, (_, k) => 2 + k), 1])
+      requests.add(session, { kind: 'releaseRequested', token: 1 + session, note: '' })
+    assert.deepEqual(nextTokens(requests), [1, 2])
+  })
+
+  it('are remembered once for each claim, with the newest note', () => {
     const requests = requestsFor(2)
     requests.add(1, { kind: 'releaseRequested', token: 1, note: 'now' })
-    const notes = (): string[] => requests.next(1, () => true).map(({ note }) => note)
-    assert.deepEqual(notes(), ['now', 'please'])
-    requests.forget(1)
-    assert.deepEqual(notes(), [])
+    const notes = requests.next(1, () => true).map(({ note }) => note)
+    assert.deepEqual(notes, ['now', 'please'])
   })
 
   it('are repeated in the same order if there are few', () => {
