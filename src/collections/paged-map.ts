@@ -55,12 +55,6 @@ export class PagedMap<V> {
     for (const page of this.#others?.values() ?? []) yield* page.values()
   }
 
-  /** In no particular order. */
-  *keys(): Generator<number, void> {
-    yield* this.#first.keys()
-    for (const page of this.#others?.values() ?? []) yield* page.keys()
-  }
-
   #pageOf(number: number): Map<number, V> | undefined {
     return number < PAGE_SIZE ? this.#first : this.#others?.get(Math.floor(number / PAGE_SIZE))
   }

@@ -83,11 +83,11 @@ export interface QueuePlace {
 }
 
 /**
- * A list of waiters gets an index of its ranks at the first length, and loses it at the second. An index takes as much memory as 16
- * places, and nothing counts it. Shorter lists are searched.
+ * A list of waiters gets an index of its ranks at the first length, and loses it at the second. Shorter lists are searched: an index takes
+ * 600 bytes or more, and nothing counts them.
  */
-const INDEXED_LENGTH = 32
-const UNINDEXED_LENGTH = 16
+const INDEXED_LENGTH = 16
+const UNINDEXED_LENGTH = 8
 
 /** A doubly linked list, because 100,000 claims may leave from its middle. */
 export class LinkedClaims {

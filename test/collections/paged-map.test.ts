@@ -5,11 +5,12 @@ import fc from '../fast-check.js'
 import { largestMapIn } from './largest-map.js'
 
 describe('a paged map', () => {
-  const number = fc.oneof(fc.nat(5), fc.nat(65_536))
+  const number = fc.oneof(fc.nat(5), fc.integer({ min: 505, max: 520 }), fc.nat(65_536))
+  const long = { maxLength: 100 }
 
   it('is like a Map, and loses its greatest numbers first', () => {
     fc.assert(
-      fc.property(fc.array(fc.tuple(number, fc.nat())), fc.array(number), (entries, deleted) => {
+      fc.property(fc.array(fc.tuple(number, fc.nat()), long), fc.array(number, long), (entries, deleted) => {
         const map = new PagedMap<readonly [number, number]>()
         const twin = new Map<number, readonly [number, number]>()
         for (const entry of entries) {
@@ -19,7 +20,6 @@ describe('a paged map', () => {
         }
         for (const key of [...deleted, ...entries.slice(0, 3).map(([key]) => key)])
           assert.equal(map.delete(key), twin.delete(key))
-        assert.deepEqual(new Set(map.keys()), new Set(twin.keys()))
         for (const [key, value] of twin) assert.equal(map.get(key), value)
         assert.deepEqual(new Set(map.values()), new Set(twin.values()))
         while (twin.size > 0) {

@@ -61,34 +61,29 @@ describe('the list of waiters', () => {
     assert(bytes < 100, `${bytes} bytes each`)
   })
 
-  it('is not searched from end to end for the first claim with another rank', () => {
-    let looks = 0
-    const line = new LinkedClaims()
-    for (let id = 0; id < 20_000; id++) {
-      const claim = {
-        id,
-        get rank() {
-          looks++
-          return 0
-        },
+  for (const [what, rankOf, entering] of [
+    ['for the first claim with another rank', () => 0, 1],
+    ['for a claim that enters between two of many ranks', (id: number) => 2 * id, 20_001],
+  ] as const)
+    it(`is not searched from end to end ${what}`, () => {
+      let looks = 0
+      const line = new LinkedClaims()
+      for (let id = 0; id < 20_000; id++) {
+        const claim = {
+          id,
+          get rank() {
+            looks++
+            return rankOf(id)
+          },
+        }
+        line.enter(placeOf(claim))
       }
-      line.enter(placeOf(claim))
-    }
-    looks = 0
-    const first = placeOf({ id: 20_000, rank: 1 })
-    line.enter(first)
-    assert.equal(line.first, first)
-    assert(looks < 10, `${looks} looks`)
-  })
-
-  it('does not look at each of many ranks when a claim enters between two of them', (t) => {
-    const line = new LinkedClaims()
-    for (let id = 0; id < 1_000; id++) line.enter(placeOf({ id, rank: 2_000 - id }))
-    line.enter(placeOf({ id: 1_000, rank: 0 }))
-    const all = t.mock.method(Map.prototype, 'keys')
-    line.enter(placeOf({ id: 1_001, rank: 500 }))
-    assert(all.mock.callCount() === 0, 'the ranks are in order')
-  })
+      looks = 0
+      const place = placeOf({ id: 20_000, rank: entering })
+      line.enter(place)
+      assert(looks < 10, `${looks} looks`)
+      assert.equal(line.firstBelow(entering + 1), place)
+    })
 
   it('keeps the ranks of many successors in small Maps, because one entry may make those of 64 queues grow', () => {
     const line = new LinkedClaims()
@@ -101,8 +96,14 @@ describe('the list of waiters', () => {
   it('leaves few ranks to be sorted by the first claim that enters between two of them', (t) => {
     const line = new LinkedClaims()
     for (let id = 0; id < 250; id++) line.enter(placeOf({ id, rank: 250 - id }))
-    const sorted = t.mock.method(Map.prototype, 'has')
+    // The ranks that wait to be sorted are in a Map, which is cleared afterwards.
+    let count = 0
+    const { clear } = Map.prototype
+    t.mock.method(Map.prototype, 'clear', function (this: Map<unknown, unknown>) {
+      count += this.size
+      clear.call(this)
+    })
     line.enter(placeOf({ id: 250, rank: 100 }))
-    assert(sorted.mock.callCount() < 20, `${sorted.mock.callCount()} ranks are sorted`)
+    assert(count > 0 && count < 20, `${count} ranks are sorted`)
   })
 })
