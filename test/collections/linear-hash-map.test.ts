@@ -40,7 +40,7 @@ describe('a linear hash map', () => {
 
   it('is like a Map with names as keys', () => {
     const name = fc.oneof(fc.string({ unit: 'binary', maxLength: 3 }), fc.constantFrom('__proto__', ''))
-    fc.assert(fc.property(fc.array(fc.tuple(name, value), { maxLength: 200 }), follow))
+    fc.assert(fc.property(fc.array(fc.tuple(name, value), { maxLength: 1_000 }), follow))
   })
 
   it('is like a Map if the keys are in one bucket', () => {

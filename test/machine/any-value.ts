@@ -3,6 +3,7 @@ import fc from '../fast-check.js'
 
 /** As readers make them. */
 const PLAIN = { noNullPrototype: true }
+const LONG_TEXT_BYTES = 16_384
 
 /** Any value that the definition of a union allows. */
 export function anyOf({ tag, variants }: Union): fc.Arbitrary<object> {
@@ -34,7 +35,10 @@ function anyKind(kind: Kind): fc.Arbitrary<unknown> {
     case 'flag':
       return fc.boolean()
     case 'bytes':
-      return fc.uint8Array()
+      return fc.oneof(
+        fc.uint8Array(),
+        fc.nat(70_000).map((length) => new Uint8Array(length)),
+      )
     case 'choice':
       return fc.constantFrom(...kind.values)
     case 'optionalProperty':
@@ -57,9 +61,10 @@ function anyKind(kind: Kind): fc.Arbitrary<unknown> {
 /** Mostly short. Only data may have control characters. */
 function anyText({ bytesMin, bytesMax, isData }: Text): fc.Arbitrary<string> {
   const unit = fc.constantFrom('a', 'b', 'z', ' ', '/', 'é', 'д', '漢', '😀', ...(isData ? ['\n', '\0'] : []))
-  return fc.string({
-    unit,
-    minLength: bytesMin,
-    maxLength: Math.min(bytesMin + 20, Math.floor(bytesMax / 4)),
-  })
+  const unitsMax = Math.floor(Math.min(bytesMax, LONG_TEXT_BYTES) / 4)
+  const short = fc.string({ unit, minLength: bytesMin, maxLength: Math.min(bytesMin + 20, unitsMax) })
+  const long = fc
+    .tuple(unit, fc.integer({ min: bytesMin, max: unitsMax }))
+    .map(([text, count]) => text.repeat(count))
+  return fc.oneof({ weight: 3, arbitrary: short }, long)
 }

@@ -25,8 +25,9 @@ describe("the cluster's clock", () => {
   })
 
   it('never goes back, and is never faster than the monotonic clock (P6)', () => {
+    const anyTurnMs = fc.oneof(fc.nat(2_000), fc.nat(60_000), fc.nat(500_000)).map((us) => us / 1_000)
     fc.assert(
-      fc.property(fc.array(fc.double({ min: 0, max: 500, noNaN: true })), (turns) => {
+      fc.property(fc.array(anyTurnMs, { maxLength: 200 }), (turns) => {
         const clock = new ClusterClock(100, 0, TICK_MS)
         let nowMs = 0
         let at = 100
