@@ -15,14 +15,14 @@ export const HEADER_BLOCK_BYTES_MAX = 10_000
 const PREFACE_BYTES = 24
 const HEAD = { typeAt: 3, flagsAt: 4, bytes: 9 } as const
 const END_HEADERS = 4
-const TYPE = { headers: 1, goAway: 7, continuation: 9, unknown: 0xff } as const
+const TYPE = { headers: 1, priority: 2, goAway: 7, continuation: 9, unknown: 0xff } as const
 
 /**
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
  *
  * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see
  * `SessionEnd`. The frame means nothing to a server that starts no streams, and the client closes the
- * connection when it is done.
+ * connection when it is done. And it hides `PRIORITY`, which RFC 9113 deprecates: 14 bytes can make HTTP/2 move all streams.
  */
 export class FrameScanner {
   /** Of the head of the next frame. */
@@ -69,7 +69,7 @@ export class FrameScanner {
     else if (this.#headBytes === HEAD.typeAt) {
       this.#isHeaders = byte === TYPE.headers || byte === TYPE.continuation
       if (this.#isHeaders) this.#blockBytes = this.#length + (byte === TYPE.headers ? 0 : this.#blockBytes)
-      if (byte === TYPE.goAway) data[at] = TYPE.unknown
+      if (byte === TYPE.goAway || byte === TYPE.priority) data[at] = TYPE.unknown
     } else if (this.#headBytes === HEAD.flagsAt) this.#isContinued = this.#isHeaders && !(byte & END_HEADERS)
     if (++this.#headBytes < HEAD.bytes) return
     this.#leftBytes = this.#length

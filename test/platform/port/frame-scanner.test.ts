@@ -34,16 +34,17 @@ describe('the frames of a client', () => {
     assert.equal(Math.max(...headerBytes), HEADER_BYTES_PER_PIECE)
   })
 
-  it('stay as they are except for the type of a GOAWAY, wherever the reads end', () => {
-    const goAway = (kind: number): Buffer => frame(kind, 0, 0, Buffer.alloc(8))
-    const others = [
-      frame(FRAME.settings, 0, 0, Buffer.alloc(0)),
-      frame(FRAME.data, 0, 7, goAway(FRAME.goAway)),
-    ]
-    for (let readBytes = 1; readBytes < 40; readBytes++)
-      assert.deepEqual(
-        Buffer.concat(piecesOf([...others, goAway(FRAME.goAway), ...others], readBytes)),
-        Buffer.concat([PREFACE, ...others, goAway(0xff), ...others]),
-      )
-  })
+  for (const hidden of ['goAway', 'priority'] as const)
+    it(`stay as they are except for the type of a ${hidden.toUpperCase()}, wherever the reads end`, () => {
+      const ofKind = (kind: number): Buffer => frame(kind, 0, 0, Buffer.alloc(8))
+      const others = [
+        frame(FRAME.settings, 0, 0, Buffer.alloc(0)),
+        frame(FRAME.data, 0, 7, ofKind(FRAME[hidden])),
+      ]
+      for (let readBytes = 1; readBytes < 40; readBytes++)
+        assert.deepEqual(
+          Buffer.concat(piecesOf([...others, ofKind(FRAME[hidden]), ...others], readBytes)),
+          Buffer.concat([PREFACE, ...others, ofKind(0xff), ...others]),
+        )
+    })
 })
