@@ -1,4 +1,4 @@
-import type { X509Certificate } from 'node:crypto'
+import { randomBytes, type X509Certificate } from 'node:crypto'
 import { constants, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import { type CertificateOwner, ownerOf } from '../../tls/certificate-names.js'
@@ -7,6 +7,11 @@ import type { PacedInput } from './paced-input.js'
 
 /** Enough for some twenty refusals at once, which are not counted as buffered data. */
 const STATUS_BYTES_FREE = 16 * 1024
+/** With more than this written since the last acknowledged ping, the port finds out whether the client reads. */
+const UNCONFIRMED_BYTES_FREE = 64 * 1024
+/** What Linux buffers for one socket at most, by default (`net.ipv4.tcp_wmem`). */
+const KERNEL_BYTES_MAX = 4 * 1024 * 1024
+const PING_BYTES = 8
 
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
@@ -49,8 +54,12 @@ export class PortConnection {
   #pingedAtMs: number | undefined
   /** When the last ping was sent that the client has acknowledged. */
   #acknowledgedPingAtMs: number
+  /** Of the bytes written to the socket, those that the client has read for certain. */
+  #confirmedBytes = 0
   /** Replies that the client has not accepted. */
   waitingBytes = 0
+  /** What the kernel may still have for the client, as of the last sweep. */
+  kernelBytes = 0
   /** Of the statuses of calls that are not closed yet, and the most that this has ever been. */
   statusBytes = 0
   statusPeakBytes = STATUS_BYTES_FREE
@@ -85,7 +94,7 @@ export class PortConnection {
   }
 
   get bufferedBytes(): number {
-    return this.receivedBytes + this.waitingBytes
+    return this.receivedBytes + this.waitingBytes + this.kernelBytes
   }
 
   /**
@@ -99,8 +108,22 @@ export class PortConnection {
     return more
   }
 
+  /** Whether much was written that the client may not have read. Only a ping can tell: Node.js does not show the buffer of the kernel. */
+  get isUnconfirmed(): boolean {
+    return this.#unconfirmedBytes > UNCONFIRMED_BYTES_FREE
+  }
+
+  /** Updates `kernelBytes`, and returns the difference. A client that has acknowledged the last ping reads, and nothing is counted for it. */
+  measureKernelBytes(): number {
+    const before = this.kernelBytes
+    const isBehind = this.#pingedAtMs !== undefined && this.isUnconfirmed
+    this.kernelBytes = isBehind ? Math.min(this.#unconfirmedBytes, KERNEL_BYTES_MAX) : 0
+    return this.kernelBytes - before
+  }
+
   needsPing(nowMs: number, pingMs: number): boolean {
-    return this.#pingedAtMs === undefined && nowMs - this.#acknowledgedPingAtMs >= pingMs
+    if (this.#pingedAtMs !== undefined) return false
+    return this.isUnconfirmed || nowMs - this.#acknowledgedPingAtMs >= pingMs
   }
 
   isUnresponsive(nowMs: number, pingMs: number): boolean {
@@ -111,9 +134,13 @@ export class PortConnection {
   ping(nowMs: number): void {
     if (this.#pingedAtMs !== undefined || this.session?.destroyed !== false) return
     this.#pingedAtMs = nowMs
-    this.session.ping((error) => {
-      // The session has ended. The ping stays unacknowledged.
-      if (error !== null) return
+    const { bytesWritten } = this.socket
+    // Random, or a client could acknowledge it without reading up to it.
+    const payload = randomBytes(PING_BYTES)
+    this.session.ping(payload, (error, _, echo) => {
+      // After an error the session has ended. The ping stays unacknowledged.
+      if (error !== null || !payload.equals(echo)) return
+      this.#confirmedBytes = bytesWritten
       this.#pingedAtMs = undefined
       this.#acknowledgedPingAtMs = nowMs
     })
@@ -143,5 +170,9 @@ export class PortConnection {
     }
     // The reason is written in this turn.
     setImmediate(() => this.socket.destroy())
+  }
+
+  get #unconfirmedBytes(): number {
+    return this.socket.bytesWritten - this.#confirmedBytes
   }
 }

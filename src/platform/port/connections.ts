@@ -146,6 +146,13 @@ export class Connections {
     if (bytes > 0) this.#trimIfNeeded(0)
   }
 
+  /** Counts what the kernel may have for a client that does not read. */
+  protected measureKernel(connection: PortConnection): void {
+    if (!this.#has(connection)) return
+    this.#bufferedBytes += connection.measureKernelBytes()
+    this.#trimIfNeeded(0)
+  }
+
   closeAbusive(connection: PortConnection, reason: string): void {
     if (this.#has(connection)) this.#cut(connection, reason)
   }

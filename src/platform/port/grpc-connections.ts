@@ -1,8 +1,10 @@
 import type { ServerHttp2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
 import { CallShares } from './call-shares.js'
 import { type CallSteps, STEPS_PER_ACTION } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { Connections, type ConnectionsOptions } from './connections.js'
+import { resetOnClose } from './internals.js'
 import { type PortFigures, type PortLimits, UNTAKEN_BYTES_FREE } from './limits.js'
 import type { CallMeter, GrpcStatus } from './metered-call.js'
 
@@ -36,6 +38,7 @@ export class GrpcConnections extends Connections implements CallMeter {
   /** The connections that have had a message in this turn. */
   readonly #served = new Set<PortConnection>()
   #messagesMs = 0
+  #isClosed = false
 
   constructor(options: GrpcConnectionsOptions) {
     super(options)
@@ -54,6 +57,13 @@ export class GrpcConnections extends Connections implements CallMeter {
       callsPerConnectionMax,
       callsRefused: this.#callsRefused,
     }
+  }
+
+  override accept(socket: Socket): PortConnection | undefined {
+    const connection = super.accept(socket)
+    // When the node stops, its last replies should still arrive.
+    if (connection !== undefined) resetOnClose(socket, () => connection.isUnconfirmed && !this.#isClosed)
+    return connection
   }
 
   /** Returns why a new call must be refused, or undefined. */
@@ -172,6 +182,7 @@ export class GrpcConnections extends Connections implements CallMeter {
   }
 
   override close(): void {
+    this.#isClosed = true
     this.#nextMeasuring.cancel()
     super.close()
   }
@@ -180,6 +191,7 @@ export class GrpcConnections extends Connections implements CallMeter {
     const { idleMsMax, messageMsMax, untakenMsMax, pingMs } = this.#limits
     connection.cancelledEarly = 0
     this.#measure(connection)
+    this.measureKernel(connection)
     if (connection.needsPing(this.nowMs, pingMs))
       this.#afterSweep(connection, () => connection.ping(this.nowMs))
     if (connection.isUnresponsive(this.nowMs, pingMs))

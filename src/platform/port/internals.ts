@@ -127,6 +127,20 @@ export function setReading(socket: Socket, isReading: boolean): void {
   else handle.readStop()
 }
 
+/**
+ * Whoever closes the socket, it is reset if `isWanted` says so then. Otherwise the kernel keeps what is unsent for minutes, and
+ * no limit counts it.
+ */
+export function resetOnClose(socket: Socket, isWanted: () => boolean): void {
+  const destroy = socket._destroy
+  socket._destroy = (error, onClosed) => {
+    // A reset fails during a shutdown, and Node.js then never closes the descriptor.
+    const isShuttingDown = socket.writableEnded && socket.writableLength === 0 && !socket.writableFinished
+    if (!isShuttingDown && isWanted()) Object.assign(socket, { resetAndClosing: true })
+    destroy.call(socket, error, onClosed)
+  }
+}
+
 /** Undefined if the socket is closed. */
 function handleOf(socket: Socket): SocketHandle | undefined {
   return (socket as unknown as { _handle?: SocketHandle | null })._handle ?? undefined

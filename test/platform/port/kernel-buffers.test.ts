@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { FRAME, frame, RawHttp2 } from '../../../scripts/attack/raw-http2.js'
+import { until } from '../../api/one-node.js'
+import { portsForTests, type TestPort } from './test-port.js'
+
+const REPLY_BYTES = 200_000
+const portWith = portsForTests()
+
+/** To the port it looks like a client whose replies are all in the kernel: they are written, and no ping is acknowledged. */
+async function clientWithReplies(port: TestPort, replies: number) {
+  const raw = await RawHttp2.open(port.address)
+  const errors: unknown[] = []
+  raw.socket.on('error', ({ code }: NodeJS.ErrnoException) => errors.push(code))
+  raw.write(frame(FRAME.windowUpdate, 0, 0, Buffer.from([0x40, 0, 0, 0])))
+  for (let k = 1; k <= replies; k++) {
+    raw.write(raw.call('/test.Port/Bytes', Buffer.from(`${REPLY_BYTES}`)))
+    await until(() => raw.receivedBytes > k * REPLY_BYTES && port.figures.calls === 0)
+  }
+  return { raw, errors }
+}
+
+/** One sweep, which sends a ping. Resolves when the client has it. */
+async function pinged(port: TestPort, raw: RawHttp2): Promise<void> {
+  const { receivedBytes } = raw
+  await port.clock.pass(1_000)
+  await until(() => raw.receivedBytes > receivedBytes)
+}
+
+/** Resolves when the port has read all that the client has sent. */
+async function roundTrip(raw: RawHttp2): Promise<void> {
+  const { receivedBytes } = raw
+  raw.write(frame(FRAME.ping, 0, 0, Buffer.alloc(8)))
+  await until(() => raw.receivedBytes > receivedBytes)
+}
+
+describe('replies that the kernel has accepted', { timeout: 20_000 }, () => {
+  it('count as buffered data while the ping after them is not acknowledged', async () => {
+    const port = await portWith()
+    const [reading, deaf] = [await clientWithReplies(port, 3), await clientWithReplies(port, 1)]
+    reading.raw.acknowledgePings()
+    await pinged(port, reading.raw)
+    await roundTrip(reading.raw)
+    await port.clock.pass(1_000)
+    assert.equal(Math.floor(port.figures.bufferedBytes / REPLY_BYTES), 1)
+    deaf.raw.close()
+    await until(() => port.figures.connections === 1)
+    assert.equal(port.figures.bufferedBytes, 0)
+  })
+
+  it('cause no reset once the client has acknowledged the ping', async () => {
+    const port = await portWith()
+    const { raw, errors } = await clientWithReplies(port, 1)
+    raw.acknowledgePings()
+    await pinged(port, raw)
+    await roundTrip(raw)
+    const connection = port.connections.get(`${raw.socket.localAddress}:${raw.socket.localPort}`)!
+    port.connections.closeAbusive(connection, 'a test')
+    await until(() => raw.isClosed)
+    assert.deepEqual(errors, [])
+  })
+
+  it('still count after an acknowledgement that does not repeat the ping', async () => {
+    const port = await portWith()
+    const { raw } = await clientWithReplies(port, 1)
+    await pinged(port, raw)
+    raw.write(frame(FRAME.ping, 1, 0, Buffer.alloc(8)))
+    await roundTrip(raw)
+    await port.clock.pass(1_000)
+    assert.ok(port.figures.bufferedBytes > REPLY_BYTES)
+  })
+
+  it('are dropped with a reset if the port has no room for them', async () => {
+    const port = await portWith({ bufferedBytesMax: 2 * REPLY_BYTES })
+    const { raw, errors } = await clientWithReplies(port, 3)
+    await pinged(port, raw)
+    await port.clock.pass(1_000)
+    await until(() => raw.isClosed)
+    assert.deepEqual(errors, ['ECONNRESET'])
+  })
+})
