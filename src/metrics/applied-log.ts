@@ -6,6 +6,8 @@ import type { Replica } from '../replica/replica.js'
 
 /** In one line of the log. */
 const SESSIONS_MAX = 20
+/** Lines for one log entry. No budget counts them, and one request can take a name from thousands of holders. */
+const INTERVENTIONS_MAX = 32
 
 /** Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs the same. */
 export class AppliedLog {
@@ -45,7 +47,10 @@ export class AppliedLog {
     this.skip()
     // A snapshot of a peer has copies of them.
     const known = all.findIndex((each) => last !== undefined && isDeepStrictEqual(each, last))
-    for (const { kind, name, token, session, note } of all.slice(known + 1))
+    const added = all.slice(known + 1)
+    for (const { kind, name, token, session, note } of added.slice(0, INTERVENTIONS_MAX))
       this.#logger.info({ intervention: kind, name, token, session, note }, 'somebody intervened in a lock')
+    if (added.length > INTERVENTIONS_MAX)
+      this.#logger.info({ atLeast: added.length - INTERVENTIONS_MAX }, 'further interventions are not logged')
   }
 }

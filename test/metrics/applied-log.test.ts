@@ -4,7 +4,7 @@ import { InterventionLog } from '../../src/machine/intervention-log.js'
 import { AppliedLog } from '../../src/metrics/applied-log.js'
 import { createLogger } from '../../src/platform/logger.js'
 
-it('logs each intervention once, also after a restart and after a snapshot of a peer', () => {
+it('logs each intervention once, also after a restart and after a snapshot of a peer, and 32 for one entry at most', () => {
   const logged: string[] = []
   const logger = createLogger('info', {}, { write: (line) => void logged.push(JSON.parse(line).name) })
   const interventions = new InterventionLog({ touch: () => undefined, remove: () => undefined })
@@ -26,5 +26,9 @@ it('logs each intervention once, also after a restart and after a snapshot of a 
   log.onApplied(entry)
   intervene('d')
   log.onApplied(entry)
-  assert.deepEqual(logged, ['a', 'b', 'c', 'd'])
+  assert.deepEqual(logged.splice(0), ['a', 'b', 'c', 'd'])
+
+  for (let k = 0; k < 200; k++) intervene(`${k}`)
+  log.onApplied(entry)
+  assert.deepEqual(logged.slice(31), ['31', undefined], 'one line stands for the others')
 })
