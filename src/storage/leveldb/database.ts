@@ -54,6 +54,9 @@ async function create({ directory, name, first }: DatabaseSpec): Promise<void> {
   await syncDirectory(directory)
 }
 
+/** The least that LevelDB accepts: 64 tables of 2 MiB. It maps them into memory, and would keep 990. */
+const OPEN_FILES_MAX = 74
+
 export async function openLevel(location: string, options: { createIfMissing: boolean }): Promise<Database> {
   const database = new Level<string, Buffer>(location, {
     ...options,
@@ -61,6 +64,7 @@ export async function openLevel(location: string, options: { createIfMissing: bo
     valueEncoding: 'buffer',
     // So that `faultInTables` can read them.
     compression: false,
+    maxOpenFiles: OPEN_FILES_MAX,
   })
   await database.open()
   return database
