@@ -18,6 +18,12 @@ const SLICE_INTERVAL_MS = { min: 4, max: 20 } as const
  * The remaining share is for writing it to disk. As PostgreSQL's `checkpoint_completion_target`.
  */
 const SHARE_OF_INTERVAL = 0.8
+/**
+ * After a large checkpoint, the log must grow by this share of it before the next one, up to `INTERVALS_MAX` intervals: a small request can
+ * change a large record. The expansion factor of the thesis, §5.1.2.
+ */
+const SHARE_OF_CHECKPOINT = 1 / 8
+const INTERVALS_MAX = 8
 /** A checkpoint is overdue when the log has grown by this many intervals since one was last due. */
 const OVERDUE_INTERVALS = 16
 /** From an entry about members or disks to a checkpoint that contains it: other such entries often follow. */
@@ -35,6 +41,8 @@ interface CheckpointInProgress extends MachineAtEntry {
   readonly draft: CheckpointDraft
   /** Number of changes in the draft. */
   changes: number
+  /** Their encoded size. */
+  bytes: number
   /** Those that asked for this checkpoint. */
   readonly requests: readonly CheckpointRequest[]
   readonly at: number
@@ -63,7 +71,7 @@ export interface WrittenCheckpoint {
 
 export interface CheckpointerParts {
   readonly disk: NodeDisk
-  /** The log grows by this much from the beginning of one checkpoint to that of the next. */
+  /** The log grows by this much from the beginning of one checkpoint to that of the next, or by more after a large one. */
   readonly intervalBytes: number
   readonly clock: Clock
 }
@@ -91,6 +99,8 @@ export class Checkpointer {
   readonly #handlers: CheckpointerHandlers
   /** Bytes of entries applied since the last checkpoint was due. */
   #bytes = 0
+  /** With this many, the next one is due. */
+  #dueBytes: number
   #inProgress: CheckpointInProgress | undefined
   /** For the next checkpoint: the one in progress began before they were made. */
   #requests: CheckpointRequest[] = []
@@ -106,6 +116,7 @@ export class Checkpointer {
     const { disk, intervalBytes, clock } = parts
     this.#disk = disk
     this.#intervalBytes = intervalBytes
+    this.#dueBytes = intervalBytes
     this.#clock = clock
     this.#handlers = handlers
     this.#membersRevision = machine.membersRevision
@@ -119,7 +130,7 @@ export class Checkpointer {
   onApplied(entry: Entry, machine: ReadonlyMachine): void {
     this.#bytes += entryBytes(entry)
     if (this.#isAboutMembers(entry, machine)) this.#requestSoon()
-    if (this.#bytes < this.#intervalBytes || this.#inProgress !== undefined || this.#stopped) return
+    if (this.#bytes < this.#dueBytes || this.#inProgress !== undefined || this.#stopped) return
     this.#bytes = 0
     this.#begin([])
   }
@@ -226,6 +237,7 @@ export class Checkpointer {
       start,
       draft,
       changes: 1,
+      bytes: 0,
       requests,
       at,
       nextToken,
@@ -258,9 +270,7 @@ export class Checkpointer {
   /** The log grows faster than this checkpoint proceeds, or more records have changed again than fit into a slice. */
   #isBehind({ machine: { dirtyRecords }, changes }: CheckpointInProgress): boolean {
     const done = changes / (changes + dirtyRecords.untaken)
-    return (
-      done < this.#bytes / (SHARE_OF_INTERVAL * this.#intervalBytes) || dirtyRecords.overtaken > SLICE_RECORDS
-    )
+    return done < this.#bytes / (SHARE_OF_INTERVAL * this.#dueBytes) || dirtyRecords.overtaken > SLICE_RECORDS
   }
 
   /** Somebody waits for this checkpoint or the next. */
@@ -278,7 +288,10 @@ export class Checkpointer {
       checkpoint.changes += changes.length
       for (const { key, value } of changes) bytes += key.length + (value?.length ?? 0)
     }
+    checkpoint.bytes += bytes
     if (bytes > 0) return this.#sliceLater(checkpoint)
+    const dueBytes = Math.max(this.#intervalBytes, SHARE_OF_CHECKPOINT * checkpoint.bytes)
+    this.#dueBytes = Math.min(dueBytes, INTERVALS_MAX * this.#intervalBytes)
     checkpoint.isComplete = true
     this.#writeIfReady()
   }

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { entryBytes, type Message } from '../../raft/index.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { BATCH_COMMANDS_MAX } from '../../src/replica/ports/proposal-batch.js'
-import { acquire, open, release } from '../machine/commands.js'
+import { acquire, open, options, release } from '../machine/commands.js'
 import { portrait } from '../machine/stories.js'
 import { HandDrivenNode } from './hand-driven.js'
 
@@ -66,6 +66,31 @@ describe('checkpoints', () => {
     await cycles(node, 1, 1_000)
     assertWindow(node)
     assert(node.disk.checkpoint!.rows.size < 10, `${node.disk.checkpoint!.rows.size} records`)
+  })
+
+  it('are rarer while small requests change large records, and as frequent as before afterwards', async () => {
+    const node = await holding()
+    const owned = (slot: number, seq: number) =>
+      acquire(1, { slot, seq, names: [`${slot}`], options: options({ owner: 'me', reentrant: true }) })
+    for (let k = 0; k < 20; k++) node.submit({ ...owned(10 + k, 1), data: 'x'.repeat(16_000) })
+    await node.clock.pass(1_000)
+    /** How many checkpoints are written while `step` is repeated for 32 intervals of log. */
+    const checkpointsOf = async (step: (k: number) => Promise<void>): Promise<number> => {
+      const indexes = new Set<number>()
+      for (let k = 0, bytes = 0; bytes < 32 * CHECKPOINT_BYTES; k++) {
+        const before = node.replica.appliedIndex
+        await step(k)
+        for (const entry of node.disk.entries) if (entry.index > before) bytes += entryBytes(entry)
+        indexes.add(checkpointIndex(node))
+      }
+      return indexes.size - 1
+    }
+    const large = await checkpointsOf(async (k) => {
+      node.submit(owned(10 + (k % 20), 2 + k))
+      await node.clock.pass(10)
+    })
+    const small = await checkpointsOf((k) => cycles(node, 1 + k, 1))
+    assert(large >= 3 && large <= 5 && small >= 16, `${large} and ${small} checkpoints`)
   })
 
   it('leave a window of the log for followers that lag a little, whichever process of the node wrote it', async () => {
