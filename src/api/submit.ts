@@ -77,24 +77,31 @@ function growsState(command: Command, machine: ReadonlyMachine): boolean {
 }
 
 /** Each slot remembers a reply, whatever was asked in it. */
-function takesNeedlessSlot(command: Command, { sessions, claims }: ReadonlyMachine): boolean {
+function takesNeedlessSlot(command: Command, machine: ReadonlyMachine): boolean {
   if (!('slot' in command)) return false
-  const session = sessions.get(command.session)
+  const session = machine.sessions.get(command.session)
   if (session === undefined || session.slots.get(command.slot) !== undefined) return false
-  // A release that can't fail must pass: its client would repeat it in the same slot forever.
-  const endsOwnClaim = command.op === 'release' && claims.withToken(command.token)?.session === session.id
-  if (endsOwnClaim && isPlainRelease(command)) return false
-  return session.slots.size > 2 * session.claims.size + SPARE_SLOTS
+  return !isSureRelease(command, machine) && session.slots.size > 2 * session.claims.size + SPARE_SLOTS
 }
 
-/** What `growsState` lets pass adds up too: spare slots, and a waiting request for each copy of an acquire. */
+/** A release that can't fail. It must pass: its client would repeat it in the same slot forever. */
+function isSureRelease(command: Command, { claims }: ReadonlyMachine): boolean {
+  if (command.op !== 'release' || !isPlainRelease(command)) return false
+  return claims.withToken(command.token)?.session === command.session
+}
+
+/**
+ * What `growsState` lets pass adds up too: spare slots, a waiting request for each copy of an acquire, and a refusal that is longer
+ * than the reply that it replaces in its slot.
+ */
 function takesMemory(command: Command, machine: ReadonlyMachine): boolean {
   if (growsState(command, machine)) return true
   if (!('slot' in command)) return false
   const slots = machine.sessions.get(command.session)?.slots
   if (slots === undefined) return false
-  const reply = slots.get(command.slot)?.reply
-  return reply === undefined || (command.op === 'acquire' && reply.kind === 'queued')
+  const slot = slots.get(command.slot)
+  if (slot === undefined || (command.op === 'acquire' && slot.reply.kind === 'queued')) return true
+  return command.seq > slot.seq && command.op !== 'cancel' && !isSureRelease(command, machine)
 }
 
 /** Whether the cooldowns and the result that a release leaves take more memory than the claim that it ends. */

@@ -158,4 +158,16 @@ describe('when a node has used up half of its reserve of memory', () => {
     await node.clock.pass(100)
     assert.deepEqual([...replies, granted].flat(), ['renewed', 'released', 'granted'])
   })
+
+  it('it refuses requests in known slots that may leave a long refusal there, but not their copies or cancels', async () => {
+    const node = await HandDrivenNode.leading()
+    const failing = (seq: number): Command => release(1, 99, { key: 1, slot: 0, seq })
+    node.submit(open(1), failing(1))
+    node.freeHeapBytes = RESERVE_BYTES / 2 - 1
+    await node.clock.pass(NOTICED_MS)
+    const cancel = { op: 'cancel', session: 1, key: 1, slot: 0, seq: 2 } as const
+    const replies = [failing(1), failing(2), cancel].map((each) => ask(node, each))
+    await node.clock.pass(100)
+    assert.deepEqual(replies.flat(), ['refused', 'BUSY', 'cancelled'])
+  })
 })
