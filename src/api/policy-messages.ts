@@ -12,6 +12,9 @@ import {
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from './refusal.js'
 
+/** No more fit into a policy: as JSON, each has over 40 bytes. */
+const RULES_MAX = Math.floor(LIMITS.policyBytesMax / 40)
+
 /** @throws RefusalError if its lists are too long, or it has values that this version does not know */
 export function toPolicy(message: AccessPolicy | undefined): Policy {
   if (message === undefined) throw new RefusalError('INVALID', 'policy is missing')
@@ -20,7 +23,13 @@ export function toPolicy(message: AccessPolicy | undefined): Policy {
   const tooMany =
     checkCount('roles', roles, 0, LIMITS.rolesMax) ??
     checkCount('users', users, 0, LIMITS.usersMax) ??
-    checkCount('tokens', tokens, 0, LIMITS.accessTokensMax)
+    checkCount('tokens', tokens, 0, LIMITS.accessTokensMax) ??
+    checkCount(
+      'rules of all roles',
+      roles.flatMap(({ rules }) => rules),
+      0,
+      RULES_MAX,
+    )
   if (tooMany !== undefined) throw RefusalError.of(tooMany)
   return {
     isEnabled: enabled,

@@ -278,6 +278,12 @@ describe('a request that sets the access policy', () => {
     }
   })
 
+  it('is refused before it is converted if it has more rules than can fit', () => {
+    const roles = Array(100).fill({ name: 'a', rules: Array(LIMITS.rulesPerRoleMax).fill(undefined) })
+    const policy = { enabled: true, roles, users: [], tokens: [] }
+    assert.throws(() => toPolicy(policy), { code: 'LIMIT', message: /^rules of all roles / })
+  })
+
   it('counts once for the quota, also if its client lacks the permission', async () => {
     const node = await GuardedNode.start()
     node.quota = { ...DEFAULT_USER_QUOTA, requestsPerSecond: 1 }
