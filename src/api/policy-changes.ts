@@ -25,8 +25,8 @@ function rolesOnlyIn(policy: Policy, other: Policy): string[] {
     const otherRole = otherRoles.get(role.name)
     const own = [...without(limitsOf(role), limitsOf(otherRole)), ...rulesOnlyIn(role, otherRole)]
     return [
-      ...(otherRole === undefined ? [`role '${role.name}'`] : []),
-      ...(own.length === 0 ? [] : [`role '${role.name}': ${own.join(', ')}`]),
+      ...(otherRole === undefined ? [`role ${quoted(role.name)}`] : []),
+      ...(own.length === 0 ? [] : [`role ${quoted(role.name)}: ${own.join(', ')}`]),
     ]
   })
 }
@@ -38,7 +38,7 @@ function usersOnlyIn(policy: Policy, other: Policy): string[] {
     const own = roles.filter((role) => !others.includes(role))
     return own.length === 0
       ? []
-      : `user '${name}': ${own.length === 1 ? 'role' : 'roles'} '${own.join("', '")}'`
+      : `user ${quoted(name)}: ${own.length === 1 ? 'role' : 'roles'} ${own.map(quoted).join(', ')}`
   })
 }
 
@@ -55,7 +55,7 @@ function rulesOnlyIn({ rules }: PolicyRole, other: PolicyRole | undefined): stri
     kindsByPrefix.set(rule.prefix, (kindsByPrefix.get(rule.prefix) ?? 0) | kindOf(rule))
   return rules
     .filter((rule) => ((kindsByPrefix.get(rule.prefix) ?? 0) & kindOf(rule)) === 0)
-    .map(({ effect, verb, prefix }) => `${effect} ${verb} '${prefix}'`)
+    .map(({ effect, verb, prefix }) => `${effect} ${verb} ${quoted(prefix)}`)
 }
 
 /** One bit for each effect and verb. */
@@ -64,11 +64,16 @@ function kindOf({ effect, verb }: PolicyRole['rules'][number]): number {
 }
 
 function tokensOf({ tokens }: Policy): string[] {
-  return tokens.map(({ hash, user }) => `token ${tokenId(hash)} of '${user}'`)
+  return tokens.map(({ hash, user }) => `token ${tokenId(hash)} of ${quoted(user)}`)
 }
 
 function without(texts: readonly string[], others: readonly string[]): string[] {
   const own = new Set(texts)
   for (const other of others) own.delete(other)
   return [...own]
+}
+
+/** Escaped, or a prefix could look like several rules. */
+function quoted(text: string): string {
+  return `'${text.replace(/['\\]/g, '\\$&')}'`
 }

@@ -34,7 +34,7 @@ it('the changes of a policy tell all effects and verbs apart', () => {
     ])
 })
 
-it('the changes of a policy name a role once for all its rules and limits', () => {
+it('the changes of a policy name a role once for all its rules and limits, which a prefix can not imitate', () => {
   const policyWith = (names: number, ...prefixes: string[]) => {
     const rules = prefixes.map((prefix) => ({ effect: 'allow', verb: 'read', prefix }) as const)
     const quota = { ...DEFAULT_USER_QUOTA, names }
@@ -43,5 +43,8 @@ it('the changes of a policy name a role once for all its rules and limits', () =
   assert.deepEqual(policyChanges(policyWith(0, 'a/', 'b/'), policyWith(5, 'b/', 'c/', 'd/')), [
     "- role 'shop': allow read 'a/'",
     "+ role 'shop': names up to 5, allow read 'c/', allow read 'd/'",
+  ])
+  assert.deepEqual(policyChanges(policyWith(0), policyWith(0, "a/', deny force 'b/\\")), [
+    String.raw`+ role 'shop': allow read 'a/\', deny force \'b/\\'`,
   ])
 })
