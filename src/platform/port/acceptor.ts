@@ -1,5 +1,6 @@
 import type { Server, Socket } from 'node:net'
 import { countGarbage } from '../garbage-collection.js'
+import { STEPS_PER_TURN_MAX } from '../work-queue.js'
 import type { PortConnection } from './connection.js'
 import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
@@ -40,6 +41,7 @@ export class Acceptor {
             action()
             return false
           }),
+        onHello: () => connections.work.spend(STEPS_PER_TURN_MAX),
         onSecure: (connection, socket) => {
           stopReadingAhead(socket)
           writeInSlices(socket, connections.writes)

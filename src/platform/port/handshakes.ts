@@ -1,6 +1,6 @@
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { createSecureContext, createServer, type Server, type TLSSocket } from 'node:tls'
 import { checkKeys } from '../../tls/certificate-keys.js'
 import { checkSignatures } from '../../tls/certificate-signatures.js'
 import type { CertificatesCheck } from '../../tls/client-handshake.js'
@@ -19,6 +19,9 @@ const HANDSHAKES_MAX = 256
 const SILENT_MS = 1_000
 /** An option of OpenSSL 3.2 that Node.js has no name for. */
 const NO_RX_CERTIFICATE_COMPRESSION = 2 ** 34
+/** For the key exchange. Some versions of OpenSSL also offer `ffdhe8192`, with which one hello takes 200 ms. */
+const GROUPS = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521']
+let supportedGroups: string | undefined
 
 export interface HandshakesOptions {
   /** Of this node. */
@@ -33,6 +36,8 @@ export interface HandshakesOptions {
 export interface HandshakeHandlers {
   /** Runs `action` in a turn of this connection. It takes 1 ms, or up to 10 ms for a long chain. Part of that follows later in the turn. */
   readonly schedule: (connection: PortConnection, action: () => void) => void
+  /** Called in such an action: TLS answers a hello later in this turn, which takes up to 10 ms. */
+  readonly onHello: () => void
   /** The client has proven that it has a certificate of a trusted authority, or has none, if that is allowed. */
   readonly onSecure: (connection: PortConnection, socket: TLSSocket) => void
   /** The connection is closed. */
@@ -132,6 +137,7 @@ export class Handshakes {
     if (credentials !== this.#used) this.#server.setSecureContext(tlsOptionsOf(credentials))
     this.#used = credentials
     this.#server.emit('connection', input)
+    this.#handlers.onHello()
   }
 
   #secure(socket: TLSSocket): void {
@@ -160,7 +166,17 @@ function passSecret(line: Buffer, socket: TLSSocket): void {
 /** Clients learn that they must neither renegotiate nor compress certificates. `RecordFilter` refuses those that do. */
 function tlsOptionsOf({ ca, cert, key }: Credentials) {
   const secureOptions = constants.SSL_OP_NO_RENEGOTIATION + NO_RX_CERTIFICATE_COMPRESSION
-  return { ca, cert, key, minVersion: MIN_VERSION, secureOptions } as const
+  supportedGroups ??= GROUPS.filter(isSupported).join(':')
+  return { ca, cert, key, minVersion: MIN_VERSION, secureOptions, ecdhCurve: supportedGroups } as const
+}
+
+function isSupported(group: string): boolean {
+  try {
+    createSecureContext({ ecdhCurve: group })
+    return true
+  } catch {
+    return false
+  }
 }
 
 /** OpenSSL adds its own file names and numbers. */
