@@ -7,7 +7,7 @@ const WINDOW_INTERVALS_MAX = 64
 
 export interface LogWindowParts {
   readonly raft: Pick<RaftNode, 'startAt' | 'compactionIndex'>
-  /** The log grows by this much from the beginning of one checkpoint to that of the next. */
+  /** The usual growth of the log from the beginning of one checkpoint to that of the next. */
   readonly intervalBytes: number
   /** The followers that are being sent entries; none if this node does not lead. */
   readonly followers: () => readonly FollowerProgress[]

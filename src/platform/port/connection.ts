@@ -116,8 +116,9 @@ export class PortConnection {
   /** Updates `kernelBytes`, and returns the difference. A client that has acknowledged the last ping reads, and nothing is counted for it. */
   measureKernelBytes(): number {
     const before = this.kernelBytes
+    const uncountedBytes = Math.max(0, this.#unconfirmedBytes - this.waitingBytes)
     const isBehind = this.#pingedAtMs !== undefined && this.isUnconfirmed
-    this.kernelBytes = isBehind ? Math.min(this.#unconfirmedBytes, KERNEL_BYTES_MAX) : 0
+    this.kernelBytes = isBehind ? Math.min(uncountedBytes, KERNEL_BYTES_MAX) : 0
     return this.kernelBytes - before
   }
 
@@ -126,14 +127,18 @@ export class PortConnection {
     return this.isUnconfirmed || nowMs - this.#acknowledgedPingAtMs >= pingMs
   }
 
+  /** An early ping does not shorten the time: it waits behind the replies that have caused it. */
   isUnresponsive(nowMs: number, pingMs: number): boolean {
-    return this.#pingedAtMs !== undefined && nowMs > this.#pingedAtMs + pingMs
+    if (this.#pingedAtMs === undefined) return false
+    return nowMs > Math.max(this.#pingedAtMs, this.#acknowledgedPingAtMs + pingMs) + pingMs
   }
 
   /** Finds out whether the client is still there. It can't acknowledge a ping in the middle of a frame. */
   ping(nowMs: number): void {
-    if (this.#pingedAtMs !== undefined || this.session?.destroyed !== false) return
+    if (this.#pingedAtMs !== undefined || this.session === undefined) return
     this.#pingedAtMs = nowMs
+    // Its socket stays open while a write waits for the client.
+    if (this.session.destroyed) return
     const { bytesWritten } = this.socket
     // Random, or a client could acknowledge it without reading up to it.
     const payload = randomBytes(PING_BYTES)

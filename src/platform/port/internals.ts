@@ -128,7 +128,7 @@ export function setReading(socket: Socket, isReading: boolean): void {
 }
 
 /**
- * Whoever closes the socket, it is reset if `isWanted` says so then. Otherwise the kernel keeps what is unsent for minutes, and
+ * Makes any close of the socket a reset if `isWanted` says so then. Otherwise the kernel keeps what is unsent for minutes, and
  * no limit counts it.
  */
 export function resetOnClose(socket: Socket, isWanted: () => boolean): void {

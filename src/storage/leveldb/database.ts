@@ -54,7 +54,7 @@ async function create({ directory, name, first }: DatabaseSpec): Promise<void> {
   await syncDirectory(directory)
 }
 
-/** The least that LevelDB accepts: 64 tables of 2 MiB. It maps them into memory, and would keep 990. */
+/** The least that LevelDB accepts: 64 tables of 2 to 4 MiB. It maps them into memory, and would keep 990. */
 const OPEN_FILES_MAX = 74
 
 export async function openLevel(location: string, options: { createIfMissing: boolean }): Promise<Database> {

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { describe, it } from 'node:test'
-import { FRAME, frame, RawHttp2 } from '../../../scripts/attack/raw-http2.js'
+import { setImmediate as turn } from 'node:timers/promises'
+import { FRAME, frame, openSocket, RawHttp2 } from '../../../scripts/attack/raw-http2.js'
+import { resetOnClose } from '../../../src/platform/port/internals.js'
 import { until } from '../../api/one-node.js'
 import { portsForTests, type TestPort } from './test-port.js'
 
@@ -18,6 +21,10 @@ async function clientWithReplies(port: TestPort, replies: number) {
     await until(() => raw.receivedBytes > k * REPLY_BYTES && port.figures.calls === 0)
   }
   return { raw, errors }
+}
+
+function connectionOf(port: TestPort, { socket }: RawHttp2) {
+  return port.connections.get(`${socket.localAddress}:${socket.localPort}`)!
 }
 
 /** One sweep, which sends a ping. Resolves when the client has it. */
@@ -54,8 +61,7 @@ describe('replies that the kernel has accepted', { timeout: 20_000 }, () => {
     raw.acknowledgePings()
     await pinged(port, raw)
     await roundTrip(raw)
-    const connection = port.connections.get(`${raw.socket.localAddress}:${raw.socket.localPort}`)!
-    port.connections.closeAbusive(connection, 'a test')
+    port.connections.closeAbusive(connectionOf(port, raw), 'a test')
     await until(() => raw.isClosed)
     assert.deepEqual(errors, [])
   })
@@ -78,4 +84,51 @@ describe('replies that the kernel has accepted', { timeout: 20_000 }, () => {
     await until(() => raw.isClosed)
     assert.deepEqual(errors, ['ECONNRESET'])
   })
+
+  it('are not dropped when the node stops', async () => {
+    const port = await portWith()
+    const { raw, errors } = await clientWithReplies(port, 1)
+    port.connections.close()
+    await until(() => raw.isClosed)
+    assert.deepEqual(errors, [])
+  })
+
+  it('do not shorten the time in which a client must acknowledge a ping', async () => {
+    const port = await portWith({ pingMs: 10_000 })
+    const { raw } = await clientWithReplies(port, 1)
+    await pinged(port, raw)
+    await port.clock.pass(18_000)
+    assert.equal(port.figures.connections, 1)
+    await port.clock.pass(3_000)
+    assert.equal(port.figures.connections, 0)
+  })
+
+  it('are counted once, and dropped in the end, if the client reads nothing, even if HTTP/2 has ended', async () => {
+    const bytes = 32_000_000
+    const port = await portWith({ pingMs: 2_000, bufferedBytesMax: 1e9, bufferedBytesPerConnectionMax: 1e9 })
+    const [counted, ending] = [await clientWithReplies(port, 0), await clientWithReplies(port, 0)]
+    await until(() => port.figures.connections === 2)
+    for (const { raw } of [counted, ending]) {
+      raw.socket.pause()
+      raw.write(raw.call('/test.Port/Bytes', Buffer.from(`${bytes}`)))
+      await until(() => connectionOf(port, raw).socket.bytesWritten > bytes)
+    }
+    // As when the port reads the end. Node.js 20 mostly reads nothing while it writes.
+    connectionOf(port, ending.raw).session!.destroy()
+    await port.clock.pass(1_000)
+    await turn()
+    await port.clock.pass(1_000)
+    assert.ok(connectionOf(port, counted.raw).bufferedBytes < 1.05 * bytes)
+    await port.clock.pass(4_000)
+    assert.equal(port.figures.connections, 0)
+    for (const { raw } of [counted, ending]) raw.close()
+  })
+})
+
+it('a socket that is to be reset is closed during its shutdown, too', { timeout: 20_000 }, async () => {
+  const socket = await openSocket((await portWith()).address)
+  resetOnClose(socket, () => true)
+  const closed = once(socket, 'close')
+  socket.end().destroy()
+  await closed
 })
