@@ -3,6 +3,7 @@ import { it } from 'node:test'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { FrontEnd } from '../../src/api/front-end.js'
 import type { ServiceContext } from '../../src/api/service-context.js'
+import { Machine } from '../../src/machine/machine.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { WorkQueue } from '../../src/platform/work-queue.js'
 
@@ -12,7 +13,7 @@ it('replies to the call that removed this node before it sends its clients away'
   const frontEnd = new FrontEnd({
     clock: systemClock,
     directory,
-    replica: { status: { leader: 1 } },
+    replica: { status: { leader: 1 }, machine: new Machine() },
     nodeId: 1,
     workQueue,
   } as unknown as ServiceContext)
