@@ -97,11 +97,14 @@ function isSureRelease(command: Command, { claims }: ReadonlyMachine): boolean {
 function takesMemory(command: Command, machine: ReadonlyMachine): boolean {
   if (growsState(command, machine)) return true
   if (!('slot' in command)) return false
-  const slots = machine.sessions.get(command.session)?.slots
-  if (slots === undefined) return false
-  const slot = slots.get(command.slot)
+  const session = machine.sessions.get(command.session)
+  if (session === undefined) return false
+  const slot = session.slots.get(command.slot)
   if (slot === undefined || (command.op === 'acquire' && slot.reply.kind === 'queued')) return true
-  return command.seq > slot.seq && command.op !== 'cancel' && !isSureRelease(command, machine)
+  if (command.seq <= slot.seq || command.op === 'cancel') return false
+  if (command.op !== 'release' || !isPlainRelease(command)) return true
+  // All slots share the other refusals of a plain release. This one has the note of the forced release.
+  return session.losses.some(({ token }) => token === command.token)
 }
 
 /** Whether the cooldowns and the result that a release leaves take more memory than the claim that it ends. */

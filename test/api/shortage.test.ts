@@ -161,7 +161,7 @@ describe('when a node has used up half of its reserve of memory', () => {
 
   it('it refuses requests in known slots that may leave a long refusal there, but not their copies or cancels', async () => {
     const node = await HandDrivenNode.leading()
-    const failing = (seq: number): Command => release(1, 99, { key: 1, slot: 0, seq })
+    const failing = (seq: number): Command => release(1, 99, { key: 1, slot: 0, seq, successor: 99 })
     node.submit(open(1), failing(1))
     node.freeHeapBytes = RESERVE_BYTES / 2 - 1
     await node.clock.pass(NOTICED_MS)
@@ -169,5 +169,19 @@ describe('when a node has used up half of its reserve of memory', () => {
     const replies = [failing(1), failing(2), cancel].map((each) => ask(node, each))
     await node.clock.pass(100)
     assert.deepEqual(replies.flat(), ['refused', 'BUSY', 'cancelled'])
+  })
+
+  it('the release of a claim that is gone does not block its slot, unless its refusal would have a note', async () => {
+    const node = await HandDrivenNode.leading()
+    const lock = (slot: number): Command => claim(1, { key: 1, slot, names: [`lock/${slot}`] })
+    const releaseOf = (token: number, seq: number): Command => release(1, token, { key: 1, slot: token, seq })
+    const by = { session: 2, key: 2, slot: 0, seq: 1 }
+    const force: Command = { op: 'forceRelease', ...by, name: 'lock/2', token: 0, note: 'why' }
+    node.submit(open(1), open(2), lock(1), lock(2), releaseOf(1, 2), force)
+    node.freeHeapBytes = RESERVE_BYTES / 2 - 1
+    await node.clock.pass(NOTICED_MS)
+    const replies = [releaseOf(1, 3), releaseOf(2, 2)].map((each) => ask(node, each))
+    await node.clock.pass(100)
+    assert.deepEqual(replies, [['refused'], ['BUSY']])
   })
 })
