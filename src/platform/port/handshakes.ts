@@ -36,7 +36,7 @@ export interface HandshakesOptions {
 export interface HandshakeHandlers {
   /** Runs `action` in a turn of this connection. It takes 1 ms, or up to 10 ms for a long chain. Part of that follows later in the turn. */
   readonly schedule: (connection: PortConnection, action: () => void) => void
-  /** Called in such an action: TLS answers a hello later in this turn, which takes up to 10 ms. */
+  /** Called in the first such action: if the hello is complete, TLS answers it later in this turn, which takes up to 10 ms. */
   readonly onHello: () => void
   /** The client has proven that it has a certificate of a trusted authority, or has none, if that is allowed. */
   readonly onSecure: (connection: PortConnection, socket: TLSSocket) => void

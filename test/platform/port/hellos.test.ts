@@ -26,7 +26,7 @@ it('a client can not choose a slow key exchange', async () => {
   assert.deepEqual(stdout.trim().split('\n'), fast)
 })
 
-it('a port answers one hello in a turn, because its queue can not measure that work', async (t) => {
+it('a port begins one handshake in a turn, because its queue can not measure that work', async (t) => {
   const certificates = await TestCertificates.create()
   t.after(() => rm(certificates.root, { recursive: true }))
   const port = await portWith({}, { credentials: new CredentialFiles(await certificates.issue()) })
