@@ -7,8 +7,8 @@ import { RequestReader } from './request-reader.js'
 
 type Decoding<Request> = Pick<MethodDefinition<Request, unknown>, 'path' | 'requestDeserialize'>
 
-/** The limit of a policy is in bytes of JSON, where a field takes at least four. */
-const POLICY_FIELDS_MAX = LIMITS.policyBytesMax / 4
+/** The limit of a policy is in bytes of JSON. Except for the roles of users, its parts have at least ten for each field. */
+const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)
 
 /** Decodes a received request. @throws RefusalError if the bytes are not that message */
 export type Undecoded<Request> = () => Request | Promise<Request>

@@ -19,14 +19,14 @@ const RULES_MAX = Math.floor(LIMITS.policyBytesMax / 40)
 export function toPolicy(message: AccessPolicy | undefined): Policy {
   if (message === undefined) throw new RefusalError('INVALID', 'policy is missing')
   const { enabled, roles, users, tokens } = message
-  // To copy 100,000 empty ones would take longer than to decode them.
+  // To copy 50,000 empty ones would take longer than to decode them.
   const tooMany =
     checkCount('roles', roles, 0, LIMITS.rolesMax) ??
     checkCount('users', users, 0, LIMITS.usersMax) ??
     checkCount('tokens', tokens, 0, LIMITS.accessTokensMax) ??
     checkCount(
       'rules of all roles',
-      roles.flatMap(({ rules }) => rules),
+      { length: roles.reduce((sum, { rules }) => sum + rules.length, 0) },
       0,
       RULES_MAX,
     )

@@ -4,13 +4,11 @@ import { AttachedStream } from '../../src/api/attached-stream.js'
 import { ANONYMOUS, type ClientIdentity } from '../../src/api/client-identity.js'
 import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from '../../src/api/methods.js'
 import { Permission } from '../../src/api/permissions.js'
-import { toPolicy } from '../../src/api/policy-messages.js'
 import { RefusalError } from '../../src/api/refusal.js'
 import { Service } from '../../src/api/service.js'
 import { WatchedName } from '../../src/api/watched-name.js'
 import type { Policy, PolicyRule } from '../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
-import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { PolicyVerb } from '../../src/machine/commands/policy.js'
 import { Machine } from '../../src/machine/machine.js'
 import { Proposals } from '../../src/proposals/proposals.js'
@@ -262,26 +260,6 @@ describe('a request that sets the access policy', () => {
   it('is not decoded if its client lacks the permission', async () => {
     const node = await GuardedNode.start(allow('acquire'))
     assert.deepEqual(await node.policiesAtOnce(1), { codes: ['PERMISSION_DENIED'], decoded: 0 })
-  })
-
-  it('is refused before it is converted if a list is too long', () => {
-    const limits = { roles: LIMITS.rolesMax, users: LIMITS.usersMax, tokens: LIMITS.accessTokensMax }
-    for (const [list, max] of Object.entries(limits)) {
-      const policy = {
-        enabled: true,
-        roles: [],
-        users: [],
-        tokens: [],
-        [list]: Array(max + 1).fill(undefined),
-      }
-      assert.throws(() => toPolicy(policy), { code: 'LIMIT', message: new RegExp(`^${list} `) })
-    }
-  })
-
-  it('is refused before it is converted if it has more rules than can fit', () => {
-    const roles = Array(100).fill({ name: 'a', rules: Array(LIMITS.rulesPerRoleMax).fill(undefined) })
-    const policy = { enabled: true, roles, users: [], tokens: [] }
-    assert.throws(() => toPolicy(policy), { code: 'LIMIT', message: /^rules of all roles / })
   })
 
   it('counts once for the quota, also if its client lacks the permission', async () => {

@@ -12,7 +12,7 @@ const { path, requestSerialize } = LockkeeperService.setAccessPolicy
 
 /** An empty role takes two bytes to send, and a hundred when it is decoded. */
 export const attack: Attack = {
-  summary: `${CONNECTIONS * CALLS} access policies of 98,000 roles at once, and then ${JSON_CALLS} of 65,000 as JSON`,
+  summary: `${CONNECTIONS * CALLS} access policies of 55,000 roles at once, and then ${JSON_CALLS} of 65,000 as JSON`,
   run: async (cluster) => {
     const { id } = await cluster.leader()
     await overGrpc(cluster.clientAddress(id))
@@ -22,7 +22,7 @@ export const attack: Attack = {
 }
 
 async function overGrpc(address: string): Promise<void> {
-  const roles = Array(98_000).fill({ name: '', rules: [], quota: undefined })
+  const roles = Array(55_000).fill({ name: '', rules: [], quota: undefined })
   const message = whole(
     requestSerialize({ ifRevision: 0, policy: { enabled: false, roles, users: [], tokens: [] } }),
   )

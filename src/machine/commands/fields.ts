@@ -57,7 +57,7 @@ function areDistinct(texts: readonly string[]): boolean {
 
 export function checkCount(
   what: string,
-  items: readonly unknown[],
+  items: { readonly length: number },
   min: number,
   max: number,
 ): Refused | undefined {
