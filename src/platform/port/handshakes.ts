@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, createServer, type Server, type TLSSocket } from 'node:tls'
-import { checkKeys } from '../../tls/certificate-keys.js'
+import { checkLimits } from '../../tls/certificate-limits.js'
 import { checkSignatures } from '../../tls/certificate-signatures.js'
 import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
@@ -94,7 +94,7 @@ export class Handshakes {
   }
 
   readonly #checkChain: CertificatesCheck = (chain) => {
-    checkKeys(chain)
+    checkLimits(chain)
     checkSignatures(chain, this.#used.authorities)
   }
 
@@ -119,19 +119,22 @@ export class Handshakes {
   }
 
   #endSilent(): void {
-    for (const input of this.#silent) {
-      if (!this.#inProgress.has(input) || !input.awaitsClient) continue
-      input.destroy()
-      this.#handlers.onFailed('TLS: silent during the handshake, while others wait')
-    }
+    for (const input of this.#silent)
+      this.#handlers.schedule(input.connection, () => this.#endIfSilent(input))
     this.#silent = [...this.#inProgress].filter(({ awaitsClient }) => awaitsClient)
     this.#nextCheck = undefined
     if (this.#waiting.isEmpty) this.#silent = []
     else this.#nextCheck = this.#clock.after(SILENT_MS, () => this.#endSilent())
   }
 
+  #endIfSilent(input: TlsInput): void {
+    if (!this.#inProgress.has(input) || !input.awaitsClient) return
+    input.destroy()
+    this.#handlers.onFailed('TLS: silent during the handshake, while others wait')
+  }
+
   #begin(input: TlsInput): void {
-    if (input.destroyed) return
+    if (input.connection.isGone) return
     this.#inProgress.add(input)
     const credentials = this.#files.current()
     if (credentials !== this.#used) this.#server.setSecureContext(tlsOptionsOf(credentials))

@@ -40,8 +40,8 @@ export class TlsInput extends Duplex {
     this.#handlers = handlers
     this.on('error', () => undefined)
     socket.on('data', (piece: Buffer) => this.#receive(piece))
-    socket.on('end', () => this.push(null))
-    socket.on('close', () => this.destroy())
+    socket.on('end', () => this.#endWith(() => this.push(null)))
+    socket.on('close', () => this.#endWith(() => this.destroy()))
   }
 
   /** The handshake is done. */
@@ -68,6 +68,13 @@ export class TlsInput extends Duplex {
     callback(error)
   }
 
+  /** To free a handshake takes up to 0.3 ms, and hundreds may end at once. */
+  #endWith(action: () => void): void {
+    const isInHandshake = this.#receivedBytes > 0 && !this.#isSecure && !this.destroyed
+    if (isInHandshake) this.#handlers.schedule(action)
+    else action()
+  }
+
   #receive(piece: Buffer): void {
     if (this.#isSecure) {
       if (!this.#pass(piece)) this.#socket.pause()
@@ -83,7 +90,7 @@ export class TlsInput extends Duplex {
     if (allowed.length < piece.length) this.#socket.unshift(piece.subarray(allowed.length))
     this.awaitsClient = false
     this.#handlers.schedule(() => {
-      if (this.destroyed) return
+      if (this.#socket.destroyed) return
       if (isFirst) this.#handlers.onBegun(this)
       this.#pass(allowed)
       this.awaitsClient = true

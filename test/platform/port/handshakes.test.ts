@@ -10,7 +10,7 @@ import { setImmediate as turn } from 'node:timers/promises'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
 import { SLICE_BYTES } from '../../../src/platform/port/sliced-output.js'
-import { HANDSHAKE_BYTES_MAX } from '../../../src/platform/port/tls-input.js'
+import { HANDSHAKE_BYTES_MAX, TlsInput } from '../../../src/platform/port/tls-input.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
 import { RecordFilter } from '../../../src/tls/record-filter.js'
 import { until } from '../../api/one-node.js'
@@ -246,6 +246,37 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     ;(await opened).destroy()
     await crowded.stop()
   })
+
+  const ENDINGS: Record<string, (crowded: TestPort, sockets: readonly Socket[]) => unknown> = {
+    'are reset': (_, sockets) => sockets.map((socket) => socket.resetAndDestroy()),
+    'are ended': (_, sockets) => sockets.map((socket) => socket.end()),
+    'are silent': async (crowded) => {
+      for (let checks = 0; checks < 2; checks++) await crowded.clock.pass(1_000)
+    },
+  }
+  for (const [how, end] of Object.entries(ENDINGS))
+    it(`frees the handshakes of many connections in many turns if they ${how}`, async (t) => {
+      const crowded = await TestPort.start(MANY, {
+        credentials: new CredentialFiles(await certificates.issue()),
+      })
+      t.after(() => crowded.stop())
+      const checked = t.mock.method(RecordFilter.prototype, 'check').mock
+      const sockets = await Promise.all(Array.from({ length: 257 }, () => crowded.silent()))
+      for (const socket of sockets) socket.write(CLIENT_HELLO_BEGUN)
+      await until(() => checked.callCount() === sockets.length)
+      const freed = t.mock.method(TlsInput.prototype, '_destroy').mock
+      // It takes no time to read the end of a connection, and the work follows later.
+      crowded.stepMs = 0
+      const ending = end(crowded, sockets)
+      let mostInTurn = 0
+      while (freed.callCount() < 256) {
+        const before = freed.callCount()
+        await turn()
+        mostInTurn = Math.max(mostInTurn, freed.callCount() - before)
+      }
+      await ending
+      assert.ok(mostInTurn <= 4, `${mostInTurn} in one turn`)
+    })
 
   it('closes a connection when the certificate of its client expires', async () => {
     const raw = await client(await certificates.issue())

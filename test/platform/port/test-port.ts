@@ -58,6 +58,8 @@ export class TestPort {
   readonly address: string
   /** Those that calls of `Listen` have received. */
   messages = 0
+  /** However fast this machine is, each step takes as long as a turn may last. */
+  stepMs = TURN_BUDGET_MS
   /** Called for each call of `Wait`, which gets no reply. */
   onWait: (headers: Metadata) => void = () => undefined
   /** Called for each call of `Bytes`. */
@@ -78,8 +80,7 @@ export class TestPort {
       ...security,
       refused: (code, reason) => ({ code: status.UNAVAILABLE, details: `${code}: ${reason}` }),
       clock: this.clock,
-      // However fast this machine is, each step takes longer than a turn may last.
-      turnNowMs: () => (this.#turnMs += TURN_BUDGET_MS),
+      turnNowMs: () => (this.#turnMs += this.stepMs),
       logger: pino({ level: 'info' }, { write: (line: string) => this.logged.push(line) }),
       listensFor: 'tests',
     })

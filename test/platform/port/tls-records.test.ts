@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
-import { createCipheriv, generateKeyPairSync, type KeyObject } from 'node:crypto'
+import { createCipheriv, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { connect as connectHttp2 } from 'node:http2'
 import { Duplex } from 'node:stream'
 import { after, before, describe, it } from 'node:test'
-import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls'
+import { type ConnectionOptions, connect as connectTls, rootCertificates, type TLSSocket } from 'node:tls'
 import { openSocket } from '../../../scripts/attack/raw-http2.js'
 import { der, hex, sequence, unsignedCertificate } from '../../../scripts/attack/raw-tls.js'
-import { CHAIN_LENGTH_MAX, checkKeys } from '../../../src/tls/certificate-keys.js'
+import { CHAIN_LENGTH_MAX, checkLimits } from '../../../src/tls/certificate-limits.js'
 import { toPem } from '../../../src/tls/certificate-signatures.js'
 import { CredentialFiles, type Credentials } from '../../../src/tls/credential-files.js'
 import { expandLabel, RECORDS_MAX } from '../../../src/tls/record-decryptor.js'
@@ -125,7 +125,7 @@ describe('the records of TLS 1.2', () => {
   const check =
     (...records: Buffer[]) =>
     (): void =>
-      new RecordFilter(checkKeys).check(Buffer.concat(records))
+      new RecordFilter(checkLimits).check(Buffer.concat(records))
 
   it('may have one small record of the handshake after the change of cipher', () => {
     check(record(20, 1), record(22, 40), record(23, 500))()
@@ -142,7 +142,7 @@ describe('the encrypted records of a handshake', () => {
   /** Each of `plaintexts` is a record: its content, and then its type. */
   function check(...plaintexts: string[]): void {
     const secret = Buffer.alloc(32, 1)
-    const filter = new RecordFilter(checkKeys)
+    const filter = new RecordFilter(checkLimits)
     filter.onSecret('TLS_AES_128_GCM_SHA256', secret)
     for (const [sequenceNumber, plaintext] of plaintexts.map(hex).entries()) {
       const nonce = expandLabel('sha256', secret, 'iv', 12)
@@ -184,21 +184,43 @@ describe('the certificates of a client', () => {
   }
 
   it('may have the usual kinds of keys', () => {
-    checkKeys(['P-256', 'P-384', 'P-521'].map((curve) => onCurve(curve)))
-    checkKeys([withKey(generateKeyPairSync('ed25519')), withKey(generateKeyPairSync('ed448'))])
-    checkKeys([withKey(generateKeyPairSync('rsa', { modulusLength: 2_048 })), rsa(1_025, 3)])
-    checkKeys([withKey(generateKeyPairSync('rsa-pss', { modulusLength: 1_024 }))])
+    checkLimits(['P-256', 'P-384', 'P-521'].map((curve) => onCurve(curve)))
+    checkLimits([withKey(generateKeyPairSync('ed25519')), withKey(generateKeyPairSync('ed448'))])
+    checkLimits([withKey(generateKeyPairSync('rsa', { modulusLength: 2_048 })), rsa(1_025, 3)])
+    checkLimits([withKey(generateKeyPairSync('rsa-pss', { modulusLength: 1_024 }))])
   })
 
   it('must not have keys that are slow to read or to use, or be too many', () => {
     for (const slow of [EXPLICIT_CURVE, onCurve('P-224'), rsa(1_026, 3), rsa(384, 384)])
-      assert.throws(() => checkKeys([onCurve('P-256'), slow]), /unsupported key/)
-    assert.throws(() => checkKeys(Array(CHAIN_LENGTH_MAX + 1).fill(onCurve('P-256'))), /more than 5/)
+      assert.throws(() => checkLimits([onCurve('P-256'), slow]), /unsupported key/)
+    assert.throws(() => checkLimits(Array(CHAIN_LENGTH_MAX + 1).fill(onCurve('P-256'))), /more than 5/)
+  })
+
+  it('may have as many values as five of the public authority with the most', () => {
+    for (const pem of rootCertificates)
+      checkLimits(Array(CHAIN_LENGTH_MAX).fill(new X509Certificate(pem).raw))
+  })
+
+  it('must not have hundreds of extensions or attributes, also not together', () => {
+    const key = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'der' })
+    const extensions = (count: number) =>
+      unsignedCertificate(key, sequence(), ...Array(count).fill(hex('300506012a0400')))
+    const attributes = unsignedCertificate(
+      key,
+      sequence(der(0x31, ...Array(200).fill(hex('300506012a0c00')))),
+    )
+    checkLimits([extensions(100)])
+    for (const chain of [[extensions(200)], [attributes], [extensions(100), extensions(100)]])
+      assert.throws(() => checkLimits(chain), /more than 600 values/)
+  })
+
+  it('must not hide values behind a tag of several bytes', () => {
+    assert.throws(() => checkLimits([Buffer.concat([onCurve('P-256'), hex('1f020100')])]), /not valid DER/)
   })
 
   it('must be complete, and give the length of each value', () => {
     const certificate = onCurve('P-256')
-    assert.throws(() => checkKeys([certificate.subarray(0, -1)]), /incomplete/)
-    assert.throws(() => checkKeys([Buffer.concat([hex('3080'), certificate])]), /not valid DER/)
+    assert.throws(() => checkLimits([certificate.subarray(0, -1)]), /incomplete/)
+    assert.throws(() => checkLimits([Buffer.concat([hex('3080'), certificate])]), /not valid DER/)
   })
 })

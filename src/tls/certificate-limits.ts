@@ -1,5 +1,5 @@
 /**
- * Checks the keys in the certificates of a client before OpenSSL reads them. OpenSSL would compute with any curve that a certificate
+ * Checks the size and the keys of the certificates of a client before OpenSSL reads them. OpenSSL would compute with any curve that a certificate
  * defines, before it asks who has signed it: 370 ms for 400 bytes. A library that reads BER might find another key than OpenSSL does.
  */
 
@@ -7,11 +7,15 @@ import { HandshakeError, WireReader } from './wire-reader.js'
 
 /** OpenSSL verifies every certificate of a chain, even if it trusts none of them. */
 export const CHAIN_LENGTH_MAX = 5
+/** Values of DER in a chain; a certificate has 50 to 100. Each is an allocation in OpenSSL, and one garbage collection frees those of many chains. */
+const CHAIN_VALUES_MAX = 600
 const RSA_BITS_MAX = 8_192
 /** The usual exponent, 65,537, takes three bytes. */
 const RSA_EXPONENT_BYTES_MAX = 5
 
 const TAG = { integer: 0x02, bitString: 0x03, oid: 0x06, sequence: 0x30, version: 0xa0 } as const
+/** Bits of a tag: its content consists of values; its number follows in further bytes. */
+const TAG_BITS = { constructed: 0x20, longNumber: 0x1f } as const
 /** Object identifiers of RSA and RSA-PSS, as hexadecimal DER. */
 const RSA = ['2a864886f70d010101', '2a864886f70d01010a']
 /** Algorithms with their parameters: P-256, P-384, P-521, Ed25519 and Ed448. */
@@ -24,13 +28,31 @@ const CURVES = [
 ]
 
 /** `chain`: certificates in DER. @throws HandshakeError */
-export function checkKeys(chain: readonly Buffer[]): void {
+export function checkLimits(chain: readonly Buffer[]): void {
   if (chain.length > CHAIN_LENGTH_MAX)
     throw new HandshakeError(`more than ${CHAIN_LENGTH_MAX} certificates in a chain`)
   if (!chain.every(hasUsualKey))
     throw new HandshakeError(
       `a certificate has an unsupported key; use P-256, P-384, P-521, Ed25519, Ed448, or RSA of up to ${RSA_BITS_MAX} bits`,
     )
+  if (hasTooManyValues(chain))
+    throw new HandshakeError(
+      `more than ${CHAIN_VALUES_MAX} values in a chain; use fewer extensions, or names with fewer attributes`,
+    )
+}
+
+/** The content of an extension is one value: OpenSSL reads it only later, see `checkSignatures`. */
+function hasTooManyValues(chain: readonly Buffer[]): boolean {
+  const readers = chain.map((certificate) => new WireReader(certificate))
+  let values = 0
+  for (const reader of readers)
+    while (reader.rest.length > 0) {
+      if (++values > CHAIN_VALUES_MAX) return true
+      const tag = reader.rest[0]!
+      const content = next(reader, tag)
+      if ((tag & TAG_BITS.constructed) !== 0) readers.push(content)
+    }
+  return false
 }
 
 /** RFC 5280, section 4.1. */
@@ -58,8 +80,9 @@ function isUsualRsa(bits: WireReader): boolean {
 /** The content of the next value of DER, which must have this tag. */
 function next(reader: WireReader, tag: number): WireReader {
   const [found, length] = [reader.number(1), reader.number(1)]
+  const isLongTag = (found & TAG_BITS.longNumber) === TAG_BITS.longNumber
   // Above 0x80, the byte says how many bytes the length has. 0x80 is the indefinite length of BER.
-  if (found !== tag || length === 0x80 || length > 0x83)
+  if (found !== tag || isLongTag || length === 0x80 || length > 0x83)
     throw new HandshakeError('a certificate is not valid DER')
   return length < 0x80 ? new WireReader(reader.bytes(length)) : reader.vector(length - 0x80)
 }
