@@ -9,12 +9,15 @@ import { CALLER_LEFT, type RefusalError } from './refusal.js'
 
 /** The part of the caller's time after which a refusal still reaches it. */
 const TIMEOUT_SHARE = 0.8
+/** gRPC needs up to 300 µs to end a call, later in the turn. */
+const STEPS_PER_END = 4
 
 /** A call that waits for the cluster, as long as its caller's deadline leaves time to refuse it. */
 export class TimedCall implements OpenCall {
   readonly needsLeader = true
   readonly principal: ClientIdentity
   readonly #connection: unknown
+  readonly #workQueue: WorkQueue
   readonly #leave: () => void
   readonly #stopListening: () => void
   readonly #timeout: Timer
@@ -35,6 +38,7 @@ export class TimedCall implements OpenCall {
   ) {
     this.principal = caller.principal
     this.#connection = caller.connection
+    this.#workQueue = frontEnd.context.workQueue
     this.#onFailed = onFailed
     this.#leave = frontEnd.enter(this)
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
@@ -56,6 +60,7 @@ export class TimedCall implements OpenCall {
   respond(queue: WorkQueue, make: () => Buffer, onResponse: (response: Buffer) => void): void {
     this.#responding = queue.add(this.#connection, () => {
       this.end()
+      queue.spend(STEPS_PER_END)
       try {
         onResponse(charged(queue, make()))
       } catch (error) {
@@ -68,6 +73,7 @@ export class TimedCall implements OpenCall {
   refuse(refusal: RefusalError): void {
     if (this.#isOver) return
     this.end()
+    this.#workQueue.spend(STEPS_PER_END)
     this.#responding?.cancel()
     this.#onFailed(refusal)
   }

@@ -4,8 +4,9 @@ import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { ConnectCalls } from '../../src/api/connect-calls.js'
 import { Service } from '../../src/api/service.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
+import { AcquireRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
-import { acquire, SHARED } from '../machine/commands.js'
+import { acquire, close, SHARED } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 
 const KEY = 7
@@ -63,6 +64,32 @@ describe('calls with JSON', () => {
     await node.clock.pass(10)
     assert.deepEqual(statuses, [...Array(6).fill(400), 200])
   })
+})
+
+describe('unary calls that end together', () => {
+  const waiting = (service: Service, slot: number): Promise<unknown> => {
+    const request = { session: { id: 1, key: KEY }, slot, seq: 1, names: ['busy'] }
+    return service.call('acquire', () => ({ ...AcquireRequest.decode(new Uint8Array()), ...request }), CALLER)
+  }
+  const ENDINGS: Record<string, (node: HandDrivenNode) => void> = {
+    'the end of their session': (node) => node.submit(close(1, KEY)),
+    'a stop of the node': (node) => node.frontEnd.stop(),
+  }
+  for (const [cause, end] of Object.entries(ENDINGS))
+    it(`by ${cause} are few in a turn, because gRPC ends them later`, async () => {
+      const node = await holding(1, '')
+      const service = new Service(node.frontEnd, () => 1, NO_PORTS)
+      let ended = 0
+      for (let slot = 1; slot <= 300; slot++) waiting(service, slot).catch(() => ended++)
+      await node.clock.pass(1_000)
+      assert.equal(ended, 0)
+      end(node)
+      while (ended < 300) {
+        const before = ended
+        await node.clock.nextTurn()
+        assert.ok(ended - before <= 64, `${ended - before} in one turn`)
+      }
+    })
 })
 
 describe('large responses', () => {
