@@ -38,8 +38,8 @@ it('a disk without room for pending changes has failed, and is not damaged (faul
   const { batch } = database
   const full = Object.assign(new Error('IO error: No space left on device'), { code: 'LEVEL_IO_ERROR' })
   database.batch = (() => {
-    const chained = batch.call(database) as unknown as { write: () => Promise<void> }
-    chained.write = () => Promise.reject(full)
+    const chained = batch.call(database) as unknown as { _write: () => Promise<void> }
+    chained._write = () => Promise.reject(full)
     return chained
   }) as unknown as typeof batch
   await assert.rejects(

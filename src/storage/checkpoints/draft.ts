@@ -1,8 +1,9 @@
-import type { LogStart } from '../../../raft/index.js'
+import { assert, type LogStart } from '../../../raft/index.js'
 import type { CheckpointDraft } from '../../replica/ports/record-store.js'
 import type { StateRecordChange } from '../../replica/ports/state-record.js'
 import { checksumOf } from '../leveldb/checksum.js'
-import type { Database } from '../leveldb/database.js'
+import type { Database, DatabaseBatch } from '../leveldb/database.js'
+import { takeBatch, writeBatch } from '../leveldb/reused-batches.js'
 import type { Checksums } from './checksums.js'
 import { CHECKPOINT_KEY, encodeCheckpoint, encodeRecord, rowKey } from './format.js'
 import { BATCH_BYTES_MAX, PendingChanges, settlePending } from './pending.js'
@@ -19,15 +20,17 @@ export class LevelDraft implements CheckpointDraft {
   readonly #database: Database
   readonly #checksums: Checksums
   /** Written last, with the checkpoint. */
-  readonly #batch: ReturnType<Database['batch']>
+  readonly #batch: DatabaseBatch
   #bytes = 0
+  /** Until `write`. Its batch may then belong to another draft. */
+  #isOpen = true
   #pending: PendingChanges | undefined
 
   /** `checksums` are those of the newest checkpoint, and become those of this one. */
   constructor(database: Database, checksums: Checksums, start: LogStart) {
     this.start = start
     this.#database = database
-    this.#batch = database.batch()
+    this.#batch = takeBatch(database)
     this.#checksums = checksums
   }
 
@@ -36,6 +39,7 @@ export class LevelDraft implements CheckpointDraft {
   }
 
   put(changes: readonly StateRecordChange[]): void {
+    assert(this.#isOpen, 'a written draft does not change')
     for (const { key, value } of changes) {
       const checksummed = value && encodeRecord(key, value)
       if (checksummed === undefined) this.#checksums.delete(key)
@@ -49,11 +53,13 @@ export class LevelDraft implements CheckpointDraft {
   }
 
   async write(): Promise<void> {
+    assert(this.#isOpen, 'a draft is written once')
+    this.#isOpen = false
     const hasPending = this.#pending !== undefined
     const checkpoint = { start: this.start, totals: this.#checksums.totals, hasPending }
     await this.#pending?.write()
     this.#batch.put(CHECKPOINT_KEY, encodeCheckpoint(checkpoint))
-    await this.#batch.write({ sync: true })
+    await writeBatch(this.#batch)
     if (hasPending) await settlePending(this.#database, checkpoint)
   }
 }

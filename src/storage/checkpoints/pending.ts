@@ -1,5 +1,6 @@
-import type { Database } from '../leveldb/database.js'
+import type { Database, DatabaseBatch } from '../leveldb/database.js'
 import { failedDisk, failedRead } from '../leveldb/errors.js'
+import { takeBatch, writeBatch } from '../leveldb/reused-batches.js'
 import {
   CHECKPOINT_KEY,
   type Checkpoint,
@@ -22,7 +23,7 @@ const PART_ROWS = 1_024
 /** Pending changes of the checkpoint that is being prepared. Each batch is written as soon as it is full. */
 export class PendingChanges {
   readonly #database: Database
-  #batch: ReturnType<Database['batch']> | undefined
+  #batch: DatabaseBatch | undefined
   #bytes = 0
   /** One at a time: the log of the node needs the threads that write, too. */
   #written: Promise<void> = Promise.resolve()
@@ -39,7 +40,7 @@ export class PendingChanges {
 
   /** `checksummed`: the new value of the record; undefined: it is deleted. */
   put(key: string, checksummed: Buffer | undefined): void {
-    this.#batch ??= this.#database.batch()
+    this.#batch ??= takeBatch(this.#database)
     this.#batch.put(PENDING_PREFIX + key, checksummed ?? DELETED)
     this.#bytes += key.length + (checksummed?.length ?? 0)
     if (this.#bytes >= BATCH_BYTES_MAX) this.#writeBatch()
@@ -55,9 +56,7 @@ export class PendingChanges {
     const batch = this.#batch
     if (batch === undefined) return
     this.#unwrittenBatches++
-    this.#written = this.#written
-      .then(() => batch.write({ sync: true }))
-      .finally(() => this.#unwrittenBatches--)
+    this.#written = this.#written.then(() => writeBatch(batch)).finally(() => this.#unwrittenBatches--)
     // `write` reports it.
     this.#written.catch(() => undefined)
     this.#batch = undefined
@@ -109,14 +108,14 @@ async function settle(
   rows: readonly [string, Buffer][],
   isComplete: boolean,
 ): Promise<void> {
-  const batch = database.batch()
+  const batch = takeBatch(database)
   for (const [row, value] of rows) {
     const target = rowKey(recordKey(row))
     if (isComplete && value.length === 0) batch.del(target)
     else if (isComplete) batch.put(target, value)
     batch.del(row)
   }
-  await written(batch.write({ sync: true }))
+  await written(writeBatch(batch))
 }
 
 async function written(write: Promise<void>): Promise<void> {

@@ -7,6 +7,7 @@ import { faultInLogs } from './recoverable-rows.js'
 import { faultInTables } from './tables.js'
 
 export type Database = Level<string, Buffer>
+export type DatabaseBatch = ReturnType<Database['batch']>
 
 export interface DatabaseSpec {
   /** The data directory. */

@@ -1,6 +1,6 @@
 import { assert, type LogIndex, type LogStart, type Write } from '../../../raft/index.js'
 import type { LogPosition, LogStore, RecoveredLog } from '../../replica/ports/log-store.js'
-import type { Database } from '../leveldb/database.js'
+import type { Database, DatabaseBatch } from '../leveldb/database.js'
 import { failedDisk } from '../leveldb/errors.js'
 import { checksummedUpTo } from './checksummed-entry.js'
 import {
@@ -18,8 +18,6 @@ import {
 import { loadLog } from './load.js'
 import { LogTermIndex } from './log-term-index.js'
 import type { WriteCounter } from './write-counter.js'
-
-type DatabaseBatch = ReturnType<Database['batch']>
 
 /** The log in LevelDB: one synced batch for each write. `load` comes before everything else. */
 export class LevelLogStore implements LogStore {
