@@ -134,7 +134,7 @@ export class Handshakes {
   }
 
   #begin(input: TlsInput): void {
-    if (input.connection.isGone) return
+    if (input.destroyed) return
     this.#inProgress.add(input)
     const credentials = this.#files.current()
     if (credentials !== this.#used) this.#server.setSecureContext(tlsOptionsOf(credentials))

@@ -20,6 +20,8 @@ import { RawClient, TestPort } from './test-port.js'
 
 const DAY_MS = 24 * 60 * 60 * 1_000
 const CLIENT_HELLO_BEGUN = Buffer.from([22, 3, 1, 2, 0, 1, 0])
+/** The head of a record of 16 KiB, and of a hello in it. */
+const LONG_HELLO_BEGUN = Buffer.from([22, 3, 1, 64, 0, 1, 0, 63, 252])
 const MANY = { connectionsMax: 600, connectionsPerAddressMax: 600 }
 
 /** Resolves when it is closed, also after an error. */
@@ -159,8 +161,7 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
 
   it('closes a connection that sends too much before the end of its handshake', async () => {
     const socket = await port.silent()
-    // The head of a record of 16 KiB, and of a hello in it.
-    socket.write(Buffer.concat([Buffer.from([22, 3, 1, 64, 0, 1, 0, 63, 252])], HANDSHAKE_BYTES_MAX + 1))
+    socket.write(Buffer.concat([LONG_HELLO_BEGUN], HANDSHAKE_BYTES_MAX + 1))
     await closed(socket)
     await port.clock.pass(1_000)
     assert.match(port.logged.join(), /bytes before the end of the handshake/)
@@ -247,6 +248,31 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     await crowded.stop()
   })
 
+  it('frees the place of a handshake that is refused just when it gets one', async (t) => {
+    const crowded = await TestPort.start(MANY, {
+      credentials: new CredentialFiles(await certificates.issue()),
+    })
+    t.after(() => crowded.stop())
+    crowded.stepMs = 0
+    const checked = t.mock.method(RecordFilter.prototype, 'check').mock
+    const checkedBytes = (): number =>
+      checked.calls.reduce((sum, { arguments: [piece] }) => sum + piece!.length, 0)
+    const begin = async (count: number): Promise<Socket> => {
+      const sockets = await Promise.all(Array.from({ length: count }, () => crowded.silent()))
+      const allBytes = checkedBytes() + count * HANDSHAKE_BYTES_MAX
+      for (const socket of sockets) socket.write(Buffer.concat([LONG_HELLO_BEGUN], HANDSHAKE_BYTES_MAX))
+      await until(() => checkedBytes() === allBytes)
+      return sockets[0]!
+    }
+    const refused = [await begin(256), await begin(1)]
+    for (const socket of refused) socket.write('x')
+    await Promise.all(refused.map(closed))
+    const next = await open(await certificates.issue(), Number(crowded.address.split(':')[1]))
+    // It did not have to wait until the others time out.
+    assert.equal(crowded.figures.connections, 256)
+    next.destroy()
+  })
+
   const ENDINGS: Record<string, (crowded: TestPort, sockets: readonly Socket[]) => unknown> = {
     'are reset': (_, sockets) => sockets.map((socket) => socket.resetAndDestroy()),
     'are ended': (_, sockets) => sockets.map((socket) => socket.end()),
@@ -269,7 +295,7 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
       crowded.stepMs = 0
       const ending = end(crowded, sockets)
       let mostInTurn = 0
-      while (freed.callCount() < 256) {
+      while (freed.callCount() < 256 && !t.signal.aborted) {
         const before = freed.callCount()
         await turn()
         mostInTurn = Math.max(mostInTurn, freed.callCount() - before)
