@@ -13,7 +13,7 @@ const RSA_BITS_MAX = 8_192
 /** The usual exponent, 65,537, takes three bytes. */
 const RSA_EXPONENT_BYTES_MAX = 5
 
-const TAG = { integer: 0x02, bitString: 0x03, oid: 0x06, sequence: 0x30, version: 0xa0 } as const
+const TAG = { integer: 0x02, bitString: 0x03, oid: 0x06, sequence: 0x30, set: 0x31, version: 0xa0 } as const
 /** Bits of a tag: its content consists of values; its number follows in further bytes. */
 const TAG_BITS = { constructed: 0x20, longNumber: 0x1f } as const
 /** Object identifiers of RSA and RSA-PSS, as hexadecimal DER. */
@@ -80,9 +80,16 @@ function isUsualRsa(bits: WireReader): boolean {
 /** The content of the next value of DER, which must have this tag. */
 function next(reader: WireReader, tag: number): WireReader {
   const [found, length] = [reader.number(1), reader.number(1)]
-  const isLongTag = (found & TAG_BITS.longNumber) === TAG_BITS.longNumber
   // Above 0x80, the byte says how many bytes the length has. 0x80 is the indefinite length of BER.
-  if (found !== tag || isLongTag || length === 0x80 || length > 0x83)
+  if (found !== tag || hidesValues(found) || length === 0x80 || length > 0x83)
     throw new HandshakeError('a certificate is not valid DER')
   return length < 0x80 ? new WireReader(reader.bytes(length)) : reader.vector(length - 0x80)
+}
+
+/** A tag of several bytes, or a list that is not marked as constructed: OpenSSL would still read its elements. */
+function hidesValues(tag: number): boolean {
+  const { constructed, longNumber } = TAG_BITS
+  return (
+    (tag & longNumber) === longNumber || tag === TAG.sequence - constructed || tag === TAG.set - constructed
+  )
 }

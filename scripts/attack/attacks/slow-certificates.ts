@@ -8,8 +8,9 @@ import { openSocket } from '../raw-http2.js'
 import { der, hex, sequence, unsignedCertificate } from '../raw-tls.js'
 
 const CERTIFICATES = 4
-const ISSUER_ATTRIBUTES = 385
-const DISTRIBUTION_POINTS = 450
+/** With more, the certificate would be refused for its size. */
+const ISSUER_ATTRIBUTES = 190
+const DISTRIBUTION_POINTS = 675
 /** 15 × 2^654 + 1. A square root modulo such a prime takes very long, and a compressed point needs one. */
 const PRIME = hex(((15n << 654n) + 1n).toString(16).padStart(166, '0'))
 const POINT = hex(`02${'07'.padStart(2 * PRIME.length, '0')}`)

@@ -214,8 +214,9 @@ describe('the certificates of a client', () => {
       assert.throws(() => checkLimits(chain), /more than 600 values/)
   })
 
-  it('must not hide values behind a tag of several bytes', () => {
-    assert.throws(() => checkLimits([Buffer.concat([onCurve('P-256'), hex('1f020100')])]), /not valid DER/)
+  it('must not hide values behind a tag of several bytes, or in a list that is not marked as one', () => {
+    for (const value of ['1f020100', '10020500', '11020500'])
+      assert.throws(() => checkLimits([Buffer.concat([onCurve('P-256'), hex(value)])]), /not valid DER/)
   })
 
   it('must be complete, and give the length of each value', () => {
