@@ -84,11 +84,12 @@ describe('unary calls that end together', () => {
       await node.clock.pass(1_000)
       assert.equal(ended, 0)
       end(node)
-      while (ended < 300) {
+      for (let turns = 0; turns < 20; turns++) {
         const before = ended
         await node.clock.nextTurn()
         assert.ok(ended - before <= 64, `${ended - before} in one turn`)
       }
+      assert.equal(ended, 300)
     })
 })
 

@@ -1,10 +1,10 @@
 import { existsSync, renameSync } from 'node:fs'
 import fs from 'node:fs/promises'
-import { syncBuiltinESMExports } from 'node:module'
+import { createRequire, syncBuiltinESMExports } from 'node:module'
 import { basename, dirname, join, relative } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { Level } from 'level'
-import { type Database, openLevel } from '../../src/storage/leveldb/database.js'
+import { type Database, type DatabaseBatch, openLevel } from '../../src/storage/leveldb/database.js'
 
 /** What a power cut may leave of a directory. */
 export interface Cut {
@@ -28,6 +28,11 @@ interface LosablePut {
 }
 
 type Options = { readonly sync?: boolean } | undefined
+
+/** The prototype of the batches of `level`, which does not export it. */
+const CHAINED_BATCH: { _write(options: Options): Promise<void> } = createRequire(import.meta.url)(
+  'classic-level/chained-batch.js',
+).ChainedBatch.prototype
 
 /**
  * Does `work` on `directory`, and returns what a power cut after each of its steps may leave: without everything that was not
@@ -150,16 +155,14 @@ class Recorder {
       await recorder.#hasWritten(this.location, undefined)
     })
     this.#replace(prototype, 'batch', function (this: Database, changes?: unknown, options?: Options) {
-      const { location } = this
-      if (changes !== undefined)
-        return batch!.call(this, changes, options).then(() => recorder.#hasWritten(location, options))
-      const chained = batch!.call(this) as unknown as { write: (options: Options) => Promise<void> }
-      const { write } = chained
-      recorder.#replace(chained, 'write', async (options: Options) => {
-        await write.call(chained, options)
-        await recorder.#hasWritten(location, options)
-      })
-      return chained
+      if (changes === undefined) return batch!.call(this)
+      return batch!.call(this, changes, options).then(() => recorder.#hasWritten(this.location, options))
+    })
+    // Not for each new batch: one may be used again.
+    const { _write } = CHAINED_BATCH
+    this.#replace(CHAINED_BATCH, '_write', async function (this: DatabaseBatch, options: Options) {
+      await _write.call(this, options)
+      await recorder.#hasWritten(this.db.location, options)
     })
   }
 

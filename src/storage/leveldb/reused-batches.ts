@@ -25,6 +25,7 @@ export async function writeBatch(batch: DatabaseBatch): Promise<void> {
   if (database.status !== 'open') return await batch.write()
   // The inherited method does nothing, and would lose the data.
   assert(Object.hasOwn(Object.getPrototypeOf(batch), '_write'), 'the batches of level implement _write')
+  // The native part of `level` delays the closing of the database until this is done.
   await (batch as unknown as BatchImplementation)._write({ sync: true })
   if (database.status === 'open') unused.set(database, [...(unused.get(database) ?? []), batch.clear()])
 }
