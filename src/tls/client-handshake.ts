@@ -1,12 +1,11 @@
 /** What a client may send in the handshake of each version of TLS. All methods throw a `HandshakeError` if it sends something else. */
 
+import { MESSAGE, MessageAssembler } from './handshake-messages.js'
 import { RECORD_HEAD_BYTES, type RecordDecryptor } from './record-decryptor.js'
-import { HandshakeError, WireReader } from './wire-reader.js'
+import { HandshakeError, type WireReader } from './wire-reader.js'
 
-/** RFC 8446, sections 5.1 and 4, and RFC 8879. */
+/** RFC 8446, section 5.1. */
 export const RECORD = { changeCipher: 20, handshake: 22, data: 23 } as const
-const MESSAGE = { certificate: 11, finished: 20, compressedCertificate: 25 } as const
-const MESSAGE_HEAD_BYTES = 4
 /** The encrypted `Finished` of TLS 1.2, with any cipher. */
 const FINISHED_BYTES_MAX = 128
 
@@ -56,13 +55,11 @@ export function renegotiation(): HandshakeError {
   return new HandshakeError('renegotiation is not supported')
 }
 
-/** A message may span records, and a record may have several messages. */
 class HandshakeMessages {
   /** The client has sent its `Finished`. */
   isFinished = false
   #hasCertificates = false
-  /** The beginning of the next message. */
-  #incomplete: Buffer = Buffer.alloc(0)
+  readonly #assembler = new MessageAssembler()
 
   constructor(
     readonly version: '1.2' | '1.3',
@@ -70,15 +67,12 @@ class HandshakeMessages {
   ) {}
 
   check(content: Buffer): void {
-    const reader = new WireReader(Buffer.concat([this.#incomplete, content]))
-    while (hasMessage(reader.rest)) {
-      const [type, body] = [reader.number(1), reader.vector(3)]
+    for (const { type, body } of this.#assembler.add(content)) {
       if (type === MESSAGE.certificate) this.#checkCertificates(body)
       else if (type === MESSAGE.compressedCertificate)
         throw new HandshakeError('compressed certificates are not supported')
       else if (type === MESSAGE.finished) this.isFinished = true
     }
-    this.#incomplete = reader.rest
   }
 
   #checkCertificates(message: WireReader): void {
@@ -98,8 +92,4 @@ class HandshakeMessages {
     }
     return chain
   }
-}
-
-function hasMessage(data: Buffer): boolean {
-  return data.length >= MESSAGE_HEAD_BYTES && data.length >= MESSAGE_HEAD_BYTES + data.readUIntBE(1, 3)
 }

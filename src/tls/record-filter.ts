@@ -6,6 +6,8 @@ import {
   Tls12Handshake,
   Tls13Handshake,
 } from './client-handshake.js'
+import { checkHello } from './client-hello.js'
+import { MESSAGE, MessageAssembler } from './handshake-messages.js'
 import { RECORD_HEAD_BYTES, RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError } from './wire-reader.js'
 
@@ -14,8 +16,8 @@ const RETRY = { random: createHash('sha256').update('HelloRetryRequest').digest(
 const NOTHING = Buffer.alloc(0)
 
 /**
- * Follows the TLS records of a client before OpenSSL gets them, and refuses those with which it would block the event loop:
- * certificates that fail `checkChain`, and renegotiations of TLS 1.2, of which one record holds 4,000. OpenSSL acts only on complete records
+ * Follows the TLS records of a client before OpenSSL gets them, and refuses those with which it would block the event loop or take much memory:
+ * hellos that fail `checkHello`, certificates that fail `checkChain`, and renegotiations of TLS 1.2, of which one record holds 4,000. OpenSSL acts only on complete records
  * and messages, so incomplete ones are passed on unchecked.
  */
 export class RecordFilter {
@@ -26,6 +28,8 @@ export class RecordFilter {
   #skippedBytes = 0
   /** Until the server shows that it has chosen TLS 1.3. */
   #handshake: Tls12Handshake | Tls13Handshake
+  /** Until the server has accepted a hello. It may ask for a second one, which can begin before it has asked. */
+  #hellos: MessageAssembler | undefined = new MessageAssembler()
   #hasReplied = false
   #isSecure = false
 
@@ -51,10 +55,12 @@ export class RecordFilter {
     this.#hasReplied = true
     const random = data.subarray(RETRY.at, RETRY.at + RETRY.random.length)
     if (random.equals(RETRY.random)) this.#handshake = new Tls13Handshake(this.#checkChain)
+    else this.#hellos = undefined
   }
 
   /** The client encrypts the rest of its handshake with this secret, in TLS 1.3. It can't know it earlier than the server. */
   onSecret(suite: string, secret: Buffer): void {
+    this.#hellos = undefined
     this.#handshake = new Tls13Handshake(this.#checkChain, new RecordDecryptor(suite, secret))
   }
 
@@ -74,9 +80,16 @@ export class RecordFilter {
     const missingBytes = recordBytes(record) - record.length
     const isSkipped = this.#isSecure && record.length >= RECORD_HEAD_BYTES
     if (isSkipped) this.#skippedBytes = missingBytes
-    else if (missingBytes === 0) this.#handshake.check(record)
+    else if (missingBytes === 0) this.#checkRecord(record)
     this.#record = isSkipped || missingBytes === 0 ? NOTHING : record
     return taken.length
+  }
+
+  #checkRecord(record: Buffer): void {
+    if (this.#hellos !== undefined && record[0] === RECORD.handshake)
+      for (const { type, body } of this.#hellos.add(record.subarray(RECORD_HEAD_BYTES)))
+        if (type === MESSAGE.clientHello) checkHello(body)
+    this.#handshake.check(record)
   }
 }
 

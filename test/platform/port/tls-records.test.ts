@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { createCipheriv, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto'
+import { createCipheriv, createHash, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { connect as connectHttp2 } from 'node:http2'
 import { Duplex } from 'node:stream'
@@ -135,6 +135,36 @@ describe('the records of TLS 1.2', () => {
 
   it('must not begin with the hello of SSL 2', () => {
     assert.throws(check(hex('802e010303')), /does not use TLS/)
+  })
+})
+
+describe('the hello of a client', () => {
+  const vector = (lengthBytes: number, ...parts: Buffer[]): Buffer => {
+    const content = Buffer.concat(parts)
+    return Buffer.concat([hex(content.length.toString(16).padStart(2 * lengthBytes, '0')), content])
+  }
+  const record = (content: Buffer): Buffer => Buffer.concat([hex('160303'), vector(2, content)])
+  const hello = (extension: string, bytes: number): Buffer => {
+    const extensions = vector(2, hex('00000000'), hex(extension), vector(2, Buffer.alloc(bytes)))
+    return Buffer.concat([hex('01'), vector(3, Buffer.alloc(34), hex('00000213010100'), extensions)])
+  }
+  const check = (message: Buffer): void => new RecordFilter(checkLimits).check(record(message))
+
+  it('must not have long lists in DER, which OpenSSL would keep for each connection', () => {
+    check(hello('0015', 5_000))
+    for (const extension of ['0005', '002f']) {
+      check(hello(extension, 512))
+      assert.throws(() => check(hello(extension, 513)), /more than 512 bytes/)
+    }
+  })
+
+  it('is checked also if it is the second one, and begins before the server asks for it', () => {
+    const [filter, second] = [new RecordFilter(checkLimits), hello('002f', 5_000)]
+    filter.check(Buffer.concat([hello('0015', 0), second.subarray(0, 10)].map(record)))
+    filter.onSent(
+      Buffer.concat([Buffer.alloc(11), createHash('sha256').update('HelloRetryRequest').digest()]),
+    )
+    assert.throws(() => filter.check(record(second.subarray(10))), /certificate_authorities/)
   })
 })
 
