@@ -2,10 +2,12 @@ import type { Acquire } from './commands/command.js'
 
 /** To take this many permits takes as long as the work for one name. */
 const PERMITS_PER_NAME = 16
-/** The same for looking at names, and checking the permission for them. */
+/** The same for looking at names. */
 const EXAMINED_PER_NAME = 4
 /** A long name counts once more for each this many characters, which are hashed and compared. */
 const CHARACTERS_PER_NAME = 64
+/** As if nothing were cached: caches differ between nodes. */
+const WORK_PER_ROLE = { lookup: 1 / 4, name: 1 / 16 } as const
 
 /** The work of adding or removing a claim on this name, or an attribute of it. */
 export function workOfName(name: string): number {
@@ -22,6 +24,14 @@ export function workOf({ names, mode, options }: Pick<Acquire, 'names' | 'mode' 
 /** The work of finding that a claim can't be granted yet. */
 export function examinationOf({ names }: { readonly names: readonly string[] }): number {
   return workOfNames(names) / EXAMINED_PER_NAME
+}
+
+/** The work of checking the permission for a claim: each role is looked up, and asked for each name. */
+export function permissionWorkOf(
+  { names }: { readonly names: readonly string[] },
+  roleCount: number,
+): number {
+  return roleCount * (WORK_PER_ROLE.lookup + names.length * WORK_PER_ROLE.name)
 }
 
 function workOfNames(names: readonly string[]): number {

@@ -5,7 +5,7 @@
  */
 import { assert } from '../../raft/assert.js'
 import type { AccessControl } from './access/access-control.js'
-import { Budget, examinationOf, workOf, workOfName } from './budget.js'
+import { Budget, examinationOf, permissionWorkOf, workOf, workOfName } from './budget.js'
 import type { Claims } from './claims.js'
 import type {
   Acquire,
@@ -157,7 +157,9 @@ export class ClaimLifecycle {
   /** Refuses a claim whose session has lost the permission while it waited. */
   #isDenied(claim: Claim): boolean {
     const { principal } = this.sessions.get(claim.session)!
-    const denied = this.access.rules.check(principal, 'acquire', claim.names)
+    const { rules } = this.access
+    this.budget.spend(permissionWorkOf(claim, rules.roleCountOf(principal)))
+    const denied = rules.check(principal, 'acquire', claim.names)
     if (denied === undefined) return false
     this.budget.spend(workOf(claim))
     this.endWait(claim, denied, 'cancelled')
@@ -173,7 +175,7 @@ export class ClaimLifecycle {
   }
 
   #replyWith(claim: Claim, { token, data }: StoredResultRecord): void {
-    this.budget.spend(1)
+    this.budget.spend(workOf(claim))
     this.endWait(claim, { kind: 'storedResult', token, data }, 'storedResult')
   }
 

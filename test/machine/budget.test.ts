@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, Mode } from '../../src/machine/commands/command.js'
+import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import { acquire, CheckedMachine, close, open, options, outcome, release, SHARED } from './commands.js'
 
@@ -166,6 +167,31 @@ describe('the budget of an entry', () => {
     const unexamined = (): number => machine.claims.grantQueue.ids.length
     assert.equal(unexamined(), 8)
     assert.deepEqual(drain(machine, unexamined), [7, 6, 5, 4, 3, 2, 1, 0])
+  })
+
+  it('is spent on the roles of waiters, whose permission is checked', () => {
+    const machine = machineWithBudget(10)
+    const roles = namesOf('role', 15).map((name) => ({ name, rules: [], quota: DEFAULT_USER_QUOTA }))
+    const policy = { isEnabled: true, roles, users: [], tokens: [] }
+    const principal = { name: 'ann', roles: ['admin', ...roles.map(({ name }) => name)] }
+    machine.do({ op: 'openSession', key: 104, ttlMs: 10_000, label: '', principal })
+    machine.do({ op: 'setAccessPolicy', by: principal, ifRevision: 0, policy })
+    const waiters = range(8).map((slot) => acquire(4, { slot, mode: SHARED }))
+    machine.apply({ at: 1, commands: [acquire(4, { slot: 8 }), ...waiters] })
+    drain(machine, grantsIn)
+    // Sixteen roles are 5 units, and the grant is one.
+    assert.equal(grantsIn(machine.apply({ at: 1, commands: [release(4, 1, { slot: 9 })] })), 2)
+    assert.deepEqual(drain(machine, grantsIn), [2, 2, 2])
+  })
+
+  it('is spent on the length of names whose waiters get a stored result', () => {
+    const machine = machineWithBudget(90)
+    const work = { names: ['n'.repeat(512)], options: options({ fingerprint: 'f' }) }
+    machine.apply({ at: 1, commands: range(41).map((slot) => acquire(1, { slot, ...work })) })
+    const result = { result: 'done', resultTtlMs: 50 }
+    const { events } = machine.apply({ at: 1, commands: [release(1, 1, { slot: 41, result })] })
+    // Each is 9 units. The command itself allows one more than the budget.
+    assert.equal(events.filter(({ kind }) => kind === 'decided').length, 11)
   })
 
   it('is enough to put the waiters in order, because that is done for a few at a time', () => {

@@ -138,7 +138,7 @@ export class TwinNames {
         this.saw('denied while it waited')
         this.answer(claim, 'PERMISSION_DENIED', 'cancelled')
       } else if (result !== undefined && claim.options.fingerprint !== undefined) {
-        this.budget--
+        this.spendOn(claim)
         this.saw('found while it waited')
         this.answer(claim, `storedResult ${result.token} '${result.data}'`, 'storedResult')
       } else if (this.mayHold(claim)) {

@@ -152,6 +152,9 @@ export class TwinSessions extends TwinNames {
 
   override isDenied({ session, names }: TwinClaim): boolean {
     const { principal } = this.sessions.find(({ id }) => id === session)!
+    const user = this.policy.users.find(({ name }) => name === principal.name)
+    const roles = [...principal.roles, ...(user?.roles ?? [])]
+    if (this.policy.isEnabled) this.budget -= (roles.length * (4 + names.length)) / 16
     return !names.every((name) => isAllowed(this.policy, principal, 'acquire', name))
   }
 

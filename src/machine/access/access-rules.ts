@@ -63,6 +63,11 @@ export class AccessRules {
     return refuse('PERMISSION_DENIED', problem)
   }
 
+  /** How many roles `check` looks at, at most. */
+  roleCountOf({ name, roles }: Principal): number {
+    return this.policy.isEnabled ? roles.length + (this.#rolesByUser.get(name)?.length ?? 0) : 0
+  }
+
   quotaOf(principal: Principal): UserQuota {
     return this.policy.isEnabled ? this.#roleSetOf(principal).quota : DEFAULT_USER_QUOTA
   }
