@@ -75,13 +75,15 @@ export class AdminServer {
     const { status, contentType, body } = await this.#responseTo(request, response).catch((error: unknown) =>
       errorResponse(error instanceof RefusalError ? error : internalRefusal(logger, error)),
     )
-    response.writeHead(status, {
+    const headers = {
       'content-type': contentType,
       'cache-control': 'no-store',
       'content-security-policy': securityPolicy(otherNodes),
       'x-content-type-options': 'nosniff',
       ...sharingHeaders(this.#origins, request.headers.origin),
-    })
+    }
+    response.statusCode = status
+    response.setHeaders(new Map(Object.entries(headers)))
     this.#port.respond(request, response, request.method === 'HEAD' ? '' : body)
   }
 

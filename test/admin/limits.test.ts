@@ -15,7 +15,7 @@ import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../src/client/index.js'
 import { systemClock } from '../../src/platform/clock.js'
 import type { HttpInput } from '../../src/platform/port/http-input.js'
-import { HttpPort, UNSENT_BYTES_MAX } from '../../src/platform/port/http-port.js'
+import { HttpPort, KEPT_ALIVE_BYTES_MAX, UNSENT_BYTES_MAX } from '../../src/platform/port/http-port.js'
 import { READ_BYTES_MAX } from '../../src/platform/port/limits.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { OneNode, until } from '../api/one-node.js'
@@ -132,7 +132,7 @@ describe('the port for operators', { timeout: 120_000 }, () => {
       const { socket, request, response } = await get('keep-alive')
       port.respond(request, response, large)
       socket.resume()
-      await once(response, 'close')
+      await once(request.socket, 'close')
     }
     assert.ok((await buffer(slow.socket)).length > large.length)
   })
@@ -140,8 +140,9 @@ describe('the port for operators', { timeout: 120_000 }, () => {
   it('handles a request when the response before it is written', async (t) => {
     const { port, get, received } = await startPort(t)
     const { socket, request, response } = await get('keep-alive')
-    socket.pause()
-    port.respond(request, response, Buffer.alloc(UNSENT_BYTES_MAX / 2))
+    const { socket: accepted } = (request.socket as unknown as HttpInput).connection
+    accepted.cork()
+    port.respond(request, response, 'x')
     let isParsed = false
     const onRequest = (): void => {
       isParsed = true
@@ -151,8 +152,57 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     socket.write('GET / HTTP/1.1\r\nhost: localhost\r\nexpect: more\r\n\r\n')
     await until(() => isParsed)
     assert.equal(received.length, 0)
-    socket.resume()
+    accepted.uncork()
     await until(() => received.length === 1)
+  })
+
+  it('ends a connection after many responses, which the kernel may still have', async (t) => {
+    const { port, get, received } = await startPort(t)
+    const { socket, request, response } = await get('keep-alive')
+    const body = Buffer.alloc(0.6 * KEPT_ALIVE_BYTES_MAX)
+    port.respond(request, response, body)
+    socket.write('GET / HTTP/1.1\r\nhost: localhost\r\n\r\n')
+    await until(() => received.length === 1)
+    port.respond(...received[0]!, body)
+    const headers = String(await buffer(socket)).match(/^connection: .*/gim)
+    assert.deepEqual(headers, ['Connection: keep-alive', 'Connection: close'])
+  })
+
+  it('does not handle a request that follows the last response of its connection', async (t) => {
+    const { port, get, received } = await startPort(t)
+    const { socket, request, response } = await get('keep-alive')
+    port.respond(request, response, Buffer.alloc(KEPT_ALIVE_BYTES_MAX + 1))
+    socket.allowHalfOpen = true
+    await once(socket.resume(), 'end')
+    socket.write('GET / HTTP/1.1\r\nhost: localhost\r\n\r\n')
+    await once(request.socket, 'data')
+    assert.equal(received.length, 0)
+  })
+
+  it('gives a slow client time for what the kernel has, and no longer counts that if it is little', async (t) => {
+    const { port, get } = await startPort(t)
+    const { socket, request, response } = await get('keep-alive')
+    const { connection } = request.socket as unknown as HttpInput
+    port.respond(request, response, Buffer.alloc(160_000))
+    socket.resume()
+    await once(response, 'close')
+    assert.ok(connection.socket.timeout! >= 20_000, `${connection.socket.timeout} ms`)
+    assert.equal(connection.waitingBytes, 0)
+  })
+
+  it('counts a large response until its client closes the connection, and drops it with a reset', async (t) => {
+    const { port, get } = await startPort(t)
+    const resets: unknown[] = []
+    for (let k = 0; k < 3; k++) {
+      const { socket, request, response } = await get()
+      socket.allowHalfOpen = true
+      const { socket: accepted } = (request.socket as unknown as HttpInput).connection
+      accepted.on('close', () => resets.push('resetAndClosing' in accepted))
+      port.respond(request, response, Buffer.alloc(0.4 * UNSENT_BYTES_MAX))
+      if (k < 2) await once(socket.resume(), 'end')
+    }
+    await until(() => resets.length > 0)
+    assert.equal(resets[0], true)
   })
 
   it('closes a connection that sends requests without a host, and does not wait for responses', async (t) => {

@@ -9,6 +9,7 @@ import { Acceptor } from './acceptor.js'
 import type { PortConnection } from './connection.js'
 import { Connections } from './connections.js'
 import { HttpInput, STEPS_PER_PIECE } from './http-input.js'
+import { resetOnClose } from './internals.js'
 import type { ConnectionLimits } from './limits.js'
 
 export interface HttpPortOptions {
@@ -28,8 +29,12 @@ const SERVED_PART = 7 / 8
 const SERVED_PER_ADDRESS_PART = 3 / 4
 /** Of responses that clients have not accepted. Beyond this, the connection with the most of them is closed. */
 export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
+/** HTTP/1 does not show whether a client reads. So a connection ends with the response that exceeds this, which counts until then. */
+export const KEPT_ALIVE_BYTES_MAX = 256 * 1024
 /** Until the first request, and later without anything received or sent. */
 const SILENT_MS_MAX = 10_000
+/** A client that reads at least this fast gets all that was written before its connection times out. */
+const SLOWEST_BYTES_PER_MS = 16
 const HEADERS_BYTES_MAX = 8 * 1024
 
 function limitsOf(connectionsMax: number): ConnectionLimits {
@@ -52,6 +57,7 @@ export class HttpPort {
   readonly #served = new Set<PortConnection>()
   /** The last response of each connection. */
   readonly #last = new WeakMap<HttpInput, ServerResponse>()
+  #isClosed = false
 
   constructor(options: HttpPortOptions) {
     const { credentials: files, clock } = options
@@ -94,22 +100,33 @@ export class HttpPort {
     return true
   }
 
-  /** The response is ready, and the client has to accept it. */
+  /** The response is ready, and the client has to accept it. Its headers must be set, but not written. */
   respond(request: IncomingMessage, response: ServerResponse, body: string | Uint8Array): void {
     const connection = connectionOf(request)
     if (connection === undefined) return
     connection.socket.setTimeout(SILENT_MS_MAX)
     const bytes = Buffer.byteLength(body)
     this.#connections.replyWaits(connection, bytes)
-    response.end(body, () => this.#connections.replyWaits(connection, -bytes))
+    const isLast = connection.socket.bytesWritten + bytes > KEPT_ALIVE_BYTES_MAX
+    if (isLast) response.shouldKeepAlive = false
+    // By then, HTTP has set its own timeout.
+    response.end(body).once('close', () => {
+      if (!isLast) this.#connections.replyWaits(connection, -bytes)
+      // A reset would drop what the kernel still has.
+      const { socket, isUnconfirmed } = connection
+      if (isUnconfirmed) socket.setTimeout(SILENT_MS_MAX + socket.bytesWritten / SLOWEST_BYTES_PER_MS)
+    })
   }
 
   close(): void {
+    this.#isClosed = true
     this.#acceptor.stop()
     this.#connections.close()
   }
 
   #open(connection: PortConnection, source: Socket): void {
+    // When the node stops, its last responses should still arrive.
+    resetOnClose(connection.socket, () => connection.isUnconfirmed && !this.#isClosed)
     this.#server.emit('connection', new HttpInput(connection, source, this.#connections.work))
   }
 
@@ -117,8 +134,11 @@ export class HttpPort {
     const input = request.socket as unknown as HttpInput
     countGarbage('key', request.rawHeaders.length / 2)
     // A client may send thousands of requests without waiting for a response.
-    if (this.#last.get(input)?.writableEnded === false) return void input.destroy()
+    const before = this.#last.get(input)
+    if (before?.writableEnded === false) return void input.destroy()
     this.#last.set(input, response)
+    // It would get no response: RFC 9112, section 9.6.
+    if (before?.shouldKeepAlive === false) return
     if (input.connection.state === 'silent') this.#connections.enter(input.connection, 'idle')
     // Until the response before it is written, a response does not learn that its client has left.
     if (response.socket === null) response.once('socket', () => this.#handleLater(request, response))
