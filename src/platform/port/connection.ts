@@ -108,7 +108,7 @@ export class PortConnection {
     return more
   }
 
-  /** Whether much was written that the client may not have read. Only a ping can tell: Node.js does not show the buffer of the kernel. */
+  /** Whether much was written that the client may not have read. Only a ping of HTTP/2 can tell: Node.js does not show the buffer of the kernel. */
   get isUnconfirmed(): boolean {
     return this.#unconfirmedBytes > UNCONFIRMED_BYTES_FREE
   }

@@ -3,6 +3,7 @@ import type { Logger } from 'pino'
 import { systemClock } from '../clock.js'
 import { WorkQueue } from '../work-queue.js'
 import { type ConnectionState, PortConnection } from './connection.js'
+import { resetOnClose } from './internals.js'
 import type { ConnectionFigures, ConnectionLimits } from './limits.js'
 import { ReadingTurn } from './reading-turn.js'
 
@@ -45,6 +46,7 @@ export class Connections {
   #refused = 0
   #closed = 0
   #trimDue = false
+  #isClosed = false
   /** Why connections were refused or closed since the last sweep. */
   readonly #reasons = new Map<string, number>()
 
@@ -157,7 +159,13 @@ export class Connections {
     if (this.#has(connection)) this.#cut(connection, reason)
   }
 
+  /** Makes its close a reset if the kernel may still have much for it. Not when the port closes: the last replies should still arrive. */
+  dropUnreadOnClose(connection: PortConnection): void {
+    resetOnClose(connection.socket, () => connection.isUnconfirmed && !this.#isClosed)
+  }
+
   close(): void {
+    this.#isClosed = true
     this.#nextSweep.cancel()
     // Without a reason: gRPC clients repeat the calls of a lost connection.
     for (const connection of this.#byKey.values())

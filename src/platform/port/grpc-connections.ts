@@ -4,7 +4,6 @@ import { CallShares } from './call-shares.js'
 import { type CallSteps, STEPS_PER_ACTION } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { Connections, type ConnectionsOptions } from './connections.js'
-import { resetOnClose } from './internals.js'
 import { type PortFigures, type PortLimits, UNTAKEN_BYTES_FREE } from './limits.js'
 import type { CallMeter, GrpcStatus } from './metered-call.js'
 
@@ -38,7 +37,6 @@ export class GrpcConnections extends Connections implements CallMeter {
   /** The connections that have had a message in this turn. */
   readonly #served = new Set<PortConnection>()
   #messagesMs = 0
-  #isClosed = false
 
   constructor(options: GrpcConnectionsOptions) {
     super(options)
@@ -61,8 +59,7 @@ export class GrpcConnections extends Connections implements CallMeter {
 
   override accept(socket: Socket): PortConnection | undefined {
     const connection = super.accept(socket)
-    // When the node stops, its last replies should still arrive.
-    if (connection !== undefined) resetOnClose(socket, () => connection.isUnconfirmed && !this.#isClosed)
+    if (connection !== undefined) this.dropUnreadOnClose(connection)
     return connection
   }
 
@@ -182,7 +179,6 @@ export class GrpcConnections extends Connections implements CallMeter {
   }
 
   override close(): void {
-    this.#isClosed = true
     this.#nextMeasuring.cancel()
     super.close()
   }

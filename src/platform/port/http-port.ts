@@ -9,7 +9,6 @@ import { Acceptor } from './acceptor.js'
 import type { PortConnection } from './connection.js'
 import { Connections } from './connections.js'
 import { HttpInput, STEPS_PER_PIECE } from './http-input.js'
-import { resetOnClose } from './internals.js'
 import type { ConnectionLimits } from './limits.js'
 
 export interface HttpPortOptions {
@@ -29,7 +28,10 @@ const SERVED_PART = 7 / 8
 const SERVED_PER_ADDRESS_PART = 3 / 4
 /** Of responses that clients have not accepted. Beyond this, the connection with the most of them is closed. */
 export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
-/** HTTP/1 does not show whether a client reads. So a connection ends with the response that exceeds this, which counts until then. */
+/**
+ * HTTP/1 has no ping that shows whether a client reads. So the response that takes a connection past this is its last one, and counts as
+ * unsent until the connection is closed.
+ */
 export const KEPT_ALIVE_BYTES_MAX = 256 * 1024
 /** Until the first request, and later without anything received or sent. */
 const SILENT_MS_MAX = 10_000
@@ -57,7 +59,6 @@ export class HttpPort {
   readonly #served = new Set<PortConnection>()
   /** The last response of each connection. */
   readonly #last = new WeakMap<HttpInput, ServerResponse>()
-  #isClosed = false
 
   constructor(options: HttpPortOptions) {
     const { credentials: files, clock } = options
@@ -109,24 +110,22 @@ export class HttpPort {
     this.#connections.replyWaits(connection, bytes)
     const isLast = connection.socket.bytesWritten + bytes > KEPT_ALIVE_BYTES_MAX
     if (isLast) response.shouldKeepAlive = false
-    // By then, HTTP has set its own timeout.
+    // On 'close', not 'finish': Node.js sets its keep-alive timeout first, and ours replaces it.
     response.end(body).once('close', () => {
       if (!isLast) this.#connections.replyWaits(connection, -bytes)
-      // A reset would drop what the kernel still has.
+      // The timeout resets the connection, which drops what the kernel has not sent yet.
       const { socket, isUnconfirmed } = connection
       if (isUnconfirmed) socket.setTimeout(SILENT_MS_MAX + socket.bytesWritten / SLOWEST_BYTES_PER_MS)
     })
   }
 
   close(): void {
-    this.#isClosed = true
     this.#acceptor.stop()
     this.#connections.close()
   }
 
   #open(connection: PortConnection, source: Socket): void {
-    // When the node stops, its last responses should still arrive.
-    resetOnClose(connection.socket, () => connection.isUnconfirmed && !this.#isClosed)
+    this.#connections.dropUnreadOnClose(connection)
     this.#server.emit('connection', new HttpInput(connection, source, this.#connections.work))
   }
 
@@ -137,7 +136,7 @@ export class HttpPort {
     const before = this.#last.get(input)
     if (before?.writableEnded === false) return void input.destroy()
     this.#last.set(input, response)
-    // It would get no response: RFC 9112, section 9.6.
+    // A request after the last response must have no effect: RFC 9112, section 9.6.
     if (before?.shouldKeepAlive === false) return
     if (input.connection.state === 'silent') this.#connections.enter(input.connection, 'idle')
     // Until the response before it is written, a response does not learn that its client has left.
