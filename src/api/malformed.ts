@@ -7,7 +7,7 @@ import { RequestReader } from './request-reader.js'
 
 type Decoding<Request> = Pick<MethodDefinition<Request, unknown>, 'path' | 'requestDeserialize'>
 
-/** The limit of a policy is in bytes of JSON. Except for the roles of users, its parts have at least ten for each field. */
+/** The limit of a policy is in bytes of JSON. There, every field takes at least ten bytes, except for a role of a user. */
 const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)
 
 /** Decodes a received request. @throws RefusalError if the bytes are not that message */

@@ -21,12 +21,12 @@ export function toPolicy(message: AccessPolicy | undefined): Policy {
   const { enabled, roles, users, tokens } = message
   // To copy 50,000 empty ones would take longer than to decode them.
   const tooMany =
-    checkCount('roles', roles, 0, LIMITS.rolesMax) ??
-    checkCount('users', users, 0, LIMITS.usersMax) ??
-    checkCount('tokens', tokens, 0, LIMITS.accessTokensMax) ??
+    checkCount('roles', roles.length, 0, LIMITS.rolesMax) ??
+    checkCount('users', users.length, 0, LIMITS.usersMax) ??
+    checkCount('tokens', tokens.length, 0, LIMITS.accessTokensMax) ??
     checkCount(
       'rules of all roles',
-      { length: roles.reduce((sum, { rules }) => sum + rules.length, 0) },
+      roles.reduce((sum, { rules }) => sum + rules.length, 0),
       0,
       RULES_MAX,
     )

@@ -103,7 +103,7 @@ function takesMemory(command: Command, machine: ReadonlyMachine): boolean {
   if (slot === undefined || (command.op === 'acquire' && slot.reply.kind === 'queued')) return true
   if (command.seq <= slot.seq || command.op === 'cancel') return false
   if (command.op !== 'release' || !isPlainRelease(command)) return true
-  // All slots share the other refusals of a plain release. This one has the note of the forced release.
+  // The refusal for a claim that was lost by force repeats the note. The other refusals of a plain release are constants.
   return session.losses.some(({ token }) => token === command.token)
 }
 

@@ -10,7 +10,7 @@ import { CALLER_LEFT, type RefusalError } from './refusal.js'
 /** The part of the caller's time after which a refusal still reaches it. */
 const TIMEOUT_SHARE = 0.8
 /** gRPC needs up to 300 µs to end a call, later in the turn. */
-const STEPS_PER_END = 4
+const STEPS_PER_ENDED_CALL = 4
 
 /** A call that waits for the cluster, as long as its caller's deadline leaves time to refuse it. */
 export class TimedCall implements OpenCall {
@@ -60,7 +60,7 @@ export class TimedCall implements OpenCall {
   respond(queue: WorkQueue, make: () => Buffer, onResponse: (response: Buffer) => void): void {
     this.#responding = queue.add(this.#connection, () => {
       this.end()
-      queue.spend(STEPS_PER_END)
+      queue.spend(STEPS_PER_ENDED_CALL)
       try {
         onResponse(charged(queue, make()))
       } catch (error) {
@@ -73,7 +73,7 @@ export class TimedCall implements OpenCall {
   refuse(refusal: RefusalError): void {
     if (this.#isOver) return
     this.end()
-    this.#workQueue.spend(STEPS_PER_END)
+    this.#workQueue.spend(STEPS_PER_ENDED_CALL)
     this.#responding?.cancel()
     this.#onFailed(refusal)
   }

@@ -6,7 +6,7 @@ const PERMITS_PER_NAME = 16
 const EXAMINED_PER_NAME = 4
 /** A long name counts once more for each this many characters, which are hashed and compared. */
 const CHARACTERS_PER_NAME = 64
-/** As if nothing were cached: caches differ between nodes. */
+/** To look up one role of a client, and to check one name against it. Cache hits don't lower it: every node must spend the same. */
 const WORK_PER_ROLE = { lookup: 1 / 4, name: 1 / 16 } as const
 
 /** The work of adding or removing a claim on this name, or an attribute of it. */

@@ -7,14 +7,14 @@ import { HandshakeError, WireReader } from './wire-reader.js'
 
 /** OpenSSL verifies every certificate of a chain, even if it trusts none of them. */
 export const CHAIN_LENGTH_MAX = 5
-/** Values of DER in a chain; a certificate has 50 to 100. Each is an allocation in OpenSSL, and one garbage collection frees those of many chains. */
+/** ASN.1 values in a chain; a public root certificate has 50 to 84. Each is an allocation in OpenSSL, and one garbage collection frees those of many chains. */
 const CHAIN_VALUES_MAX = 600
 const RSA_BITS_MAX = 8_192
 /** The usual exponent, 65,537, takes three bytes. */
 const RSA_EXPONENT_BYTES_MAX = 5
 
 const TAG = { integer: 0x02, bitString: 0x03, oid: 0x06, sequence: 0x30, set: 0x31, version: 0xa0 } as const
-/** Bits of a tag: its content consists of values; its number follows in further bytes. */
+/** X.690, section 8.1.2. `constructed`: the content is a list of values. `longNumber`: the tag continues in further bytes. */
 const TAG_BITS = { constructed: 0x20, longNumber: 0x1f } as const
 /** Object identifiers of RSA and RSA-PSS, as hexadecimal DER. */
 const RSA = ['2a864886f70d010101', '2a864886f70d01010a']
@@ -28,7 +28,7 @@ const CURVES = [
 ]
 
 /** `chain`: certificates in DER. @throws HandshakeError */
-export function checkLimits(chain: readonly Buffer[]): void {
+export function checkChainLimits(chain: readonly Buffer[]): void {
   if (chain.length > CHAIN_LENGTH_MAX)
     throw new HandshakeError(`more than ${CHAIN_LENGTH_MAX} certificates in a chain`)
   if (!chain.every(hasUsualKey))

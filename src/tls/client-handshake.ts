@@ -1,6 +1,6 @@
 /** What a client may send in the handshake of each version of TLS. All methods throw a `HandshakeError` if it sends something else. */
 
-import { MESSAGE, MessageAssembler } from './handshake-messages.js'
+import { MESSAGE, MessageAssembler } from './message-assembler.js'
 import { RECORD_HEAD_BYTES, type RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError, type WireReader } from './wire-reader.js'
 
@@ -55,6 +55,7 @@ export function renegotiation(): HandshakeError {
   return new HandshakeError('renegotiation is not supported')
 }
 
+/** Checks the certificates among the messages of a client. */
 class HandshakeMessages {
   /** The client has sent its `Finished`. */
   isFinished = false

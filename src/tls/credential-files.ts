@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createSecureContext, type SecureContext } from 'node:tls'
-import { checkLimits } from './certificate-limits.js'
+import { checkChainLimits } from './certificate-limits.js'
 import { Reloaded } from './reloaded.js'
 
 /** As cert-manager and Kubernetes name them. `ca.crt` may have several certificates, such as an old and a new one. */
@@ -100,7 +100,7 @@ function read(
       throw new Error(`tls.crt is valid from ${parsed.validFrom} on`)
     if (Date.parse(parsed.validTo) < Date.now()) throw new Error(`tls.crt expired on ${parsed.validTo}`)
     // Nodes would close the connection, and only their logs would say why.
-    checkLimits((cert.match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem).raw))
+    checkChainLimits((cert.match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem).raw))
     const problem = check(parsed)
     if (problem !== undefined) throw new Error(problem)
     return parsed

@@ -7,7 +7,7 @@ import {
   Tls13Handshake,
 } from './client-handshake.js'
 import { checkHello } from './client-hello.js'
-import { MESSAGE, MessageAssembler } from './handshake-messages.js'
+import { MESSAGE, MessageAssembler } from './message-assembler.js'
 import { RECORD_HEAD_BYTES, RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError } from './wire-reader.js'
 

@@ -76,7 +76,7 @@ describe('unary calls that end together', () => {
     'a stop of the node': (node) => node.frontEnd.stop(),
   }
   for (const [cause, end] of Object.entries(ENDINGS))
-    it(`by ${cause} are few in a turn, because gRPC ends them later`, async () => {
+    it(`are refused a few in each turn after ${cause}`, async () => {
       const node = await holding(1, '')
       const service = new Service(node.frontEnd, () => 1, NO_PORTS)
       let ended = 0

@@ -171,7 +171,7 @@ describe('when a node has used up half of its reserve of memory', () => {
     assert.deepEqual(replies.flat(), ['refused', 'BUSY', 'cancelled'])
   })
 
-  it('the release of a claim that is gone does not block its slot, unless its refusal would have a note', async () => {
+  it('it answers the release of a claim that is gone, unless the claim was lost by force', async () => {
     const node = await HandDrivenNode.leading()
     const lock = (slot: number): Command => claim(1, { key: 1, slot, names: [`lock/${slot}`] })
     const releaseOf = (token: number, seq: number): Command => release(1, token, { key: 1, slot: token, seq })

@@ -1,8 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterEach, beforeEach, it } from 'node:test'
+import { it } from 'node:test'
 import { FailedDiskError } from '../../src/replica/ports/disk-errors.js'
 import { Checksums } from '../../src/storage/checkpoints/checksums.js'
 import { LevelDraft } from '../../src/storage/checkpoints/draft.js'
@@ -11,24 +8,12 @@ import { loadRecords } from '../../src/storage/checkpoints/load.js'
 import { BATCH_BYTES_MAX } from '../../src/storage/checkpoints/pending.js'
 import { NO_RECORDS, plus } from '../../src/storage/checkpoints/totals.js'
 import { checksumOf } from '../../src/storage/leveldb/checksum.js'
-import { type Database, openLevel } from '../../src/storage/leveldb/database.js'
 import { until } from '../api/one-node.js'
 import { startAt } from '../suites/log-store-suite.js'
+import { testDatabase } from './test-database.js'
 
-let directory: string
-let database: Database
-
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'pending-'))
-  database = await openLevel(directory, { createIfMissing: true })
-})
-
-afterEach(async () => {
-  await database.close()
-  await rm(directory, { recursive: true })
-})
-
-it('a disk without room for pending changes has failed, and is not damaged (faults 24, 29)', async () => {
+it('a disk without room for pending changes has failed, and is not damaged (faults 24, 29)', async (t) => {
+  const database = await testDatabase(t)
   const record = encodeRecord('a', Buffer.from('x'))
   const totals = plus(NO_RECORDS, checksumOf(record))
   // As a crash leaves it after the checkpoint was written.
@@ -53,7 +38,8 @@ it('a disk without room for pending changes has failed, and is not damaged (faul
   assert.deepEqual(keys, ['a'])
 })
 
-it('a draft is full while a batch waits for the disk behind another one', async () => {
+it('a draft is full while a batch waits for the disk behind another one', async (t) => {
+  const database = await testDatabase(t)
   const draft = new LevelDraft(database, new Checksums(), startAt(3, 1))
   const value = Buffer.alloc(BATCH_BYTES_MAX)
   draft.put([{ key: 'a', value }])

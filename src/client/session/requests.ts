@@ -254,10 +254,10 @@ export class SessionRequests {
     this.#limitsTimer?.cancel()
     this.#nextLimitMs = atMs
     const delayMs = Math.max(0, atMs - this.#clock.nowMs())
-    this.#limitsTimer = this.#clock.after(delayMs, () => this.#checkLimits())
+    this.#limitsTimer = this.#clock.after(delayMs, () => this.#checkChainLimits())
   }
 
-  #checkLimits(): void {
+  #checkChainLimits(): void {
     const nowMs = this.#clock.nowMs()
     const unfinished = [...this.#pending.values()].filter((pending) => pending.handlers !== undefined)
     for (const pending of unfinished) {

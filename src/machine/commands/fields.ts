@@ -41,7 +41,7 @@ export function checkTexts(
   bytesMin: number,
   bytesMax: number,
 ): Refused | undefined {
-  const wrongCount = checkCount(what, texts, min, max)
+  const wrongCount = checkCount(what, texts.length, min, max)
   if (wrongCount !== undefined) return wrongCount
   for (const text of texts)
     if (checkText(what, text, bytesMin, bytesMax) !== undefined)
@@ -55,15 +55,10 @@ function areDistinct(texts: readonly string[]): boolean {
   return [...texts].sort().every((text, k, sorted) => k === 0 || text !== sorted[k - 1])
 }
 
-export function checkCount(
-  what: string,
-  items: { readonly length: number },
-  min: number,
-  max: number,
-): Refused | undefined {
-  if (items.length >= min && items.length <= max) return undefined
-  const message = `${what} must have ${min} to ${max} elements, not ${items.length}`
-  return items.length < min ? refuse('INVALID', message) : beyond(max, message)
+export function checkCount(what: string, count: number, min: number, max: number): Refused | undefined {
+  if (count >= min && count <= max) return undefined
+  const message = `${what} must have ${min} to ${max} elements, not ${count}`
+  return count < min ? refuse('INVALID', message) : beyond(max, message)
 }
 
 export function checkEach<Item>(
@@ -73,7 +68,7 @@ export function checkEach<Item>(
   max: number,
   check: (item: Item) => Refused | undefined,
 ): Refused | undefined {
-  const wrongCount = checkCount(what, items, min, max)
+  const wrongCount = checkCount(what, items.length, min, max)
   if (wrongCount !== undefined) return wrongCount
   for (const item of items) {
     const problem = check(item)

@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, createServer, type Server, type TLSSocket } from 'node:tls'
-import { checkLimits } from '../../tls/certificate-limits.js'
+import { checkChainLimits } from '../../tls/certificate-limits.js'
 import { checkSignatures } from '../../tls/certificate-signatures.js'
 import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
@@ -94,7 +94,7 @@ export class Handshakes {
   }
 
   readonly #checkChain: CertificatesCheck = (chain) => {
-    checkLimits(chain)
+    checkChainLimits(chain)
     checkSignatures(chain, this.#used.authorities)
   }
 

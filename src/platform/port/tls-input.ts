@@ -40,8 +40,8 @@ export class TlsInput extends Duplex {
     this.#handlers = handlers
     this.on('error', () => undefined)
     socket.on('data', (piece: Buffer) => this.#receive(piece))
-    socket.on('end', () => this.#endWith(() => this.push(null)))
-    socket.on('close', () => this.#endWith(() => this.destroy()))
+    socket.on('end', () => this.#endInTurn(() => this.push(null)))
+    socket.on('close', () => this.#endInTurn(() => this.destroy()))
   }
 
   /** The handshake is done. */
@@ -68,8 +68,8 @@ export class TlsInput extends Duplex {
     callback(error)
   }
 
-  /** To free a handshake takes up to 0.3 ms, and hundreds may end at once. */
-  #endWith(action: () => void): void {
+  /** An unfinished handshake ends in a step of its own: freeing it takes up to 0.3 ms, and hundreds may end at once. */
+  #endInTurn(action: () => void): void {
     const isInHandshake = this.#receivedBytes > 0 && !this.#isSecure && !this.destroyed
     if (isInHandshake) this.#handlers.schedule(action)
     else action()

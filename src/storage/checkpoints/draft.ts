@@ -22,7 +22,7 @@ export class LevelDraft implements CheckpointDraft {
   /** Written last, with the checkpoint. */
   readonly #batch: DatabaseBatch
   #bytes = 0
-  /** Until `write`. Its batch may then belong to another draft. */
+  /** False once `write` is called, because the next draft reuses the batch. */
   #isOpen = true
   #pending: PendingChanges | undefined
 

@@ -43,16 +43,16 @@ export class PendingChanges {
     this.#batch ??= takeBatch(this.#database)
     this.#batch.put(PENDING_PREFIX + key, checksummed ?? DELETED)
     this.#bytes += key.length + (checksummed?.length ?? 0)
-    if (this.#bytes >= BATCH_BYTES_MAX) this.#writeBatch()
+    if (this.#bytes >= BATCH_BYTES_MAX) this.#flush()
   }
 
   /** Resolves when all of them will survive a power cut. */
   async write(): Promise<void> {
-    this.#writeBatch()
+    this.#flush()
     await this.#written
   }
 
-  #writeBatch(): void {
+  #flush(): void {
     const batch = this.#batch
     if (batch === undefined) return
     this.#unwrittenBatches++

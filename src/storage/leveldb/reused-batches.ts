@@ -21,7 +21,7 @@ export function takeBatch(database: Database): DatabaseBatch {
 /** Resolves when the batch will survive a power cut; rejects as its `write` does. The caller must not use it again. */
 export async function writeBatch(batch: DatabaseBatch): Promise<void> {
   const database = batch.db
-  // `write` then rejects. `_write` would end the process.
+  // On a closed database, `write` rejects, but `_write` would crash the process.
   if (database.status !== 'open') return await batch.write()
   // The inherited method does nothing, and would lose the data.
   assert(Object.hasOwn(Object.getPrototypeOf(batch), '_write'), 'the batches of level implement _write')

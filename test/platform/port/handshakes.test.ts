@@ -62,6 +62,10 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
     return socket
   }
 
+  async function portForMany(): Promise<TestPort> {
+    return await TestPort.start(MANY, { credentials: new CredentialFiles(await certificates.issue()) })
+  }
+
   async function client(directory: string): Promise<RawClient> {
     const socket = await open(directory)
     const session = connectHttp2(`https://${port.address}`, { createConnection: () => socket })
@@ -179,9 +183,7 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
   })
 
   it('does not keep a closed connection whose handshake was waiting for others', async (t) => {
-    const crowded = await TestPort.start(MANY, {
-      credentials: new CredentialFiles(await certificates.issue()),
-    })
+    const crowded = await portForMany()
     t.after(() => crowded.stop())
     const checked = t.mock.method(RecordFilter.prototype, 'check').mock
     const begin = async (): Promise<Socket> => {
@@ -202,9 +204,7 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
   })
 
   it('lets handshakes that begin together wait for each other, and ends none of them', async () => {
-    const crowded = await TestPort.start(MANY, {
-      credentials: new CredentialFiles(await certificates.issue()),
-    })
+    const crowded = await portForMany()
     // The first replies are late, and arrive all at once.
     let late: (() => void)[] | undefined = []
     const proxy = createServer((socket) => {
@@ -230,9 +230,7 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
   })
 
   it('ends the handshakes of silent clients while others wait', async () => {
-    const crowded = await TestPort.start(MANY, {
-      credentials: new CredentialFiles(await certificates.issue()),
-    })
+    const crowded = await portForMany()
     const silent = await Promise.all(Array.from({ length: 256 }, () => crowded.silent()))
     for (const socket of silent) socket.write(CLIENT_HELLO_BEGUN)
     await until(() => crowded.figures.connections === 256)
@@ -249,9 +247,7 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
   })
 
   it('frees the place of a handshake that is refused just when it gets one', async (t) => {
-    const crowded = await TestPort.start(MANY, {
-      credentials: new CredentialFiles(await certificates.issue()),
-    })
+    const crowded = await portForMany()
     t.after(() => crowded.stop())
     crowded.stepMs = 0
     const checked = t.mock.method(RecordFilter.prototype, 'check').mock
@@ -282,9 +278,7 @@ describe('a port with TLS', { timeout: 30_000 }, () => {
   }
   for (const [how, end] of Object.entries(ENDINGS))
     it(`frees the handshakes of many connections in many turns if they ${how}`, async (t) => {
-      const crowded = await TestPort.start(MANY, {
-        credentials: new CredentialFiles(await certificates.issue()),
-      })
+      const crowded = await portForMany()
       t.after(() => crowded.stop())
       const checked = t.mock.method(RecordFilter.prototype, 'check').mock
       const sockets = await Promise.all(Array.from({ length: 257 }, () => crowded.silent()))

@@ -7,7 +7,7 @@ import { after, before, describe, it } from 'node:test'
 import { type ConnectionOptions, connect as connectTls, rootCertificates, type TLSSocket } from 'node:tls'
 import { openSocket } from '../../../scripts/attack/raw-http2.js'
 import { der, hex, sequence, unsignedCertificate } from '../../../scripts/attack/raw-tls.js'
-import { CHAIN_LENGTH_MAX, checkLimits } from '../../../src/tls/certificate-limits.js'
+import { CHAIN_LENGTH_MAX, checkChainLimits } from '../../../src/tls/certificate-limits.js'
 import { toPem } from '../../../src/tls/certificate-signatures.js'
 import { CredentialFiles, type Credentials } from '../../../src/tls/credential-files.js'
 import { expandLabel, RECORDS_MAX } from '../../../src/tls/record-decryptor.js'
@@ -125,7 +125,7 @@ describe('the records of TLS 1.2', () => {
   const check =
     (...records: Buffer[]) =>
     (): void =>
-      new RecordFilter(checkLimits).check(Buffer.concat(records))
+      new RecordFilter(checkChainLimits).check(Buffer.concat(records))
 
   it('may have one small record of the handshake after the change of cipher', () => {
     check(record(20, 1), record(22, 40), record(23, 500))()
@@ -148,7 +148,7 @@ describe('the hello of a client', () => {
     const extensions = vector(2, hex('00000000'), hex(extension), vector(2, Buffer.alloc(bytes)))
     return Buffer.concat([hex('01'), vector(3, Buffer.alloc(34), hex('00000213010100'), extensions)])
   }
-  const check = (message: Buffer): void => new RecordFilter(checkLimits).check(record(message))
+  const check = (message: Buffer): void => new RecordFilter(checkChainLimits).check(record(message))
 
   it('must not have long lists in DER, which OpenSSL would keep for each connection', () => {
     check(hello('0015', 5_000))
@@ -159,7 +159,7 @@ describe('the hello of a client', () => {
   })
 
   it('is checked also if it is the second one, and begins before the server asks for it', () => {
-    const [filter, second] = [new RecordFilter(checkLimits), hello('002f', 5_000)]
+    const [filter, second] = [new RecordFilter(checkChainLimits), hello('002f', 5_000)]
     filter.check(Buffer.concat([hello('0015', 0), second.subarray(0, 10)].map(record)))
     filter.onSent(
       Buffer.concat([Buffer.alloc(11), createHash('sha256').update('HelloRetryRequest').digest()]),
@@ -172,7 +172,7 @@ describe('the encrypted records of a handshake', () => {
   /** Each of `plaintexts` is a record: its content, and then its type. */
   function check(...plaintexts: string[]): void {
     const secret = Buffer.alloc(32, 1)
-    const filter = new RecordFilter(checkLimits)
+    const filter = new RecordFilter(checkChainLimits)
     filter.onSecret('TLS_AES_128_GCM_SHA256', secret)
     for (const [sequenceNumber, plaintext] of plaintexts.map(hex).entries()) {
       const nonce = expandLabel('sha256', secret, 'iv', 12)
@@ -214,21 +214,21 @@ describe('the certificates of a client', () => {
   }
 
   it('may have the usual kinds of keys', () => {
-    checkLimits(['P-256', 'P-384', 'P-521'].map((curve) => onCurve(curve)))
-    checkLimits([withKey(generateKeyPairSync('ed25519')), withKey(generateKeyPairSync('ed448'))])
-    checkLimits([withKey(generateKeyPairSync('rsa', { modulusLength: 2_048 })), rsa(1_025, 3)])
-    checkLimits([withKey(generateKeyPairSync('rsa-pss', { modulusLength: 1_024 }))])
+    checkChainLimits(['P-256', 'P-384', 'P-521'].map((curve) => onCurve(curve)))
+    checkChainLimits([withKey(generateKeyPairSync('ed25519')), withKey(generateKeyPairSync('ed448'))])
+    checkChainLimits([withKey(generateKeyPairSync('rsa', { modulusLength: 2_048 })), rsa(1_025, 3)])
+    checkChainLimits([withKey(generateKeyPairSync('rsa-pss', { modulusLength: 1_024 }))])
   })
 
   it('must not have keys that are slow to read or to use, or be too many', () => {
     for (const slow of [EXPLICIT_CURVE, onCurve('P-224'), rsa(1_026, 3), rsa(384, 384)])
-      assert.throws(() => checkLimits([onCurve('P-256'), slow]), /unsupported key/)
-    assert.throws(() => checkLimits(Array(CHAIN_LENGTH_MAX + 1).fill(onCurve('P-256'))), /more than 5/)
+      assert.throws(() => checkChainLimits([onCurve('P-256'), slow]), /unsupported key/)
+    assert.throws(() => checkChainLimits(Array(CHAIN_LENGTH_MAX + 1).fill(onCurve('P-256'))), /more than 5/)
   })
 
-  it('may have as many values as five of the public authority with the most', () => {
+  it('may be five copies of any public root certificate', () => {
     for (const pem of rootCertificates)
-      checkLimits(Array(CHAIN_LENGTH_MAX).fill(new X509Certificate(pem).raw))
+      checkChainLimits(Array(CHAIN_LENGTH_MAX).fill(new X509Certificate(pem).raw))
   })
 
   it('must not have hundreds of extensions or attributes, also not together', () => {
@@ -239,19 +239,19 @@ describe('the certificates of a client', () => {
       key,
       sequence(der(0x31, ...Array(200).fill(hex('300506012a0c00')))),
     )
-    checkLimits([extensions(100)])
+    checkChainLimits([extensions(100)])
     for (const chain of [[extensions(200)], [attributes], [extensions(100), extensions(100)]])
-      assert.throws(() => checkLimits(chain), /more than 600 values/)
+      assert.throws(() => checkChainLimits(chain), /more than 600 values/)
   })
 
   it('must not hide values behind a tag of several bytes, or in a list that is not marked as one', () => {
     for (const value of ['1f020100', '10020500', '11020500'])
-      assert.throws(() => checkLimits([Buffer.concat([onCurve('P-256'), hex(value)])]), /not valid DER/)
+      assert.throws(() => checkChainLimits([Buffer.concat([onCurve('P-256'), hex(value)])]), /not valid DER/)
   })
 
   it('must be complete, and give the length of each value', () => {
     const certificate = onCurve('P-256')
-    assert.throws(() => checkLimits([certificate.subarray(0, -1)]), /incomplete/)
-    assert.throws(() => checkLimits([Buffer.concat([hex('3080'), certificate])]), /not valid DER/)
+    assert.throws(() => checkChainLimits([certificate.subarray(0, -1)]), /incomplete/)
+    assert.throws(() => checkChainLimits([Buffer.concat([hex('3080'), certificate])]), /not valid DER/)
   })
 })
