@@ -43,6 +43,9 @@ export type Recorded =
 export const RECORD_FORMAT = 1
 export const SUMMARY_KEY = 'summary'
 
+/** Far more than there are constant refusals. Each slot may have one of its own, and a large Map grows in one step. */
+export const SHARED_REFUSALS_MAX = 4_096
+
 export function changeOf(thing: Recorded): RecordChange {
   return { key: keyOf(thing), fields: thing.isGone ? undefined : writeMachineRecord(thing) }
 }
@@ -119,6 +122,7 @@ export class RecordReader {
     const id = `${reply.code} ${reply.message}`
     const known = this.#refusals.get(id)
     if (known !== undefined) return { ...slot, reply: known }
+    if (this.#refusals.size === SHARED_REFUSALS_MAX) this.#refusals.clear()
     this.#refusals.set(id, reply)
     return slot
   }
