@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
+import { credentials } from '@grpc/grpc-js'
+import { LockkeeperClient } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { ChangingCluster } from './changing-cluster.js'
 
 test('a leader that removes itself replies first, ten times out of ten', { timeout: 300_000 }, async () => {
@@ -13,4 +16,13 @@ test('a leader that removes itself replies first, ten times out of ten', { timeo
     await cluster.operate('members', 'remove', String(leader))
     await cluster.node(leader).kill()
   }
+})
+
+// Without the command line, which would hide a refusal by asking another node.
+test('a leader replies to the call that removes it before it sends its clients away', async (t) => {
+  await using cluster = await ChangingCluster.start({ isSecure: false })
+  const { leaderId: id } = await cluster.members()
+  const client = new LockkeeperClient(cluster.original.clientAddress(id), credentials.createInsecure())
+  t.after(() => client.close())
+  assert.deepEqual(await promisify(client.removeMember.bind(client))({ id }), {})
 })
