@@ -2,7 +2,7 @@ import { createCipheriv } from 'node:crypto'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { connect } from 'node:tls'
+import { connect, type TLSSocket } from 'node:tls'
 import { expandLabel } from '../../src/tls/record-decryptor.js'
 import { openSocket } from './raw-http2.js'
 
@@ -11,20 +11,25 @@ const KEY_UPDATE = Buffer.from([24, 0, 0, 1, 0, 22])
 const TAG_BYTES = 16
 const RECORD_HEAD = Buffer.from([23, 3, 3, 0, KEY_UPDATE.length + TAG_BYTES])
 
+/** Begins a handshake of TLS 1.3 without a certificate. `socket` is the one below TLS, and stays open when TLS ends. */
+export async function rawTls(address: string): Promise<{ socket: Socket; tls: TLSSocket }> {
+  const socket = (await openSocket(address)).on('error', () => undefined)
+  const below = new Duplex({ read() {}, write: (bytes, _, done) => socket.write(bytes, done) })
+  socket.on('data', (bytes) => below.push(bytes))
+  const tls = connect({ socket: below, rejectUnauthorized: false, ciphers: 'TLS_AES_128_GCM_SHA256' })
+  return { socket, tls: tls.on('error', () => undefined) }
+}
+
 /**
- * Makes a handshake of TLS 1.3 without a certificate. Resolves with the socket below TLS, and with `count` records that it
- * can send next. Each changes the keys, which is work for TLS that never reaches the protocol above it.
+ * Resolves with the socket of `rawTls` after its handshake, and with `count` records that it can send next. Each changes the
+ * keys, which is work for TLS that never reaches the protocol above it.
  */
 export async function keyUpdates(
   address: string,
   count: number,
 ): Promise<{ socket: Socket; records: Buffer }> {
-  const socket = (await openSocket(address)).on('error', () => undefined)
-  const below = new Duplex({ read() {}, write: (bytes, _, done) => socket.write(bytes, done) })
-  socket.on('data', (bytes) => below.push(bytes))
-  const tls = connect({ socket: below, rejectUnauthorized: false, ciphers: 'TLS_AES_128_GCM_SHA256' })
+  const { socket, tls } = await rawTls(address)
   let secret: Buffer = Buffer.alloc(0)
-  tls.on('error', () => undefined)
   tls.on('keylog', (line) => {
     const [name, , hex] = String(line).trim().split(' ')
     if (name === 'CLIENT_TRAFFIC_SECRET_0') secret = Buffer.from(hex!, 'hex')

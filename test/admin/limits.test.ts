@@ -9,7 +9,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import { pino } from 'pino'
 import { adminCall, rawSocket } from '../../scripts/attack/raw-http1.js'
-import { keyUpdates } from '../../scripts/attack/raw-tls.js'
+import { keyUpdates, rawTls } from '../../scripts/attack/raw-tls.js'
 import { bodyOf, httpClient } from '../../src/admin/requests.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../src/client/index.js'
@@ -224,6 +224,25 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     tls.pause()
     connection.socket.push(Buffer.concat([Buffer.from([23, 3, 3, 0, 32]), Buffer.alloc(32)]))
     await until(() => connection.socket.destroyed)
+  })
+
+  it('closes a connection that goes on sending after it has closed TLS', async (t) => {
+    const { port, address, received } = await startSecurePort(t)
+    const { socket, tls } = await rawTls(address)
+    t.after(() => socket.destroy())
+    tls.write('GET / HTTP/1.1\r\nhost: localhost\r\n\r\n')
+    await until(() => received.length === 1)
+    const [request, response] = received[0]!
+    const { socket: accepted } = (request.socket as unknown as HttpInput).connection
+    // A response that is not sent keeps the connection open.
+    accepted.cork()
+    port.respond(request, response, 'x')
+    accepted.setTimeout(0)
+    tls.end()
+    await once(request.socket, 'end')
+    assert.equal(accepted.destroyed, false)
+    socket.write('x')
+    await until(() => accepted.destroyed)
   })
 
   it('keeps no object for each piece of a request', async (t) => {

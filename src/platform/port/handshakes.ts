@@ -147,6 +147,8 @@ export class Handshakes {
     const input = streamUnder(socket) as TlsInput
     // After an invalid record, TLS would keep all that follows.
     socket.on('error', () => input.destroy())
+    // After `close_notify`, it would read and discard all that follows, and the connection would never count as silent.
+    socket.once('end', () => input.once('data', () => input.destroy()))
     this.#end(input)
     if (input.connection.isGone) return void socket.destroy()
     if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) {
