@@ -1,6 +1,9 @@
 import { getHeapStatistics } from 'node:v8'
 import { observeFullCollections } from './garbage-collection.js'
 
+/** What a node without state takes of the heap: 30 MiB on Node.js 20, 32 on Node.js 26. */
+const IDLE_BYTES = 32 * 1024 * 1024
+
 /**
  * The limit that V8 reports includes the young generation, which can't hold lasting state and does not shrink with
  * `--max-old-space-size`. It even needs room in the old one: with less than 64 MiB free there, Node.js 26 runs one full
@@ -16,22 +19,25 @@ function heapLimitBytes(): number {
  * Estimates how much of the heap is free. The used heap includes garbage, so it says little. The size of the live
  * objects is known only right after a full collection, and these are rare. So the node counts the bytes of its own
  * state, and corrects the result after each full collection by the difference that it finds.
+ *
+ * The state never counts as less than the node's own count. Values that many objects share, such as the note of a
+ * force-release, are copies after a restart or a snapshot, and must fit then too.
  */
 export class Heap {
   /** The largest heap that V8 allows; beyond it, V8 ends the process. Fixed when the process starts. */
   readonly limitBytes = heapLimitBytes()
   #stopObserving: () => void = () => undefined
-  #allocatedBytes: () => number = () => 0
+  #heldBytes: () => number = () => 0
   #promisedBytes: () => number = () => 0
-  /** Live bytes that `allocatedBytes` does not count. At first, those of an idle node. */
-  #otherBytes = 48 * 1024 * 1024
+  /** Live bytes that `heldBytes` does not count. */
+  #otherBytes = IDLE_BYTES
 
   /**
    * `heldBytes` returns the size of the node's state, as the node counts it, and `promisedBytes` the part of that which is
    * not allocated yet. Both must take constant time.
    */
   start(heldBytes: () => number, promisedBytes: () => number): void {
-    this.#allocatedBytes = () => heldBytes() - promisedBytes()
+    this.#heldBytes = heldBytes
     this.#promisedBytes = promisedBytes
     this.#stopObserving = observeFullCollections(() => {
       this.#otherBytes = this.#uncountedBytes()
@@ -39,8 +45,8 @@ export class Heap {
   }
 
   get freeBytes(): number {
-    const live = Math.min(getHeapStatistics().used_heap_size, this.#allocatedBytes() + this.#otherBytes)
-    return Math.max(0, this.limitBytes - live - this.#promisedBytes())
+    const otherBytes = Math.max(IDLE_BYTES, Math.min(this.#otherBytes, this.#uncountedBytes()))
+    return Math.max(0, this.limitBytes - this.#heldBytes() - otherBytes)
   }
 
   stop(): void {
@@ -48,6 +54,6 @@ export class Heap {
   }
 
   #uncountedBytes(): number {
-    return getHeapStatistics().used_heap_size - this.#allocatedBytes()
+    return getHeapStatistics().used_heap_size - this.#heldBytes() + this.#promisedBytes()
   }
 }

@@ -76,6 +76,16 @@ describe('the estimated memory of the machine', () => {
       assert.equal(machine.heldBytes, 0)
     })
   }
+
+  it('includes a copy of the note for each lost claim, as a checkpoint has them', () => {
+    const note = text('д', 0, 255)
+    const machine = machineWith(1)
+    for (let seq = 1; seq <= 64; seq++)
+      machine.do(acquire(1, { slot: 0, seq, names: ['door'], mode: SHARED }))
+    machine.do({ op: 'forceRelease', session: 1, key: 101, slot: 1, seq: 1, name: 'door', token: 0, note })
+    assert.equal(machine.claims.size, 0)
+    assert.ok(machine.heldBytes > 64 * 2 * note.length, `${machine.heldBytes} bytes`)
+  })
 })
 
 it('a grant of many permits is stored only as long as its claim lasts, and is never performed again', () => {

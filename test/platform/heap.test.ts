@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { it } from 'node:test'
+import { observeFullCollections } from '../../src/platform/garbage-collection.js'
 import { Heap } from '../../src/platform/heap.js'
+import { until } from '../api/one-node.js'
+import { heapBytes } from '../heap-bytes.js'
 
 const HEAP_MODULE = new URL('../../src/platform/heap.js', import.meta.url)
 
@@ -19,14 +22,31 @@ it('prefers the heap size on the command line to that in NODE_OPTIONS, like Node
   assert.equal(limitMibWith('--max-old-space-size=160', '--max_old_space_size=200'), 200)
 })
 
-it('does not count memory as free that is promised, although the heap does not show it', () => {
+const MIB = 1024 * 1024
+
+/** What the heap counts as used after a full collection, with this state. */
+async function usedBytesWith(heldBytes: number, promisedBytes: number): Promise<number> {
   const heap = new Heap()
-  const promised = heap.limitBytes / 2
   heap.start(
-    () => promised,
-    () => promised,
+    () => heldBytes,
+    () => promisedBytes,
   )
-  const { freeBytes } = heap
+  let isCollected = false
+  const stopObserving = observeFullCollections(() => {
+    isCollected = true
+  })
+  heapBytes()
+  await until(() => isCollected)
+  stopObserving()
   heap.stop()
-  assert.ok(freeBytes < promised, `${freeBytes} bytes are free`)
+  return heap.limitBytes - heap.freeBytes
+}
+
+it('counts the whole state, even if its objects share so much that the heap shows less', async () => {
+  assert.ok((await usedBytesWith(200 * MIB, 0)) > 200 * MIB)
+})
+
+it('counts memory that is promised in addition to what the heap shows', async () => {
+  const others = Array.from({ length: 100 }, () => new Array<number>(MIB / 8).fill(0.5))
+  assert.ok((await usedBytesWith(200 * MIB, 200 * MIB)) > (200 + others.length) * MIB)
 })
