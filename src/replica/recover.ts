@@ -1,5 +1,5 @@
 import { type Configuration, type Entry, type RaftConfig, RaftNode } from '../../raft/index.js'
-import type { Command, SetMemberAddresses } from '../machine/commands/command.js'
+import type { SetMemberAddresses } from '../machine/commands/command.js'
 import type { Machine } from '../machine/machine.js'
 import { commandsOf, decodePayload } from './payload.js'
 import type { NodeDisk } from './ports/node-disk.js'
@@ -35,17 +35,12 @@ export async function recover(
   const raft = new RaftNode(config, { hardState, start: beginning, entries, appliedIndex }, random)
   const machine = restorer.finish()
   const unapplied = entries.filter(({ index }) => index > appliedIndex)
-  const addresses = commandsIn(unapplied, machine.level).filter(
-    (command) => command.op === 'setMemberAddresses',
-  )
+  const addresses = unapplied.flatMap((entry) => addressesIn(entry, machine.level))
   return { raft, machine, addresses }
 }
 
-function commandsIn(entries: readonly Entry[], level: number): Command[] {
-  const commands: Command[] = []
-  for (const { payload, config } of entries) {
-    if (payload.length === 0 || config !== undefined) continue
-    commands.push(...commandsOf(decodePayload(payload).batches, level))
-  }
-  return commands
+function addressesIn({ payload, config }: Entry, level: number): SetMemberAddresses[] {
+  if (payload.length === 0 || config !== undefined) return []
+  const commands = commandsOf(decodePayload(payload).batches, level)
+  return commands.filter((command) => command.op === 'setMemberAddresses')
 }
