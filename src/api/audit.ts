@@ -139,7 +139,7 @@ export class Audit {
     if (!isRecorded && !NO_PERMISSION.has(result)) return
     const mayHaveEffect = result === 'OK' || (UNCERTAIN.has(result) && this.#mayBePerformed(call, kind))
     if (!mayHaveEffect && !this.#attempts.admit(client.name)) return
-    this.#log.record({
+    const fields = {
       client: client.name,
       roles: client.roles,
       address,
@@ -149,7 +149,8 @@ export class Audit {
       result,
       ...fieldsOf(decoded(method, response), RESPONSE_FIELDS),
       applied: this.#context.replica.appliedIndex,
-    })
+    }
+    this.#log.record(fields, kind === 'with all' && mayHaveEffect ? 'routine' : 'important')
   }
 
   /** Otherwise it is refused in any case, although the client may not wait for the reply. */
@@ -175,7 +176,7 @@ export class Audit {
     // A claim has a change for each of its names, and gets one line.
     if (kind !== 'left' || token === undefined || !LOSSES.has(reason) || name !== names[0]) return
     const applied = this.#context.replica.appliedIndex
-    this.#log.record({ event: 'lock lost', names, token, reason, applied })
+    this.#log.record({ event: 'lock lost', names, token, reason, applied }, 'routine')
   }
 }
 
@@ -186,7 +187,9 @@ function decoded(method: AuditedMethod, response: unknown): object {
 
 function shortened(details: object): object {
   const text = JSON.stringify(details)
-  return text.length <= REFUSED_DETAILS_MAX ? details : { incomplete: text.slice(0, REFUSED_DETAILS_MAX) }
+  if (text.length <= REFUSED_DETAILS_MAX) return details
+  // A copy: a slice would keep the whole text in memory until the line is written.
+  return { incomplete: structuredClone(text.slice(0, REFUSED_DETAILS_MAX)) }
 }
 
 function fieldsOf(message: object, names: readonly string[]): object {

@@ -4,11 +4,23 @@ import type { Logger } from '../platform/logger.js'
 import type { AuditFiles } from './audit-files.js'
 import { recordOf } from './chain.js'
 
-/** Characters of records that wait to be written. Newer ones are then dropped. */
-const WAITING_LENGTH_MAX = 1024 * 1024
-/** Written at once: hashing this much takes a fraction of a millisecond. */
+/**
+ * Characters of records that wait to be written. Newer ones are then dropped. Any client can cause routine records, so those must
+ * leave room for the others.
+ */
+const WAITING_LENGTH_MAX = { routine: 4 * 1024 * 1024, important: 5 * 1024 * 1024 } as const
+/** Of a value in a record, with its name, and without its text. */
+const VALUE_LENGTH = 16
+/** Written at once: to encode and hash this much takes a few milliseconds. */
 const BATCH_LENGTH = 64 * 1024
 const RETRY_MS = 1_000
+
+interface WaitingRecord {
+  readonly fields: object
+  /** Of the wall clock. */
+  readonly timeMs: number
+  readonly length: number
+}
 
 export interface AuditLogParts {
   readonly files: Pick<AuditFiles, 'append'>
@@ -22,7 +34,7 @@ export interface AuditLogParts {
  */
 export class AuditLog {
   readonly #parts: AuditLogParts
-  readonly #waiting = new Fifo<string>()
+  readonly #waiting = new Fifo<WaitingRecord>()
   #waitingLength = 0
   #dropped = 0
   /** What is being written, or was when that failed. */
@@ -35,12 +47,13 @@ export class AuditLog {
     this.#parts = parts
   }
 
-  record(fields: object): void {
-    const record = recordOf(fields)
-    if (this.#waitingLength > 0 && this.#waitingLength + record.length > WAITING_LENGTH_MAX) this.#drop()
+  /** `fields` must not change afterwards. They are encoded later, because one log entry can cause thousands of records. */
+  record(fields: object, kind: keyof typeof WAITING_LENGTH_MAX = 'important'): void {
+    const length = lengthOf(fields)
+    if (this.#waitingLength > 0 && this.#waitingLength + length > WAITING_LENGTH_MAX[kind]) this.#drop()
     else {
-      this.#waiting.push(record)
-      this.#waitingLength += record.length
+      this.#waiting.push({ fields, timeMs: Date.now(), length })
+      this.#waitingLength += length
     }
     if (this.#retry === undefined) this.#write()
   }
@@ -57,7 +70,7 @@ export class AuditLog {
   }
 
   #drop(): void {
-    this.#dropped++
+    if (this.#dropped++ > 0) return
     const reason = 'the disk is too slow for it, or fails'
     this.#parts.logger.error({ reason }, 'lines of the audit log are dropped; the log will say how many')
   }
@@ -90,14 +103,24 @@ export class AuditLog {
   #nextBatch(): string[] {
     const batch: string[] = []
     for (let length = 0; length < BATCH_LENGTH; ) {
-      const record = this.#waiting.shift()
-      if (record === undefined) break
+      const next = this.#waiting.shift()
+      if (next === undefined) break
+      const record = recordOf(next.fields, next.timeMs)
       batch.push(record)
       length += record.length
-      this.#waitingLength -= record.length
+      this.#waitingLength -= next.length
     }
     if (this.#dropped > 0) batch.push(recordOf({ event: 'lines dropped', lines: this.#dropped }))
     this.#dropped = 0
     return batch
   }
+}
+
+/** Roughly, as JSON. */
+function lengthOf(value: unknown): number {
+  let length = VALUE_LENGTH
+  if (typeof value === 'string') length += value.length
+  else if (typeof value === 'object' && value !== null)
+    for (const each of Object.values(value)) length += lengthOf(each)
+  return length
 }

@@ -20,8 +20,8 @@ const FILE_NAME = /^(\d{15})\.jsonl$/
 export const LINE_END = 0x0a
 
 /** What a line says, and the time, as a JSON object. */
-export function recordOf(fields: object): string {
-  return JSON.stringify({ time: new Date().toISOString(), ...fields })
+export function recordOf(fields: object, timeMs = Date.now()): string {
+  return JSON.stringify({ time: new Date(timeMs).toISOString(), ...fields })
 }
 
 /** Makes a record the next line of the chain. Returns it with its line end. */

@@ -44,6 +44,16 @@ describe('the audit log is not flooded', () => {
 
   const ofCalls = () => lines.filter(({ call }) => call !== undefined)
 
+  it('by acquires: their lines are routine, unlike those of steals and refused attempts', () => {
+    const kinds: unknown[] = []
+    const all = new Audit(node.frontEnd.context, { record: (_, kind) => kinds.push(kind) }, 'all')
+    const begin = all.of(ANN, 'host:1')
+    begin('acquire', { names: ['a'] })('OK')
+    begin('acquire', { names: ['a'], steal: true })('OK')
+    begin('acquire', { names: ['a'] })('PERMISSION_DENIED')
+    assert.deepEqual(kinds, ['routine', 'important', 'important'])
+  })
+
   it('by attempts without an effect: after 30 in a minute, those of a client are counted', async () => {
     const service = new Service(node.frontEnd, () => 1, NO_PORTS)
     const attempt = (principal: ClientIdentity): void => {

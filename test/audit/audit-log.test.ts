@@ -46,7 +46,7 @@ describe('an audit log', () => {
 
   it('keeps what it can while it can not be written, and then says how many lines were dropped', async () => {
     writeFileSync(directory, 'a file where the directory should be')
-    const text = 'x'.repeat(1_000)
+    const text = 'x'.repeat(5_000)
     for (let k = 0; k < 3_000; k++) log.record({ k, text })
     await log.close()
     assert.match(logged, /"msg":"the audit log can not be written/)
@@ -60,6 +60,23 @@ describe('an audit log', () => {
     assert.ok(dropped > 1_500, `${dropped}`)
     assert.equal(written.length - notes.length + dropped, 3_001)
     assert.deepEqual((await verifyAuditLog(directory))?.problems, [])
+  })
+
+  it('has room for an important record after a flood of routine ones', async () => {
+    for (let k = 0; k < 200_000; k++) log.record({ k }, 'routine')
+    log.record({ call: 'forceRelease' })
+    await log.close()
+    assert.ok(lines().some(({ event }) => event === 'lines dropped'))
+    assert.equal(lines().at(-1).call, 'forceRelease')
+  })
+
+  it('encodes a burst of records in later turns, with the time of each record', async (t) => {
+    const encode = t.mock.method(JSON, 'stringify')
+    for (let k = 0; k < 5_000; k++) log.record({ k })
+    const recordedMs = Date.now()
+    assert.ok(encode.mock.callCount() < 10, `${encode.mock.callCount()} were encoded at once`)
+    await log.close()
+    assert.ok(lines().every(({ time }) => Date.parse(time) <= recordedMs))
   })
 
   it('is written by itself when that is possible again', async () => {
