@@ -57,7 +57,7 @@ export class TwinNames {
   /** How often each rule decided something. */
   readonly tally = new Map<string, number>()
 
-  constructor(readonly workMax = 1_000) {}
+  constructor(readonly workMax = 500) {}
 
   saw(rule: string): void {
     this.tally.set(rule, (this.tally.get(rule) ?? 0) + 1)

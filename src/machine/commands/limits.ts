@@ -44,9 +44,10 @@ export const LIMITS = {
   lossesPerSessionMax: 64,
   /**
    * Of each budget of a log entry, for work in addition to its commands: see `Backlog`.
-   * The unit is one name of a claim that is removed or granted; 1,000 take about 3 ms. See `Budget`.
+   * The unit is one name of a claim that is removed or granted: see `Budget`. With its replies and notices, it takes up to 20 µs
+   * in code that V8 has not optimised yet.
    */
-  workMax: 1_000,
+  workMax: 500,
   /** Names whose holders are being evicted, over several entries. */
   evictionsMax: 1_024,
   /** The newest ones, for operators. */
