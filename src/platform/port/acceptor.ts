@@ -6,7 +6,7 @@ import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
 import { limitReads, stopReadingAhead } from './internals.js'
 import { listenAt } from './listen.js'
-import { writeInSlices } from './sliced-output.js'
+import { writeInSlices } from './paced-output.js'
 
 /** Most of it follows later in the turn. */
 const STEPS_PER_HANDSHAKE = 64

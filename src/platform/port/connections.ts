@@ -23,7 +23,7 @@ const SWEEP_MS = 1_000
 export class Connections {
   /** Work that need not be done while a socket is read. Connections take turns. */
   readonly work: WorkQueue
-  /** For slices of large writes. HTTP/2 reads nothing during a write, so slices must not wait for other work. */
+  /** For the slices and the ends of writes. HTTP/2 reads nothing during a write, so they must not wait for other work. */
   readonly writes: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue

@@ -19,7 +19,7 @@ import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { type CallHeaders, readHeaders } from './call-headers.js'
 import { CallInput } from './call-input.js'
-import { STEPS_PER_READING } from './call-steps.js'
+import { STEPS_PER_ACTION, STEPS_PER_READING } from './call-steps.js'
 import type { PortConnection } from './connection.js'
 import { HEADER_BLOCK_BYTES_MAX } from './frame-scanner.js'
 import { GrpcConnections, type GrpcConnectionsOptions } from './grpc-connections.js'
@@ -27,6 +27,7 @@ import { interceptSessions, readInPieces, type StartCall, setPeerAddress } from 
 import { CALL_BYTES, METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 import { PacedInput } from './paced-input.js'
+import { endWritesInSteps } from './paced-output.js'
 import { SessionEnd, StreamDestroyer } from './session-end.js'
 
 export interface GrpcPortOptions extends GrpcConnectionsOptions {
@@ -181,6 +182,7 @@ export class GrpcPort {
     setPeerAddress(session, connection.socket)
     connection.session = session
     const end = new SessionEnd(session, socket, connection.input!, this.#destroyer)
+    endWritesInSteps(socket, this.connections.writes, () => end.endedStreams * STEPS_PER_ACTION)
     const waiting = new Fifo<ArrivedCall>()
     const onTrailers = () => this.connections.closeAbusive(connection, 'trailers, which no gRPC request has')
     session.on('stream', (stream, headers, _flags, namesAndValues?: string[]) => {

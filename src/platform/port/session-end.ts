@@ -69,6 +69,13 @@ export class SessionEnd {
     return this.#isDestroying
   }
 
+  /** Streams that have their status, and are not closed yet. */
+  get endedStreams(): number {
+    let count = 0
+    for (const stream of this.#streams) if (stream.writableEnded) count++
+    return count
+  }
+
   #add(stream: ServerHttp2Stream): void {
     this.#streams.add(stream)
     this.#lastStreamId = stream.id ?? this.#lastStreamId

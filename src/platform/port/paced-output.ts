@@ -35,6 +35,29 @@ export function writeInSlices(socket: Socket, work: WorkQueue): void {
   }
 }
 
+/**
+ * Makes a write that has to wait end in a step of `work`, which counts as `stepsOf()` more; or at once if that is 0. When its write ends,
+ * HTTP/2 sends the statuses that have waited for it and closes their streams. A client can end the writes of all its connections together.
+ */
+export function endWritesInSteps(socket: Socket, work: WorkQueue, stepsOf: () => number): void {
+  const run = (write: (onWritten: OnWritten) => void, onWritten: OnWritten): void => {
+    let hasWaited = false
+    write((error) => {
+      if (!hasWaited || stepsOf() === 0) return onWritten(error)
+      work.add(socket, () => {
+        work.spend(stepsOf())
+        onWritten(error)
+        return false
+      })
+    })
+    hasWaited = true
+  }
+  const write = socket._write.bind(socket)
+  const writeAll = socket._writev!.bind(socket)
+  socket._write = (chunk, encoding, onWritten) => run((done) => write(chunk, encoding, done), onWritten)
+  socket._writev = (entries, onWritten) => run((done) => writeAll(entries, done), onWritten)
+}
+
 function* slicesOf(chunks: readonly Buffer[]): Generator<Buffer, void> {
   let parts: Buffer[] = []
   let room = SLICE_BYTES
