@@ -9,7 +9,7 @@ import { recordOf } from './chain.js'
  * leave room for the others.
  */
 const WAITING_LENGTH_MAX = { routine: 4 * 1024 * 1024, important: 5 * 1024 * 1024 } as const
-/** Of a value in a record, with its name, and without its text. */
+/** Characters that a value of a record takes with its name, in addition to its text. */
 const VALUE_LENGTH = 16
 /** Written at once: to encode and hash this much takes a few milliseconds. */
 const BATCH_LENGTH = 64 * 1024

@@ -42,7 +42,7 @@ function workOfNames(names: readonly string[]): number {
 
 /**
  * The work that one log entry may do beyond that of its commands. The unit is one name of a claim that is removed or
- * granted, about 3 µs. Work beyond the budget is left to later entries, the same ones on every node. Parts of a unit
+ * granted: about 3 µs without its replies and notices. Work beyond the budget is left to later entries, the same ones on every node. Parts of a unit
  * are sixteenths, which are exact.
  */
 export class Budget {

@@ -44,7 +44,7 @@ describe('the audit log is not flooded', () => {
 
   const ofCalls = () => lines.filter(({ call }) => call !== undefined)
 
-  it('by acquires: their lines are routine, unlike those of steals and refused attempts', () => {
+  it('by acquires: their lines are routine, unlike those of steals and denied attempts', () => {
     const kinds: unknown[] = []
     const all = new Audit(node.frontEnd.context, { record: (_, kind) => kinds.push(kind) }, 'all')
     const begin = all.of(ANN, 'host:1')

@@ -7,6 +7,7 @@
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { Acquire, Command, EntryCommands, Mode, RequestId } from '../../src/machine/commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
 import type { Machine } from '../../src/machine/machine.js'
 import fc from '../fast-check.js'
@@ -394,7 +395,7 @@ export const entriesWith = (workMax: number): fc.Arbitrary<EntryCommands[]> =>
     return story
   })
 
-export const entries = entriesWith(1_000)
+export const entries = entriesWith(LIMITS.workMax)
 
 /** What is refused at sight has a table of its own. */
 function fulfilled(wish: Wish, twin: Twin): Command {

@@ -3,6 +3,7 @@
  * granted. Every question is asked of every claim there is.
  */
 import type { Acquire, AcquireOptions } from '../../src/machine/commands/command.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
 
 export interface TwinClaim {
   id: number
@@ -57,7 +58,7 @@ export class TwinNames {
   /** How often each rule decided something. */
   readonly tally = new Map<string, number>()
 
-  constructor(readonly workMax = 500) {}
+  constructor(readonly workMax: number = LIMITS.workMax) {}
 
   saw(rule: string): void {
     this.tally.set(rule, (this.tally.get(rule) ?? 0) + 1)

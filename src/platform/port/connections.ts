@@ -23,8 +23,10 @@ const SWEEP_MS = 1_000
 export class Connections {
   /** Work that need not be done while a socket is read. Connections take turns. */
   readonly work: WorkQueue
-  /** For the slices and the ends of writes. HTTP/2 reads nothing during a write, so they must not wait for other work. */
+  /** For slices of large writes. HTTP/2 reads nothing during a write, so slices must not wait for other work. */
   readonly writes: WorkQueue
+  /** See `endWritesInSteps`. Separate from the slices, because a client can make its steps count for much at no cost. */
+  readonly writeEnds: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue
   readonly #options: ConnectionsOptions
@@ -62,6 +64,7 @@ export class Connections {
     }
     this.work = new WorkQueue(turns)
     this.writes = new WorkQueue(turns)
+    this.writeEnds = new WorkQueue(turns)
     this.#cuts = new WorkQueue(turns)
     this.reading = new ReadingTurn(() => this.#byKey.values(), turnNowMs)
     this.nowMs = options.clock.nowMs()

@@ -19,7 +19,7 @@ import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { type CallHeaders, readHeaders } from './call-headers.js'
 import { CallInput } from './call-input.js'
-import { STEPS_PER_ACTION, STEPS_PER_READING } from './call-steps.js'
+import { STEPS_PER_READING } from './call-steps.js'
 import type { PortConnection } from './connection.js'
 import { HEADER_BLOCK_BYTES_MAX } from './frame-scanner.js'
 import { GrpcConnections, type GrpcConnectionsOptions } from './grpc-connections.js'
@@ -182,7 +182,7 @@ export class GrpcPort {
     setPeerAddress(session, connection.socket)
     connection.session = session
     const end = new SessionEnd(session, socket, connection.input!, this.#destroyer)
-    endWritesInSteps(socket, this.connections.writes, () => end.endedStreams * STEPS_PER_ACTION)
+    endWritesInSteps(socket, this.connections.writeEnds, () => end.endedStreams)
     const waiting = new Fifo<ArrivedCall>()
     const onTrailers = () => this.connections.closeAbusive(connection, 'trailers, which no gRPC request has')
     session.on('stream', (stream, headers, _flags, namesAndValues?: string[]) => {

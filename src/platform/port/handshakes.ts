@@ -147,7 +147,8 @@ export class Handshakes {
     const input = streamUnder(socket) as TlsInput
     // After an invalid record, TLS would keep all that follows.
     socket.on('error', () => input.destroy())
-    // After `close_notify`, it would read and discard all that follows, and the connection would never count as silent.
+    // After `close_notify`, it would read and discard all that follows, and the connection would never count as silent. HTTP/2 holds
+    // this event back while a write waits; its pings end such a connection.
     socket.once('end', () => input.once('data', () => input.destroy()))
     this.#end(input)
     if (input.connection.isGone) return void socket.destroy()

@@ -36,8 +36,9 @@ export function writeInSlices(socket: Socket, work: WorkQueue): void {
 }
 
 /**
- * Makes a write that has to wait end in a step of `work`, which counts as `stepsOf()` more; or at once if that is 0. When its write ends,
- * HTTP/2 sends the statuses that have waited for it and closes their streams. A client can end the writes of all its connections together.
+ * Delays the end of an asynchronous write to a step of `work`, which counts as `stepsOf()` more steps. If that is 0, the write ends at once.
+ * When its write ends, HTTP/2 sends the statuses that have waited for it and closes their streams. A client can end the writes of all
+ * its connections together.
  */
 export function endWritesInSteps(socket: Socket, work: WorkQueue, stepsOf: () => number): void {
   const run = (write: (onWritten: OnWritten) => void, onWritten: OnWritten): void => {

@@ -86,7 +86,7 @@ describe('calls that end while the writes to their clients wait', { timeout: 60_
     for (let before = ALL; before > 0; before = port.figures.calls) {
       await new Promise(setImmediate)
       const closed = before - port.figures.calls
-      assert.ok(closed <= 2 * CALLS, `${closed} of ${ALL} calls were closed in one turn`)
+      assert.ok(closed <= ALL / 2, `${closed} of ${ALL} calls were closed in one turn`)
     }
   })
 })
