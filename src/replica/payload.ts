@@ -1,4 +1,3 @@
-import { Packr } from 'msgpackr/pack'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import {
   COMMAND_SIZES,
@@ -7,6 +6,7 @@ import {
   readCommand,
   writeCommand,
 } from '../machine/commands/generated.js'
+import { pack, unpack } from './msgpack.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
 /**
@@ -20,8 +20,6 @@ import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/prop
  */
 const FORMAT = 1
 const BATCH_FIELDS = 4
-
-const packr = new Packr({ useRecords: false, int64AsType: 'number' })
 
 const UNKNOWN: Command = { op: 'unknown' }
 /** From this number on, commands are requests of sessions. Each of them begins with the numbers of its request. */
@@ -46,7 +44,7 @@ export function encodePayload(at: number, batches: readonly ProposalBatch[]): Ui
   const fields: unknown[] = [FORMAT, at]
   for (const batch of batches) fields.push(batch.origin, batch.first, batch.count, batch.commands)
   // The entry stays in memory for long, and msgpackr returns a view of a buffer that is four times as large.
-  return new Uint8Array(packr.pack(fields))
+  return new Uint8Array(pack(fields))
 }
 
 /**
@@ -96,7 +94,7 @@ export class PayloadError extends Error {
 }
 
 export function encodeCommands(commands: readonly Command[]): Uint8Array {
-  return packr.pack(commands.map(writeCommand))
+  return pack(commands.map(writeCommand))
 }
 
 /**
@@ -216,7 +214,7 @@ function isRegistration({ commands }: ProposalBatch): boolean {
 
 function unpackArray(bytes: Uint8Array): unknown[] {
   try {
-    const value: unknown = packr.unpack(bytes)
+    const value: unknown = unpack(bytes)
     return Array.isArray(value) ? value : []
   } catch {
     return []

@@ -1,15 +1,13 @@
-import { Packr } from 'msgpackr/pack'
 import { Machine } from '../machine/machine.js'
 import type { RecordChange } from '../machine/records/dirty-records.js'
 import { RecordReader } from '../machine/records/records.js'
 import { finish, type Steps } from '../machine/steps.js'
+import { pack, unpack } from './msgpack.js'
 import type { StateRecord, StateRecordChange } from './ports/state-record.js'
-
-const packr = new Packr({ useRecords: false, int64AsType: 'number' })
 
 /** A record as it is stored and sent to peers: its fields as msgpack. */
 export function encodeChange({ key, fields }: RecordChange): StateRecordChange {
-  return { key, value: fields === undefined ? undefined : packr.pack(fields) }
+  return { key, value: fields === undefined ? undefined : pack(fields) }
 }
 
 /** Collects the records of a checkpoint, and builds the machine from them. */
@@ -25,7 +23,7 @@ export class MachineRestorer {
 
   /** Throws a RangeError if this version does not understand a record. */
   readonly take = (records: readonly StateRecord[]): void => {
-    for (const { key, value } of records) this.#reader.read(key, packr.unpack(value))
+    for (const { key, value } of records) this.#reader.read(key, unpack(value))
     this.#isEmpty &&= records.length === 0
   }
 

@@ -1,0 +1,48 @@
+/**
+ * Encodes the fields of commands and records as msgpack. Every node must decode the same texts, but without its optional native
+ * add-on, msgpackr drops a byte order mark (U+FEFF) at the beginning of a long one. Such texts are therefore written as an extension.
+ */
+import { addExtension, Packr } from 'msgpackr/pack'
+
+const BYTE_ORDER_MARK = 0xfeff
+/** Part of the formats of the log and of checkpoints. */
+const MARKED_TEXT_TYPE = 77
+
+class MarkedText {
+  constructor(readonly text: string) {}
+}
+
+const encoder = new TextEncoder()
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+
+addExtension({
+  Class: MarkedText,
+  type: MARKED_TEXT_TYPE,
+  pack: ({ text }: MarkedText) => encoder.encode(text),
+  unpack: (bytes: Uint8Array) => decoder.decode(bytes),
+})
+
+const packr = new Packr({ useRecords: false, int64AsType: 'number' })
+
+/** Returns a view of a larger buffer. */
+export function pack(fields: readonly unknown[]): Uint8Array {
+  return packr.pack(hasMarkedText(fields) ? withMarkedTexts(fields) : fields)
+}
+
+/** Throws if the bytes are not msgpack. */
+export function unpack(bytes: Uint8Array): unknown {
+  return packr.unpack(bytes)
+}
+
+function hasMarkedText(value: unknown): boolean {
+  return Array.isArray(value) ? value.some(hasMarkedText) : isMarked(value)
+}
+
+function withMarkedTexts(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withMarkedTexts)
+  return isMarked(value) ? new MarkedText(value) : value
+}
+
+function isMarked(value: unknown): value is string {
+  return typeof value === 'string' && value !== '' && value.charCodeAt(0) === BYTE_ORDER_MARK
+}

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import * as msgpackr from 'msgpackr/pack'
+import type { Command } from '../../src/machine/commands/command.js'
+import { decodeCommands, encodeCommands } from '../../src/replica/payload.js'
+import { encodeChange, MachineRestorer } from '../../src/replica/record-codec.js'
+import fc from '../fast-check.js'
+import { acquire, machineWith } from '../machine/commands.js'
+
+/** Short and long ones are decoded by different code. */
+const anyText = fc
+  .tuple(
+    fc.string({ unit: fc.constantFrom('\ufeff', '\ufffe', 'é', '🔒', 'a'), maxLength: 3 }),
+    fc.constantFrom(1, 20, 70, 300),
+  )
+  .map(([start, length]) => start + 'x'.repeat(length))
+
+function assertTextsAreKept(): void {
+  const property = fc.property(anyText, anyText, (name, data) => {
+    const command = acquire(1, { names: [name], data })
+    const decoded: Command[] = []
+    decodeCommands(encodeCommands([command]), 1, decoded, 1)
+    assert.deepEqual(decoded, [command])
+
+    const machine = machineWith(1)
+    machine.apply({ at: machine.at, commands: [command] })
+    const restorer = new MachineRestorer()
+    for (const change of [machine.beginCheckpoint(), ...machine.dirtyRecords.take(100)])
+      restorer.take([{ key: change.key, value: encodeChange(change).value! }])
+    const claim = restorer.finish().claims.get(1)!
+    assert.deepEqual([claim.names, claim.data], [[name], data])
+  })
+  fc.assert(property, { numRuns: 300 })
+}
+
+it('keeps the texts of commands and records as they are, with and without the native add-on', async () => {
+  assert.equal(Reflect.get(msgpackr, 'isNativeAccelerationEnabled'), false)
+  assertTextsAreKept()
+  await import('msgpackr')
+  assertTextsAreKept()
+})
