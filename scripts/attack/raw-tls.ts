@@ -16,7 +16,12 @@ export async function rawTls(address: string): Promise<{ socket: Socket; tls: TL
   const socket = (await openSocket(address)).on('error', () => undefined)
   const below = new Duplex({ read() {}, write: (bytes, _, done) => socket.write(bytes, done) })
   socket.on('data', (bytes) => below.push(bytes))
-  const tls = connect({ socket: below, rejectUnauthorized: false, ciphers: 'TLS_AES_128_GCM_SHA256' })
+  const tls = connect({
+    socket: below,
+    rejectUnauthorized: false,
+    ciphers: 'TLS_AES_128_GCM_SHA256',
+    ALPNProtocols: ['h2', 'http/1.1'],
+  })
   return { socket, tls: tls.on('error', () => undefined) }
 }
 

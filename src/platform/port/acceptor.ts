@@ -50,6 +50,7 @@ export class Acceptor {
           if (connection.expiresMs < Date.now()) socket.destroy()
           else onOpen(connection, socket)
         },
+        onReading: (connection) => connections.hasRead(connection),
         onFailed: (reason) => connections.countReason(reason),
       })
   }

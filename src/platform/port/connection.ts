@@ -76,6 +76,8 @@ export class PortConnection {
   readonly socket: Socket
   /** Set when HTTP/2 begins. */
   input: PacedInput | undefined
+  /** Undefined without TLS. */
+  tlsInput: { setReading(isReading: boolean): void } | undefined
 
   constructor(socket: Socket, nowMs: number) {
     this.socket = socket
@@ -154,6 +156,7 @@ export class PortConnection {
   /** Stops or resumes reading the socket. */
   setReading(isReading: boolean): void {
     setReading(this.socket, isReading)
+    this.tlsInput?.setReading(isReading)
     this.input?.setReading(isReading)
   }
 

@@ -13,13 +13,16 @@ export interface TlsInputHandlers {
   readonly schedule: (action: () => void) => void
   /** The first bytes have arrived. */
   readonly onBegun: (input: TlsInput) => void
+  /** Data that had to wait is about to be decrypted. */
+  readonly onReading: () => void
   readonly checkChain: CertificatesCheck
   readonly onRefused: (reason: string) => void
 }
 
 /**
  * A socket as TLS sees it. TLS would otherwise read the socket itself, and do the work of any number of handshakes in one
- * turn. Once the handshake is done, the data passes unchanged.
+ * turn. Once the handshake is done, the data passes unchanged, but only while the port reads the connection: a client can make the data
+ * of hundreds of connections wait, and then release all of it together.
  */
 export class TlsInput extends Duplex {
   readonly connection: PortConnection
@@ -30,6 +33,10 @@ export class TlsInput extends Duplex {
   readonly #handlers: TlsInputHandlers
   #receivedBytes = 0
   #isSecure = false
+  #isReading = true
+  /** Waits until TLS and the port read. The socket is paused meanwhile. */
+  #held: Buffer | undefined
+  #endsAfterHeld = false
 
   constructor(connection: PortConnection, socket: Socket, handlers: TlsInputHandlers) {
     // See `stopReadingAhead`.
@@ -39,8 +46,9 @@ export class TlsInput extends Duplex {
     this.#socket = socket
     this.#handlers = handlers
     this.on('error', () => undefined)
+    this.on('resume', () => this.#passHeldSoon())
     socket.on('data', (piece: Buffer) => this.#receive(piece))
-    socket.on('end', () => this.#endInTurn(() => this.push(null)))
+    socket.on('end', () => this.#endInTurn(() => this.#end()))
     socket.on('close', () => this.#endInTurn(() => this.destroy()))
   }
 
@@ -50,8 +58,13 @@ export class TlsInput extends Duplex {
     this.records.onSecure()
   }
 
+  setReading(isReading: boolean): void {
+    this.#isReading = isReading
+    if (isReading) this.#passHeldSoon()
+  }
+
   override _read(): void {
-    if (this.#isSecure) this.#socket.resume()
+    if (this.#isSecure && this.#held === undefined) this.#socket.resume()
   }
 
   override _write(chunk: Buffer, _: BufferEncoding, callback: (error?: Error | null) => void): void {
@@ -75,11 +88,38 @@ export class TlsInput extends Duplex {
     else action()
   }
 
+  #end(): void {
+    if (this.#held === undefined) this.push(null)
+    else this.#endsAfterHeld = true
+  }
+
+  #passHeldSoon(): void {
+    if (this.#held === undefined) return
+    process.nextTick(() => {
+      const piece = this.#held
+      if (piece === undefined || !this.#mayPass) return
+      this.#held = undefined
+      this.#handlers.onReading()
+      this.#pass(piece)
+      if (this.#endsAfterHeld) this.push(null)
+      else this.#socket.resume()
+    })
+  }
+
+  get #mayPass(): boolean {
+    return this.#isReading && !this.isPaused()
+  }
+
   #receive(piece: Buffer): void {
-    if (this.#isSecure) {
-      if (!this.#pass(piece)) this.#socket.pause()
-      return
+    if (!this.#isSecure) this.#receiveInHandshake(piece)
+    else if (this.#mayPass) this.#pass(piece)
+    else {
+      this.#held = piece
+      this.#socket.pause()
     }
+  }
+
+  #receiveInHandshake(piece: Buffer): void {
     if (this.#receivedBytes === HANDSHAKE_BYTES_MAX)
       return this.#refuse(`more than ${HANDSHAKE_BYTES_MAX} bytes before the end of the handshake`)
     const isFirst = this.#receivedBytes === 0
@@ -98,17 +138,15 @@ export class TlsInput extends Duplex {
     })
   }
 
-  /** Returns whether TLS wants more. */
-  #pass(piece: Buffer): boolean {
-    if (this.destroyed) return false
+  #pass(piece: Buffer): void {
+    if (this.destroyed) return
     try {
       this.records.check(piece)
     } catch (error) {
       if (!(error instanceof HandshakeError)) throw error
-      this.#refuse(error.message)
-      return false
+      return this.#refuse(error.message)
     }
-    return this.push(piece)
+    this.push(piece)
   }
 
   #refuse(reason: string): void {

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { rm } from 'node:fs/promises'
+import { describe, it, type TestContext } from 'node:test'
+import { keyUpdates } from '../../../scripts/attack/raw-tls.js'
+import type { TlsInput } from '../../../src/platform/port/tls-input.js'
+import { CredentialFiles } from '../../../src/tls/credential-files.js'
+import { until } from '../../api/one-node.js'
+import { TestCertificates } from '../../tls/certificates.js'
+import { portsForTests } from './test-port.js'
+
+const portWith = portsForTests()
+
+/** Clients whose records have arrived while TLS was paused, as it is when HTTP does not read. `updates`: records of each. */
+async function pausedClients(t: TestContext, count: number, updates: number) {
+  const certificates = await TestCertificates.create()
+  t.after(() => rm(certificates.root, { recursive: true }))
+  const port = await portWith(
+    { connectionsMax: count, connectionsPerAddressMax: count },
+    {
+      credentials: new CredentialFiles(await certificates.issue()),
+      refusalWithoutCertificate: () => undefined,
+    },
+  )
+  const clients = await Promise.all(Array.from({ length: count }, () => keyUpdates(port.address, updates)))
+  const passed: (Buffer | null)[] = []
+  const inputs: TlsInput[] = []
+  for (const { socket, records } of clients) {
+    t.after(() => socket.destroy())
+    const connection = port.connections.get(`127.0.0.1:${socket.localPort}`)!
+    await until(() => connection.session !== undefined && socket.writableLength === 0)
+    const input = connection.tlsInput as TlsInput
+    // Only the test resumes it.
+    t.mock.method(input.pause(), 'resume', () => input)
+    const push = input.push.bind(input)
+    input.push = (piece: Buffer | null) => passed.push(piece) > 0 && push(piece)
+    const { bytesRead } = connection.socket
+    socket.write(records)
+    await until(() => connection.socket.bytesRead === bytesRead + records.length)
+    inputs.push(input)
+  }
+  const resume = (): void => {
+    t.mock.restoreAll()
+    for (const input of inputs) input.resume()
+  }
+  return { clients, inputs, passed, resume }
+}
+
+describe('records that arrive while TLS is paused', { timeout: 60_000 }, () => {
+  it('are decrypted in many turns when all connections resume together', async (t) => {
+    const { clients, passed, resume } = await pausedClients(t, 20, 300)
+    const all = clients.length * clients[0]!.records.length
+    const decrypted = (): number => passed.reduce((bytes, piece) => bytes + piece!.length, 0)
+    assert.equal(decrypted(), 0)
+    resume()
+    for (let before = 0; before < all; before = decrypted()) {
+      await new Promise(setImmediate)
+      assert.ok(decrypted() - before < all / 4, `${decrypted() - before} of ${all} bytes in one turn`)
+    }
+  })
+
+  it('come before the end of the connection', async (t) => {
+    const { clients, inputs, passed, resume } = await pausedClients(t, 1, 10)
+    inputs[0]!.connection.socket.emit('end')
+    assert.deepEqual(passed, [])
+    resume()
+    await until(() => passed.length === 2)
+    assert.deepEqual(passed, [clients[0]!.records, null])
+  })
+})
