@@ -2,6 +2,8 @@
 const NODE_MAX = 128
 /** Changes that are sorted in at once, which takes one or two microseconds each. */
 const CHANGED_MAX = 1_024
+/** The same in characters: long keys with a common prefix take up to 20 µs each. */
+const CHANGED_LENGTH_MAX = 64 * CHANGED_MAX
 
 /** Of a B+ tree. Only the root can be empty. Nodes are never merged, which costs memory but no time. */
 interface KeyNode<K> {
@@ -21,6 +23,7 @@ export class OrderedKeys<K extends number | string> {
   #root: KeyNode<K> = emptyLeaf()
   /** The keys about which the tree is wrong, by their hashes: see `LinearHashMap` for why not by themselves. */
   readonly #changed = new Map<number, K | undefined>()
+  #changedLength = 0
 
   /** `hashOf`: should differ for most keys. `changedMax`: this many changes are sorted in at once. */
   constructor(hashOf: (key: K) => number, changedMax = CHANGED_MAX) {
@@ -34,7 +37,9 @@ export class OrderedKeys<K extends number | string> {
     const noted = this.#changed.get(hash)
     if (noted !== undefined && noted !== key) this.#apply(noted)
     this.#changed.set(hash, noted === key ? undefined : key)
-    if (this.#changed.size >= this.#changedMax) this.#applyChanges()
+    if (typeof key === 'string') this.#changedLength += noted === key ? -key.length : key.length
+    if (this.#changed.size >= this.#changedMax || this.#changedLength >= CHANGED_LENGTH_MAX)
+      this.#applyChanges()
   }
 
   /** The keys from `first` on, in order. The map must not change during the iteration. */
@@ -46,6 +51,7 @@ export class OrderedKeys<K extends number | string> {
   #applyChanges(): void {
     for (const key of this.#changed.values()) if (key !== undefined) this.#apply(key)
     this.#changed.clear()
+    this.#changedLength = 0
   }
 
   #apply(key: K): void {

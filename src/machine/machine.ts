@@ -10,7 +10,7 @@
 
 import { AccessControl, mayRevoke } from './access/access-control.js'
 import { Backlog } from './backlog.js'
-import { Budget } from './budget.js'
+import { Budget, workOfName } from './budget.js'
 import { ClaimLifecycle } from './claim-lifecycle.js'
 import { Claims } from './claims.js'
 import { Disks } from './cluster/disks.js'
@@ -307,7 +307,11 @@ export class Machine {
       (claim) => this.sessions.addClaim(claim),
       (claim) => this.sessions.startHolding(claim),
     )
-    yield* forEach(yield* sortedById(nameAttributes), (record) => this.nameAttributes.restore(record))
+    yield* forEach(
+      yield* sortedById(nameAttributes),
+      (record) => this.nameAttributes.restore(record),
+      ({ name }) => workOfName(name),
+    )
     yield* this.claims.grantQueue.restore(summary, records.waiterGroups)
     this.#interventionHandler.restore(summary.evictions)
     this.#lifecycle.recheckedUpTo = summary.recheckedUpTo

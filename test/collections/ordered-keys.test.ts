@@ -49,6 +49,13 @@ describe('the keys of a map in order', () => {
     assert.deepEqual([...keys.from(0)], [5])
   })
 
+  it('are sorted in sooner if they are long', (t) => {
+    const keys = new OrderedKeys<string>((key) => hashOfKey(0, key))
+    const sortedIn = t.mock.method(Map.prototype, 'clear')
+    for (let k = 0; k < 1_000; k++) keys.toggle(`${k}`.padStart(512))
+    assert.equal(sortedIn.mock.callCount(), 7)
+  })
+
   it('are read from the middle of 200,000 with a few comparisons', () => {
     const keys = new OrderedKeys<string>((key) => hashOfKey(0, key))
     for (let k = 0; k < 200_000; k++) keys.toggle(`orders/${String(k).padStart(6, '0')}`)

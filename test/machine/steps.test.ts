@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Machine } from '../../src/machine/machine.js'
 import type { ClaimRecord } from '../../src/machine/records/generated.js'
+import { RecordReader } from '../../src/machine/records/records.js'
 import { finish, forEach, type Steps, sorted } from '../../src/machine/steps.js'
 import fc from '../fast-check.js'
 import { acquire } from './commands.js'
@@ -47,6 +48,18 @@ describe('work in steps', () => {
     const { counts } = perStep(steps, () => (entered + held) * NAMES)
     assert.deepEqual([entered, held], [500, 500])
     assert.ok(Math.max(...counts) <= 4_200, counts.join())
+  })
+
+  it('restores attributes of long names in many steps', () => {
+    const reader = new RecordReader()
+    const { key, fields } = new Machine().beginCheckpoint()
+    reader.read(key, fields)
+    for (let id = 1; id <= 2_000; id++)
+      reader.nameAttributes.push({ kind: 'cooldown', id, name: `${id}`.padStart(512), untilAt: 1, user: '' })
+    const machine = new Machine()
+    const { counts } = perStep(Machine.restoring(reader, machine), () => machine.nameAttributes.size)
+    assert.equal(machine.nameAttributes.size, 2_000)
+    assert.ok(Math.max(...counts) <= 250, counts.join())
   })
 
   it('sorts like Array, and is stable', () => {
