@@ -9,8 +9,8 @@ const WRITE_BYTES = 512 * 1024
 const ENTRY_COMMANDS = 1_024
 /** A batch may have few commands with many names, which take about 2 ms. */
 const ENTRY_BATCHES = 4
-/** Commands with long names take longer still. */
-const ENTRY_BYTES = 128 * 1024
+/** Long names and access policies take longer still. Only an entry of one batch may be larger. */
+const ENTRY_BYTES = 64 * 1024
 /** What a batch costs in addition to its commands. */
 const BATCH_OVERHEAD_BYTES = 64
 
@@ -42,7 +42,8 @@ export class Inbox {
     for (let bytes = 0; bytes < WRITE_BYTES; ) {
       const taken = this.#batches.take()
       if (taken === undefined) break
-      if (entry.length >= ENTRY_BATCHES || commands >= ENTRY_COMMANDS || entryBytes >= ENTRY_BYTES) {
+      const isTooLarge = entryBytes > 0 && entryBytes + taken.bytes > ENTRY_BYTES
+      if (entry.length >= ENTRY_BATCHES || commands >= ENTRY_COMMANDS || isTooLarge) {
         entry = []
         entries.push(entry)
         commands = 0

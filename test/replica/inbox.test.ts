@@ -22,5 +22,7 @@ it('an entry has few batches, with neither too many commands nor too large ones,
   assert.deepEqual(lengths(10, 600), [2, 2, 2, 2, 2])
   assert.deepEqual(lengths(10, 20), [4, 4, 2])
   assert.deepEqual(lengths(10, 1), [4, 4, 2])
-  assert.deepEqual(lengths(10, 2, 66_000), [2, 2, 2, 2])
+  assert.deepEqual(lengths(6, 2, 30_000), [2, 2, 2])
+  assert.deepEqual(lengths(3, 1, 40_000), [1, 1, 1])
+  assert.deepEqual(lengths(3, 1, 100_000), [1, 1, 1])
 })

@@ -69,11 +69,7 @@ describe('the replica: proposals', () => {
     node.replica.propose({ origin: 3, first: 5_000, count: 1, commands: encodeCommands([open(7)]) })
     await node.clock.turn()
     assert(node.logged.length > 10, `${node.logged.length} entries`)
-    assert.equal(
-      node.logged.findIndex(({ firsts }) => firsts.includes(5_000)),
-      0,
-      'its entry',
-    )
+    assert.deepEqual(node.logged.flatMap(({ firsts }) => firsts).slice(0, 3), [1, 5_000, 2])
   })
 
   it('takes no batch while it does not lead', async () => {
