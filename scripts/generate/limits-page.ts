@@ -12,7 +12,10 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
   ['claims of one session', LIMITS.claimsPerSessionMax],
   ['claims on one name', LIMITS.claimsPerNameMax],
   ['cooldowns, suspensions and stored results, together', LIMITS.nameAttributesMax],
-  ['characters of data and of stored results, together', LIMITS.dataLengthMax],
+  [
+    'characters of data and of stored results, together; double in texts beyond Latin-1',
+    LIMITS.allDataBytesMax,
+  ],
   ['nodes', LIMITS.membersMax],
 ]
 

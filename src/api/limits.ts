@@ -22,7 +22,7 @@ export const API_LIMITS = {
   /** One request of a unary call, encoded: more than any that makes sense, so that a refusal can say what does not. */
   unaryRequestBytesMax: 96 * 1024,
   /** An access policy, encoded: twice as much as the machine accepts. */
-  policyBytesMax: 768 * 1024,
+  policyBytesMax: 384 * 1024,
   /**
    * Received bytes that are not processed yet, and replies that are not sent yet: of all clients, and of one
    * connection.

@@ -20,6 +20,7 @@ import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import type { EntryEvents } from './entry-events.js'
 import { isGrantable } from './grant-rule.js'
+import { dataBytes } from './held-bytes.js'
 import type { NameAttributes } from './name-attributes.js'
 import type { EndReason } from './name-change.js'
 import type { Claim, LinkedClaims, NameAttribute } from './queues.js'
@@ -78,9 +79,9 @@ export class ClaimLifecycle {
 
   /** `LIMIT` if the cluster has no room for this much more data. */
   checkData(data: string): Refused | undefined {
-    const length = this.claims.dataLength + this.nameAttributes.dataLength + data.length
-    if (length <= LIMITS.dataLengthMax) return undefined
-    return refusals.limitReached('characters of data in the cluster', LIMITS.dataLengthMax)
+    const bytes = this.claims.dataBytes + this.nameAttributes.dataBytes + dataBytes(data)
+    if (bytes <= LIMITS.allDataBytesMax) return undefined
+    return refusals.limitReached('bytes of data in the cluster', LIMITS.allDataBytesMax)
   }
 
   /** Adds the claim to the queues of all its names. The caller then lets it wait, grants it or retracts it. */

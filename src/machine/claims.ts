@@ -21,7 +21,7 @@ import { limitReached, otherUse } from './commands/refusals.js'
 import type { Deadlines } from './deadlines.js'
 import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
-import { BYTES, claimBytes, permitNumbersBytes, promisedBytes, textBytes } from './held-bytes.js'
+import { BYTES, claimBytes, dataBytes, permitNumbersBytes, promisedBytes, textBytes } from './held-bytes.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
@@ -47,7 +47,7 @@ export class Claims {
   readonly #dirtyRecords: ChangeTracker<Claim>
   readonly #byId = new IdMap<Claim>()
   readonly #byToken = new IdMap<Claim>()
-  #dataLength = 0
+  #dataBytes = 0
   #heldBytes = 0
   #promisedBytes = 0
 
@@ -68,9 +68,9 @@ export class Claims {
     return this.#byId.size
   }
 
-  /** Characters of data of all claims. */
-  get dataLength(): number {
-    return this.#dataLength
+  /** Of all claims: see `dataBytes`. */
+  get dataBytes(): number {
+    return this.#dataBytes
   }
 
   /** Estimated memory of claims and names: see `BYTES`. */
@@ -196,7 +196,7 @@ export class Claims {
 
   update(claim: Claim, data: string): void {
     this.#dirtyRecords.touch(claim)
-    this.#dataLength += data.length - claim.data.length
+    this.#dataBytes += dataBytes(data) - dataBytes(claim.data)
     this.#heldBytes += textBytes(data) - textBytes(claim.data)
     claim.data = data
   }
@@ -217,7 +217,7 @@ export class Claims {
     this.#dirtyRecords.remove(claim)
     this.#endWait(claim)
     this.#byId.delete(claim.id)
-    this.#dataLength -= claim.data.length
+    this.#dataBytes -= dataBytes(claim.data)
     this.#heldBytes -= claimBytes(claim)
     this.#promisedBytes -= promisedBytes(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
@@ -233,7 +233,7 @@ export class Claims {
   #add(claim: Claim): void {
     claim.places = claim.names.map((name) => this.queues.enter(name, claim))
     this.#byId.add(claim.id, claim)
-    this.#dataLength += claim.data.length
+    this.#dataBytes += dataBytes(claim.data)
     this.#heldBytes += claimBytes(claim)
     this.#promisedBytes += promisedBytes(claim)
   }

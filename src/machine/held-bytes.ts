@@ -41,6 +41,8 @@ export const BYTES = {
   character: 2,
 } as const
 
+const BEYOND_LATIN_1 = /[\u0100-\uffff]/
+
 export function claimBytes({ names, label, options, data, mode }: Claim): number {
   const { owner, fingerprint = '', traceParent } = options
   let bytes = BYTES.claim + textBytes(label) + textBytes(data)
@@ -107,4 +109,9 @@ export function nameAttributeBytes(attribute: NameAttribute): number {
 
 export function textBytes(text: string): number {
   return text.length * BYTES.character
+}
+
+/** What V8 needs for this text: one character beyond Latin-1 makes all of them take two bytes. */
+export function dataBytes(data: string): number {
+  return data !== '' && BEYOND_LATIN_1.test(data) ? textBytes(data) : data.length
 }

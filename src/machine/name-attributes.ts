@@ -3,7 +3,7 @@
 import { IdMap } from '../collections/id-map.js'
 import type { UserUsages } from './access/user-usage.js'
 import type { Deadline, Deadlines } from './deadlines.js'
-import { nameAttributeBytes } from './held-bytes.js'
+import { dataBytes, nameAttributeBytes } from './held-bytes.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
 
@@ -13,7 +13,7 @@ export class NameAttributes {
   readonly #queues: Queues
   readonly #usages: UserUsages
   readonly #byId = new IdMap<NameAttribute>()
-  #dataLength = 0
+  #dataBytes = 0
   #heldBytes = 0
 
   constructor(
@@ -32,9 +32,9 @@ export class NameAttributes {
     return this.#byId.size
   }
 
-  /** Characters of data of all stored results. */
-  get dataLength(): number {
-    return this.#dataLength
+  /** Of all stored results: see `dataBytes`. */
+  get dataBytes(): number {
+    return this.#dataBytes
   }
 
   /** Estimated memory: see `BYTES`. */
@@ -94,7 +94,7 @@ export class NameAttributes {
   #count(attribute: NameAttribute, sign: 1 | -1): void {
     this.#heldBytes += sign * nameAttributeBytes(attribute)
     if (attribute.kind !== 'suspension') this.#usages.countAttribute(attribute.user, sign)
-    if (attribute.kind === 'storedResult') this.#dataLength += sign * attribute.data.length
+    if (attribute.kind === 'storedResult') this.#dataBytes += sign * dataBytes(attribute.data)
   }
 }
 

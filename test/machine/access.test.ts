@@ -175,7 +175,7 @@ describe('access control', () => {
       const policy = { ...NOTHING, roles, users }
       return outcome(new CheckedMachine().do({ op: 'setAccessPolicy', by: ROOT, ifRevision: 0, policy }))
     }
-    assert.deepEqual([outcomeWith(1_000).split(' ')[0], outcomeWith(1_001)], ['done', 'LIMIT'])
+    assert.deepEqual([outcomeWith(500).split(' ')[0], outcomeWith(501)], ['done', 'LIMIT'])
   })
 
   it('keeps the grant queue short if many sessions are opened again', () => {

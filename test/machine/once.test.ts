@@ -70,10 +70,23 @@ describe('work that is done once', () => {
     assert.equal(machine.name('door')?.holderCount, 1)
   })
 
+  it('counts data and results double if a character makes them take twice the memory', () => {
+    const machine = machineWith(1)
+    const counted = () => [machine.claims.dataBytes, machine.nameAttributes.dataBytes]
+    machine.do(once(1, { data: 'café' }))
+    assert.deepEqual(counted(), [4, 0])
+    machine.do({ op: 'update', session: 1, key: 101, slot: 7, seq: 1, token: 1, data: 'caf€' })
+    assert.deepEqual(counted(), [8, 0])
+    machine.do(done(1, 1, '5 €', 500))
+    assert.deepEqual(counted(), [0, 6])
+    machine.pass(1_500)
+    assert.deepEqual(counted(), [0, 0])
+  })
+
   it('counts its result in the limit of data while it is stored', () => {
     const machine = machineWith(1)
     const data = 'x'.repeat(LIMITS.dataBytesMax)
-    const count = LIMITS.dataLengthMax / data.length
+    const count = LIMITS.allDataBytesMax / data.length
     const keys = Array.from({ length: count }, (_, i) => [`k${i}`])
     machine.apply({ at: 1_000, commands: keys.map((names, slot) => once(1, { names, slot })) })
     const kept = keys.map((_, i) => ({ ...done(1, i + 1, data, 500), slot: 10_000, seq: i + 1 }))

@@ -430,7 +430,7 @@ export function disksOf(machine: Machine): { node: number; disk: number }[] {
 
 /** All there is to see of a machine from outside, and what it will decide by later. */
 export function portrait(machine: Machine): object {
-  const { nextId, nextToken, dataLength } = machine.claims
+  const { nextId, nextToken, dataBytes } = machine.claims
   const byId = [...machine.sessions.values()].sort((a, b) => a.id - b.id)
   const sessions = byId.map(({ id, slots, losses }) => [
     machine.session(id),
@@ -465,9 +465,9 @@ export function portrait(machine: Machine): object {
   const counters = {
     nextId,
     nextToken,
-    dataLength,
+    dataBytes,
     heldBytes: machine.heldBytes,
-    kept: machine.nameAttributes.dataLength,
+    kept: machine.nameAttributes.dataBytes,
     grantQueue: { ...machine.claims.grantQueue.summary, all: machine.claims.grantQueue.ids },
   }
   const state = {

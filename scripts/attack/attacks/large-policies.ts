@@ -12,7 +12,7 @@ const { path, requestSerialize } = LockkeeperService.setAccessPolicy
 
 /** An empty role takes two bytes to send, and a hundred when it is decoded. */
 export const attack: Attack = {
-  summary: `${CONNECTIONS * CALLS} access policies of 55,000 roles at once, and then ${JSON_CALLS} of 65,000 as JSON`,
+  summary: `${CONNECTIONS * CALLS} access policies of 27,000 roles at once, and then ${JSON_CALLS} as JSON`,
   run: async (cluster) => {
     const { id } = await cluster.leader()
     await overGrpc(cluster.clientAddress(id))
@@ -22,7 +22,7 @@ export const attack: Attack = {
 }
 
 async function overGrpc(address: string): Promise<void> {
-  const roles = Array(55_000).fill({ name: '', rules: [], quota: undefined })
+  const roles = Array(27_000).fill({ name: '', rules: [], quota: undefined })
   const message = whole(
     requestSerialize({ ifRevision: 0, policy: { enabled: false, roles, users: [], tokens: [] } }),
   )
@@ -41,7 +41,7 @@ async function overGrpc(address: string): Promise<void> {
 }
 
 async function asJson(address: string): Promise<void> {
-  const request = adminCall('SetAccessPolicy', { policy: { roles: Array(65_000).fill({}) } })
+  const request = adminCall('SetAccessPolicy', { policy: { roles: Array(27_000).fill({}) } })
   const sockets = await Promise.all(Array.from({ length: JSON_CALLS }, () => rawSocket(address)))
   for (const socket of sockets) socket.write(request.subarray(0, -1))
   await sleep(3_000)

@@ -1206,8 +1206,8 @@ export function checkPolicyTokenFields(value: PolicyToken): Refused | undefined 
 export function checkPolicyFields(value: Policy): Refused | undefined {
   return (
     checkEach('roles', value.roles, 0, 1_000, checkPolicyRoleFields) ??
-    checkEach('users', value.users, 0, 4_000, checkPolicyUserFields) ??
-    checkEach('tokens', value.tokens, 0, 4_000, checkPolicyTokenFields)
+    checkEach('users', value.users, 0, 2_000, checkPolicyUserFields) ??
+    checkEach('tokens', value.tokens, 0, 2_000, checkPolicyTokenFields)
   )
 }
 

@@ -12,8 +12,8 @@ export const LIMITS = {
   labelBytesMax: 256,
   /** Bytes of the data of a claim, or of a result, in UTF-8. */
   dataBytesMax: 16 * 1024,
-  /** Characters of data of all claims and results together. */
-  dataLengthMax: 64 * 1024 * 1024,
+  /** Bytes of memory for the data of all claims and results together: see `dataBytes`. */
+  allDataBytesMax: 64 * 1024 * 1024,
   namesPerClaimMax: 64,
   priorityMax: 255,
   /** Permits of a semaphore, and of one claim on it. */
@@ -63,15 +63,15 @@ export const LIMITS = {
   sessionsMax: 1_000_000,
   /** Of the access policy: roles, and users and static tokens. */
   rolesMax: 1_000,
-  usersMax: 4_000,
-  accessTokensMax: 4_000,
+  usersMax: 2_000,
+  accessTokensMax: 2_000,
   rulesPerRoleMax: 256,
   /** Of one user, or of one credential. */
   rolesPerUserMax: 16,
   /** Of all users together. Every node checks and copies them in one turn. */
-  userRolesMax: 16_000,
+  userRolesMax: 8_000,
   /** Bytes of the whole access policy, as JSON in UTF-8. */
-  policyBytesMax: 384 * 1024,
+  policyBytesMax: 192 * 1024,
   /** Nodes whose addresses are known. */
   membersMax: 64,
   /** Ids of nodes are from 1. */
