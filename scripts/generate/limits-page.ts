@@ -13,7 +13,7 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
   ['claims on one name', LIMITS.claimsPerNameMax],
   ['cooldowns, suspensions and stored results, together', LIMITS.nameAttributesMax],
   [
-    'characters of data and of stored results, together; double in texts beyond Latin-1',
+    'bytes of data and stored results, together (two for each character unless the text is Latin-1)',
     LIMITS.allDataBytesMax,
   ],
   ['nodes', LIMITS.membersMax],

@@ -12,19 +12,16 @@ class MarkedText {
   constructor(readonly text: string) {}
 }
 
-const encoder = new TextEncoder()
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-
 addExtension({
   Class: MarkedText,
   type: MARKED_TEXT_TYPE,
-  pack: ({ text }: MarkedText) => encoder.encode(text),
-  unpack: (bytes: Uint8Array) => decoder.decode(bytes),
+  pack: ({ text }: MarkedText) => Buffer.from(text),
+  unpack: (bytes: Uint8Array) => Buffer.from(bytes).toString(),
 })
 
 const packr = new Packr({ useRecords: false, int64AsType: 'number' })
 
-/** Returns a view of a larger buffer. */
+/** `fields` may contain arrays, but no objects. Returns a view of a larger buffer. */
 export function pack(fields: readonly unknown[]): Uint8Array {
   return packr.pack(hasMarkedText(fields) ? withMarkedTexts(fields) : fields)
 }

@@ -25,7 +25,7 @@ export class Connections {
   readonly work: WorkQueue
   /** For slices of large writes. HTTP/2 reads nothing during a write, so slices must not wait for other work. */
   readonly writes: WorkQueue
-  /** See `endWritesInSteps`. Separate from the slices, because a client can make its steps count for much at no cost. */
+  /** See `endWritesInSteps`. A client can cheaply make these steps expensive, which would delay the slices. */
   readonly writeEnds: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue

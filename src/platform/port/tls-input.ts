@@ -34,9 +34,8 @@ export class TlsInput extends Duplex {
   #receivedBytes = 0
   #isSecure = false
   #isReading = true
-  /** Waits until TLS and the port read. The socket is paused meanwhile. */
+  /** Kept until TLS and the port both read again, and dropped if the client closes before that. The socket is paused meanwhile. */
   #held: Buffer | undefined
-  #endsAfterHeld = false
 
   constructor(connection: PortConnection, socket: Socket, handlers: TlsInputHandlers) {
     // See `stopReadingAhead`.
@@ -48,7 +47,7 @@ export class TlsInput extends Duplex {
     this.on('error', () => undefined)
     this.on('resume', () => this.#passHeldSoon())
     socket.on('data', (piece: Buffer) => this.#receive(piece))
-    socket.on('end', () => this.#endInTurn(() => this.#end()))
+    socket.on('end', () => this.#endInTurn(() => this.#endUnlessHeld()))
     socket.on('close', () => this.#endInTurn(() => this.destroy()))
   }
 
@@ -88,9 +87,9 @@ export class TlsInput extends Duplex {
     else action()
   }
 
-  #end(): void {
+  /** Otherwise the socket closes next. */
+  #endUnlessHeld(): void {
     if (this.#held === undefined) this.push(null)
-    else this.#endsAfterHeld = true
   }
 
   #passHeldSoon(): void {
@@ -101,8 +100,7 @@ export class TlsInput extends Duplex {
       this.#held = undefined
       this.#handlers.onReading()
       this.#pass(piece)
-      if (this.#endsAfterHeld) this.push(null)
-      else this.#socket.resume()
+      this.#socket.resume()
     })
   }
 

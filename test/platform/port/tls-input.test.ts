@@ -10,7 +10,7 @@ import { portsForTests } from './test-port.js'
 
 const portWith = portsForTests()
 
-/** Clients whose records have arrived while TLS was paused, as it is when HTTP does not read. `updates`: records of each. */
+/** Clients whose records have arrived while TLS was paused, as it is when HTTP does not read. `updates`: records of each, which must fit in two reads. */
 async function pausedClients(t: TestContext, count: number, updates: number) {
   const certificates = await TestCertificates.create()
   t.after(() => rm(certificates.root, { recursive: true }))
@@ -58,12 +58,10 @@ describe('records that arrive while TLS is paused', { timeout: 60_000 }, () => {
     }
   })
 
-  it('come before the end of the connection', async (t) => {
-    const { clients, inputs, passed, resume } = await pausedClients(t, 1, 10)
-    inputs[0]!.connection.socket.emit('end')
+  it('are dropped with their connection, without an orderly end, if the client closes it', async (t) => {
+    const { clients, inputs, passed } = await pausedClients(t, 1, 10)
+    clients[0]!.socket.end()
+    await until(() => inputs[0]!.destroyed)
     assert.deepEqual(passed, [])
-    resume()
-    await until(() => passed.length === 2)
-    assert.deepEqual(passed, [clients[0]!.records, null])
   })
 })
