@@ -126,8 +126,7 @@ function messageIn<Message>(
 ): Message {
   const bytes = reader.uint32()
   if (bytes > REQUEST_LIMITS.bytesMax) throw new RangeError(`a message of ${bytes} bytes`)
-  const end = reader.pos + bytes
-  const message = reader.limited(REQUEST_LIMITS.fieldsMax, () => type.decode(reader, bytes))
-  if (reader.pos !== end) throw new RangeError('a message with another length')
-  return message
+  return reader.within(bytes, () =>
+    reader.limited(REQUEST_LIMITS.fieldsMax, () => type.decode(reader, bytes)),
+  )
 }

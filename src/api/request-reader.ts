@@ -7,6 +7,8 @@ const readUint32 = new BinaryReader(new Uint8Array(0)).uint32
 
 /** Reads what a client has sent, in bounded time. Throws a `RangeError` for what would take longer. */
 export class RequestReader extends BinaryReader {
+  /** Where reading must end. */
+  declare len: number
   #readsLeft = Number.POSITIVE_INFINITY
 
   override uint32 = this.#countedUint32
@@ -17,6 +19,20 @@ export class RequestReader extends BinaryReader {
     const message = decode()
     this.#readsLeft = Number.POSITIVE_INFINITY
     return message
+  }
+
+  /** Runs `decode`, which must read exactly the next `bytes`. Otherwise a field could claim to be longer than its message, and be decoded. */
+  within<Message>(bytes: number, decode: () => Message): Message {
+    const { len } = this
+    const end = this.pos + bytes
+    this.len = Math.min(len, end)
+    try {
+      const message = decode()
+      if (this.pos !== end) throw new RangeError('a message with another length')
+      return message
+    } finally {
+      this.len = len
+    }
   }
 
   /** Refuses groups, which may have millions of fields, and numbers of more than 10 bytes. The contract has neither. */

@@ -103,3 +103,19 @@ it('a small frame that waits behind others does not keep the rest of its buffer 
   pool.fill(0xff)
   assert.equal(frames.next()?.kind, 'request')
 })
+
+it('a text that is longer than its request is not decoded', (t) => {
+  const name = 'x'.repeat(500)
+  const decode = t.mock.method(TextDecoder.prototype, 'decode')
+  const frame = frameWith(names(1, name.length))
+  const read = () => {
+    decode.mock.resetCalls()
+    const frames = new ClientFrames()
+    frames.push(frame, true)
+    return [frames.next()?.kind, decode.mock.calls.some(({ result }) => result === name)]
+  }
+  assert.deepEqual(read(), ['request', true])
+  // The length of the request becomes 20, still in two bytes.
+  frame.set([0x80 | 20, 0], 1)
+  assert.deepEqual(read(), ['unreadable', false])
+})
