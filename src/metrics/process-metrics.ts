@@ -24,9 +24,15 @@ const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, he
   ['calls_refused_total', 'callsRefused', 'Calls that exceeded a limit.'],
 ]
 
+/** Each of them goes through all connections, in one turn of the event loop. The ports count those themselves. */
+const SLOW_METRICS = ['handles', 'handles_total', 'resources', 'resources_total'].map(
+  (name) => `nodejs_active_${name}`,
+)
+
 /** Adds the metrics of Node.js (event loop, heap, garbage collection, descriptors), and those of the ports. */
 export function addProcessMetrics(registry: Registry, figures: () => ProcessFigures): void {
   collectDefaultMetrics({ register: registry })
+  for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
 }
 
