@@ -196,7 +196,9 @@ export class Claims {
 
   update(claim: Claim, data: string): void {
     this.#dirtyRecords.touch(claim)
-    this.#dataBytes += dataBytes(data) - dataBytes(claim.data)
+    this.#dataBytes -= claim.dataBytes
+    claim.dataBytes = dataBytes(data)
+    this.#dataBytes += claim.dataBytes
     this.#heldBytes += textBytes(data) - textBytes(claim.data)
     claim.data = data
   }
@@ -217,7 +219,7 @@ export class Claims {
     this.#dirtyRecords.remove(claim)
     this.#endWait(claim)
     this.#byId.delete(claim.id)
-    this.#dataBytes -= dataBytes(claim.data)
+    this.#dataBytes -= claim.dataBytes
     this.#heldBytes -= claimBytes(claim)
     this.#promisedBytes -= promisedBytes(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
@@ -233,7 +235,7 @@ export class Claims {
   #add(claim: Claim): void {
     claim.places = claim.names.map((name) => this.queues.enter(name, claim))
     this.#byId.add(claim.id, claim)
-    this.#dataBytes += dataBytes(claim.data)
+    this.#dataBytes += claim.dataBytes
     this.#heldBytes += claimBytes(claim)
     this.#promisedBytes += promisedBytes(claim)
   }
@@ -299,6 +301,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     label,
     options,
     data,
+    dataBytes: dataBytes(data),
     rank,
     holdCount,
     permitNumbers,

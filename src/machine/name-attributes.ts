@@ -94,7 +94,7 @@ export class NameAttributes {
   #count(attribute: NameAttribute, sign: 1 | -1): void {
     this.#heldBytes += sign * nameAttributeBytes(attribute)
     if (attribute.kind !== 'suspension') this.#usages.countAttribute(attribute.user, sign)
-    if (attribute.kind === 'storedResult') this.#dataBytes += sign * dataBytes(attribute.data)
+    if (attribute.kind === 'storedResult') this.#dataBytes += sign * attribute.dataBytes
   }
 }
 
@@ -120,6 +120,7 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
         token,
         fingerprint,
         data,
+        dataBytes: dataBytes(data),
         user,
         deadline,
         isRecorded: false,

@@ -27,6 +27,8 @@ export interface Claim extends Bookkeeping {
   readonly label: string
   readonly options: AcquireOptions
   data: string
+  /** Stored, because `dataBytes` may read the whole text. */
+  dataBytes: number
   /**
    * Claims with a greater rank are first, whenever they arrived. The rank is the priority, or greater than all
    * priorities.
@@ -68,7 +70,9 @@ export interface TaskPlace extends Linked<TaskPlace> {
 export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResultRecord
 
 /** What a name can have without any claim on it. */
-export type NameAttribute = NameAttributeRecord & TimedRecord
+export type NameAttribute = ((CooldownRecord | SuspensionRecord) & TimedRecord) | StoredResultAttribute
+
+type StoredResultAttribute = StoredResultRecord & TimedRecord & Pick<Claim, 'dataBytes'>
 
 interface TimedRecord extends Bookkeeping {
   readonly deadline: Deadline | undefined
@@ -183,7 +187,7 @@ export class Queue {
   permitNumbers: PermitNumbers | undefined
   cooldown: (CooldownRecord & TimedRecord) | undefined
   suspension: (SuspensionRecord & TimedRecord) | undefined
-  storedResult: (StoredResultRecord & TimedRecord) | undefined
+  storedResult: StoredResultAttribute | undefined
 
   constructor(readonly name: string) {}
 

@@ -1,11 +1,11 @@
 /**
- * Work that is too long for one turn of the event loop. It yields after each step, which takes a few milliseconds, and
+ * Work that is too long for one turn of the event loop. It yields after each step, which takes at most a few milliseconds, and
  * returns its result.
  */
 export type Steps<T> = Generator<void, T>
 
 /** The unit is a small item: see `forEach`. */
-const WORK_PER_STEP = 2_000
+const WORK_PER_STEP = 100
 /** A comparison is less work. */
 const SORTED_PER_STEP = 10_000
 

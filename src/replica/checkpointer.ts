@@ -10,6 +10,8 @@ import { encodeChange } from './record-codec.js'
 const SLICE_RECORDS = 500
 /** Encoded. A slice of this size takes no further records. */
 const SLICE_BYTES = 512 * 1024
+/** Nor does one that has taken this long. Clients choose how long a record takes. */
+const SLICE_MS = 8
 /** Records taken at a time: the largest have some 50 KB. */
 const TAKEN_RECORDS = 10
 const SLICE_INTERVAL_MS = { min: 4, max: 20 } as const
@@ -280,6 +282,7 @@ export class Checkpointer {
 
   #slice(checkpoint: CheckpointInProgress): void {
     const { machine, draft } = checkpoint
+    const endMs = this.#clock.nowMs() + SLICE_MS
     let bytes = 0
     for (let records = 0; records < SLICE_RECORDS && bytes < SLICE_BYTES; records += TAKEN_RECORDS) {
       const changes = machine.dirtyRecords.take(TAKEN_RECORDS).map(encodeChange)
@@ -287,6 +290,7 @@ export class Checkpointer {
       draft.put(changes)
       checkpoint.changes += changes.length
       for (const { key, value } of changes) bytes += key.length + (value?.length ?? 0)
+      if (this.#clock.nowMs() >= endMs) break
     }
     checkpoint.bytes += bytes
     if (bytes > 0) return this.#sliceLater(checkpoint)

@@ -1,6 +1,7 @@
 /**
  * Encodes the fields of commands and records as msgpack. Every node must decode the same texts, but without its optional native
- * add-on, msgpackr drops a byte order mark (U+FEFF) at the beginning of a long one. Such texts are therefore written as an extension.
+ * add-on, msgpackr drops a byte order mark (U+FEFF) at the beginning of a long one. Such texts are therefore written as an extension,
+ * after a space.
  */
 import { addExtension, Packr } from 'msgpackr/pack'
 
@@ -15,8 +16,8 @@ class MarkedText {
 addExtension({
   Class: MarkedText,
   type: MARKED_TEXT_TYPE,
-  pack: ({ text }: MarkedText) => Buffer.from(text),
-  unpack: (bytes: Uint8Array) => Buffer.from(bytes).toString(),
+  write: ({ text }: MarkedText) => ` ${text}`,
+  read: (spaced: string) => spaced.slice(1),
 })
 
 const packr = new Packr({ useRecords: false, int64AsType: 'number' })

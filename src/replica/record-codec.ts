@@ -2,8 +2,14 @@ import { Machine } from '../machine/machine.js'
 import type { RecordChange } from '../machine/records/dirty-records.js'
 import { RecordReader } from '../machine/records/records.js'
 import { finish, type Steps } from '../machine/steps.js'
+import type { Clock } from '../platform/clock.js'
 import { pack, unpack } from './msgpack.js'
 import type { StateRecord, StateRecordChange } from './ports/state-record.js'
+
+/** In one turn of the event loop. Not a number of steps, because clients choose how long an item takes. */
+const RESTORE_MS = 4
+/** Between two turns in which a machine is built from a snapshot. */
+const RESTORE_PAUSE_MS = 1
 
 /** A record as it is stored and sent to peers: its fields as msgpack. */
 export function encodeChange({ key, fields }: RecordChange): StateRecordChange {
@@ -29,11 +35,27 @@ export class MachineRestorer {
 
   /** Throws a RangeError if this version does not understand the records. */
   finish(): Machine {
-    return finish(this.inSteps())
+    return finish(this.#inSteps())
   }
 
-  /** As `finish`, for a node that continues its work meanwhile. */
-  *inSteps(): Steps<Machine> {
+  /** As `finish`, for a node that continues its work meanwhile. Undefined if it stops before that. */
+  async finishInTurns(
+    clock: Pick<Clock, 'nowMs' | 'after'>,
+    isStopped: () => boolean,
+  ): Promise<Machine | undefined> {
+    const steps = this.#inSteps()
+    while (!isStopped()) {
+      const endMs = clock.nowMs() + RESTORE_MS
+      do {
+        const { done, value } = steps.next()
+        if (done) return value
+      } while (clock.nowMs() < endMs)
+      await new Promise<void>((resolve) => clock.after(RESTORE_PAUSE_MS, resolve))
+    }
+    return undefined
+  }
+
+  *#inSteps(): Steps<Machine> {
     return this.#isEmpty ? this.#machine : yield* Machine.restoring(this.#reader, this.#machine)
   }
 }

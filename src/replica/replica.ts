@@ -53,8 +53,6 @@ export interface ReplicaParts {
 
 /** Longer than any successful transfer takes. */
 const TRANSFER_MS = 1_000
-/** Between two steps in which a machine is built from a snapshot. */
-const RESTORE_PAUSE_MS = 1
 const NO_COMMANDS = new Uint8Array(0)
 /** `onStatus` is called when one of these has changed. */
 const REPORTED = ['leader', 'term', 'serving', 'config', 'configCommitted', 'transferring'] as const
@@ -464,18 +462,11 @@ export class Replica {
     } while (this.#disk.busy && !this.#stopped)
   }
 
-  /** Builds the machine of a checkpoint, one step in each turn of the event loop. Undefined if this node stops before it is done. */
+  /** Builds the machine of a checkpoint. Undefined if this node stops before it is done. */
   async #restore(staging: Staging): Promise<Machine | undefined> {
-    const { clock } = this.#parts
     const restorer = new MachineRestorer(this.#applier.machine.hashSeed)
     await staging.load(restorer.take)
-    const steps = restorer.inSteps()
-    while (!this.#stopped) {
-      const { done, value } = steps.next()
-      if (done) return value
-      await new Promise<void>((resolve) => clock.after(RESTORE_PAUSE_MS, resolve))
-    }
-    return undefined
+    return await restorer.finishInTurns(this.#parts.clock, () => this.#stopped)
   }
 
   async #replace(staging: Staging, machine: Machine): Promise<void> {

@@ -83,6 +83,17 @@ describe('work that is done once', () => {
     assert.deepEqual(counted(), [0, 0])
   })
 
+  it('does not read data or a result again when they end', (t) => {
+    const machine = machineWith(1)
+    machine.do(once(1, { data: 'long' }))
+    const scans = t.mock.method(RegExp.prototype, 'test')
+    machine.apply({ at: 1_000, commands: [done(1, 1, 'result', 500)] })
+    assert.ok(scans.mock.calls.every(({ arguments: [text] }) => text !== 'long'))
+    scans.mock.resetCalls()
+    machine.apply({ at: 1_500, commands: [] })
+    assert.deepEqual([machine.nameAttributes.size, scans.mock.callCount()], [0, 0])
+  })
+
   it('counts its result in the limit of data while it is stored', () => {
     const machine = machineWith(1)
     const data = 'x'.repeat(LIMITS.dataBytesMax)

@@ -59,7 +59,7 @@ describe('work in steps', () => {
     const machine = new Machine()
     const { counts } = perStep(Machine.restoring(reader, machine), () => machine.nameAttributes.size)
     assert.equal(machine.nameAttributes.size, 2_000)
-    assert.ok(Math.max(...counts) <= 250, counts.join())
+    assert.ok(Math.max(...counts) <= 20, counts.join())
   })
 
   it('sorts like Array, and is stable', () => {

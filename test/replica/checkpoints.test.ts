@@ -236,6 +236,21 @@ describe('checkpoints', () => {
     assert(largest > 0 && largest < 100, `${largest} records in a slice, every other one of 16 KB`)
   })
 
+  it('have slices of limited time, however long their records take', async (t) => {
+    const node = await HandDrivenNode.leading(LOADED)
+    node.submit(open(101, TTL_MS))
+    await takeLocks(node, 1)
+    const { dirtyRecords } = node.machine
+    const take = dirtyRecords.take.bind(dirtyRecords)
+    const takes = t.mock.method(dirtyRecords, 'take', (count: number) => {
+      node.clock.stall(3)
+      return take(count)
+    })
+    node.replica.openBackup().catch(() => undefined)
+    await node.clock.pass(4)
+    assert.equal(takes.mock.callCount(), 3)
+  })
+
   it('take no further records while the disk is behind with the earlier ones', async () => {
     const node = await holding()
     node.isDraftFull = true

@@ -16,7 +16,7 @@ import { settlePending } from './pending.js'
 import { areEqual, type Totals } from './totals.js'
 
 const READ_AHEAD_BYTES = 1024 * 1024
-const ROWS_PER_READ = 1024
+const ROWS_PER_READ = 256
 
 export interface LoadedRecords {
   readonly checkpoint: Checkpoint | undefined
