@@ -21,7 +21,7 @@ export class RequestReader extends BinaryReader {
     return message
   }
 
-  /** Runs `decode`, which must read exactly the next `bytes`. Otherwise a field could claim to be longer than its message, and be decoded. */
+  /** Runs `decode`, which must read exactly the next `bytes`. Without this bound, a field could claim to be longer than its message, and be decoded. */
   within<Message>(bytes: number, decode: () => Message): Message {
     const { len } = this
     const end = this.pos + bytes

@@ -6,11 +6,11 @@ import type { CheckpointDraft } from './ports/record-store.js'
 import type { Backup } from './ports/snapshot.js'
 import { encodeChange } from './record-codec.js'
 
-/** A slice takes a millisecond or two. There is an interval between two slices, because requests come first. */
+/** A slice usually takes a millisecond or two. There is an interval between two slices, because requests come first. */
 const SLICE_RECORDS = 500
 /** Encoded. A slice of this size takes no further records. */
 const SLICE_BYTES = 512 * 1024
-/** Nor does one that has taken this long. Clients choose how long a record takes. */
+/** A slice ends after this time, because clients choose how long a record takes. */
 const SLICE_MS = 8
 /** Records taken at a time: the largest have some 50 KB. */
 const TAKEN_RECORDS = 10

@@ -17,7 +17,12 @@ addExtension({
   Class: MarkedText,
   type: MARKED_TEXT_TYPE,
   write: ({ text }: MarkedText) => ` ${text}`,
-  read: (spaced: string) => spaced.slice(1),
+  read: (spaced: unknown) => {
+    // Otherwise a peer could nest the extension, and each level would copy its content.
+    if (typeof spaced !== 'string' || !spaced.startsWith(' \ufeff'))
+      throw new RangeError('not a text with a byte order mark')
+    return spaced.slice(1)
+  },
 })
 
 const packr = new Packr({ useRecords: false, int64AsType: 'number' })

@@ -38,7 +38,7 @@ export class MachineRestorer {
     return finish(this.#inSteps())
   }
 
-  /** As `finish`, for a node that continues its work meanwhile. Undefined if it stops before that. */
+  /** As `finish`, for a node that continues its work meanwhile. Undefined if the node stops first. */
   async finishInTurns(
     clock: Pick<Clock, 'nowMs' | 'after'>,
     isStopped: () => boolean,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import * as msgpackr from 'msgpackr/pack'
 import type { Command } from '../../src/machine/commands/command.js'
+import { pack, unpack } from '../../src/replica/msgpack.js'
 import { decodeCommands, encodeCommands } from '../../src/replica/payload.js'
 import { encodeChange, MachineRestorer } from '../../src/replica/record-codec.js'
 import fc from '../fast-check.js'
@@ -38,4 +39,13 @@ it('keeps the texts of commands and records as they are, with and without the na
   assertTextsAreKept()
   await import('msgpackr')
   assertTextsAreKept()
+})
+
+it('refuses the extension around anything but a text with a byte order mark', () => {
+  const extension = Buffer.from([0xd4, 77, 0])
+  for (const value of [[1, 2], '  text', '\ufeff']) {
+    // Without the head of the array.
+    const content = pack([value]).subarray(1)
+    assert.throws(() => unpack(Buffer.concat([extension, content])), /not a text with a byte order mark/)
+  }
 })

@@ -87,7 +87,7 @@ export class TlsInput extends Duplex {
     else action()
   }
 
-  /** Otherwise the socket closes next. */
+  /** With held data there is no orderly end: the socket closes next, and the data is dropped. */
   #endUnlessHeld(): void {
     if (this.#held === undefined) this.push(null)
   }
