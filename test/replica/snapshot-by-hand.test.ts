@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Configuration, Entry, LogStart, Message } from '../../raft/index.js'
 import { Machine } from '../../src/machine/machine.js'
+import type { Claim } from '../../src/machine/queues.js'
+import { Sessions } from '../../src/machine/sessions.js'
 import type { Backup } from '../../src/replica/ports/snapshot.js'
 import { acquire, open } from '../machine/commands.js'
 import { portrait } from '../machine/stories.js'
@@ -147,11 +149,17 @@ describe('a snapshot, chunk by chunk', () => {
     assert.deepEqual(node.fatal, [])
   })
 
-  it('with many locks becomes a machine step by step, and the node handles messages meanwhile', async () => {
+  it('with many locks becomes a machine step by step, and the node handles messages meanwhile', async (t) => {
     const { node, give, offer } = await receiving(start)
     const machine = new Machine()
     const locks = Array.from({ length: 8_000 }, (_, k) => acquire(1, { slot: k, names: [`name ${k}`] }))
     machine.apply({ at: 5, commands: [open(101, 3_600_000), ...locks] })
+    // The clock of the test stands still unless it is moved.
+    const { addClaim } = Sessions.prototype
+    t.mock.method(Sessions.prototype, 'addClaim', function (this: Sessions, claim: Claim) {
+      node.clock.stall(0.01)
+      addClaim.call(this, claim)
+    })
     await offer()
     for (const chunk of await snapshotChunks(machine, start)) await give(chunk)
     let turns = 0
@@ -164,7 +172,7 @@ describe('a snapshot, chunk by chunk', () => {
       assert.equal(node.takeMessages().length, 1, 'the heartbeat gets a reply')
       await node.clock.pass(1)
     }
-    // Slots, claims and the holders among them, at most 2,000 in a step.
+    // 80 ms of work, some 4 ms in a turn.
     assert.ok(turns >= 12, `${turns} turns`)
     assert.deepEqual(portrait(node.machine), portrait(machine))
   })
