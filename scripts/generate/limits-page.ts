@@ -14,7 +14,7 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
   ['cooldowns, suspensions and stored results, together', LIMITS.nameAttributesMax],
   [
     'bytes of data and stored results, together (two for each character unless the text is Latin-1)',
-    LIMITS.allDataBytesMax,
+    LIMITS.dataHeapBytesMax,
   ],
   ['nodes', LIMITS.membersMax],
 ]

@@ -20,7 +20,7 @@ import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import type { EntryEvents } from './entry-events.js'
 import { isGrantable } from './grant-rule.js'
-import { dataBytes } from './held-bytes.js'
+import { heapBytesOf } from './held-bytes.js'
 import type { NameAttributes } from './name-attributes.js'
 import type { EndReason } from './name-change.js'
 import type { Claim, LinkedClaims, NameAttribute } from './queues.js'
@@ -79,9 +79,9 @@ export class ClaimLifecycle {
 
   /** `LIMIT` if the cluster has no room for this much more data. */
   checkData(data: string): Refused | undefined {
-    const bytes = this.claims.dataBytes + this.nameAttributes.dataBytes + dataBytes(data)
-    if (bytes <= LIMITS.allDataBytesMax) return undefined
-    return refusals.limitReached('bytes of data in the cluster', LIMITS.allDataBytesMax)
+    const bytes = this.claims.dataHeapBytes + this.nameAttributes.dataHeapBytes + heapBytesOf(data)
+    if (bytes <= LIMITS.dataHeapBytesMax) return undefined
+    return refusals.limitReached('bytes of data in the cluster', LIMITS.dataHeapBytesMax)
   }
 
   /** Adds the claim to the queues of all its names. The caller then lets it wait, grants it or retracts it. */

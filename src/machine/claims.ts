@@ -21,7 +21,7 @@ import { limitReached, otherUse } from './commands/refusals.js'
 import type { Deadlines } from './deadlines.js'
 import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
-import { BYTES, claimBytes, dataBytes, permitNumbersBytes, promisedBytes, textBytes } from './held-bytes.js'
+import { BYTES, claimBytes, heapBytesOf, permitNumbersBytes, promisedBytes, textBytes } from './held-bytes.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
@@ -47,7 +47,7 @@ export class Claims {
   readonly #dirtyRecords: ChangeTracker<Claim>
   readonly #byId = new IdMap<Claim>()
   readonly #byToken = new IdMap<Claim>()
-  #dataBytes = 0
+  #dataHeapBytes = 0
   #heldBytes = 0
   #promisedBytes = 0
 
@@ -68,9 +68,9 @@ export class Claims {
     return this.#byId.size
   }
 
-  /** Of all claims: see `dataBytes`. */
-  get dataBytes(): number {
-    return this.#dataBytes
+  /** The data of all claims: see `heapBytesOf`. */
+  get dataHeapBytes(): number {
+    return this.#dataHeapBytes
   }
 
   /** Estimated memory of claims and names: see `BYTES`. */
@@ -196,9 +196,9 @@ export class Claims {
 
   update(claim: Claim, data: string): void {
     this.#dirtyRecords.touch(claim)
-    this.#dataBytes -= claim.dataBytes
-    claim.dataBytes = dataBytes(data)
-    this.#dataBytes += claim.dataBytes
+    this.#dataHeapBytes -= claim.dataHeapBytes
+    claim.dataHeapBytes = heapBytesOf(data)
+    this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += textBytes(data) - textBytes(claim.data)
     claim.data = data
   }
@@ -219,7 +219,7 @@ export class Claims {
     this.#dirtyRecords.remove(claim)
     this.#endWait(claim)
     this.#byId.delete(claim.id)
-    this.#dataBytes -= claim.dataBytes
+    this.#dataHeapBytes -= claim.dataHeapBytes
     this.#heldBytes -= claimBytes(claim)
     this.#promisedBytes -= promisedBytes(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
@@ -235,7 +235,7 @@ export class Claims {
   #add(claim: Claim): void {
     claim.places = claim.names.map((name) => this.queues.enter(name, claim))
     this.#byId.add(claim.id, claim)
-    this.#dataBytes += claim.dataBytes
+    this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += claimBytes(claim)
     this.#promisedBytes += promisedBytes(claim)
   }
@@ -301,7 +301,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     label,
     options,
     data,
-    dataBytes: dataBytes(data),
+    dataHeapBytes: heapBytesOf(data),
     rank,
     holdCount,
     permitNumbers,

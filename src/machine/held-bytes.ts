@@ -112,6 +112,6 @@ export function textBytes(text: string): number {
 }
 
 /** What V8 needs for this text: one character beyond Latin-1 makes all of them take two bytes. */
-export function dataBytes(data: string): number {
+export function heapBytesOf(data: string): number {
   return data !== '' && BEYOND_LATIN_1.test(data) ? textBytes(data) : data.length
 }

@@ -3,7 +3,7 @@
 import { IdMap } from '../collections/id-map.js'
 import type { UserUsages } from './access/user-usage.js'
 import type { Deadline, Deadlines } from './deadlines.js'
-import { dataBytes, nameAttributeBytes } from './held-bytes.js'
+import { heapBytesOf, nameAttributeBytes } from './held-bytes.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
 
@@ -13,7 +13,7 @@ export class NameAttributes {
   readonly #queues: Queues
   readonly #usages: UserUsages
   readonly #byId = new IdMap<NameAttribute>()
-  #dataBytes = 0
+  #dataHeapBytes = 0
   #heldBytes = 0
 
   constructor(
@@ -32,9 +32,9 @@ export class NameAttributes {
     return this.#byId.size
   }
 
-  /** Of all stored results: see `dataBytes`. */
-  get dataBytes(): number {
-    return this.#dataBytes
+  /** The data of all stored results: see `heapBytesOf`. */
+  get dataHeapBytes(): number {
+    return this.#dataHeapBytes
   }
 
   /** Estimated memory: see `BYTES`. */
@@ -94,7 +94,7 @@ export class NameAttributes {
   #count(attribute: NameAttribute, sign: 1 | -1): void {
     this.#heldBytes += sign * nameAttributeBytes(attribute)
     if (attribute.kind !== 'suspension') this.#usages.countAttribute(attribute.user, sign)
-    if (attribute.kind === 'storedResult') this.#dataBytes += sign * attribute.dataBytes
+    if (attribute.kind === 'storedResult') this.#dataHeapBytes += sign * attribute.dataHeapBytes
   }
 }
 
@@ -120,7 +120,7 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
         token,
         fingerprint,
         data,
-        dataBytes: dataBytes(data),
+        dataHeapBytes: heapBytesOf(data),
         user,
         deadline,
         isRecorded: false,

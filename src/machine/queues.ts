@@ -27,8 +27,8 @@ export interface Claim extends Bookkeeping {
   readonly label: string
   readonly options: AcquireOptions
   data: string
-  /** Stored, because `dataBytes` may read the whole text. */
-  dataBytes: number
+  /** Stored, because `heapBytesOf` may read the whole text. */
+  dataHeapBytes: number
   /**
    * Claims with a greater rank are first, whenever they arrived. The rank is the priority, or greater than all
    * priorities.
@@ -72,7 +72,7 @@ export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResu
 /** What a name can have without any claim on it. */
 export type NameAttribute = ((CooldownRecord | SuspensionRecord) & TimedRecord) | StoredResultAttribute
 
-type StoredResultAttribute = StoredResultRecord & TimedRecord & Pick<Claim, 'dataBytes'>
+type StoredResultAttribute = StoredResultRecord & TimedRecord & Pick<Claim, 'dataHeapBytes'>
 
 interface TimedRecord extends Bookkeeping {
   readonly deadline: Deadline | undefined

@@ -72,7 +72,7 @@ describe('work that is done once', () => {
 
   it('counts data and results double if a character makes them take twice the memory', () => {
     const machine = machineWith(1)
-    const counted = () => [machine.claims.dataBytes, machine.nameAttributes.dataBytes]
+    const counted = () => [machine.claims.dataHeapBytes, machine.nameAttributes.dataHeapBytes]
     machine.do(once(1, { data: 'café' }))
     assert.deepEqual(counted(), [4, 0])
     machine.do({ op: 'update', session: 1, key: 101, slot: 7, seq: 1, token: 1, data: 'caf€' })
@@ -97,7 +97,7 @@ describe('work that is done once', () => {
   it('counts its result in the limit of data while it is stored', () => {
     const machine = machineWith(1)
     const data = 'x'.repeat(LIMITS.dataBytesMax)
-    const count = LIMITS.allDataBytesMax / data.length
+    const count = LIMITS.dataHeapBytesMax / data.length
     const keys = Array.from({ length: count }, (_, i) => [`k${i}`])
     machine.apply({ at: 1_000, commands: keys.map((names, slot) => once(1, { names, slot })) })
     const kept = keys.map((_, i) => ({ ...done(1, i + 1, data, 500), slot: 10_000, seq: i + 1 }))

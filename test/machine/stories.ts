@@ -430,7 +430,7 @@ export function disksOf(machine: Machine): { node: number; disk: number }[] {
 
 /** All there is to see of a machine from outside, and what it will decide by later. */
 export function portrait(machine: Machine): object {
-  const { nextId, nextToken, dataBytes } = machine.claims
+  const { nextId, nextToken, dataHeapBytes } = machine.claims
   const byId = [...machine.sessions.values()].sort((a, b) => a.id - b.id)
   const sessions = byId.map(({ id, slots, losses }) => [
     machine.session(id),
@@ -465,9 +465,9 @@ export function portrait(machine: Machine): object {
   const counters = {
     nextId,
     nextToken,
-    dataBytes,
+    dataHeapBytes,
     heldBytes: machine.heldBytes,
-    kept: machine.nameAttributes.dataBytes,
+    kept: machine.nameAttributes.dataHeapBytes,
     grantQueue: { ...machine.claims.grantQueue.summary, all: machine.claims.grantQueue.ids },
   }
   const state = {

@@ -12,8 +12,8 @@ export const LIMITS = {
   labelBytesMax: 256,
   /** Bytes of the data of a claim, or of a result, in UTF-8. */
   dataBytesMax: 16 * 1024,
-  /** Bytes of memory for the data of all claims and results together: see `dataBytes`. */
-  allDataBytesMax: 64 * 1024 * 1024,
+  /** Bytes of memory for the data of all claims and results together: see `heapBytesOf`. */
+  dataHeapBytesMax: 64 * 1024 * 1024,
   namesPerClaimMax: 64,
   priorityMax: 255,
   /** Permits of a semaphore, and of one claim on it. */
