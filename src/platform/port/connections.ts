@@ -25,8 +25,6 @@ export class Connections {
   readonly work: WorkQueue
   /** For slices of large writes. HTTP/2 reads nothing during a write, so slices must not wait for other work. */
   readonly writes: WorkQueue
-  /** See `endWritesInSteps`. A client can cheaply make these steps expensive, which would delay the slices. */
-  readonly writeEnds: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue
   readonly #options: ConnectionsOptions
@@ -57,15 +55,9 @@ export class Connections {
     this.#limits = options.limits
     const { turnNowMs = systemClock.nowMs } = options
     this.turnNowMs = turnNowMs
-    const turns = {
-      ...systemClock,
-      nowMs: turnNowMs,
-      after: (_: number, run: () => void) => setImmediate(run),
-    }
-    this.work = new WorkQueue(turns)
-    this.writes = new WorkQueue(turns)
-    this.writeEnds = new WorkQueue(turns)
-    this.#cuts = new WorkQueue(turns)
+    this.work = this.newWorkQueue()
+    this.writes = this.newWorkQueue()
+    this.#cuts = this.newWorkQueue()
     this.reading = new ReadingTurn(() => this.#byKey.values(), turnNowMs)
     this.nowMs = options.clock.nowMs()
     this.#nextSweep = this.#sweepSoon()
@@ -173,6 +165,11 @@ export class Connections {
     // Without a reason: gRPC clients repeat the calls of a lost connection.
     for (const connection of this.#byKey.values())
       this.#closeSoon(connection, () => connection.socket.destroy())
+  }
+
+  /** It has a budget of its own in each turn of the event loop. */
+  protected newWorkQueue(): WorkQueue {
+    return new WorkQueue({ ...systemClock, nowMs: this.turnNowMs, after: (_, run) => setImmediate(run) })
   }
 
   /** Called once a second for each connection that is within the limits. */

@@ -28,6 +28,8 @@ const CANCELLED_EARLY_MAX = 256
 
 /** Connections that carry gRPC calls. Also enforces the limits on calls. */
 export class GrpcConnections extends Connections implements CallMeter {
+  /** See `completeWritesInSteps`. Separate from `writes`, because a client can cheaply make these steps expensive. */
+  readonly writeCompletions = this.newWorkQueue()
   readonly #options: GrpcConnectionsOptions
   readonly #limits: PortLimits
   readonly #shares: CallShares

@@ -27,7 +27,7 @@ import { interceptSessions, readInPieces, type StartCall, setPeerAddress } from 
 import { CALL_BYTES, METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
 import { type GrpcStatus, MeteredCall, type NewCall } from './metered-call.js'
 import { PacedInput } from './paced-input.js'
-import { endWritesInSteps } from './paced-output.js'
+import { completeWritesInSteps } from './paced-output.js'
 import { SessionEnd, StreamDestroyer } from './session-end.js'
 
 export interface GrpcPortOptions extends GrpcConnectionsOptions {
@@ -182,7 +182,7 @@ export class GrpcPort {
     setPeerAddress(session, connection.socket)
     connection.session = session
     const end = new SessionEnd(session, socket, connection.input!, this.#destroyer)
-    endWritesInSteps(socket, this.connections.writeEnds, () => end.endedStreams)
+    completeWritesInSteps(socket, this.connections.writeCompletions, () => end.endedStreams)
     const waiting = new Fifo<ArrivedCall>()
     const onTrailers = () => this.connections.closeAbusive(connection, 'trailers, which no gRPC request has')
     session.on('stream', (stream, headers, _flags, namesAndValues?: string[]) => {

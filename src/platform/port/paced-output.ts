@@ -36,11 +36,11 @@ export function writeInSlices(socket: Socket, work: WorkQueue): void {
 }
 
 /**
- * Delays the end of an asynchronous write to a step of `work`, which counts as `stepsOf()` more steps. If that is 0, the write ends at once.
- * When its write ends, HTTP/2 sends the statuses that have waited for it and closes their streams. A client can end the writes of all
- * its connections together.
+ * Delays the completion of an asynchronous write to a step of `work`, which counts as `stepsOf()` more steps. If that is 0, the write completes
+ * at once. HTTP/2 then sends the statuses that have waited for the write, and closes their streams. A client can make the writes to all its
+ * connections complete together.
  */
-export function endWritesInSteps(socket: Socket, work: WorkQueue, stepsOf: () => number): void {
+export function completeWritesInSteps(socket: Socket, work: WorkQueue, stepsOf: () => number): void {
   const run = (write: (onWritten: OnWritten) => void, onWritten: OnWritten): void => {
     let hasWaited = false
     write((error) => {
