@@ -71,7 +71,7 @@ export class AuditLog {
 
   #drop(): void {
     if (this.#dropped++ > 0) return
-    const reason = 'the disk is too slow for it, or fails'
+    const reason = 'lines arrive faster than they are written, or the disk fails'
     this.#parts.logger.error({ reason }, 'lines of the audit log are dropped; the log will say how many')
   }
 
