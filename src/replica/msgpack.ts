@@ -4,6 +4,7 @@
  * after a space.
  */
 import { addExtension, Packr } from 'msgpackr/pack'
+import { shapeProblem } from '../schema/msgpack-shape.js'
 
 const BYTE_ORDER_MARK = 0xfeff
 /** Part of the formats of the log and of checkpoints. */
@@ -35,6 +36,18 @@ export function pack(fields: readonly unknown[]): Uint8Array {
 /** Throws if the bytes are not msgpack. */
 export function unpack(bytes: Uint8Array): unknown {
   return packr.unpack(bytes)
+}
+
+/** For bytes of a peer. Every node gets the same result: no fields, unless the bytes are an array that `pack` could have written. */
+export function unpackFromPeer(bytes: Uint8Array): unknown[] {
+  if (shapeProblem(bytes, BOM_TEXT_TYPE) !== undefined) return []
+  try {
+    const value = unpack(bytes)
+    return Array.isArray(value) ? value : []
+  } catch {
+    // The extension wraps another value.
+    return []
+  }
 }
 
 function hasBomText(value: unknown): boolean {

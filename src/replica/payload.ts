@@ -6,7 +6,7 @@ import {
   readCommand,
   writeCommand,
 } from '../machine/commands/generated.js'
-import { pack, unpack } from './msgpack.js'
+import { pack, unpackFromPeer } from './msgpack.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
 /**
@@ -65,7 +65,7 @@ export function payloadProblem(bytes: Uint8Array): string | undefined {
 
 /** Throws a `PayloadError` if the bytes can't be read. The entry's checksum was right, so it is a bug, not the disk. */
 export function decodePayload(bytes: Uint8Array): Payload {
-  const [format, at, ...fields] = unpackArray(bytes)
+  const [format, at, ...fields] = unpackFromPeer(bytes)
   if (format !== FORMAT) {
     throw new PayloadError(
       `log entry of format ${typeof format === 'number' ? format : 'unknown'}; this version reads format ${FORMAT}: upgrade this node`,
@@ -109,7 +109,7 @@ export function decodeCommands(
   level: number,
   sizes: typeof COMMAND_SIZES = COMMAND_SIZES,
 ): void {
-  const tuples = unpackArray(bytes)
+  const tuples = unpackFromPeer(bytes)
   for (let k = 0; k < count; k++) {
     const tuple = tuples[k]
     if (!Array.isArray(tuple)) {
@@ -210,13 +210,4 @@ export function registrationsIn(payload: Uint8Array): readonly RegisterDisk[] {
 
 function isRegistration({ commands }: ProposalBatch): boolean {
   return REGISTRATION_START.equals(commands.subarray(0, REGISTRATION_START.length))
-}
-
-function unpackArray(bytes: Uint8Array): unknown[] {
-  try {
-    const value: unknown = unpack(bytes)
-    return Array.isArray(value) ? value : []
-  } catch {
-    return []
-  }
 }

@@ -1,6 +1,6 @@
 import { Packr } from 'msgpackr/pack'
+import { shapeProblem } from '../schema/msgpack-shape.js'
 import { FrameError } from './frame-error.js'
-import { checkShape } from './frame-shape.js'
 
 const packr = new Packr({ useRecords: false, int64AsType: 'number' })
 
@@ -10,7 +10,8 @@ export function pack(tuple: readonly unknown[]): Buffer {
 
 /** Throws a `FrameError` if the bytes are not one msgpack array. This is checked before they are decoded. */
 export function unpack(frame: Uint8Array): readonly unknown[] {
-  checkShape(frame)
+  const problem = shapeProblem(frame)
+  if (problem !== undefined) throw new FrameError(problem)
   const tuple: unknown = packr.unpack(frame)
   if (Array.isArray(tuple)) return tuple
   throw new FrameError('an array was expected')

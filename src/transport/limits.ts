@@ -6,13 +6,6 @@ export const FRAME_BYTES = 1024 * 1024
 export const BUFFER_BYTES_MAX = 16 * 1024 * 1024
 /** What fits into the buffer fits into a frame; the rest is for the frame's own few bytes. */
 export const FRAME_BYTES_MAX = BUFFER_BYTES_MAX + 1024
-/**
- * The largest frames are appends, with 4 values in 24 bytes: some 240,000. To decode a false frame of this many takes
- * 24 ms.
- */
-export const FRAME_VALUES_MAX = 256 * 1024
-/** The voters, in the configuration, in an entry, in the entries, in an append, in a frame. */
-export const FRAME_DEPTH_MAX = 6
 export const HELLO_BYTES_MAX = 1024
 
 /** Between two pings. */

@@ -22,8 +22,25 @@ import { acquire, release } from '../machine/commands.js'
 const id = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER })
 const command = anyOf(COMMAND) as fc.Arbitrary<Command>
 
+/** The kinds of values that nodes write. With any other, none of the batch is read. */
+const { writable } = fc.letrec((tie) => ({
+  writable: fc.oneof(
+    { maxDepth: 3 },
+    fc.constantFrom(null, true, false),
+    fc.integer({ min: -1, max: 130 }),
+    fc.double(),
+    fc.string(),
+    fc.uint8Array(),
+    fc.array(tie('writable')),
+  ),
+}))
 /** Anything that msgpack can encode: a newer version, or a bug, may have put it in the place of a command. */
-const anything = fc.anything({ withTypedArray: true, withBigInt: false, withDate: true, withMap: true })
+const anything = fc.oneof(
+  { arbitrary: writable, weight: 9 },
+  { arbitrary: fc.anything({ withTypedArray: true, withDate: true, withMap: true }), weight: 1 },
+)
+/** No command has a field of this kind. */
+const WRONG_KIND = Buffer.from('bytes')
 const packr = new Packr({ useRecords: true })
 
 const bytes = fc.oneof(
@@ -169,7 +186,7 @@ describe('the payload of an entry', () => {
         assert.equal(checkCommandFields(sound), undefined)
         const [tuple] = packr.unpack(encodeCommands([sound])) as [unknown[]]
         for (const path of pathsOf(tuple)) {
-          const [poisoned] = decoded(packr.pack([replaced(tuple, path, { of: 'another kind' })]), 1)
+          const [poisoned] = decoded(packr.pack([replaced(tuple, path, WRONG_KIND)]), 1)
           const field = `${sound.op}, field ${path.join('.')}`
           assert.match(poisoned!.op, /^unknown/, field)
           // Opcode, session, key, slot and seq come first.
@@ -180,6 +197,23 @@ describe('the payload of an entry', () => {
       }),
       { numRuns: 1_000 },
     )
+  })
+
+  it('has the same commands however much stack is free, even if a peer nests arrays (fault 12)', () => {
+    const read = (bytes: Uint8Array, frames: number): Command[] =>
+      frames === 0 ? decoded(bytes, 1) : [...read(bytes, frames - 1)]
+    for (let depth = 1; depth < 20_000; depth += 250) {
+      // [[keepAlive, 1, 2], [[…[0]…]]]
+      const nested = Buffer.from([0x92, 0x93, 2, 1, 2, ...Array(depth).fill(0x91), 0])
+      assert.deepEqual(read(nested, 2_000), read(nested, 0), `${depth} arrays`)
+    }
+  })
+
+  it('is refused with a reason if a peer nests arrays in the place of its time', () => {
+    for (let depth = 1; depth < 20_000; depth += 250) {
+      const nested = Buffer.from([0x92, 1, ...Array(depth).fill(0x91), 0])
+      assert.throws(() => decodePayload(nested), PayloadError)
+    }
   })
 
   it('is short for simple commands', () => {
@@ -193,7 +227,13 @@ describe('the payload of an entry', () => {
 
   it('keeps the commands next to one that cannot be read', () => {
     const known = { op: 'keepAlive' as const, session: 1, key: 2 }
-    const commands = packr.pack([[2, 1, 2], [63, 'of a later level'], 'none', [2, 'one', {}], [2, 1, 2]])
+    const commands = packr.pack([
+      [2, 1, 2],
+      [63, 'of a later level'],
+      'none',
+      [2, 'one', WRONG_KIND],
+      [2, 1, 2],
+    ])
     const nameless = packr.pack([[64, 1, 2, 0, 1, 'no list', null, '']])
     assert.deepEqual(decoded(nameless, 1), [{ op: 'unknownRequest', session: 1, key: 2, slot: 0, seq: 1 }])
     assert.deepEqual(decoded(commands, 6), [
@@ -220,7 +260,7 @@ describe('the payload of an entry', () => {
       commands,
       later.map(() => ({ op: 'unknownRequest', ...numbers })),
     )
-    const [spoiled] = decoded(packr.pack([[99, 'x', {}]]), 1)
+    const [spoiled] = decoded(packr.pack([[99, 'x', WRONG_KIND]]), 1)
     assert.deepEqual(
       withSession()
         .apply({ at: 1, commands: [spoiled!] })

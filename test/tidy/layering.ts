@@ -15,7 +15,7 @@ const LAYERS = `
   src/platform/         src/collections/ src/tls/ src/dns/names.ts
   src/protocol/
   src/audit/            src/collections/ | src/platform/
-  src/replica/          raft/index.ts src/collections/ src/machine/ src/platform/work-queue.ts
+  src/replica/          raft/index.ts src/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
                         | src/platform/clock.ts
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts | src/platform/clock.ts
   src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/

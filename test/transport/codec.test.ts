@@ -141,7 +141,7 @@ describe('a frame', () => {
     ['16 MiB of empty arrays', arrayOf(16 * 1024 * 1024, Buffer.from([0x90])), /more than 262144 values/],
     ['16 MiB of small numbers', arrayOf(16 * 1024 * 1024, Buffer.from([1])), /more than 262144 values/],
     ['entries without bytes', arrayOf(100_000, Buffer.from([0x92, 1, 0xc4, 0])), /more than 262144 values/],
-    ['arrays one in the other', Buffer.alloc(1_000_000, 0x91), /arrays more than 6 deep/],
+    ['arrays one in the other', Buffer.alloc(1_000_000, 0x91), /arrays more than 16 deep/],
     ['extensions of msgpack', arrayOf(10, Buffer.from([0xd4, 0, 0])), /a value of kind 0xd4/],
   ]
   for (const [what, frame, reason] of bombs) {

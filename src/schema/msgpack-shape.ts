@@ -1,40 +1,50 @@
-import { FrameError } from './frame-error.js'
-import { FRAME_DEPTH_MAX, FRAME_VALUES_MAX } from './limits.js'
+/**
+ * The largest frames between nodes are appends, with 4 values in 24 bytes: some 240,000. Decoding this many takes 24 ms. A batch of
+ * commands has less than half of them.
+ */
+const VALUES_MAX = 256 * 1024
+/** The deepest value is a rule of the access policy, in a batch of commands: 7 arrays. The rest is for later versions. */
+const DEPTH_MAX = 16
+const CUT_OFF = 'it ends within a value'
+/** The first byte of an extension with one byte of data. msgpackr writes the value that it wraps after it. */
+const FIXEXT_1 = 0xd4
 
 /**
- * Throws a `FrameError` unless the bytes are one msgpack value of the kinds that peers send, with no more values in it
- * than a frame may have: to decode them takes many times the bytes of a false frame. This only reads the head of each
- * value.
+ * Why the bytes are not one msgpack value of the kinds that nodes write: arrays, numbers, texts, bytes, booleans and nil. Undefined if they
+ * are. It only reads the head of each value, so it protects the decoder from the bytes of a peer. Other values may take many times their size in
+ * memory, and the result of decoding them may depend on the free stack or on earlier input. The limits are part of the log's format.
+ * `extensionType`: this extension may wrap a value.
  */
-export function checkShape(frame: Uint8Array): void {
+export function shapeProblem(bytes: Uint8Array, extensionType?: number): string | undefined {
   /** The number of values missing from each open array, the innermost last. */
   const missing: number[] = []
   let at = 0
   let values = 0
   do {
-    if (++values > FRAME_VALUES_MAX) throw new FrameError(`more than ${FRAME_VALUES_MAX} values`)
-    if (at >= frame.length) throw new FrameError('it ends within an array')
-    const first = frame[at]!
+    if (++values > VALUES_MAX) return `more than ${VALUES_MAX} values`
+    if (bytes[at] === FIXEXT_1 && bytes[at + 1] === extensionType) at += 3
+    if (at >= bytes.length) return CUT_OFF
+    const first = bytes[at]!
     const sizeBytes = SIZE_BYTES[first]!
-    if (at + sizeBytes >= frame.length) throw new FrameError('it ends within a value')
-    const size = sizeBytes === 0 ? SIZE[first]! : unsigned(frame, at + 1, sizeBytes)
+    if (at + sizeBytes >= bytes.length) return CUT_OFF
+    const size = sizeBytes === 0 ? SIZE[first]! : unsigned(bytes, at + 1, sizeBytes)
     at += 1 + sizeBytes
     if (missing.length > 0) missing[missing.length - 1]!--
     switch (KIND[first]) {
       case ARRAY:
         if (size > 0) missing.push(size)
-        if (missing.length > FRAME_DEPTH_MAX) throw new FrameError(`arrays more than ${FRAME_DEPTH_MAX} deep`)
+        if (missing.length > DEPTH_MAX) return `arrays more than ${DEPTH_MAX} deep`
         break
       case BYTES:
         at += size
-        if (at > frame.length) throw new FrameError('it ends within a value')
+        if (at > bytes.length) return CUT_OFF
         break
       default:
-        throw new FrameError(`a value of kind 0x${first.toString(16)}`)
+        return `a value of kind 0x${first.toString(16)}`
     }
     while (missing.length > 0 && missing[missing.length - 1] === 0) missing.pop()
   } while (missing.length > 0)
-  if (at < frame.length) throw new FrameError(`${frame.length - at} extra bytes`)
+  return at < bytes.length ? `${bytes.length - at} extra bytes` : undefined
 }
 
 /** What follows the first byte of a value: a number of bytes, or of values. */
