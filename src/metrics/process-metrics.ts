@@ -1,4 +1,5 @@
-import { collectDefaultMetrics, type Registry } from 'prom-client'
+import { readdir } from 'node:fs/promises'
+import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client'
 import type { PortFigures } from '../platform/port/index.js'
 import { addMetric, type MetricSpec } from './metric.js'
 
@@ -29,11 +30,30 @@ const SLOW_METRICS = ['handles', 'handles_total', 'resources', 'resources_total'
   (name) => `nodejs_active_${name}`,
 )
 
+const OPEN_DESCRIPTORS = 'process_open_fds'
+
 /** Adds the metrics of Node.js (event loop, heap, garbage collection, descriptors), and those of the ports. */
 export function addProcessMetrics(registry: Registry, figures: () => ProcessFigures): void {
   collectDefaultMetrics({ register: registry })
   for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
+  countDescriptorsInBackground(registry)
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
+}
+
+/** prom-client lists them synchronously, which takes 40 ms with 8,000 connections. It has this metric only on Linux. */
+function countDescriptorsInBackground(registry: Registry): void {
+  if (registry.getSingleMetric(OPEN_DESCRIPTORS) === undefined) return
+  registry.removeSingleMetric(OPEN_DESCRIPTORS)
+  new Gauge({
+    name: OPEN_DESCRIPTORS,
+    help: 'Number of open file descriptors.',
+    registers: [registry],
+    async collect() {
+      // Listing them takes one more. If none is left, the other metrics are needed most.
+      const names = await readdir('/proc/self/fd').catch(() => undefined)
+      if (names !== undefined) this.set(names.length - 1)
+    },
+  })
 }
 
 function portMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {

@@ -1,7 +1,19 @@
 import assert from 'node:assert/strict'
+import fs from 'node:fs'
 import { it } from 'node:test'
 import { Registry } from 'prom-client'
 import { addProcessMetrics } from '../../src/metrics/process-metrics.js'
+
+function processRegistry(): Registry {
+  const registry = new Registry()
+  addProcessMetrics(registry, () => ({
+    clientPort: undefined,
+    peerPort: undefined,
+    descriptorsMax: 1,
+    certificateExpiresMs: 0,
+  }))
+  return registry
+}
 
 it('reports the process without making a list of all its sockets and timers', async (t) => {
   const internals = process as unknown as Record<
@@ -12,16 +24,23 @@ it('reports the process without making a list of all its sockets and timers', as
     t.mock.method(internals, '_getActiveHandles'),
     t.mock.method(internals, 'getActiveResourcesInfo'),
   ]
-  const registry = new Registry()
-  addProcessMetrics(registry, () => ({
-    clientPort: undefined,
-    peerPort: undefined,
-    descriptorsMax: 1,
-    certificateExpiresMs: 0,
-  }))
-  assert.match(await registry.metrics(), /^nodejs_heap_size_used_bytes \d+$/m)
+  assert.match(await processRegistry().metrics(), /^nodejs_heap_size_used_bytes \d+$/m)
   assert.deepEqual(
     lists.map(({ mock }) => mock.callCount()),
     [0, 0],
   )
+})
+
+it('counts open descriptors without blocking the event loop', {
+  skip: process.platform !== 'linux' && 'needs /proc',
+}, async (t) => {
+  const registry = processRegistry()
+  const count = async (): Promise<number> =>
+    Number(/^process_open_fds (\d+)$/m.exec(await registry.metrics())?.[1])
+  const blocking = t.mock.method(fs, 'readdirSync')
+  const before = await count()
+  const descriptor = fs.openSync('/dev/null', 'r')
+  t.after(() => fs.closeSync(descriptor))
+  assert.equal(await count(), before + 1)
+  assert.equal(blocking.mock.callCount(), 0)
 })
