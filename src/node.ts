@@ -153,7 +153,7 @@ export class Node {
     this.#stopDirectoryCheck = directoryCheck.watch(clock, (error) => fail(this.#ports, error))
     heap.start(
       () => replica.machine.heldBytes + proposals.heldBytes + attachments.heldBytes,
-      () => replica.machine.claims.promisedBytes,
+      () => replica.machine.sessions.promisedBytes,
     )
     replica.start(this.#replicaHandlers())
     // The transport dials and accepts peers by the directory, so it needs one before it starts.

@@ -72,7 +72,7 @@ function growsState(command: Command, machine: ReadonlyMachine): boolean {
   if (command.op === 'acquire' || command.op === 'suspend') return command.seq > (seq ?? 0)
   if (command.op === 'update' && command.data.length > (claims.withToken(command.token)?.data.length ?? 0))
     return true
-  if (command.op === 'release' && leavesMore(command, claims.withToken(command.token))) return true
+  if (command.op === 'release' && leavesMore(command, machine)) return true
   return takesNeedlessSlot(command, machine)
 }
 
@@ -108,15 +108,14 @@ function takesMemory(command: Command, machine: ReadonlyMachine): boolean {
 }
 
 /** Whether the cooldowns and the result that a release leaves take more memory than the claim that it ends. */
-function leavesMore(
-  { cooldownMs, result }: Release,
-  claim: ReturnType<ReadonlyMachine['claims']['withToken']>,
-): boolean {
+function leavesMore({ token, cooldownMs, result }: Release, { claims, sessions }: ReadonlyMachine): boolean {
+  const claim = claims.withToken(token)
   if (claim === undefined) return false
   const { names, data } = claim
+  const user = sessions.get(claim.session)!.principal.name
   const attributes = (cooldownMs > 0 ? names.length : 0) + (result === undefined ? 0 : 1)
   return (
-    attributes * BYTES.nameAttribute + textBytes(result?.result ?? '') >
+    attributes * (BYTES.nameAttribute + textBytes(user)) + textBytes(result?.result ?? '') >
     BYTES.claim + names.length * BYTES.place + textBytes(data)
   )
 }

@@ -21,7 +21,7 @@ import { limitReached, otherUse } from './commands/refusals.js'
 import type { Deadlines } from './deadlines.js'
 import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
-import { BYTES, claimBytes, heapBytesOf, permitNumbersBytes, promisedBytes, textBytes } from './held-bytes.js'
+import { BYTES, claimBytes, heapBytesOf, permitsBytes, textBytes } from './held-bytes.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
@@ -49,7 +49,6 @@ export class Claims {
   readonly #byToken = new IdMap<Claim>()
   #dataHeapBytes = 0
   #heldBytes = 0
-  #promisedBytes = 0
 
   /** `groupMax`: see `GrantQueue`. */
   constructor(
@@ -76,11 +75,6 @@ export class Claims {
   /** Estimated memory of claims and names: see `BYTES`. */
   get heldBytes(): number {
     return this.#heldBytes + this.queues.size * BYTES.queue + this.grantQueue.heldBytes
-  }
-
-  /** The part of `heldBytes` that waiting claims will take when they are granted. */
-  get promisedBytes(): number {
-    return this.#promisedBytes
   }
 
   get(id: ClaimId): Claim | undefined {
@@ -221,7 +215,6 @@ export class Claims {
     this.#byId.delete(claim.id)
     this.#dataHeapBytes -= claim.dataHeapBytes
     this.#heldBytes -= claimBytes(claim)
-    this.#promisedBytes -= promisedBytes(claim)
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
     for (const place of claim.places) {
       if (claim.mode.kind === 'permits' && claim.token !== undefined) this.#returnPermits(place.queue, claim)
@@ -237,7 +230,6 @@ export class Claims {
     this.#byId.add(claim.id, claim)
     this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += claimBytes(claim)
-    this.#promisedBytes += promisedBytes(claim)
   }
 
   #hold(claim: Claim, token: Token): void {
@@ -245,7 +237,7 @@ export class Claims {
       place.queue.waiting.remove(place)
       if (claim.mode.kind === 'permits') this.#takePermits(place.queue, claim, claim.mode)
     }
-    this.#promisedBytes -= promisedBytes(claim)
+    this.#heldBytes += permitsBytes(claim)
     claim.token = token
     this.#byToken.add(token, claim)
     for (const place of claim.places) place.queue.listOf(claim).append(place)
@@ -253,10 +245,7 @@ export class Claims {
 
   /** Takes free permit numbers for the claim, or those that it had before a restart. */
   #takePermits(queue: Queue, claim: Claim, { permits, capacity }: PermitsMode): void {
-    if (queue.permitNumbers === undefined) {
-      queue.permitNumbers = new PermitNumbers(capacity)
-      this.#heldBytes += permitNumbersBytes(queue.permitNumbers)
-    }
+    queue.permitNumbers ??= new PermitNumbers(capacity)
     if (claim.permitNumbers === undefined) claim.permitNumbers = queue.permitNumbers.take(permits)
     else queue.permitNumbers.occupy(claim.permitNumbers)
   }
@@ -264,9 +253,7 @@ export class Claims {
   #returnPermits(queue: Queue, claim: Claim): void {
     const numbers = queue.permitNumbers!
     numbers.giveBack(claim.permitNumbers!)
-    if (!numbers.isUnused) return
-    this.#heldBytes -= permitNumbersBytes(numbers)
-    queue.permitNumbers = undefined
+    if (numbers.isUnused) queue.permitNumbers = undefined
   }
 
   #endWait(claim: Claim): void {

@@ -6,6 +6,7 @@
 
 import type { CommandReply, Notice, Principal } from './commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS } from './commands/generated.js'
+import { wordsMax } from './permit-numbers.js'
 import type { Claim, NameAttribute } from './queues.js'
 
 export const BYTES = {
@@ -21,8 +22,8 @@ export const BYTES = {
   semaphore: 640,
   /** For each permit of a claim, and of a grant that a slot stores: the grant may keep the numbers after the release. */
   permit: 12,
-  /** For each permit that a semaphore with holders has. One holder of the last number keeps the bits of all. */
-  capacity: 0.375,
+  /** A word of `PermitNumbers`, with the spare room of their array. */
+  permitWord: 14,
   /** The id of a claim in the grant queue, where it may outlast the claim. */
   queuedId: 10,
   /** A name, without its claims and attributes. */
@@ -43,23 +44,34 @@ export const BYTES = {
 
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/
 
-export function claimBytes({ names, label, options, data, mode }: Claim): number {
+export function claimBytes(claim: Claim): number {
+  const { names, label, options, data, mode, token } = claim
   const { owner, fingerprint = '', traceParent } = options
   let bytes = BYTES.claim + textBytes(label) + textBytes(data)
   for (const name of names) bytes += BYTES.place + textBytes(name)
-  if (mode.kind === 'permits') bytes += BYTES.semaphore + mode.permits * BYTES.permit
+  if (mode.kind === 'permits') bytes += BYTES.semaphore + (token === undefined ? 0 : permitsBytes(claim))
   if (options === DEFAULT_ACQUIRE_OPTIONS) return bytes
   if (owner !== '') bytes += BYTES.owner
   return bytes + BYTES.options + textBytes(owner) + textBytes(fingerprint) + textBytes(traceParent)
 }
 
-/** The part of `claimBytes` that is allocated only when the claim is granted, which nothing can refuse. */
-export function promisedBytes({ mode, token }: Claim): number {
-  return mode.kind === 'permits' && token === undefined ? mode.permits * BYTES.permit : 0
+/** The part of `claimBytes` that a claim has only while it is held. */
+export function permitsBytes({ mode }: Claim): number {
+  if (mode.kind !== 'permits') return 0
+  return mode.permits * BYTES.permit + wordsMax(mode.permits, mode.capacity) * BYTES.permitWord
 }
 
-export function permitNumbersBytes({ capacity }: { readonly capacity: number }): number {
-  return Math.floor(capacity * BYTES.capacity)
+/** What the claim may add later, when nothing can refuse it: with its grant, and with the cooldowns that it leaves in the name of `user`. */
+export function promisedBytes(claim: Claim, user: string): number {
+  const { names, options, token } = claim
+  const cooldowns = options.lockDelayMs + options.minHoldMs > 0 ? names.length : 0
+  const cooldownBytes = BYTES.nameAttribute + textBytes(user) - BYTES.place
+  return cooldowns * cooldownBytes + (token === undefined ? grantBytes(claim) : 0)
+}
+
+/** What the grant adds to the claim, and to the slot that stores it. */
+export function grantBytes(claim: Claim): number {
+  return claim.mode.kind === 'permits' ? permitsBytes(claim) + claim.mode.permits * BYTES.permit : 0
 }
 
 /** The frequent refusals are shared by all slots, and none of them has a longer message. */

@@ -45,6 +45,7 @@ export interface CheckpointSource extends ReadonlyMachine, Pick<Machine, 'beginC
 interface ReadonlySessions {
   readonly size: number
   readonly openCount: number
+  readonly promisedBytes: number
   get(id: SessionId): ReadonlySession | undefined
   withKey(key: number): ReadonlySession | undefined
 }
@@ -60,7 +61,6 @@ interface ReadonlyClaims {
   readonly size: number
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
   readonly nextToken: Token
-  readonly promisedBytes: number
   readonly queues: { readonly size: number }
   get(id: number): ReadonlyClaim | undefined
   withToken(token: Token): ReadonlyClaim | undefined

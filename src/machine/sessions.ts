@@ -28,7 +28,7 @@ import {
   SESSION_UNKNOWN,
 } from './commands/refusals.js'
 import { type Deadline, Deadlines } from './deadlines.js'
-import { lossBytes, sessionBytes, slotBytes } from './held-bytes.js'
+import { grantBytes, lossBytes, promisedBytes, sessionBytes, slotBytes } from './held-bytes.js'
 import type { Claim } from './queues.js'
 import type { Bookkeeping, ChangeTracker } from './records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from './records/generated.js'
@@ -95,6 +95,7 @@ export class Sessions {
   /** By the key as text: clients choose it, and V8 hashes numbers without a secret. */
   readonly #byKey: LinearHashMap<Session>
   #heldBytes = 0
+  #promisedBytes = 0
 
   constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>, hashSeed: number) {
     this.#byKey = new LinearHashMap(hashSeed)
@@ -116,7 +117,12 @@ export class Sessions {
 
   /** Estimated memory: see `BYTES`. */
   get heldBytes(): number {
-    return this.#heldBytes
+    return this.#heldBytes + this.#promisedBytes
+  }
+
+  /** The part of `heldBytes` that is not allocated yet: see `promisedBytes` of a claim. */
+  get promisedBytes(): number {
+    return this.#promisedBytes
   }
 
   get(id: SessionId): Session | undefined {
@@ -279,8 +285,9 @@ export class Sessions {
 
   /** The claim waits at first. */
   addClaim(claim: Claim): void {
-    const { claims, usage } = this.get(claim.session)!
+    const { claims, usage, principal } = this.get(claim.session)!
     claims.append(claim)
+    this.#promisedBytes += promisedBytes(claim, principal.name)
     usage.names += claim.names.length
     usage.waiters++
     this.tasks.add(claim)
@@ -290,15 +297,17 @@ export class Sessions {
   startHolding(claim: Claim): void {
     const { claims, usage } = this.get(claim.session)!
     claims.onGranted()
+    this.#promisedBytes -= grantBytes(claim)
     usage.waiters--
     this.tasks.startHolding(claim)
   }
 
   dropClaim(claim: Claim): void {
-    const { claims, usage, slots } = this.get(claim.session)!
+    const { claims, usage, slots, principal } = this.get(claim.session)!
     if ((claim.permitNumbers?.length ?? 0) > LIMITS.permitsRememberedMax)
       this.#forgetGrant(slots.get(claim.slot)!, claim)
     claims.remove(claim)
+    this.#promisedBytes -= promisedBytes(claim, principal.name)
     usage.names -= claim.names.length
     if (claim.token === undefined) usage.waiters--
     this.tasks.remove(claim)

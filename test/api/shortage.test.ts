@@ -123,6 +123,16 @@ describe('while the disks are low on space (fault 29)', () => {
     await node.clock.pass(100)
     assert.deepEqual(replies.flat(), Array(4).fill('released'))
   })
+
+  it('the cooldown of a release counts with the name of its user', async () => {
+    const node = await HandDrivenNode.leading()
+    const principal = { name: 'u'.repeat(256), roles: [] }
+    node.submit({ op: 'openSession', key: 1, ttlMs: 60_000, label: '', principal }, acquire(1, 0))
+    await node.clock.pass(100)
+    node.freeBytes = RESERVE_BYTES - 1
+    await node.clock.pass(NOTICED_MS)
+    assert.deepEqual(ask(node, release(1, 1, { key: 1, cooldownMs: 60_000 })), ['BUSY'])
+  })
 })
 
 describe('while memory is near its reserve', () => {

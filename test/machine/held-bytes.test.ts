@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Acquire, Command, Refused } from '../../src/machine/commands/command.js'
+import { checkMachine } from '../../src/machine/inspection/invariants.js'
 import { Machine } from '../../src/machine/machine.js'
 import { heapBytes } from '../heap-bytes.js'
 import { acquire, machineWith, open, options, outcome, release, SHARED } from './commands.js'
@@ -31,14 +32,6 @@ function suspension(n: number, name: string): Command {
   return { op: 'suspend', session: 1, key: 101, slot: 0, seq: n + 1, name, note: '', forMs: 1e6 }
 }
 
-/** For each semaphore, 65 claims take all permits, and 64 releases leave only the last one taken. */
-function towardLastPermit(n: number): Command {
-  const [semaphore, step] = [Math.floor(n / 129), n % 129]
-  if (step > 64) return release(1, semaphore * 65 + step - 64, { slot: step - 65, seq: n + 1 })
-  const mode = { kind: 'permits', permits: [1_023, 1][step - 63] ?? 1_024, capacity: 65_536 } as const
-  return lock(semaphore, { slot: step, seq: n + 1, mode })
-}
-
 describe('the estimated memory of the machine', () => {
   const things: readonly (readonly [string, (n: number) => Command])[] = [
     ['plain locks', (n) => lock(n)],
@@ -48,7 +41,10 @@ describe('the estimated memory of the machine', () => {
     ['readers', (n) => lock(n, { mode: SHARED, options: options({ priority: 1 }) })],
     ['claims of owners', (n) => lock(n, { options: options({ owner: text('owner', n) }) })],
     ['permits', (n) => lock(n, { mode: { kind: 'permits', permits: 3, capacity: 5 } })],
-    ['large semaphores with one holder', towardLastPermit],
+    [
+      'permits of large semaphores',
+      (n) => lock(n, { mode: { kind: 'permits', permits: 1, capacity: 65_536 } }),
+    ],
     ['claims with data', (n) => lock(n, { data: text('д', n, 700) })],
     ['sessions', (n) => open(1_000 + n, 1_000_000)],
     ['refused requests', (n) => release(1, 1e9, { slot: n })],
@@ -86,6 +82,57 @@ describe('the estimated memory of the machine', () => {
     assert.equal(machine.claims.size, 0)
     assert.ok(machine.heldBytes > 64 * 2 * note.length, `${machine.heldBytes} bytes`)
   })
+})
+
+describe('the estimated memory does not grow by what nothing can refuse', () => {
+  const principal = { name: 'u'.repeat(256), roles: [] }
+  const CLAIMS = 50
+  const names = (n: number, count: number) => Array.from({ length: count }, (_, k) => `${n}/${k}`)
+
+  function assertNoGrowth(
+    claim: (n: number) => Partial<Acquire>,
+    ends: number,
+    check: (machine: Machine) => void,
+  ): void {
+    const machine = machineWith(1)
+    machine.do({ op: 'openSession', key: 102, ttlMs: 20_000, label: '', principal })
+    for (let n = 0; n < CLAIMS; n++) {
+      machine.do({
+        op: 'suspend',
+        session: 1,
+        key: 101,
+        slot: 0,
+        seq: n + 1,
+        name: `${n}/0`,
+        note: '',
+        forMs: 100,
+      })
+      assert.equal(outcome(machine.do(acquire(2, { slot: n, ...claim(n) }))), 'queued')
+    }
+    const admitted = machine.heldBytes
+    for (const at of [2_000, ends]) {
+      do machine.apply({ at, commands: [] })
+      while (machine.hasWorkLeft)
+      checkMachine(machine)
+      assert.ok(machine.heldBytes <= admitted, `${machine.heldBytes} bytes after ${admitted}`)
+    }
+    check(machine)
+  }
+
+  for (const permits of [1, 1_024])
+    it(`if waiters are granted ${permits} of many permits`, () =>
+      assertNoGrowth(
+        (n) => ({ names: names(n, 1), mode: { kind: 'permits', permits, capacity: 65_536 } }),
+        3_000,
+        ({ claims }) => assert.equal(claims.nextToken, CLAIMS + 1),
+      ))
+
+  it('if claims expire and leave cooldowns', () =>
+    assertNoGrowth(
+      (n) => ({ names: names(n, 64), options: options({ lockDelayMs: 60_000 }) }),
+      30_000,
+      ({ nameAttributes }) => assert.equal(nameAttributes.size, CLAIMS * 64),
+    ))
 })
 
 it('a grant of many permits is stored only as long as its claim lasts, and is never performed again', () => {

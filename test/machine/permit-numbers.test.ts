@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { BYTES } from '../../src/machine/held-bytes.js'
 import { PermitNumbers } from '../../src/machine/permit-numbers.js'
 import fc from '../fast-check.js'
+import { heapBytes } from '../heap-bytes.js'
 
-const CAPACITY = 100
-const turn = fc.record({ count: fc.integer({ min: 1, max: 40 }), which: fc.nat() })
+const CAPACITY = 400
+const turn = fc.record({ count: fc.integer({ min: 1, max: 100 }), which: fc.nat() })
 
 describe('the permit numbers of a semaphore', () => {
   it('are the lowest free ones, whatever was taken and returned before', () => {
@@ -31,4 +33,19 @@ describe('the permit numbers of a semaphore', () => {
     })
     fc.assert(property, { numRuns: 500 })
   })
+
+  for (const permits of [1, 1_024])
+    it(`take memory for ${permits} permits that are held, wherever they are and however many were held before`, () => {
+      const capacity = 65_536
+      const isKept = (permitNumber: number): boolean => (permitNumber + 1) % (capacity / permits) === 0
+      const before = heapBytes()
+      const semaphores = Array.from({ length: 200 }, () => {
+        const permitNumbers = new PermitNumbers(capacity)
+        permitNumbers.giveBack(permitNumbers.take(capacity).filter((each) => !isKept(each)))
+        return permitNumbers
+      })
+      const bytes = (heapBytes() - before) / semaphores.length
+      // A word for each 32 permits of the capacity would take 16 KiB.
+      assert.ok(bytes < 2_000 + permits * BYTES.permitWord, `${bytes} bytes each`)
+    })
 })

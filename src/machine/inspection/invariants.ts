@@ -9,7 +9,6 @@ import {
   BYTES,
   claimBytes,
   nameAttributeBytes,
-  permitNumbersBytes,
   promisedBytes,
   sessionBytes,
   slotBytes,
@@ -290,13 +289,13 @@ function checkNameAttribute(machine: Machine, attribute: NameAttribute): void {
 }
 
 function checkHeldBytes({ claims, sessions, nameAttributes, heldBytes }: Machine): void {
-  const promised = [...claims.values()].reduce((sum, claim) => sum + promisedBytes(claim), 0)
-  assert(claims.promisedBytes === promised, 'the memory promised to waiters is the sum of its parts', {
+  let promised = 0
+  for (const claim of claims.values())
+    promised += promisedBytes(claim, sessions.get(claim.session)!.principal.name)
+  assert(sessions.promisedBytes === promised, 'the memory promised to claims is the sum of its parts', {
     promised,
   })
-  let expected = claims.queues.size * BYTES.queue + claims.grantQueue.heldBytes
-  for (const { permitNumbers } of claims.queues.values())
-    if (permitNumbers !== undefined) expected += permitNumbersBytes(permitNumbers)
+  let expected = promised + claims.queues.size * BYTES.queue + claims.grantQueue.heldBytes
   for (const claim of claims.values()) expected += claimBytes(claim)
   for (const session of sessions.values()) {
     expected += sessionBytes(session)
