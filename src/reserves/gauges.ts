@@ -26,6 +26,7 @@ export function diskGauge(
     get reserveBytes() {
       return leastBytes + heldBytes()
     },
+    leaderBytesMin: leastBytes,
     everyMs: DISK_EVERY_MS,
   }
 }
@@ -33,5 +34,5 @@ export function diskGauge(
 /** Half of the heap, so that a node has room for the whole state when it restarts or installs a snapshot. */
 export function memoryGauge(limitBytes: number, measure: () => number): Gauge {
   const reserveBytes = Math.floor(limitBytes * MEMORY_RESERVE_SHARE)
-  return { resource: 'memory', measure, reserveBytes, everyMs: MEMORY_EVERY_MS }
+  return { resource: 'memory', measure, reserveBytes, leaderBytesMin: 0, everyMs: MEMORY_EVERY_MS }
 }

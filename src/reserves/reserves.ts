@@ -9,6 +9,11 @@ export interface Gauge {
   readonly resource: Resource
   readonly measure: () => number | Promise<number>
   readonly reserveBytes: number
+  /**
+   * With less, a leader transfers its leadership. Clients must not be able to cause that by growing the state: the next leader has the same
+   * state, so they could keep leadership moving.
+   */
+  readonly leaderBytesMin: number
   /** Between two measurements. Shorter than the time in which clients could use up the reserve. */
   readonly everyMs: number
 }
@@ -59,8 +64,8 @@ interface ShortageReport {
 /**
  * Protects the reserves of disk space (fault 29) and memory. A node with less than its reserve reports that to the
  * others. All nodes refuse requests that add to the state while no majority is available without a node that is low. So
- * one such node stops nobody, and releases and renewals still have the reserve. A leader that is low on disk space
- * transfers its leadership if another node is not.
+ * one such node stops nobody, and releases and renewals still have the reserve. A leader whose disk is nearly full
+ * transfers its leadership if another node is not low.
  *
  * Memory is reported a little earlier, so that the sessions which use it up can be refused before all others are.
  */
@@ -158,7 +163,7 @@ export class Reserves {
       )
   }
 
-  #measured({ resource, reserveBytes }: Gauge, freeBytes: number): void {
+  #measured({ resource, reserveBytes, leaderBytesMin }: Gauge, freeBytes: number): void {
     const { self, replica, transport, logger } = this.#parts
     const { shortage, remedy } = RESOURCES[resource]
     const wasLow = this.#low[resource].has(self)
@@ -172,9 +177,7 @@ export class Reserves {
     const item: LowItem = { kind: 'low', resource, freeBytes, reserveBytes }
     this.onReceived(self, item)
     for (const peer of transport.connected()) transport.send(peer, item)
-    // All nodes have the same state in memory, so the next leader would soon be low too, and clients could keep
-    // leadership moving.
-    if (resource === 'disk' && replica.status.role === 'leader') this.#transferLeadership()
+    if (freeBytes < leaderBytesMin && replica.status.role === 'leader') this.#transferLeadership()
   }
 
   #transferLeadership(): void {

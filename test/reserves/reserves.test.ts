@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Circumstances, type HandDrivenNode, RESERVE_BYTES } from '../replica/hand-driven.js'
+import { type Circumstances, type HandDrivenNode, open, RESERVE_BYTES } from '../replica/hand-driven.js'
 import { HandDrivenCluster } from '../replica/hand-driven-cluster.js'
 
 /** Disk space is measured once a second, and the report has to reach the other nodes. */
@@ -84,6 +84,17 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     const leader = await cluster.leader()
     leader.freeHeapBytes = LOW
     await cluster.clock.pass(10_000)
+    assert.equal(leader.replica.status.role, 'leader')
+  })
+
+  it('don\u2019t change the leader if only the growth of the state makes it low on disk space', async () => {
+    const cluster = await start()
+    const leader = await cluster.leader()
+    leader.freeBytes = RESERVE_BYTES
+    leader.submit(open(1, 60_000))
+    await cluster.clock.pass(10_000)
+    const { freeBytes, reserveBytes } = leader.reserves.readings.find(({ resource }) => resource === 'disk')!
+    assert.ok(freeBytes < reserveBytes)
     assert.equal(leader.replica.status.role, 'leader')
   })
 
