@@ -104,7 +104,10 @@ export class AdminServer {
         )
       case '/metrics': {
         const { registry } = await this.#loadedFor(request, response)
-        return { status: 200, body: await this.#metricsOf(registry), contentType: registry.contentType }
+        const body = await this.#metricsOf(registry)
+        // All who have asked meanwhile get it now.
+        await new Promise<void>((resolve) => this.#port.inStep(request, resolve))
+        return { status: 200, body, contentType: registry.contentType }
       }
       case '/other-nodes': {
         await this.#loadedFor(request, response)

@@ -6,8 +6,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Server, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { describe, it, type TestContext } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
 import { connect as connectTls } from 'node:tls'
 import { pino } from 'pino'
+import { Registry } from 'prom-client'
 import { adminCall, rawSocket } from '../../scripts/attack/raw-http1.js'
 import { keyUpdates, rawTls } from '../../scripts/attack/raw-tls.js'
 import { bodyOf, httpClient } from '../../src/admin/requests.js'
@@ -65,6 +67,29 @@ async function startSecurePort(t: TestContext) {
 }
 
 describe('the port for operators', { timeout: 120_000 }, () => {
+  it('responds to few scrapes in one turn, however many have waited for the same metrics', async (t) => {
+    const SCRAPES = 100
+    const node = await OneNode.start()
+    t.after(() => node.stop())
+    let collect!: (metrics: string) => void
+    t.mock.method(Registry.prototype, 'metrics', () => new Promise((resolve) => (collect = resolve)))
+    const responses = t.mock.method(HttpPort.prototype, 'respond')
+    for (let k = 0; k < SCRAPES; k++) {
+      await send(t, node.adminAddress, Buffer.from('GET /metrics HTTP/1.1\r\nhost: localhost\r\n\r\n'))
+      // It takes the same way as the scrape before it.
+      await ask(node.adminAddress, '/other-nodes')
+    }
+    responses.mock.resetCalls()
+    collect('up 1\n')
+    for (let before = 0; before < SCRAPES; before = responses.mock.callCount()) {
+      await turn()
+      assert.ok(
+        responses.mock.callCount() - before <= 16,
+        `${responses.mock.callCount() - before} in one turn`,
+      )
+    }
+  })
+
   it('has room for other addresses, renewals, health checks and metrics while calls wait', async (t) => {
     const node = await OneNode.start()
     const keeper = await connect(node.address, { ttlMs: 60_000 })
@@ -255,8 +280,11 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     const before = heapBytes()
     for (let k = 0; k < 20_000; k++) {
       request.push(Buffer.from('x'))
-      await new Promise(setImmediate)
+      await turn()
     }
+    // The test runner has an entry for each promise until the turn after its collection.
+    heapBytes()
+    await turn()
     const more = heapBytes() - before
     request.push(null)
     assert.equal((await body)?.toString(), 'x'.repeat(20_000))

@@ -119,6 +119,16 @@ export class HttpPort {
     })
   }
 
+  /** Calls `action` in this turn of the event loop or a later one, with a few others at most. */
+  inStep(request: IncomingMessage, action: () => void): void {
+    const { work } = this.#connections
+    work.add(request.socket, () => {
+      work.spend(STEPS_PER_PIECE)
+      action()
+      return false
+    })
+  }
+
   close(): void {
     this.#acceptor.stop()
     this.#connections.close()
@@ -140,18 +150,10 @@ export class HttpPort {
     if (before?.shouldKeepAlive === false) return
     if (input.connection.state === 'silent') this.#connections.enter(input.connection, 'idle')
     // Until the response before it is written, a response does not learn that its client has left.
-    if (response.socket === null) response.once('socket', () => this.#handleLater(request, response))
-    else this.#options.onRequest(request, response)
-  }
-
-  /** The responses of all connections may be written in one turn. */
-  #handleLater(request: IncomingMessage, response: ServerResponse): void {
-    const { work } = this.#connections
-    work.add(request.socket, () => {
-      work.spend(STEPS_PER_PIECE)
-      this.#options.onRequest(request, response)
-      return false
-    })
+    const handle = (): void => this.#options.onRequest(request, response)
+    // The responses of all connections may be written in one turn.
+    if (response.socket === null) response.once('socket', () => this.inStep(request, handle))
+    else handle()
   }
 }
 
