@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { HEADER_BLOCK_BYTES_MAX } from '../../../src/platform/port/frame-scanner.js'
 import type { Attack } from '../attack.js'
 import { FRAME, frame, RawHttp2 } from '../raw-http2.js'
 
@@ -13,7 +14,8 @@ const ADDED = Buffer.concat([
   Buffer.alloc(4_049, 'a'),
   Buffer.from('(\x01a'),
 ])
-const REFERENCES = Buffer.alloc(16_000, 0xbe)
+/** As many as the port accepts in one call. */
+const REFERENCES = Buffer.alloc(HEADER_BLOCK_BYTES_MAX - REQUEST.length, 0xbe)
 
 /** HTTP/2 checks the header again for each reference, and then ignores it. So it counts towards no limit. */
 export const attack: Attack = {

@@ -1,10 +1,10 @@
 import { READ_BYTES_MAX } from './limits.js'
 
 /**
- * Of encoded headers in one piece. Each byte can refer to an invalid header of 4 KiB, which HTTP/2 checks again and then
- * ignores: some 17 µs.
+ * Of frames with headers in one piece, with their heads: an empty one opens a stream. Each byte of a payload can refer to an invalid header of 4 KiB, which
+ * HTTP/2 checks again and then ignores: 17 to 47 µs.
  */
-export const HEADER_BYTES_PER_PIECE = 256
+export const HEADER_BYTES_PER_PIECE = 128
 /**
  * Of the encoded headers of a call. Huffman coding takes at least 5 bits for a character, so no name can have 16,384. Node.js makes
  * each name a key, and V8 hashes such long ones by their length alone, so it would compare each with all earlier ones.
@@ -52,8 +52,10 @@ export class FrameScanner {
     let headerRoom = HEADER_BYTES_PER_PIECE
     let at = 0
     while (at < end && headerRoom > 0 && !this.isBlockTooLarge) {
-      if (this.#leftBytes === 0) this.#scanHead(data, at++)
-      else {
+      if (this.#leftBytes === 0) {
+        this.#scanHead(data, at++)
+        if (this.#isHeaders && this.#headBytes === 0) headerRoom -= HEAD.bytes
+      } else {
         const bytes = Math.min(this.#leftBytes, end - at, this.#isHeaders ? headerRoom : end)
         if (this.#isHeaders) headerRoom -= bytes
         this.#leftBytes -= bytes

@@ -34,6 +34,13 @@ describe('the frames of a client', () => {
     assert.equal(Math.max(...headerBytes), HEADER_BYTES_PER_PIECE)
   })
 
+  it('open few streams in one piece, even if they have no headers', () => {
+    const empty = frame(FRAME.headers, 5, 1, Buffer.alloc(0))
+    const [, ...pieces] = piecesOf(Array<Buffer>(1_000).fill(empty), 16_384)
+    const most = Math.max(...pieces.map(({ length }) => length)) / empty.length
+    assert.ok(most <= 16, `${most} streams`)
+  })
+
   for (const hidden of ['goAway', 'priority'] as const)
     it(`stay as they are except for the type of a ${hidden.toUpperCase()}, wherever the reads end`, () => {
       const ofKind = (kind: number): Buffer => frame(kind, 0, 0, Buffer.alloc(8))
