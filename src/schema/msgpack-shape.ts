@@ -8,21 +8,23 @@ const DEPTH_MAX = 16
 const CUT_OFF = 'it ends within a value'
 /** The first byte of an extension with one byte of data. msgpackr writes the value that it wraps after it. */
 const FIXEXT_1 = 0xd4
+/** In UTF-8. */
+const BOM = 0xefbbbf
 
 /**
  * Why the bytes are not one msgpack value of the kinds that nodes write: arrays, numbers, texts, bytes, booleans and nil. Undefined if they
  * are. It only reads the head of each value, so it protects the decoder from the bytes of a peer. Other values may take many times their size in
  * memory, and the result of decoding them may depend on the free stack or on earlier input. The limits are part of the log's format.
- * `extensionType`: this extension may wrap a value.
+ * `bomTextType`: this extension may wrap a value, and no text may begin with a byte order mark, which some decoders drop.
  */
-export function shapeProblem(bytes: Uint8Array, extensionType?: number): string | undefined {
+export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | undefined {
   /** The number of values missing from each open array, the innermost last. */
   const missing: number[] = []
   let at = 0
   let values = 0
   do {
     if (++values > VALUES_MAX) return `more than ${VALUES_MAX} values`
-    if (bytes[at] === FIXEXT_1 && bytes[at + 1] === extensionType) at += 3
+    if (bytes[at] === FIXEXT_1 && bytes[at + 1] === bomTextType) at += 3
     if (at >= bytes.length) return CUT_OFF
     const first = bytes[at]!
     const sizeBytes = SIZE_BYTES[first]!
@@ -35,7 +37,10 @@ export function shapeProblem(bytes: Uint8Array, extensionType?: number): string 
         if (size > 0) missing.push(size)
         if (missing.length > DEPTH_MAX) return `arrays more than ${DEPTH_MAX} deep`
         break
+      case TEXT:
       case BYTES:
+        if (bomTextType !== undefined && KIND[first] === TEXT && size >= 3 && unsigned(bytes, at, 3) === BOM)
+          return 'a text begins with a byte order mark'
         at += size
         if (at > bytes.length) return CUT_OFF
         break
@@ -49,7 +54,8 @@ export function shapeProblem(bytes: Uint8Array, extensionType?: number): string 
 
 /** What follows the first byte of a value: a number of bytes, or of values. */
 const BYTES = 1
-const ARRAY = 2
+const TEXT = 2
+const ARRAY = 3
 
 /** By the first byte of a value, according to msgpack's specification: what follows, and how much of it. */
 const KIND = new Uint8Array(256)
@@ -73,7 +79,7 @@ const none = (): number => 0
 /** Small integers, short arrays and strings, nil and booleans. */
 describe(0x00, 0x7f, BYTES, none)
 describe(0x90, 0x9f, ARRAY, (first) => first & 0x0f)
-describe(0xa0, 0xbf, BYTES, (first) => first & 0x1f)
+describe(0xa0, 0xbf, TEXT, (first) => first & 0x1f)
 describe(0xc0, 0xc0, BYTES, none)
 describe(0xc2, 0xc3, BYTES, none)
 describe(0xe0, 0xff, BYTES, none)
@@ -83,7 +89,7 @@ describe(0xcc, 0xcf, BYTES, (first) => 1 << (first - 0xcc))
 describe(0xd0, 0xd3, BYTES, (first) => 1 << (first - 0xd0))
 for (const [k, sizeBytes] of [1, 2, 4].entries()) {
   describeSized(0xc4 + k, BYTES, sizeBytes)
-  describeSized(0xd9 + k, BYTES, sizeBytes)
+  describeSized(0xd9 + k, TEXT, sizeBytes)
 }
 describeSized(0xdc, ARRAY, 2)
 describeSized(0xdd, ARRAY, 4)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import * as msgpackr from 'msgpackr/pack'
 import type { Command } from '../../src/machine/commands/command.js'
-import { pack, unpack } from '../../src/replica/msgpack.js'
+import { pack, unpack, unpackFromPeer } from '../../src/replica/msgpack.js'
 import { decodeCommands, encodeCommands } from '../../src/replica/payload.js'
 import { encodeChange, MachineRestorer } from '../../src/replica/record-codec.js'
 import fc from '../fast-check.js'
@@ -47,5 +47,14 @@ it('refuses the extension around anything but a text with a byte order mark', ()
     // Without the head of the array.
     const content = pack([value]).subarray(1)
     assert.throws(() => unpack(Buffer.concat([extension, content])), /not a text with a byte order mark/)
+  }
+})
+
+it('reads nothing from a peer that leaves a byte order mark outside the extension', () => {
+  for (const length of [0, 100, 1_000]) {
+    const text = `\ufeff${'x'.repeat(length)}`
+    assert.deepEqual(unpackFromPeer(msgpackr.pack([text])), [])
+    assert.deepEqual(unpackFromPeer(pack([text])), [text])
+    assert.equal(unpackFromPeer(pack([Buffer.from(text)])).length, 1)
   }
 })
