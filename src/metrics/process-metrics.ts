@@ -1,5 +1,5 @@
-import { readdir } from 'node:fs/promises'
-import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client'
+import { statSync } from 'node:fs'
+import { collectDefaultMetrics, type Registry } from 'prom-client'
 import type { PortFigures } from '../platform/port/index.js'
 import { addMetric, type MetricSpec } from './metric.js'
 
@@ -36,24 +36,16 @@ const OPEN_DESCRIPTORS = 'process_open_fds'
 export function addProcessMetrics(registry: Registry, figures: () => ProcessFigures): void {
   collectDefaultMetrics({ register: registry })
   for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
-  countDescriptorsInBackground(registry)
+  countDescriptorsWithoutListing(registry)
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
 }
 
-/** prom-client lists them synchronously, which takes 40 ms with 8,000 connections. It has this metric only on Linux. */
-function countDescriptorsInBackground(registry: Registry): void {
-  if (registry.getSingleMetric(OPEN_DESCRIPTORS) === undefined) return
+/** prom-client lists them, which takes 40 ms with 8,000 connections. Since Linux 6.2, their number is the size of their directory. */
+function countDescriptorsWithoutListing(registry: Registry): void {
+  const read = (): number => statSync('/proc/self/fd', { throwIfNoEntry: false })?.size ?? 0
+  if (read() === 0) return
   registry.removeSingleMetric(OPEN_DESCRIPTORS)
-  new Gauge({
-    name: OPEN_DESCRIPTORS,
-    help: 'Number of open file descriptors.',
-    registers: [registry],
-    async collect() {
-      // Listing them takes one more. If none is left, the other metrics are needed most.
-      const names = await readdir('/proc/self/fd').catch(() => undefined)
-      if (names !== undefined) this.set(names.length - 1)
-    },
-  })
+  addMetric(registry, { name: OPEN_DESCRIPTORS, help: 'Number of open file descriptors.', read })
 }
 
 function portMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {

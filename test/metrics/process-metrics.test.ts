@@ -31,16 +31,16 @@ it('reports the process without making a list of all its sockets and timers', as
   )
 })
 
-it('counts open descriptors without blocking the event loop', {
-  skip: process.platform !== 'linux' && 'needs /proc',
+it('counts open descriptors without listing them', {
+  skip: !fs.statSync('/proc/self/fd', { throwIfNoEntry: false })?.size && 'needs Linux 6.2',
 }, async (t) => {
   const registry = processRegistry()
   const count = async (): Promise<number> =>
     Number(/^process_open_fds (\d+)$/m.exec(await registry.metrics())?.[1])
-  const blocking = t.mock.method(fs, 'readdirSync')
+  const listing = t.mock.method(fs, 'readdirSync')
   const before = await count()
   const descriptor = fs.openSync('/dev/null', 'r')
   t.after(() => fs.closeSync(descriptor))
   assert.equal(await count(), before + 1)
-  assert.equal(blocking.mock.callCount(), 0)
+  assert.equal(listing.mock.callCount(), 0)
 })
