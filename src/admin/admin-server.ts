@@ -105,7 +105,7 @@ export class AdminServer {
       case '/metrics': {
         const { registry } = await this.#loadedFor(request, response)
         const body = await this.#metricsOf(registry)
-        // All who have asked meanwhile get it now.
+        // All waiting scrapes resume at once, so respond in steps.
         await new Promise<void>((resolve) => this.#port.inStep(request, resolve))
         return { status: 200, body, contentType: registry.contentType }
       }

@@ -1,5 +1,5 @@
 import type { Command, Release } from '../machine/commands/command.js'
-import { BYTES, textBytes } from '../machine/held-bytes.js'
+import { BYTES, promisedBytes, textBytes } from '../machine/held-bytes.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 import { isPlainRelease } from '../machine/requests.js'
 import type { ReplyListener } from '../proposals/proposals.js'
@@ -116,6 +116,6 @@ function leavesMore({ token, cooldownMs, result }: Release, { claims, sessions }
   const attributes = (cooldownMs > 0 ? names.length : 0) + (result === undefined ? 0 : 1)
   return (
     attributes * (BYTES.nameAttribute + textBytes(user)) + textBytes(result?.result ?? '') >
-    BYTES.claim + names.length * BYTES.place + textBytes(data)
+    BYTES.claim + names.length * BYTES.place + textBytes(data) + promisedBytes(claim, user)
   )
 }

@@ -23,7 +23,7 @@ export const BYTES = {
   /** For each permit of a claim, and of a grant that a slot stores: the grant may keep the numbers after the release. */
   permit: 12,
   /** A word of `PermitNumbers`, with the spare room of their array. */
-  permitWord: 14,
+  permitWord: 16,
   /** The id of a claim in the grant queue, where it may outlast the claim. */
   queuedId: 10,
   /** A name, without its claims and attributes. */
@@ -56,13 +56,16 @@ export function claimBytes(claim: Claim): number {
 }
 
 /** The part of `claimBytes` that a claim has only while it is held. */
-export function permitsBytes({ mode }: Claim): number {
+export function permitsBytes({ mode }: Pick<Claim, 'mode'>): number {
   if (mode.kind !== 'permits') return 0
   return mode.permits * BYTES.permit + wordsMax(mode.permits, mode.capacity) * BYTES.permitWord
 }
 
 /** What the claim may add later, when nothing can refuse it: with its grant, and with the cooldowns that it leaves in the name of `user`. */
-export function promisedBytes(claim: Claim, user: string): number {
+export function promisedBytes(
+  claim: Pick<Claim, 'mode' | 'names' | 'options' | 'token'>,
+  user: string,
+): number {
   const { names, options, token } = claim
   const cooldowns = options.lockDelayMs + options.minHoldMs > 0 ? names.length : 0
   const cooldownBytes = BYTES.nameAttribute + textBytes(user) - BYTES.place
@@ -70,7 +73,7 @@ export function promisedBytes(claim: Claim, user: string): number {
 }
 
 /** What the grant adds to the claim, and to the slot that stores it. */
-export function grantBytes(claim: Claim): number {
+export function grantBytes(claim: Pick<Claim, 'mode'>): number {
   return claim.mode.kind === 'permits' ? permitsBytes(claim) + claim.mode.permits * BYTES.permit : 0
 }
 

@@ -66,4 +66,4 @@ interface ReadonlyClaims {
   withToken(token: Token): ReadonlyClaim | undefined
 }
 
-type ReadonlyClaim = Readonly<Pick<Claim, 'data' | 'mode' | 'names' | 'options' | 'session'>>
+type ReadonlyClaim = Readonly<Pick<Claim, 'data' | 'mode' | 'names' | 'options' | 'session' | 'token'>>

@@ -124,14 +124,21 @@ describe('while the disks are low on space (fault 29)', () => {
     assert.deepEqual(replies.flat(), Array(4).fill('released'))
   })
 
-  it('the cooldown of a release counts with the name of its user', async () => {
+  it('the cooldown of a release counts with the name of its user, unless the claim has counted it already', async () => {
     const node = await HandDrivenNode.leading()
     const principal = { name: 'u'.repeat(256), roles: [] }
-    node.submit({ op: 'openSession', key: 1, ttlMs: 60_000, label: '', principal }, acquire(1, 0))
+    node.submit(
+      { op: 'openSession', key: 1, ttlMs: 60_000, label: '', principal },
+      acquire(1, 0),
+      claim(1, { key: 1, slot: 2, names: ['b'], options: options({ lockDelayMs: 1 }) }),
+    )
     await node.clock.pass(100)
     node.freeBytes = RESERVE_BYTES - 1
     await node.clock.pass(NOTICED_MS)
     assert.deepEqual(ask(node, release(1, 1, { key: 1, cooldownMs: 60_000 })), ['BUSY'])
+    const replies = ask(node, release(1, 2, { key: 1, cooldownMs: 60_000 }))
+    await node.clock.pass(100)
+    assert.deepEqual(replies, ['released'])
   })
 })
 

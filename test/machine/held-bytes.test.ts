@@ -84,7 +84,7 @@ describe('the estimated memory of the machine', () => {
   })
 })
 
-describe('the estimated memory does not grow by what nothing can refuse', () => {
+describe('the estimated memory does not grow after claims are admitted', () => {
   const principal = { name: 'u'.repeat(256), roles: [] }
   const CLAIMS = 50
   const names = (n: number, count: number) => Array.from({ length: count }, (_, k) => `${n}/${k}`)
