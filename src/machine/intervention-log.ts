@@ -10,14 +10,16 @@ export class InterventionLog implements Bookkeeping {
   isGone = false
   dirty: DirtyLink | undefined = undefined
   readonly #dirtyRecords: ChangeTracker<InterventionLog>
+  readonly #hashSeed: number
   /** Up to twice as many as are kept, so that one more does not copy the others: an entry may evict thousands. */
   #recent: Intervention[] = []
   /** Made when it is read. */
   #all: readonly Intervention[] | undefined
-  /** Made when it is read. It is too small to need a secret seed. */
+  /** Made when it is read. */
   #byName: LinearHashMap<Intervention[]> | undefined
 
-  constructor(dirtyRecords: ChangeTracker<InterventionLog>) {
+  constructor(dirtyRecords: ChangeTracker<InterventionLog>, hashSeed: number) {
+    this.#hashSeed = hashSeed
     this.#dirtyRecords = dirtyRecords
   }
 
@@ -29,7 +31,7 @@ export class InterventionLog implements Bookkeeping {
   /** Those of one name, in order. */
   of(name: string): readonly Intervention[] {
     if (this.#byName === undefined) {
-      this.#byName = new LinearHashMap(0)
+      this.#byName = new LinearHashMap(this.#hashSeed)
       for (const each of this.all) this.#byName.set(each.name, [...(this.#byName.get(each.name) ?? []), each])
     }
     return this.#byName.get(name) ?? []

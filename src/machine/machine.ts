@@ -73,7 +73,7 @@ export class Machine {
   readonly members = new Members(this.dirtyRecords)
   readonly disks = new Disks(this.dirtyRecords)
   readonly nameAttributes: NameAttributes
-  readonly interventions = new InterventionLog(this.dirtyRecords)
+  readonly interventions: InterventionLog
   readonly founding = new Founding()
   readonly access = new AccessControl(this.dirtyRecords)
 
@@ -97,6 +97,7 @@ export class Machine {
   ) {
     this.sessions = new Sessions(this.expiries, this.dirtyRecords, hashSeed)
     this.claims = new Claims(this.deadlines, this.dirtyRecords, Math.min(workMax, LIMITS.workMax), hashSeed)
+    this.interventions = new InterventionLog(this.dirtyRecords, hashSeed)
     this.nameAttributes = new NameAttributes(
       this.deadlines,
       this.dirtyRecords,

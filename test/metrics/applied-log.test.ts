@@ -7,7 +7,7 @@ import { createLogger } from '../../src/platform/logger.js'
 it('logs each intervention once, also after a restart and after a snapshot of a peer, and 32 for one entry at most', () => {
   const logged: string[] = []
   const logger = createLogger('info', {}, { write: (line) => void logged.push(JSON.parse(line).name) })
-  const interventions = new InterventionLog({ touch: () => undefined, remove: () => undefined })
+  const interventions = new InterventionLog({ touch: () => undefined, remove: () => undefined }, 0)
   const intervene = (name: string): void =>
     interventions.add({ kind: 'forceRelease', name, token: 1, session: 2, note: 'ben', at: 3 })
   const replica = { machine: { interventions } } as unknown as ConstructorParameters<typeof AppliedLog>[1]

@@ -9,6 +9,11 @@ export const SHORTCUTS: readonly Ban[] = [
   [/\b(Date|Math\.random)\b/, 'the cores are deterministic: take time and chance as parameters', CORES],
   [/\b(async|await|Promise)\b/, 'the cores are synchronous: return what is to be done', CORES],
   [/ from '[^.].*'/, 'the cores depend on nothing: take it as a parameter', CORES],
+  [
+    /\b(LinearHashMap(<.*>)?|hashOfKey)\(\d/,
+    'clients can choose keys that collide: use the secret seed',
+    /^src\//,
+  ],
   [/\b(TODO|FIXME|XXX)\b/, 'do it now, or open an issue'],
   [/@ts-(ignore|nocheck|expect-error)\b/, 'repair the type', TYPESCRIPT],
   [/\.todo\(/, 'write the test, or open an issue', TYPESCRIPT],
