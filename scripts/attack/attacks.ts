@@ -29,6 +29,7 @@ import { attack as renewals } from './attacks/renewals.js'
 import { attack as repeatedRefusals } from './attacks/repeated-refusals.js'
 import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
+import { attack as resumedStreams } from './attacks/resumed-streams.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
 import { attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
@@ -78,4 +79,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'slow-certificates': slowCertificates,
   'ended-calls': endedCalls,
   'early-cancels': earlyCancels,
+  'resumed-streams': resumedStreams,
 }

@@ -24,7 +24,7 @@ const REQUESTS_TAG = (2 << 3) | 2
 const RENEWAL_END = [(6 << 3) | 2, 0]
 /** Fields of another version, one after the other. */
 const UNKNOWN_FIELDS_MAX = 1_000
-/** How far to look for a renewal: it takes a millisecond. */
+/** How far to look for a renewal: it takes up to 5 ms. */
 const SEARCHED_FIELDS_MAX = 20_000
 /** About what a frame costs in addition to its bytes. */
 const FRAME_COST_BYTES = 512

@@ -43,9 +43,9 @@ export class CallInput {
     })
   }
 
-  /** Whether a read would find a message, acceptable or not. */
-  get isReadable(): boolean {
-    return this.#buffer?.hasMessage === true || this.#unacceptableHead !== undefined
+  /** The length of the message that a read would find, acceptable or not; undefined if there is none. */
+  get readableBytes(): number | undefined {
+    return (this.#buffer?.hasMessage ? this.#buffer.head : this.#unacceptableHead)?.length
   }
 
   /** Whether a read waits for the rest of a message. */
@@ -88,7 +88,7 @@ export class CallInput {
 
   #wakeReader(): void {
     if (this.#onReadable === undefined) return
-    if (!this.#isEnded && !this.isReadable) return
+    if (!this.#isEnded && this.readableBytes === undefined) return
     queueMicrotask(this.#onReadable)
     this.#onReadable = undefined
   }

@@ -21,6 +21,8 @@ const MEASURE_MS = 50
 const WRITTEN_AT_ONCE = 64
 /** How long services may handle messages in one turn. */
 const MESSAGES_MS = 10
+/** A message of this size takes little time, whatever is in it. A renewal has some 20 bytes. */
+const SMALL_MESSAGE_BYTES = 256
 /** The text of a status is sent twice: with percent signs, and in base64. */
 const STATUS_BYTES = { fixed: 128, perByte: 4 } as const
 /** For each connection, between two sweeps. */
@@ -110,9 +112,12 @@ export class GrpcConnections extends Connections implements CallMeter {
     action()
   }
 
-  /** The first message of a connection always passes: it may be a renewal. `ReadingTurn` limits the connections of a turn. */
-  hasTimeForMessage(connection: PortConnection): boolean {
-    return this.#messagesMs < MESSAGES_MS || !this.#served.has(connection)
+  /**
+   * The first message of a connection always passes if it is small: it may be a renewal. A large one must wait, because hundreds of connections
+   * can have one that has arrived already, which no `ReadingTurn` limits.
+   */
+  hasTimeForMessage(connection: PortConnection, bytes: number): boolean {
+    return this.#messagesMs < MESSAGES_MS || (bytes <= SMALL_MESSAGE_BYTES && !this.#served.has(connection))
   }
 
   deliver(connection: PortConnection, action: () => void): void {

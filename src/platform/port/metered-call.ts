@@ -31,7 +31,7 @@ export interface CallMeter {
   /** Runs `action` now, or schedules it if many writes have completed: one frame can open the windows of all calls. */
   afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void
   /** Whether this turn may pass another message to a service: one read of a socket can complete those of hundreds of calls. */
-  hasTimeForMessage(connection: PortConnection): boolean
+  hasTimeForMessage(connection: PortConnection, bytes: number): boolean
   /** Calls `action`, which passes a message to a service, and measures it. */
   deliver(connection: PortConnection, action: () => void): void
   /** Adds `bytes`, which may be negative, to the received data that is kept. */
@@ -234,7 +234,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   /** A read that finds nothing is never delayed: it makes the call listen for its next message. */
   readonly #readIfTime = (): void => {
-    if (!this.#input.isReadable || this.#meter.hasTimeForMessage(this.#connection)) this.#read()
+    const bytes = this.#input.readableBytes
+    if (bytes === undefined || this.#meter.hasTimeForMessage(this.#connection, bytes)) this.#read()
     else this.#readLater()
   }
 
@@ -253,13 +254,17 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
       this.#requestBytes += bytes.length
       this.#meter.countReceived(this.#connection, bytes.length)
     }
+    this.#meter.deliver(this.#connection, () => this.#passToService(bytes))
+  }
+
+  #passToService(bytes: Buffer): void {
     let message: unknown
     try {
       message = this.#method.requestDeserialize(bytes)
     } catch {
       return this.sendStatus(UNREADABLE)
     }
-    this.#meter.deliver(this.#connection, () => this.#listener!.onReceiveMessage(message))
+    this.#listener!.onReceiveMessage(message)
   }
 
   /** Not at once: one read of the socket may end hundreds of calls, and the service handles the request or ends the stream. */

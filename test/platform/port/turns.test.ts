@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { Socket } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
+import { readingSwitch } from '../../../src/api/reading-switch.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { REQUEST_BYTES_PER_STEP } from '../../../src/platform/port/call-steps.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
 import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
-import { WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
-import { RESUMED_PER_TURN_MAX, ReadingTurn } from '../../../src/platform/port/reading-turn.js'
+import { CALL_BYTES, WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { STREAMS_PER_TURN } from '../../../src/platform/port/session-end.js'
 import { until } from '../../api/one-node.js'
 import { LIMITS, portsForTests, roomFor, TestPort } from './test-port.js'
@@ -361,74 +361,6 @@ describe('calls that wait to be passed to gRPC', { timeout: 60_000 }, () => {
   })
 })
 
-describe('a reading turn', () => {
-  function readingTurn(count: number) {
-    const calls: string[] = []
-    const time = { nowMs: 0 }
-    const readers = Array.from({ length: count }, (_, k) => ({
-      setReading: (isReading: boolean) => void calls.push(`${isReading ? '+' : '-'}${k}`),
-    }))
-    const reading = new ReadingTurn(
-      () => readers,
-      () => time.nowMs,
-    )
-    /** Returns which readers were stopped (-) and resumed (+) since the last call. */
-    const take = (): string[] => [...new Set(calls.splice(0))]
-    const read = (k: number, afterMs = 0): void => {
-      time.nowMs += afterMs
-      reading.hasRead(readers[k]!)
-    }
-    return { read, take, calls, remove: (k: number) => reading.remove(readers[k]!) }
-  }
-
-  it('stops the active sockets after its time limit, and resumes those last that were read', async () => {
-    const { read, take, remove } = readingTurn(5)
-    for (const k of [0, 1, 2, 3]) read(k)
-    await turn()
-    read(0, 100)
-    assert.deepEqual(take(), [])
-    read(1, 5)
-    assert.deepEqual(take(), ['-0', '-1', '-2', '-3'])
-    remove(3)
-    await turn()
-    assert.deepEqual(take(), ['+2', '+0', '+1'])
-  })
-
-  it('reads all in turn if more sockets have data than it resumes', async () => {
-    const [count, perTurn] = [300, 20]
-    const { read, calls } = readingTurn(count)
-    for (let k = 0; k < count; k++) read(k)
-    read(0, 5)
-    const seen = new Set<number>()
-    for (let turns = 0; turns < count / perTurn; turns++) {
-      calls.length = 0
-      await turn()
-      for (const [at, k] of calls.slice(0, perTurn).map(Number).entries()) {
-        read(k, at === perTurn - 1 ? 5 : 0)
-        seen.add(k)
-      }
-    }
-    assert.equal(seen.size, count)
-  })
-
-  it('stops the quiet sockets only if they take as much time again, and resumes them in several turns', async () => {
-    const count = 2 * RESUMED_PER_TURN_MAX + 1
-    const { read, take } = readingTurn(count)
-    read(0)
-    read(0, 5)
-    read(1, 1)
-    assert.deepEqual(take(), ['-0', '-1'])
-    read(2, 3)
-    assert.equal(take().length, count - 2)
-    const resumed = []
-    for (let k = 0; k < 4; k++) {
-      await turn()
-      resumed.push(take().length)
-    }
-    assert.deepEqual(resumed, [RESUMED_PER_TURN_MAX, RESUMED_PER_TURN_MAX, 1, 0])
-  })
-})
-
 describe('messages of many calls that one read completes', { timeout: 60_000 }, () => {
   const portWith = portsForTests()
 
@@ -454,6 +386,30 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
     assert.ok(largest < calls / 10, `${largest} messages in one turn`)
   })
 
+  it('are passed on in many turns if they are large, even if each is the only one of its connection', async (t) => {
+    const count = 100
+    const connections = { connectionsMax: count, connectionsPerAddressMax: count }
+    const port = await portWith({ ...connections, callsMax: 4 * count, ...roomFor(2 * count) })
+    const resumes: (() => void)[] = []
+    port.onListen = (call) => {
+      const setReading = readingSwitch(call)
+      setReading(false)
+      resumes.push(() => setReading(true))
+    }
+    const raws = await Promise.all(Array.from({ length: count }, () => RawHttp2.open(port.address)))
+    for (const raw of raws)
+      raw.write(raw.call(LISTEN), frame(FRAME.data, 0, raw.stream, whole(Buffer.alloc(1_000))))
+    await until(() => resumes.length === count && port.figures.bufferedBytes > count * (CALL_BYTES + 1_000))
+    assert.equal(port.messages, 0)
+    for (const resume of resumes) resume()
+    let largest = 0
+    for (let before = 0; before < count && !t.signal.aborted; before = port.messages) {
+      await turn()
+      largest = Math.max(largest, port.messages - before)
+    }
+    assert.ok(largest < count / 4, `${largest} messages in one turn`)
+  })
+
   it('do not delay a connection with one message at a time, although the port is busy', async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)
@@ -461,7 +417,7 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
     port.onListen = (call) =>
       call.on('data', () => {
         for (let k = 0; k < 10; k++) port.connections.deliver(busy, () => undefined)
-        assert.equal(port.connections.hasTimeForMessage(busy), false)
+        assert.equal(port.connections.hasTimeForMessage(busy, 1), false)
       })
     const message = (): Buffer => frame(FRAME.data, 0, raw.stream, whole(Buffer.alloc(1)))
     raw.write(raw.call(LISTEN), message())
