@@ -107,7 +107,7 @@ function takesMemory(command: Command, machine: ReadonlyMachine): boolean {
   return session.losses.some(({ token }) => token === command.token)
 }
 
-/** Whether the cooldowns and the result that a release leaves take more memory than the claim that it ends. */
+/** Whether the cooldowns and the result that a release leaves take more memory than the claim that it ends, with what is promised to that. */
 function leavesMore({ token, cooldownMs, result }: Release, { claims, sessions }: ReadonlyMachine): boolean {
   const claim = claims.withToken(token)
   if (claim === undefined) return false

@@ -15,7 +15,7 @@ const BOM = 0xefbbbf
  * Why the bytes are not one msgpack value of the kinds that nodes write: arrays, numbers, texts, bytes, booleans and nil. Undefined if they
  * are. It only reads the head of each value, so it protects the decoder from the bytes of a peer. Other values may take many times their size in
  * memory, and the result of decoding them may depend on the free stack or on earlier input. The limits are part of the log's format.
- * `bomTextType`: this extension may wrap a value, and no text may begin with a byte order mark, which some decoders drop.
+ * `bomTextType`: if given, this extension may wrap a value, and no text may begin with a byte order mark, which some decoders drop.
  */
 export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | undefined {
   /** The number of values missing from each open array, the innermost last. */

@@ -21,7 +21,7 @@ const MEASURE_MS = 50
 const WRITTEN_AT_ONCE = 64
 /** How long services may handle messages in one turn. */
 const MESSAGES_MS = 10
-/** A message of this size takes little time, whatever is in it. A renewal has some 20 bytes. */
+/** A message of this size takes little time, whatever is in it. A frame with only a renewal has some 20 bytes. */
 const SMALL_MESSAGE_BYTES = 256
 /** The text of a status is sent twice: with percent signs, and in base64. */
 const STATUS_BYTES = { fixed: 128, perByte: 4 } as const
@@ -113,8 +113,8 @@ export class GrpcConnections extends Connections implements CallMeter {
   }
 
   /**
-   * The first message of a connection always passes if it is small: it may be a renewal. A large one must wait, because hundreds of connections
-   * can have one that has arrived already, which no `ReadingTurn` limits.
+   * When the time is used up, a connection's first message in this turn still passes if it is small: it may be a renewal. A large one waits,
+   * because hundreds of connections can have one that has arrived already, which no `ReadingTurn` limits.
    */
   hasTimeForMessage(connection: PortConnection, bytes: number): boolean {
     return this.#messagesMs < MESSAGES_MS || (bytes <= SMALL_MESSAGE_BYTES && !this.#served.has(connection))

@@ -410,7 +410,7 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
     assert.ok(largest < count / 4, `${largest} messages in one turn`)
   })
 
-  it('do not delay a connection with one message at a time, although the port is busy', async () => {
+  it('do not delay a connection with one small message at a time, although the port is busy', async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)
     const busy = new PortConnection(new Socket(), 0)
