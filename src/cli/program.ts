@@ -37,7 +37,10 @@ import { addWatch } from './commands/watch.js'
 import { addWhy } from './commands/why.js'
 import { defaultConnectOption, tlsOption, tokenFileOption } from './options.js'
 
-/** In the order of the help. Each adds itself, with its options, its help and what it does. */
+/**
+ * In the order of the help. Each adds itself, with its options, its help and what it does. What it needs beyond the client,
+ * it imports when it runs: to load a node takes longer than all that `lockkeeper lock` does.
+ */
 const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>> = {
   'Run a node:': [addServe, addHealth, addDev, addSale],
   'Run commands under a lock:': [addLock, addElect, addOnce, addGroup],

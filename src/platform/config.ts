@@ -14,7 +14,6 @@ import {
 } from './config-schema.js'
 import { keyText, type LocatedYaml, parseYaml } from './located-yaml.js'
 
-export { ConfigError } from './config-error.js'
 export { type ConfiguredNode, DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING } from './config-schema.js'
 
 /** The configuration of one node. cluster-configs/three.yaml explains every key. */

@@ -1,4 +1,3 @@
-export { isDataError } from './data-errors.js'
 export { watchFencedOff } from './fenced-off.js'
 export { rejoin } from './rejoin.js'
 export { isIdentityLost, repair } from './repair.js'

@@ -10,7 +10,7 @@ import {
   renewCertificate,
 } from '../../src/cli/certificates/certificates.js'
 import { CliError, EXIT } from '../../src/cli/exit-codes.js'
-import { ConfigError } from '../../src/platform/config.js'
+import { ConfigError } from '../../src/platform/config-error.js'
 import { otherNodeProblem, ownerOf } from '../../src/tls/certificate-names.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 

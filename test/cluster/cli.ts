@@ -6,7 +6,7 @@ export const MAIN = fileURLToPath(new URL('../../src/cli/main.js', import.meta.u
 /** `lockkeeper` with these arguments, as a real process. */
 export class Cli extends Program {
   constructor(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
-    super(process.execPath, ['--enable-source-maps', MAIN, ...args], { env })
+    super(process.execPath, [MAIN, ...args], { env })
   }
 }
 

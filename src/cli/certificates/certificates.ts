@@ -4,7 +4,7 @@ import { Option } from 'commander'
 import { hostOf } from '../../dns/names.js'
 import { ADMIN_ROLE, NODE_ROLE } from '../../machine/commands/policy.js'
 import { isWildcard, parseAddress } from '../../platform/address.js'
-import { type ConfiguredNode, loadCluster, loadNodeConfig } from '../../platform/config.js'
+import type { ConfiguredNode } from '../../platform/config.js'
 import { nodeName } from '../../tls/certificate-names.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { hostName, repeated } from '../parsers.js'
@@ -40,6 +40,7 @@ export async function initCertificates(
   directory: string,
   hosts: readonly string[] = [],
 ): Promise<string> {
+  const { loadCluster } = await import('../../platform/config.js')
   const { cluster, nodes } = loadCluster(file)
   const { Authority } = await import('./authority.js')
   return await withoutOverwriting(async () => {
@@ -62,6 +63,7 @@ export async function addNodeCertificates(
   directory: string,
   hosts: readonly string[] = [],
 ): Promise<string> {
+  const { loadNodeConfig } = await import('../../platform/config.js')
   const node = loadNodeConfig(file, id, true)
   const { Authority } = await import('./authority.js')
   return await withoutOverwriting(async () => {

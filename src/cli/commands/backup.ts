@@ -4,8 +4,6 @@ import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../option
 import { duration, wholeNumber } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
-import { saveBackup, saveDiskBackup } from '../running/backup-file.js'
-import { saveRegularly } from '../running/backup-schedule.js'
 import { onEndSignal } from '../running/signals.js'
 
 const HELP = `
@@ -61,6 +59,8 @@ export function addBackup(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (file: string, { json = false, every, keep, data }: BackupFlags, self: Command) => {
+      const { saveBackup, saveDiskBackup } = await import('../running/backup-file.js')
+      const { saveRegularly } = await import('../running/backup-schedule.js')
       const report = (written: string, backup: ReadBackup): void =>
         print(json ? JSON.stringify(backupJson(written, backup)) : backupText(written, backup))
       if (data !== undefined) {

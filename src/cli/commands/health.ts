@@ -3,7 +3,7 @@ import { request as requestHttps } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { isWildcard, parseAddress } from '../../platform/address.js'
-import { loadNodeConfig, type NodeConfig } from '../../platform/config.js'
+import type { NodeConfig } from '../../platform/config.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, nodeOption } from '../options.js'
 import { exitCodes } from '../printing/help.js'
@@ -41,6 +41,7 @@ export function addHealth(program: Command): void {
     .option('--live', 'only check that it is running: restart it otherwise')
     .addHelpText('after', HELP)
     .action(async ({ config: file, node, live = false }: HealthFlags) => {
+      const { loadNodeConfig } = await import('../../platform/config.js')
       const { status, body } = await ask(
         loadNodeConfig(file, node, true),
         live ? '/livez' : '/readyz?verbose',

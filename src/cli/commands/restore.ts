@@ -1,7 +1,5 @@
 import { access, constants, stat } from 'node:fs/promises'
 import type { Command } from 'commander'
-import { loadNodeConfig } from '../../platform/config.js'
-import { restoreBackup } from '../../recovery/backup/restore.js'
 import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { nodeNumber } from '../parsers.js'
@@ -44,6 +42,8 @@ export function addRestore(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (file: string, options: RestoreFlags) => {
       await assertReadable(file)
+      const { loadNodeConfig } = await import('../../platform/config.js')
+      const { restoreBackup } = await import('../../recovery/backup/restore.js')
       const { id, clusterId, data, nodes } = loadNodeConfig(options.config, options.node)
       const voters = nodes.map((node) => node.id)
       const target = { clusterId, nodeId: id, voters, directory: data, nowMs: Date.now() }

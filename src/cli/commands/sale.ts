@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { LocalCluster } from '../local-cluster/local-cluster.js'
+import type { LocalCluster } from '../local-cluster/local-cluster.js'
 import { duration, wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
@@ -7,8 +7,6 @@ import { conclusionOf, saleText } from '../printing/sale.js'
 import { aborted, onEndSignal } from '../running/signals.js'
 import type { SaleOptions } from '../sale/sale.js'
 import { SALE_LIMITS } from '../sale/sale-limits.js'
-import { SalePage } from '../sale/sale-page.js'
-import { holdSales } from '../sale/sales.js'
 
 const HOME = '\u001b[H\u001b[J'
 
@@ -54,6 +52,7 @@ export function addSale(program: Command): void {
     .option('--page', 'start and watch sales in a browser, until interrupted')
     .addHelpText('after', HELP)
     .action(async ({ ttl: ttlMs, page = false, ...flags }: SaleFlags) => {
+      const { LocalCluster } = await import('../local-cluster/local-cluster.js')
       const end = new AbortController()
       const stopListening = onEndSignal(() => end.abort())
       try {
@@ -66,6 +65,7 @@ export function addSale(program: Command): void {
 }
 
 async function showSales(cluster: LocalCluster, options: SaleOptions, signal: AbortSignal): Promise<void> {
+  const { holdSales } = await import('../sale/sales.js')
   const { isTTY } = process.stdout
   const reports = await holdSales(cluster, options, signal, (current) => {
     if (isTTY) process.stdout.write(`${HOME}${saleText(options, current)}\n`)
@@ -75,6 +75,7 @@ async function showSales(cluster: LocalCluster, options: SaleOptions, signal: Ab
 }
 
 async function showPage(cluster: LocalCluster, options: SaleOptions, signal: AbortSignal): Promise<void> {
+  const { SalePage } = await import('../sale/sale-page.js')
   await using page = new SalePage(cluster, options)
   print(`Open ${await page.open()} in a browser. Ctrl-C ends it.`)
   await aborted(signal)

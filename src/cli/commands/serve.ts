@@ -1,11 +1,10 @@
 import { type Command, Option } from 'commander'
 import { isLoopback, parseAddress } from '../../platform/address.js'
-import { listenAddresses, loadNodeConfig, type NodeConfig } from '../../platform/config.js'
+import type { NodeConfig } from '../../platform/config.js'
 import type { LogLevel } from '../../platform/logger.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, logLevelOption, nodeOption } from '../options.js'
 import { exitCodes } from '../printing/help.js'
-import { runNode } from '../running/node.js'
 
 const HELP = `
 Examples:
@@ -53,19 +52,20 @@ export function addServe(program: Command): void {
     .addOption(logLevelOption('info'))
     .addHelpText('after', HELP)
     .action(async ({ config: file, node, join = false, insecure = false, logLevel }: ServeFlags) => {
+      const { listenAddresses, loadNodeConfig } = await import('../../platform/config.js')
       const config = loadNodeConfig(file, node, join)
-      if (!insecure) assertPrivate(config)
+      if (!insecure && config.tls === undefined)
+        assertPrivate({ ...listenAddresses(config), admin: config.admin })
+      const { runNode } = await import('../running/node.js')
       await runNode(config, logLevel)
     })
 }
 
 /** Without TLS, anyone who can connect to a node can read and change everything. */
-function assertPrivate(config: NodeConfig): void {
-  const { tls, admin } = config
-  const { client, peer } = listenAddresses(config)
+function assertPrivate({ client, peer, admin }: Pick<NodeConfig, 'client' | 'peer' | 'admin'>): void {
   const addresses = [client, peer, ...(admin === undefined ? [] : [admin])]
   const open = addresses.find((address) => !isLoopback(parseAddress(address)!))
-  if (tls !== undefined || open === undefined) return
+  if (open === undefined) return
   const remedy =
     'use an address of this machine alone (127.0.0.1), make certificates with "lockkeeper certs init" and set "tls" for each node, or write --insecure if the network is trusted'
   throw new CliError(

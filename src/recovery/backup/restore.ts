@@ -2,6 +2,7 @@ import { firstTokenAt } from '../../machine/founding.js'
 import { ClockBehindError } from '../../platform/clock-behind-error.js'
 import { encodeChange } from '../../replica/record-codec.js'
 import { seedNodeDisk } from '../../storage/node-disk/index.js'
+import { SameClusterError } from './format.js'
 import { readBackup } from './read.js'
 
 /** One node of a new cluster that begins with a backup. */
@@ -24,11 +25,6 @@ export interface Restored {
   readonly index: number
   /** A lower bound of the new cluster's tokens: the first one comes from the clock of its first leader, which starts later. */
   readonly nextToken: number
-}
-
-/** The new cluster has the name of the one that was backed up. */
-export class SameClusterError extends Error {
-  override readonly name = 'SameClusterError'
 }
 
 /**

@@ -1,0 +1,56 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../platform/config.js'
+import type { LogLevel } from '../../platform/logger.js'
+import { ListenError } from '../../platform/port/index.js'
+import { freeAddresses } from '../local-cluster/free-ports.js'
+import { ADMIN_PORT_OFFSET, PEER_PORT_OFFSET } from './dev-ports.js'
+import { runNode } from './node.js'
+
+/** Tests that run in parallel may find the same port free. */
+const FREE_PORT_ATTEMPTS = 3
+
+/** Runs a cluster of one node, as `runNode` does. Port 0 chooses free ports. Without `data`, the directory is temporary. */
+export function runDevNode(port: number, data: string | undefined, logLevel: LogLevel): Promise<void> {
+  const directory = data ?? temporaryDirectory()
+  return port === 0 ? runOnFreePorts(directory, logLevel) : runNode(devConfig(port, directory), logLevel)
+}
+
+function temporaryDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-dev-'))
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
+  return directory
+}
+
+/** A node needs its addresses before it listens, so the system cannot choose them. */
+async function runOnFreePorts(data: string, logLevel: LogLevel): Promise<void> {
+  for (let attempt = 1; ; attempt++)
+    try {
+      return await runNode(configAt(await freeAddresses(3), data), logLevel)
+    } catch (error) {
+      if (!(error instanceof ListenError) || attempt === FREE_PORT_ATTEMPTS) throw error
+    }
+}
+
+/** The same as cluster-configs/dev.yaml. */
+export function devConfig(clientPort: number, data: string): NodeConfig {
+  const addresses = [0, PEER_PORT_OFFSET, ADMIN_PORT_OFFSET].map(
+    (offset) => `127.0.0.1:${clientPort + offset}`,
+  )
+  return configAt(addresses, data)
+}
+
+function configAt([client, peer, admin]: readonly string[], data: string): NodeConfig {
+  const own = { id: 1, peer: peer!, client: client!, admin: admin!, data: resolve(data) }
+  return {
+    ...own,
+    clusterId: 'dev',
+    nodes: [own],
+    joins: false,
+    timing: DEFAULT_TIMING,
+    storage: DEFAULT_STORAGE,
+    clients: DEFAULT_CLIENTS,
+    metricsPrefixes: [],
+  }
+}
