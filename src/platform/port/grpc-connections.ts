@@ -1,7 +1,8 @@
 import type { ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
+import type { WorkQueue } from '../work-queue.js'
 import { CallShares } from './call-shares.js'
-import { type CallSteps, STEPS_PER_ACTION } from './call-steps.js'
+import { type CallSteps, STEPS_PER_ACTION, STEPS_PER_READING } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { Connections, type ConnectionsOptions } from './connections.js'
 import { type PortFigures, type PortLimits, UNTAKEN_BYTES_FREE } from './limits.js'
@@ -23,6 +24,8 @@ const WRITTEN_AT_ONCE = 64
 const MESSAGES_MS = 10
 /** A message of this size takes little time, whatever is in it. A frame with only a renewal has some 20 bytes. */
 const SMALL_MESSAGE_BYTES = 256
+/** A longer message may take milliseconds. */
+const LARGE_MESSAGE_BYTES = 4_096
 /** The text of a status is sent twice: with percent signs, and in base64. */
 const STATUS_BYTES = { fixed: 128, perByte: 4 } as const
 /** For each connection, between two sweeps. */
@@ -32,6 +35,8 @@ const CANCELLED_EARLY_MAX = 256
 export class GrpcConnections extends Connections implements CallMeter {
   /** See `completeWritesInSteps`. Separate from `writes`, because a client can cheaply make these steps expensive. */
   readonly writeCompletions = this.newWorkQueue()
+  /** Separate from `work`, which would otherwise wait for a large message of every connection. */
+  readonly #largeMessages = this.newWorkQueue()
   readonly #options: GrpcConnectionsOptions
   readonly #limits: PortLimits
   readonly #shares: CallShares
@@ -94,11 +99,12 @@ export class GrpcConnections extends Connections implements CallMeter {
     action: () => void,
     countsAs = STEPS_PER_ACTION,
   ): void {
-    steps.push(action)
-    this.work.add(connection, () => {
-      if (steps.runNext()) this.work.spend(countsAs)
-      return false
-    })
+    scheduleIn(this.work, connection, steps, action, countsAs)
+  }
+
+  scheduleReading(connection: PortConnection, steps: CallSteps, read: () => void, bytes: number): void {
+    const queue = bytes > LARGE_MESSAGE_BYTES ? this.#largeMessages : this.work
+    scheduleIn(queue, connection, steps, read, STEPS_PER_READING)
   }
 
   afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void {
@@ -249,4 +255,18 @@ export class GrpcConnections extends Connections implements CallMeter {
   #measure(connection: PortConnection): void {
     this.countReceived(connection, connection.measureUnread())
   }
+}
+
+function scheduleIn(
+  queue: WorkQueue,
+  connection: PortConnection,
+  steps: CallSteps,
+  action: () => void,
+  countsAs: number,
+): void {
+  steps.push(action)
+  queue.add(connection, () => {
+    if (steps.runNext()) queue.spend(countsAs)
+    return false
+  })
 }

@@ -8,7 +8,7 @@ import {
 } from '@grpc/grpc-js'
 import type { CallHeaders } from './call-headers.js'
 import type { CallInput } from './call-input.js'
-import { CallSteps, REQUEST_BYTES_PER_STEP, STEPS_PER_ACTION, STEPS_PER_READING } from './call-steps.js'
+import { CallSteps, REQUEST_BYTES_PER_STEP, STEPS_PER_ACTION } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
 import { CALL_BYTES } from './limits.js'
 import type { MessageHead } from './message-buffer.js'
@@ -28,6 +28,8 @@ export interface CallMeter {
    * `countsAs`: that many steps of the turn.
    */
   schedule(connection: PortConnection, steps: CallSteps, action: () => void, countsAs?: number): void
+  /** As `schedule`, for an action that reads a message of this size. */
+  scheduleReading(connection: PortConnection, steps: CallSteps, read: () => void, bytes: number): void
   /** Runs `action` now, or schedules it if many writes have completed: one frame can open the windows of all calls. */
   afterWrite(connection: PortConnection, steps: CallSteps, action: () => void): void
   /** Whether this turn may pass another message to a service: one read of a socket can complete those of hundreds of calls. */
@@ -219,7 +221,12 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   #readLater(): void {
     this.#readWhenSent = false
-    this.#meter.schedule(this.#connection, this.#steps, this.#readInStep, STEPS_PER_READING)
+    this.#meter.scheduleReading(
+      this.#connection,
+      this.#steps,
+      this.#readInStep,
+      this.#input.readableBytes ?? 0,
+    )
   }
 
   readonly #readInStep = (): void => {

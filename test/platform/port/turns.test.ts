@@ -4,7 +4,7 @@ import { afterEach, describe, it } from 'node:test'
 import { FRAME, frame, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
 import { readingSwitch } from '../../../src/api/reading-switch.js'
 import { systemClock } from '../../../src/platform/clock.js'
-import { REQUEST_BYTES_PER_STEP } from '../../../src/platform/port/call-steps.js'
+import { CallSteps, REQUEST_BYTES_PER_STEP } from '../../../src/platform/port/call-steps.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
 import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
 import { CALL_BYTES, WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
@@ -410,6 +410,17 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
     assert.ok(largest < count / 4, `${largest} messages in one turn`)
   })
 
+  it('let other work pass while they wait, if they are large', async () => {
+    const { connections } = await portWith()
+    const done: number[] = []
+    for (const bytes of [...Array<number>(100).fill(30_000), 1_000]) {
+      const connection = new PortConnection(new Socket(), 0)
+      connections.scheduleReading(connection, new CallSteps(), () => done.push(bytes), bytes)
+    }
+    await until(() => done.length === 101)
+    assert.ok(done.indexOf(1_000) <= 1, `after ${done.indexOf(1_000)} large ones`)
+  })
+
   it('do not delay a connection with one small message at a time, although the port is busy', async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)
@@ -424,6 +435,8 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
     await until(() => port.messages === 1)
     port.crowd(10_000)
     for (let sent = 2; sent <= 4; sent++) {
+      // The port's turn ends after this phase: before that, it would be the second message in one turn.
+      await turn()
       raw.write(message())
       let turns = 0
       for (; port.messages < sent && turns < 5_000; turns++) await turn()
