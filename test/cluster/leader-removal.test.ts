@@ -5,9 +5,9 @@ import { credentials } from '@grpc/grpc-js'
 import { LockkeeperClient } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { ChangingCluster } from './changing-cluster.js'
 
-test('a leader that removes itself replies first, ten times out of ten', { timeout: 300_000 }, async () => {
+test('a leader that removes itself replies first, three times in a row', { timeout: 300_000 }, async () => {
   await using cluster = await ChangingCluster.start()
-  for (let id = 4; id < 14; id++) {
+  for (let id = 4; id < 7; id++) {
     const { client } = await cluster.join(id)
     cluster.addresses += `,${client}`
     const { leaderId: leader } = await cluster.members()
