@@ -33,11 +33,6 @@ export class DamagedBackupError extends Error {
   override readonly name = 'DamagedBackupError'
 }
 
-/** The new cluster has the name of the one that was backed up. */
-export class SameClusterError extends Error {
-  override readonly name = 'SameClusterError'
-}
-
 export function damaged(file: string, what: string, options?: ErrorOptions): DamagedBackupError {
   return new DamagedBackupError(
     `${file} is not an intact backup: ${what}; copy it again from its storage, or use another backup`,

@@ -2,8 +2,8 @@ import { firstTokenAt } from '../../machine/founding.js'
 import { ClockBehindError } from '../../platform/clock-behind-error.js'
 import { encodeChange } from '../../replica/record-codec.js'
 import { seedNodeDisk } from '../../storage/node-disk/index.js'
-import { SameClusterError } from './format.js'
 import { readBackup } from './read.js'
+import { SameClusterError } from './same-cluster-error.js'
 
 /** One node of a new cluster that begins with a backup. */
 export interface RestoreTarget {
