@@ -1,12 +1,13 @@
 import { inspect } from 'node:util'
 import { CommanderError } from 'commander'
 import { LockkeeperError } from '../client/index.js'
+import { FeatureLevelError } from '../machine/cluster/feature-level.js'
 import { ClockBehindError } from '../platform/clock-behind-error.js'
 import { ConfigError } from '../platform/config-error.js'
+import { DataError } from '../platform/data-error.js'
 import { ListenError } from '../platform/port/listen.js'
 import { DamagedBackupError } from '../recovery/backup/format.js'
 import { SameClusterError } from '../recovery/backup/same-cluster-error.js'
-import { isDataError } from '../recovery/data-errors.js'
 import { CredentialsError } from '../tls/credential-files.js'
 import { CliError, EXIT } from './exit-codes.js'
 import { printError } from './printing/print.js'
@@ -34,7 +35,8 @@ export function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof DamagedBackupError) return EXIT.damaged
   // Not as a wrong configuration: supervisors try again, and the files may be about to be replaced.
   if (error instanceof CredentialsError) return EXIT.noInput
-  if (error instanceof ListenError || isDataError(error)) return EXIT.fatal
+  if (error instanceof ListenError || error instanceof DataError || error instanceof FeatureLevelError)
+    return EXIT.fatal
   const isConfig =
     error instanceof ConfigError || error instanceof SameClusterError || error instanceof ClockBehindError
   return isConfig ? EXIT.config : undefined

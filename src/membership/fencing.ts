@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
 import { membersOf, type NodeId } from '../../raft/index.js'
+import { DataError } from '../platform/data-error.js'
 import { numberOf } from '../platform/member-id.js'
 import type { FenceReason, FenceReport, IdentityStore } from '../replica/ports/identity-store.js'
 import type { Replica } from '../replica/replica.js'
@@ -16,7 +17,7 @@ const CONTRADICTED =
   'a peer knows this node on another disk, but the log of this node has the present one: is this data directory a copy, or are there two clusters of this name?'
 
 /** The data directory of this node was emptied, is another node's, or was replaced by an earlier copy. */
-export class FencedOffError extends Error {
+export class FencedOffError extends DataError {
   override readonly name = 'FencedOffError'
 
   constructor(fenceReason: FenceReason, reason: string) {

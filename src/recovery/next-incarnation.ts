@@ -1,12 +1,13 @@
 import { join } from 'node:path'
 import type { LeaderView } from '../client/reading/operator.js'
 import type { NodeConfig } from '../platform/config.js'
+import { DataError } from '../platform/data-error.js'
 import type { Logger } from '../platform/logger.js'
 import { memberName, nextIncarnation, numberOf } from '../platform/member-id.js'
 import { QUARANTINE, reinitialiseNodeDisk } from '../storage/node-disk/index.js'
 
 /** A node that has lost its data can't rejoin its cluster by itself. The message says what to do. */
-export class CannotRejoinError extends Error {
+export class CannotRejoinError extends DataError {
   override readonly name = 'CannotRejoinError'
 }
 

@@ -1,4 +1,5 @@
 import { type Configuration, type LogIndex, membersOf, type NodeId, quorumValue } from '../../raft/index.js'
+import { DataError } from '../platform/data-error.js'
 import type { DigestItem } from './ports/transport.js'
 
 /**
@@ -18,7 +19,7 @@ export interface Difference {
 }
 
 /** The machine of this node differs from that of a majority (fault 13): none of its replies can be trusted. */
-export class DivergedError extends Error {
+export class DivergedError extends DataError {
   override readonly name = 'DivergedError'
 
   constructor(

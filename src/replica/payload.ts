@@ -6,6 +6,7 @@ import {
   readCommand,
   writeCommand,
 } from '../machine/commands/generated.js'
+import { DataError } from '../platform/data-error.js'
 import { pack, unpackFromPeer } from './msgpack.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
@@ -89,7 +90,7 @@ function isWhole(value: unknown): value is number {
   return Number.isSafeInteger(value)
 }
 
-export class PayloadError extends Error {
+export class PayloadError extends DataError {
   override readonly name = 'PayloadError'
 }
 

@@ -16,8 +16,9 @@ const LAYERS = `
   src/protocol/
   src/audit/            src/collections/ | src/platform/
   src/replica/          raft/index.ts src/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
+                        src/platform/data-error.ts | src/platform/clock.ts
+  src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts src/platform/data-error.ts
                         | src/platform/clock.ts
-  src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts | src/platform/clock.ts
   src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
   src/proposals/        raft/index.ts src/collections/ src/replica/ src/platform/work-queue.ts
                         src/machine/commands/limits.ts src/machine/budget.ts | src/machine/ src/platform/clock.ts
@@ -40,7 +41,7 @@ const LAYERS = `
   src/recovery/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/
                         src/membership/ src/client/
   src/cli/              src/machine/commands/ src/tls/ src/audit/ src/client/ src/platform/ src/recovery/ src/main.ts
-                        src/dns/names.ts src/admin/page-files.ts | src/admin/
+                        src/machine/cluster/feature-level.ts src/dns/names.ts src/admin/page-files.ts | src/admin/
   src/page/             src/protocol/ src/client/reading/info.ts src/cli/printing/ src/cli/sale/sale-limits.ts
                         | src/admin/ src/cli/sale/
   examples/

@@ -1,8 +1,10 @@
+import { DataError } from '../../platform/data-error.js'
+
 const REMEDY =
   'this node must not vote with it: "lockkeeper serve" repairs the node from the others in its configuration; restore a cluster of one node from a backup'
 
 /** The disk of a node does not contain what was written. The message says what was found, and what to do. */
-export class DamagedDiskError extends Error {
+export class DamagedDiskError extends DataError {
   override readonly name: string = 'DamagedDiskError'
 
   constructor(found: string, options?: ErrorOptions) {
@@ -25,7 +27,7 @@ export class DamagedIdentityError extends DamagedDiskError {
 }
 
 /** A write failed: whether it is on disk is unknown until the next start (fault 27). */
-export class FailedDiskError extends Error {
+export class FailedDiskError extends DataError {
   override readonly name = 'FailedDiskError'
 
   constructor(reason: string, options?: ErrorOptions) {

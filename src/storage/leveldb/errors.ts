@@ -1,9 +1,10 @@
+import { DataError } from '../../platform/data-error.js'
 import { FailedDiskError } from '../../replica/ports/disk-errors.js'
 
 /** Why a node can't use its data directory. Each message says what to do, here and nowhere else. */
 
 /** The data directory belongs to another node or another cluster. */
-export class ForeignDataError extends Error {
+export class ForeignDataError extends DataError {
   override readonly name = 'ForeignDataError'
 
   constructor(directory: string, owner: string, expected: string) {
@@ -14,7 +15,7 @@ export class ForeignDataError extends Error {
 }
 
 /** Another process has the data directory open. */
-export class LockedDirectoryError extends Error {
+export class LockedDirectoryError extends DataError {
   override readonly name = 'LockedDirectoryError'
 
   constructor(directory: string, options: ErrorOptions) {
@@ -26,7 +27,7 @@ export class LockedDirectoryError extends Error {
 }
 
 /** The data directory can't be created, read or written, or not by a new node, because it is not empty. */
-export class UnusableDirectoryError extends Error {
+export class UnusableDirectoryError extends DataError {
   override readonly name = 'UnusableDirectoryError'
 
   constructor(directory: string, reason: string, remedy: string, options?: ErrorOptions) {

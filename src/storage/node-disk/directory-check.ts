@@ -1,13 +1,14 @@
 import { readdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Clock, Timer } from '../../platform/clock.js'
+import { DataError } from '../../platform/data-error.js'
 import { codeOf, isDiskError } from '../leveldb/errors.js'
 import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 
 const INTERVAL_MS = 1_000
 
 /** The data directory of a running node, or files in it, have been removed, renamed or replaced. */
-export class LostDirectoryError extends Error {
+export class LostDirectoryError extends DataError {
   override readonly name = 'LostDirectoryError'
 
   constructor(path: string, what: string) {
