@@ -1,3 +1,4 @@
+import { workOfNames } from '../machine/budget.js'
 import {
   type ClaimListKind,
   type ClaimView,
@@ -190,7 +191,7 @@ export class Inspection {
 
 /** How many items of a page the claim counts as. */
 function itemsOf({ names, permitNumbers }: ClaimView): number {
-  return names.length + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM
+  return workOfNames(names) + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM
 }
 
 function pageSizeOf({ pageSize }: { readonly pageSize: number }): number {

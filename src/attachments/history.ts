@@ -6,7 +6,6 @@ import { Listeners } from './listeners.js'
 export const CHANGES_MAX = 8_192
 /** Characters of data in those changes, and four for each permit number. No quota counts them, and a single claim that is updated can fill the history. */
 export const DATA_LENGTH_MAX = 8 * 1024 * 1024
-const NO_HASH = -1
 
 /** The revisions of the first and the last change of a name in one log entry. */
 export interface ChangedRevisions {
@@ -23,7 +22,10 @@ export class ChangeHistory {
   onHalfReplaced: () => void = () => undefined
   /** A change is at its revision modulo the size of the ring. */
   readonly #ring = new Array<NameChange | undefined>(CHANGES_MAX)
-  /** Of the names in the ring, made when they are needed. To compare a long name with all of them would take 4 ms each time. */
+  /**
+   * Of the names in the ring. To compare a long name with all of them would take 4 ms, and to hash them all at once 60 ms. So each is
+   * hashed when it is added, where the budget of its log entry counts its length.
+   */
   readonly #hashes = new Int32Array(CHANGES_MAX)
   readonly #hashSeed: number
   readonly #watchers: Listeners<string, ChangedRevisions>
@@ -59,8 +61,6 @@ export class ChangeHistory {
     for (let at = Math.max(revision, this.#oldest); at <= this.#newest; at++) {
       const index = at % CHANGES_MAX
       const change = this.#ring[index]!
-      if (this.#hashes[index] === NO_HASH && change.name.length === name.length)
-        this.#hashes[index] = hashOfKey(this.#hashSeed, change.name)
       if (this.#hashes[index] === hash && change.name === name) yield change
     }
   }
@@ -85,7 +85,7 @@ export class ChangeHistory {
     const isFull = this.#newest - this.#oldest === CHANGES_MAX
     if (isFull) this.#dropOldest()
     this.#ring[change.revision % CHANGES_MAX] = change
-    this.#hashes[change.revision % CHANGES_MAX] = NO_HASH
+    this.#hashes[change.revision % CHANGES_MAX] = hashOfKey(this.#hashSeed, change.name)
     while (this.#dataLength > DATA_LENGTH_MAX) this.#dropOldest()
   }
 

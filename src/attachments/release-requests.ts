@@ -6,6 +6,8 @@ import type { Notice, SessionId, Token } from '../machine/commands/command.js'
 const REQUESTS_MAX = 10_000
 /** Holders ask often, so the others follow soon. */
 const REQUESTS_PER_REPLY_MAX = 64
+/** To forget a request takes some 2 µs. */
+export const FORGOTTEN_PER_REPLY_MAX = 1_000
 
 interface RememberedRequest extends Linked<RememberedRequest> {
   notice: Notice
@@ -50,19 +52,21 @@ export class ReleaseRequests {
 
   /**
    * The requests for one reply, of claims that are still held. If there are more, the next call returns the next ones.
-   * Requests for other claims are forgotten.
+   * Requests for other claims are forgotten, up to `FORGOTTEN_PER_REPLY_MAX` of them: the reply ends there.
    */
   next(session: SessionId, isHeld: (token: Token) => boolean): readonly Notice[] {
     const asked = this.#bySession.get(String(session))
     if (asked === undefined) return []
     moveToEnd(this.#sessions, asked)
     const held: Notice[] = []
+    let forgotten = 0
     while (held.length < Math.min(asked.requests.size, REQUESTS_PER_REPLY_MAX)) {
       const request = asked.requests.oldest!
       if (isHeld(request.notice.token)) {
         held.push(request.notice)
         moveToEnd(asked.requests, request)
-      } else this.#forgetFirst(asked)
+      } else if (forgotten++ < FORGOTTEN_PER_REPLY_MAX) this.#forgetFirst(asked)
+      else break
     }
     return held
   }

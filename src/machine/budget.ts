@@ -34,7 +34,7 @@ export function permissionWorkOf(
   return roleCount * (WORK_PER_ROLE.lookup + names.length * WORK_PER_ROLE.name)
 }
 
-function workOfNames(names: readonly string[]): number {
+export function workOfNames(names: readonly string[]): number {
   let work = 0
   for (const name of names) work += workOfName(name)
   return work

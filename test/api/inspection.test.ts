@@ -187,6 +187,14 @@ describe('inspection', () => {
     assert.equal(new Set(ids).size, 100)
   })
 
+  it('has fewer claims on a page if their names are long', async () => {
+    const names = Array.from({ length: 50 }, (_, k) => `long/${k}/`.padEnd(64, '.'))
+    for (let k = 0; k < 20; k++) await ask(claimOf(names, { mode: ClaimMode.SHARED }))
+    const request = { name: names[0]!, role: ClaimRole.HOLDER, after: 0, pageSize: 1_000 }
+    const { claims, hasMore } = await node.call('listClaims', request)
+    assert.deepEqual([claims.length, hasMore], [10, true])
+  })
+
   it('lists names in order, by prefix, a page at a time', async () => {
     const names = Array.from({ length: 250 }, (_, k) => `page/${String(k).padStart(3, '0')}`)
     await acquireAll(...names.map((name) => [name]).reverse())
@@ -212,9 +220,10 @@ describe('inspection', () => {
     // About 4.5 KB a name, so that a page is full before it has a thousand. Pages that begin at different names end at
     // different distances from the limit: some within the few bytes a name that surround it.
     const claims = Array.from({ length: 160 }, (_, claim) =>
-      Array.from({ length: 8 }, (_, n) => `large/${100 + claim}/${n}/`.padEnd(450 + (claim % 50), '.')),
+      Array.from({ length: 8 }, (_, n) => `large/${100 + claim}/${n}`),
     )
-    await acquireAll(...claims)
+    for (const [k, names] of claims.entries())
+      await ask(claimOf(names, { data: 'x'.repeat(4_000 + 9 * (k % 50)) }))
     for (let begin = 0; begin < 20; begin++) {
       const after = claims[begin]![0]!
       const page = await node.call('listNames', { prefix: 'large/', after, pageSize: 1_000 })

@@ -39,7 +39,7 @@ describe('the history of changes', () => {
   const revisions = (name: string, from: number) =>
     [...history.of(name, from)].map(({ revision }) => revision)
 
-  it('looks at the name of a change only at first, however many other names are searched for', () => {
+  it('does not look at the names of other changes in a search, not even in the first one', () => {
     let looks = 0
     const counted = (change: NameChange): NameChange => ({
       ...change,
@@ -49,10 +49,11 @@ describe('the history of changes', () => {
       },
     })
     history.onChanges(acquireAndCancel(['a', 'b']).map(counted))
-    assert.deepEqual(revisions('c', 4), [])
-    assert.equal(looks, 2, 'only at the newest one')
-    for (const name of 'defghijk') assert.deepEqual(revisions(name, 1), [])
-    assert.equal(looks, 2 * 4)
+    looks = 0
+    assert.deepEqual(revisions('c', 1), [])
+    assert.equal(looks, 0)
+    assert.equal(revisions('a', 1).length, 2)
+    assert.equal(looks, 2)
   })
 
   it('is shorter if its changes have many permit numbers', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ReleaseRequests } from '../../src/attachments/release-requests.js'
+import { FORGOTTEN_PER_REPLY_MAX, ReleaseRequests } from '../../src/attachments/release-requests.js'
 
 /** Requests to session 1 to release the claims with the tokens from 1 to `count`. */
 function requestsFor(count: number): ReleaseRequests {
@@ -56,6 +56,13 @@ describe('requests to release', () => {
         [1, 2, 3],
       ],
     )
+  })
+
+  it('are forgotten a thousand at a time', () => {
+    const requests = requestsFor(2 * FORGOTTEN_PER_REPLY_MAX + 1)
+    const isHeld = (token: number): boolean => token > 2 * FORGOTTEN_PER_REPLY_MAX
+    assert.deepEqual(nextTokens(requests, isHeld), [])
+    assert.deepEqual(nextTokens(requests, isHeld), [2 * FORGOTTEN_PER_REPLY_MAX + 1])
   })
 
   it('are forgotten when the claim is no longer held', () => {

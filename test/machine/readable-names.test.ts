@@ -77,6 +77,17 @@ describe('the names that a client may read', () => {
     assert.equal(searches.mock.callCount(), 1)
   })
 
+  it('are searched for in more steps if the hidden ones between them are long', () => {
+    const prefixes = Array.from({ length: 100 }, (_, k) => `${100 + k}/`)
+    const machine = new GuardedMachine({ ann: prefixes.map((prefix) => allow('read', `${prefix}a`)) })
+    const hidden = prefixes.map((prefix) => prefix.padEnd(512, 'z'))
+    hidden.forEach((name, slot) => {
+      machine.do(acquire(1, { slot, names: [name] }))
+    })
+    const page = machine.names({ ...namesQuery('', '', 100), principal: named('ann') })
+    assert.deepEqual([[...page.views], page.skippedTo], [[], hidden[55]])
+  })
+
   it('are found without a look at those between', () => {
     const policy = {
       ...NOTHING,

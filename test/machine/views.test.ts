@@ -76,6 +76,16 @@ describe('views of the machine', () => {
     assert.deepEqual([[...last.views].length, last.more], [1, false])
   })
 
+  it('list fewer names on a page if they are long', () => {
+    const machine = machineWith(1)
+    const names = Array.from({ length: 200 }, (_, i) => `${i}`.padStart(LIMITS.nameBytesMax, '0'))
+    names.forEach((name, i) => {
+      machine.do(acquire(1, { slot: i, names: [name] }))
+    })
+    const { views, more } = machine.names(namesQuery('', '', LIMITS.pageMax))
+    assert.deepEqual([[...views].map(({ name }) => name), more], [names.slice(0, 111), true])
+  })
+
   it('list names page by page in order, each once', () => {
     const machine = machineWith(1)
     const numbers = Array.from({ length: 500 }, (_, i) => (i * 263) % 500)

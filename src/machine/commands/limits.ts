@@ -84,7 +84,7 @@ export const LIMITS = {
   pageMax: 1_000,
   /** Sessions that are over and therefore left out of one page. */
   sessionsSkippedMax: 5_000,
-  /** Gaps of hidden names that one step of a listing skips. */
+  /** Gaps of hidden names that one step of a listing skips. A long name counts as several. */
   namesSkippedMax: 500,
   /** Claims shown of one list. Their full count is always shown. */
   claimsShownMax: 100,

@@ -1,5 +1,6 @@
 /** What people and tools see of the machine. Views are copies, which never change. */
 import type { AccessRules } from '../access/access-rules.js'
+import { workOfName } from '../budget.js'
 import { type ClaimValues, valuesOf } from '../claim-values.js'
 import type { Principal, SessionId, Token } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
@@ -103,7 +104,7 @@ export interface NamesQuery {
   readonly prefix: string
   /** The last name of the page before; '' for the first page. */
   readonly after: string
-  /** At least 1. At most `LIMITS.pageMax` are returned. */
+  /** At least 1. At most `LIMITS.pageMax` are returned, where a long name counts as several: see `workOfName`. */
   readonly limit: number
   /** Names that it may not read are left out. */
   readonly principal: Principal
@@ -121,14 +122,17 @@ export function viewNames(
   query: NamesQuery,
   rules: AccessRules,
 ): NamesPage {
-  const count = Math.min(query.limit, LIMITS.pageMax)
   const shown: Queue[] = []
   const views = viewsOf(shown, (queue) => viewName(queue, sessions))
-  let skipped = 0
+  let shownWork = 0
+  let skippedWork = 0
   for (const { name, isHidden } of namesAfter(queues, query, rules.readableBy(query.principal))) {
-    if (!isHidden && shown.length < count) shown.push(queues.get(name)!)
-    else if (!isHidden || ++skipped > LIMITS.namesSkippedMax)
+    if (isHidden) skippedWork += workOfName(name)
+    else shownWork += workOfName(name)
+    const isFull = shownWork > LIMITS.pageMax || (!isHidden && shown.length === query.limit)
+    if (isFull || skippedWork > LIMITS.namesSkippedMax)
       return { views, more: true, skippedTo: shown.length === 0 ? name : undefined }
+    if (!isHidden) shown.push(queues.get(name)!)
   }
   return { views, more: false, skippedTo: undefined }
 }
