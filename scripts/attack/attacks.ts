@@ -17,12 +17,14 @@ import { attack as largeSessions } from './attacks/large-sessions.js'
 import { attack as leaderKilled } from './attacks/leader-killed.js'
 import { attack as locksWithoutEnd } from './attacks/locks-without-end.js'
 import { attack as longKeys } from './attacks/long-keys.js'
+import { attack as longNames } from './attacks/long-names.js'
 import { attack as manyCalls } from './attacks/many-calls.js'
 import { attack as manyConnections } from './attacks/many-connections.js'
 import { attack as openedWindows } from './attacks/opened-windows.js'
 import { attack as oversizedMessages } from './attacks/oversized-messages.js'
 import { attack as pageFlood } from './attacks/page-flood.js'
 import { attack as pausedPieces } from './attacks/paused-pieces.js'
+import { attack as pausedReads } from './attacks/paused-reads.js'
 import { attack as peerFrames } from './attacks/peer-frames.js'
 import { attack as pipelines } from './attacks/pipelines.js'
 import { attack as renewals } from './attacks/renewals.js'
@@ -80,4 +82,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'ended-calls': endedCalls,
   'early-cancels': earlyCancels,
   'resumed-streams': resumedStreams,
+  'paused-reads': pausedReads,
+  'long-names': longNames,
 }

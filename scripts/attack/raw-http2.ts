@@ -126,6 +126,8 @@ export const FRAME = {
 export const END_STREAM = 1
 export const END_HEADERS = 4
 const ACK = 1
+/** HPACK: a reference to the header that was added last. */
+const NEWEST_HEADER = 0xbe
 const PING_BYTES = 8
 const PING_HEAD = Buffer.from([0, 0, PING_BYTES, FRAME.ping, 0, 0, 0, 0, 0])
 const WINDOW_BYTES_MAX = 2 ** 31 - 1
@@ -153,14 +155,28 @@ export function openWindows(): Buffer {
   return Buffer.concat([frame(FRAME.windowUpdate, 0, 0, bytes), frame(FRAME.settings, 0, 0, setting)])
 }
 
+/** A whole call without a message. HPACK: `POST http://x/`, and these headers. */
+function callWith(stream: number, ...headers: Buffer[]): Buffer {
+  const block = Buffer.concat([Buffer.from([0x83, 0x86, 0x84, 0x01, 1, 120]), ...headers])
+  return frame(FRAME.headers, END_HEADERS | END_STREAM, stream, block)
+}
+
 /** A first call that adds a name of 4,000 bytes to the table of headers, and others that refer to it 15 times each. */
 export function repeatedNames(calls: number): [first: Buffer, others: Buffer] {
-  const call = (k: number, ...headers: Buffer[]): Buffer => {
-    const block = Buffer.concat([Buffer.from([0x83, 0x86, 0x84, 0x01, 1, 120]), ...headers])
-    return frame(FRAME.headers, END_HEADERS | END_STREAM, 2 * k + 1, block)
-  }
-  const first = call(0, Buffer.from([0x40, 127, 161, 30]), Buffer.alloc(4_000, 'a'), Buffer.from([1, 97]))
-  return [first, Buffer.concat(Array.from({ length: calls }, (_, k) => call(k + 1, Buffer.alloc(15, 0xbe))))]
+  const first = callWith(1, Buffer.from([0x40, 127, 161, 30]), Buffer.alloc(4_000, 'a'), Buffer.from([1, 97]))
+  const others = Array.from({ length: calls }, (_, k) => callWith(2 * k + 3, Buffer.alloc(15, NEWEST_HEADER)))
+  return [first, Buffer.concat(others)]
+}
+
+/**
+ * A call on `stream` that adds a header to the table, and further calls that refer to it this many times. Its name has 4,050 bytes, the last of
+ * which is not allowed. HTTP/2 checks it again for each reference, and then ignores it. So it counts towards no limit.
+ */
+export function invalidHeaders(stream: number, references: readonly number[]): Buffer[] {
+  return [
+    callWith(stream, Buffer.from([0x40, 0x7f, 0xd3, 0x1e]), Buffer.alloc(4_049, 'a'), Buffer.from('(\x01a')),
+    ...references.map((count, k) => callWith(stream + 2 * k + 2, Buffer.alloc(count, NEWEST_HEADER))),
+  ]
 }
 
 /** A message as gRPC frames it. `bytes` may be only its beginning. */

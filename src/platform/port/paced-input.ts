@@ -1,9 +1,10 @@
 import type { Socket } from 'node:net'
 import { Fifo } from '../../collections/fifo.js'
 import { FrameScanner } from './frame-scanner.js'
+import { READ_BYTES_MAX } from './limits.js'
 
-/** With this many, the socket stops reading. They may be single bytes. */
-const HELD_PIECES_MAX = 4
+/** With this many reads, or as many bytes as they can have, the socket stops reading. They may be single bytes. */
+const HELD_READS_MAX = 4
 /** More than can be on its way when a session is closed. Reading turns may not count it, so the socket is closed beyond this. */
 const DISCARDED_BYTES_MAX = 256 * 1024
 
@@ -15,10 +16,12 @@ export class PacedInput {
   readonly #socket: Socket
   readonly #onLargeHeaders: () => void
   readonly #push: (piece: Buffer | null) => boolean
-  /** Null is the end of the data. */
+  /** What the socket has read. It is not divided in advance, because a read can have 1,600 pieces. Null is the end of the data. */
   readonly #held = new Fifo<Buffer | null>()
   readonly #scanner = new FrameScanner()
-  #heldPieces = 0
+  #heldReads = 0
+  /** Of the first read, those that have been emitted. */
+  #emittedBytes = 0
   #heldBytes = 0
   #isDiscarding = false
   #discardedBytes = 0
@@ -34,7 +37,7 @@ export class PacedInput {
     // The socket asks for more after each piece, and a record of TLS would bring four.
     const read = socket._read.bind(socket)
     socket._read = (size) => {
-      if (this.#heldPieces < HELD_PIECES_MAX) read(size)
+      if (this.#hasRoom) read(size)
     }
     socket.on('resume', () => this.#emitSoon())
   }
@@ -56,35 +59,41 @@ export class PacedInput {
 
   /** Returns whether the socket may read more. */
   #receive(data: Buffer | null): boolean {
-    if (data === null) this.#hold(null)
-    else
-      for (let at = 0; at < data.length; ) {
-        const piece = this.#scanner.nextPiece(at === 0 ? data : data.subarray(at))
-        if (this.#scanner.isBlockTooLarge) {
-          this.#onLargeHeaders()
-          return false
-        }
-        this.#hold(piece)
-        at += piece.length
-      }
+    this.#held.push(data)
+    this.#heldReads++
+    this.#heldBytes += data?.length ?? 0
     if (!this.#isDue) this.#emit()
-    return this.#heldPieces < HELD_PIECES_MAX
+    return this.#hasRoom
   }
 
-  #hold(piece: Buffer | null): void {
-    this.#held.push(piece)
-    this.#heldPieces++
-    this.#heldBytes += piece?.length ?? 0
+  get #hasRoom(): boolean {
+    return this.#heldReads < HELD_READS_MAX && this.#heldBytes < HELD_READS_MAX * READ_BYTES_MAX
   }
 
   #emit(): void {
     if (!this.#canEmit) return
-    const piece = this.#held.shift() as Buffer | null
-    this.#heldPieces--
-    this.#heldBytes -= piece?.length ?? 0
+    const piece = this.#takePiece()
+    if (!this.#isDiscarding && this.#scanner.isBlockTooLarge) {
+      this.discard()
+      this.#onLargeHeaders()
+    }
     if (this.#isDiscarding && piece !== null) this.#drop(piece)
     else this.#push(piece)
     this.#emitSoon()
+  }
+
+  #takePiece(): Buffer | null {
+    const read = this.#held.first as Buffer | null
+    const rest = read === null || this.#emittedBytes === 0 ? read : read.subarray(this.#emittedBytes)
+    const piece = rest === null || this.#isDiscarding ? rest : this.#scanner.nextPiece(rest)
+    this.#heldBytes -= piece?.length ?? 0
+    this.#emittedBytes += piece?.length ?? 0
+    if (piece === rest) {
+      this.#held.shift()
+      this.#heldReads--
+      this.#emittedBytes = 0
+    }
+    return piece
   }
 
   #drop(piece: Buffer): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FRAME, frame } from '../../../scripts/attack/raw-http2.js'
-import { FrameScanner, HEADER_BYTES_PER_PIECE } from '../../../src/platform/port/frame-scanner.js'
+import { CONTROL_BYTES_PER_PIECE, FrameScanner } from '../../../src/platform/port/frame-scanner.js'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
@@ -31,7 +31,7 @@ describe('the frames of a client', () => {
     assert.deepEqual(Buffer.concat(pieces), Buffer.concat([PREFACE, ...frames]))
     assert.equal(Math.max(...pieces.map(({ length }) => length)), READ_BYTES_MAX)
     const headerBytes = pieces.map((piece) => piece.filter((byte) => byte === HEADER_BYTE).length)
-    assert.equal(Math.max(...headerBytes), HEADER_BYTES_PER_PIECE)
+    assert.equal(Math.max(...headerBytes), CONTROL_BYTES_PER_PIECE)
   })
 
   it('open few streams in one piece, even if they have no headers', () => {
@@ -39,6 +39,41 @@ describe('the frames of a client', () => {
     const [, ...pieces] = piecesOf(Array<Buffer>(1_000).fill(empty), 16_384)
     const most = Math.max(...pieces.map(({ length }) => length)) / empty.length
     assert.ok(most <= 16, `${most} streams`)
+  })
+
+  it('reset few streams in one piece', () => {
+    const reset = frame(FRAME.reset, 0, 1, Buffer.alloc(4))
+    const [, ...pieces] = piecesOf(Array<Buffer>(1_000).fill(reset), 16_384)
+    const most = Math.max(...pieces.map(({ length }) => length)) / reset.length
+    assert.ok(most <= 16, `${most} streams`)
+  })
+
+  it('have nothing after data in a piece', () => {
+    const data = frame(FRAME.data, 0, 1, Buffer.alloc(1))
+    const ping = frame(FRAME.ping, 0, 0, Buffer.alloc(8))
+    assert.deepEqual(piecesOf([data, data, ping, data, ping], 16_384), [
+      Buffer.concat([PREFACE, data]),
+      data,
+      Buffer.concat([ping, data]),
+      ping,
+    ])
+  })
+
+  it('lose the dependencies of their streams, and nothing else, wherever the reads end', () => {
+    const [PADDED, PRIORITY] = [0x08, 0x20]
+    const framesWith = (dependency: readonly number[]): Buffer[] => [
+      frame(FRAME.headers, PRIORITY, 3, Buffer.from([...dependency, 15, 0x83, 0x86])),
+      frame(FRAME.continuation, PRIORITY, 3, Buffer.alloc(8, HEADER_BYTE)),
+      frame(FRAME.headers, PRIORITY | PADDED, 5, Buffer.from([1, ...dependency, 15, 0x83, 9])),
+      frame(FRAME.headers, 0, 7, Buffer.alloc(8, HEADER_BYTE)),
+      frame(FRAME.headers, PRIORITY, 9, Buffer.from(dependency.slice(0, 2))),
+      frame(FRAME.data, PRIORITY, 7, Buffer.alloc(8, HEADER_BYTE)),
+    ]
+    for (let readBytes = 1; readBytes < 140; readBytes++)
+      assert.deepEqual(
+        Buffer.concat(piecesOf(framesWith([0x81, 2, 3, 5]), readBytes)),
+        Buffer.concat([PREFACE, ...framesWith([0, 0, 0, 0])]),
+      )
   })
 
   for (const hidden of ['goAway', 'priority'] as const)

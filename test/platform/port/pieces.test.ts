@@ -17,6 +17,7 @@ import {
 } from '../../../scripts/attack/raw-http2.js'
 import { readingSwitch } from '../../../src/api/reading-switch.js'
 import { Connections } from '../../../src/platform/port/connections.js'
+import { FrameScanner } from '../../../src/platform/port/frame-scanner.js'
 import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
 import { CALL_BYTES, READ_BYTES_MAX, WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
@@ -159,6 +160,43 @@ it('frames that arrive together with the headers of their call are all read', TI
   assert.deepEqual(received, ['a', 'b', 'c', 'end'])
 })
 
+it(
+  'frames that follow data are handled when they are read, although HTTP/2 pauses for a write',
+  TIMEOUT,
+  async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address, 0)
+    port.onListen = (call) => call.write(Buffer.alloc(20_000))
+    raw.write(raw.call(LISTEN))
+    await until(() => port.figures.bufferedBytes >= 20_000 && raw.receivedBytes > 60)
+    const { socket, session } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
+    let newestWhenRead: number | undefined
+    socket.on('data', () => {
+      newestWhenRead = session!.state.lastProcStreamID
+    })
+    // With a large reply waiting, data makes Node.js write the acknowledgement of the ping at once.
+    const ping = frame(FRAME.ping, 0, 0, Buffer.alloc(8))
+    raw.write(ping, frame(FRAME.data, 0, raw.stream, Buffer.alloc(1)), raw.call(LISTEN))
+    await until(() => port.figures.calls === 2)
+    assert.equal(newestWhenRead, raw.stream)
+  },
+)
+
+it('a read that waits is not divided into its hundreds of pieces yet', TIMEOUT, async (t) => {
+  const port = await portWith()
+  const raw = await RawHttp2.open(port.address)
+  raw.write(raw.call(LISTEN))
+  await until(() => port.figures.calls === 1)
+  const { input } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
+  input!.setReading(false)
+  const { mock } = t.mock.method(FrameScanner.prototype, 'nextPiece')
+  raw.write(...Array<Buffer>(200).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
+  await until(() => input!.heldBytes > 0)
+  assert.equal(mock.callCount(), 0)
+  input!.setReading(true)
+  await until(() => port.messages === 200)
+})
+
 it('a tiny message does not keep the rest of its read in memory', TIMEOUT, async () => {
   const port = await portWith()
   const raw = await RawHttp2.open(port.address)
@@ -167,7 +205,7 @@ it('a tiny message does not keep the rest of its read in memory', TIMEOUT, async
   raw.write(raw.call(LISTEN))
   await until(() => port.figures.calls === 1)
   const ignored = frame(0x77, 0, 0, Buffer.alloc(1_000))
-  raw.write(frame(FRAME.data, 0, raw.stream, MESSAGE), ignored)
+  raw.write(ignored, frame(FRAME.data, 0, raw.stream, MESSAGE))
   await until(() => kept.length > 0)
   assert.ok(kept[0]! <= MESSAGE.length, `${kept} bytes`)
 })

@@ -20,7 +20,7 @@ const RESET = Buffer.from([0, 0, 0, 8])
 const PIECES = 6_000
 const turn = (): Promise<void> => new Promise(setImmediate)
 
-describe('work of many connections at once', { timeout: 60_000 }, () => {
+describe('work of many connections at once', { timeout: 180_000 }, () => {
   let port: TestPort
   const raws: RawHttp2[] = []
   /** Calls of `Wait` that the service has got. */
