@@ -1,10 +1,12 @@
 import { READ_BYTES_MAX } from './limits.js'
 
 /**
- * Of headers and of the heads of known frames in one piece. A tiny frame can open or reset a stream, which takes 40 µs. Each byte of headers can
+ * Of headers and of the heads of control frames in one piece. A tiny frame can open or reset a stream, which takes 40 µs. Each byte of headers can
  * refer to an invalid one of 4 KiB, which HTTP/2 checks again and then ignores: 17 to 47 µs.
  */
 export const CONTROL_BYTES_PER_PIECE = 128
+/** To pass a part to HTTP/2 takes some 15 µs. */
+export const PARTS_PER_PIECE = 64
 /**
  * Of the encoded headers of a call. Huffman coding takes at least 5 bits for a character, so no name can have 16,384. Node.js makes
  * each name a key, and V8 hashes such long ones by their length alone, so it would compare each with all earlier ones.
@@ -21,8 +23,8 @@ const TYPE = { data: 0, headers: 1, priority: 2, goAway: 7, continuation: 9, unk
 /**
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
  *
- * A piece ends with the payload of `DATA`. Node.js may pause there until a write is complete. It would then handle the rest of the
- * piece without an event, and so outside of the `ReadingTurn`.
+ * A piece has several parts, each of which ends with a frame of `DATA`. Node.js may pause there until a write is complete. It would then handle
+ * the rest of what it was given without an event, and so outside of the `ReadingTurn`.
  *
  * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see
  * `SessionEnd`. The frame means nothing to a server that starts no streams, and the client closes the
@@ -43,35 +45,42 @@ export class FrameScanner {
   #leftBytes = PREFACE_BYTES
   /** What is left of the payload where the dependency of its stream begins. Undefined if it has none. */
   #dependencyLeftBytes: number | undefined
+  /** What the current piece may still have. */
+  readonly #room = { bytes: 0, controlBytes: 0, parts: 0 }
 
   /** Of the encoded headers of a call, if they have not all arrived. */
   get unfinishedHeaderBytes(): number {
     return this.#isContinued || (this.#isHeaders && this.#leftBytes > 0) ? this.#blockBytes : 0
   }
 
-  /** Whether the headers of a call exceed the limit. The last piece and all further data must then be dropped. */
+  /** Whether the headers of a call exceed the limit. The last part and all further data must then be dropped. */
   get isBlockTooLarge(): boolean {
     return this.#blockBytes > HEADER_BLOCK_BYTES_MAX
   }
 
-  /** Returns the first piece of the data, which must follow the piece before it. */
-  nextPiece(data: Buffer): Buffer {
-    const end = Math.min(data.length, READ_BYTES_MAX)
-    let room = CONTROL_BYTES_PER_PIECE
+  /** Whether the current piece can have another part. */
+  get hasRoom(): boolean {
+    const { bytes, controlBytes, parts } = this.#room
+    return bytes > 0 && controlBytes > 0 && parts > 0
+  }
+
+  beginPiece(): void {
+    this.#room.bytes = READ_BYTES_MAX
+    this.#room.controlBytes = CONTROL_BYTES_PER_PIECE
+    this.#room.parts = PARTS_PER_PIECE
+  }
+
+  /** Returns the beginning of the data, which must follow the part before it. The current piece must have room. */
+  nextPart(data: Buffer): Buffer {
+    const end = Math.min(data.length, this.#room.bytes)
     let at = 0
-    while (at < end && room > 0 && !this.isBlockTooLarge) {
-      if (this.#leftBytes === 0) {
-        this.#scanHead(data, at++)
-        if (this.#headBytes === 0 && this.#type <= TYPE.continuation) room -= HEAD.bytes
-        continue
-      }
-      const bytes = Math.min(this.#leftBytes, end - at, this.#isHeaders ? room : end)
-      this.#hideDependency(data, at, bytes)
-      this.#leftBytes -= bytes
-      at += bytes
-      if (this.#type === TYPE.data) break
-      if (this.#isHeaders) room -= bytes
+    while (at < end && this.#room.controlBytes > 0 && !this.isBlockTooLarge) {
+      if (this.#leftBytes === 0) this.#scanHead(data, at++)
+      else at += this.#scanPayload(data, at, end)
+      if (this.#type === TYPE.data && this.#headBytes === 0 && this.#leftBytes === 0) break
     }
+    this.#room.bytes -= at
+    this.#room.parts--
     return at === data.length ? data : data.subarray(0, at)
   }
 
@@ -88,6 +97,7 @@ export class FrameScanner {
       if (this.#isHeaders) this.#blockBytes = this.#length + (byte === TYPE.headers ? 0 : this.#blockBytes)
     } else if (this.#headBytes === HEAD.flagsAt) this.#scanFlags(byte)
     if (++this.#headBytes < HEAD.bytes) return
+    if (this.#type !== TYPE.data && this.#type <= TYPE.continuation) this.#room.controlBytes -= HEAD.bytes
     this.#leftBytes = this.#length
     this.#headBytes = 0
     this.#length = 0
@@ -98,6 +108,15 @@ export class FrameScanner {
     const hasDependency = this.#type === TYPE.headers && (flags & FLAG.priority) !== 0
     // The length of the padding comes before it.
     this.#dependencyLeftBytes = hasDependency ? this.#length - (flags & FLAG.padded ? 1 : 0) : undefined
+  }
+
+  /** Returns how many bytes of it belong to this part. */
+  #scanPayload(data: Buffer, at: number, end: number): number {
+    const bytes = Math.min(this.#leftBytes, end - at, this.#isHeaders ? this.#room.controlBytes : end)
+    this.#hideDependency(data, at, bytes)
+    this.#leftBytes -= bytes
+    if (this.#isHeaders) this.#room.controlBytes -= bytes
+    return bytes
   }
 
   /** Makes the stream depend on no other, as far as its dependency is among these next bytes of the payload. */

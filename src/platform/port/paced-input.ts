@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { Fifo } from '../../collections/fifo.js'
 import { FrameScanner } from './frame-scanner.js'
-import { READ_BYTES_MAX } from './limits.js'
 
-/** With this many reads, or as many bytes as they can have, the socket stops reading. They may be single bytes. */
+/** With this many reads or bytes, the socket stops reading. A read may be a single byte, or a whole record of TLS. */
 const HELD_READS_MAX = 4
+const HELD_BYTES_MAX = 16 * 1024
 /** More than can be on its way when a session is closed. Reading turns may not count it, so the socket is closed beyond this. */
 const DISCARDED_BYTES_MAX = 256 * 1024
 
@@ -16,7 +16,7 @@ export class PacedInput {
   readonly #socket: Socket
   readonly #onLargeHeaders: () => void
   readonly #push: (piece: Buffer | null) => boolean
-  /** What the socket has read. It is not divided in advance, because a read can have 1,600 pieces. Null is the end of the data. */
+  /** What the socket has read. It is not divided in advance, because a read can have 1,800 parts. Null is the end of the data. */
   readonly #held = new Fifo<Buffer | null>()
   readonly #scanner = new FrameScanner()
   #heldReads = 0
@@ -67,40 +67,47 @@ export class PacedInput {
   }
 
   get #hasRoom(): boolean {
-    return this.#heldReads < HELD_READS_MAX && this.#heldBytes < HELD_READS_MAX * READ_BYTES_MAX
+    return this.#heldReads < HELD_READS_MAX && this.#heldBytes < HELD_BYTES_MAX
   }
 
+  /** A piece that has begun is finished unless HTTP/2 pauses. Otherwise a client with small frames would get only one through in each of its turns. */
   #emit(): void {
     if (!this.#canEmit) return
-    const piece = this.#takePiece()
+    this.#scanner.beginPiece()
+    do this.#emitPart()
+    while (this.#emittedBytes > 0 && this.#scanner.hasRoom && this.#isFlowing)
+    this.#emitSoon()
+  }
+
+  #emitPart(): void {
+    const part = this.#takePart()
     if (!this.#isDiscarding && this.#scanner.isBlockTooLarge) {
       this.discard()
       this.#onLargeHeaders()
     }
-    if (this.#isDiscarding && piece !== null) this.#drop(piece)
-    else this.#push(piece)
-    this.#emitSoon()
+    if (this.#isDiscarding && part !== null) this.#drop(part)
+    else this.#push(part)
   }
 
-  #takePiece(): Buffer | null {
+  #takePart(): Buffer | null {
     const read = this.#held.first as Buffer | null
     const rest = read === null || this.#emittedBytes === 0 ? read : read.subarray(this.#emittedBytes)
-    const piece = rest === null || this.#isDiscarding ? rest : this.#scanner.nextPiece(rest)
-    this.#heldBytes -= piece?.length ?? 0
-    this.#emittedBytes += piece?.length ?? 0
-    if (piece === rest) {
+    const part = rest === null || this.#isDiscarding ? rest : this.#scanner.nextPart(rest)
+    this.#heldBytes -= part?.length ?? 0
+    this.#emittedBytes += part?.length ?? 0
+    if (part === rest) {
       this.#held.shift()
       this.#heldReads--
       this.#emittedBytes = 0
     }
-    return piece
+    return part
   }
 
-  #drop(piece: Buffer): void {
-    this.#discardedBytes += piece.length
+  #drop(part: Buffer): void {
+    this.#discardedBytes += part.length
     if (this.#discardedBytes > DISCARDED_BYTES_MAX) this.#socket.destroy()
-    // An empty piece makes the socket ask for more.
-    else this.#push(piece.subarray(0, 0))
+    // An empty part makes the socket ask for more.
+    else this.#push(part.subarray(0, 0))
   }
 
   #emitSoon(): void {
@@ -113,8 +120,10 @@ export class PacedInput {
   }
 
   get #canEmit(): boolean {
-    return (
-      this.#held.first !== undefined && this.#isReading && !this.#socket.isPaused() && !this.#socket.destroyed
-    )
+    return this.#held.first !== undefined && this.#isReading && this.#isFlowing
+  }
+
+  get #isFlowing(): boolean {
+    return !this.#socket.isPaused() && !this.#socket.destroyed
   }
 }

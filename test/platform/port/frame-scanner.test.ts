@@ -1,20 +1,35 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FRAME, frame } from '../../../scripts/attack/raw-http2.js'
-import { CONTROL_BYTES_PER_PIECE, FrameScanner } from '../../../src/platform/port/frame-scanner.js'
+import {
+  CONTROL_BYTES_PER_PIECE,
+  FrameScanner,
+  PARTS_PER_PIECE,
+} from '../../../src/platform/port/frame-scanner.js'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 const HEADER_BYTE = 0xbe
 
-/** The pieces of these frames, if the socket reads `readBytes` at a time. */
-function piecesOf(frames: readonly Buffer[], readBytes: number): Buffer[] {
+/** The parts of each piece of these frames, if the socket reads `readBytes` at a time. */
+function partsOf(frames: readonly Buffer[], readBytes: number): Buffer[][] {
   const data = Buffer.concat([PREFACE, ...frames])
   const scanner = new FrameScanner()
-  const pieces: Buffer[] = []
-  for (let at = 0; at < data.length; at += pieces.at(-1)!.length)
-    pieces.push(scanner.nextPiece(data.subarray(at, at + readBytes - (at % readBytes))))
+  const pieces: Buffer[][] = []
+  for (let at = 0; at < data.length; ) {
+    if (!scanner.hasRoom || at % readBytes === 0) {
+      scanner.beginPiece()
+      pieces.push([])
+    }
+    const part = scanner.nextPart(data.subarray(at, at + readBytes - (at % readBytes)))
+    pieces.at(-1)!.push(part)
+    at += part.length
+  }
   return pieces
+}
+
+function piecesOf(frames: readonly Buffer[], readBytes: number): Buffer[] {
+  return partsOf(frames, readBytes).map((parts) => Buffer.concat(parts))
 }
 
 describe('the frames of a client', () => {
@@ -25,6 +40,9 @@ describe('the frames of a client', () => {
       frame(FRAME.data, 0, 1, Buffer.alloc(16_000)),
       headers(FRAME.headers, 5_000),
       headers(FRAME.continuation, 5_000),
+      ...Array(300)
+        .fill([headers(FRAME.headers, 50), frame(FRAME.data, 0, 1, Buffer.alloc(1))])
+        .flat(),
       ...Array<Buffer>(300).fill(headers(FRAME.headers, 50)),
     ]
     const pieces = piecesOf(frames, 16_384)
@@ -48,15 +66,20 @@ describe('the frames of a client', () => {
     assert.ok(most <= 16, `${most} streams`)
   })
 
-  it('have nothing after data in a piece', () => {
+  it('have nothing after data in a part', () => {
     const data = frame(FRAME.data, 0, 1, Buffer.alloc(1))
     const ping = frame(FRAME.ping, 0, 0, Buffer.alloc(8))
-    assert.deepEqual(piecesOf([data, data, ping, data, ping], 16_384), [
-      Buffer.concat([PREFACE, data]),
-      data,
-      Buffer.concat([ping, data]),
-      ping,
+    assert.deepEqual(partsOf([data, data, ping, data, ping], 16_384), [
+      [Buffer.concat([PREFACE, data]), data, Buffer.concat([ping, data]), ping],
     ])
+  })
+
+  it('have a limited number of parts in a piece', () => {
+    const frames = Array<Buffer>(PARTS_PER_PIECE + 1).fill(frame(FRAME.data, 0, 1, Buffer.alloc(0)))
+    assert.deepEqual(
+      partsOf(frames, 16_384).map(({ length }) => length),
+      [PARTS_PER_PIECE, 1],
+    )
   })
 
   it('lose the dependencies of their streams, and nothing else, wherever the reads end', () => {

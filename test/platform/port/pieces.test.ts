@@ -161,7 +161,7 @@ it('frames that arrive together with the headers of their call are all read', TI
 })
 
 it(
-  'frames that follow data are handled when they are read, although HTTP/2 pauses for a write',
+  'frames behind data at which HTTP/2 pauses wait for the next turn of their connection',
   TIMEOUT,
   async () => {
     const port = await portWith()
@@ -169,33 +169,57 @@ it(
     port.onListen = (call) => call.write(Buffer.alloc(20_000))
     raw.write(raw.call(LISTEN))
     await until(() => port.figures.bufferedBytes >= 20_000 && raw.receivedBytes > 60)
-    const { socket, session } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
-    let newestWhenRead: number | undefined
-    socket.on('data', () => {
-      newestWhenRead = session!.state.lastProcStreamID
-    })
-    // With a large reply waiting, data makes Node.js write the acknowledgement of the ping at once.
+    const { socket, session, input } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
+    await until(() => raw.receivedBytes === socket.bytesWritten && !socket.isPaused())
+    const before = raw.receivedBytes
+    const newest = new Promise((resolve) =>
+      socket.once('data', () => {
+        input!.setReading(false)
+        process.nextTick(() => resolve(session!.state.lastProcStreamID))
+      }),
+    )
+    // With a large reply waiting, data makes Node.js 20 write the acknowledgement of the ping at once.
     const ping = frame(FRAME.ping, 0, 0, Buffer.alloc(8))
     raw.write(ping, frame(FRAME.data, 0, raw.stream, Buffer.alloc(1)), raw.call(LISTEN))
+    const newestInTurn = await newest
+    await until(() => raw.receivedBytes > before && !socket.isPaused())
+    await turn()
+    assert.equal(session!.state.lastProcStreamID, newestInTurn)
+    input!.setReading(true)
     await until(() => port.figures.calls === 2)
-    assert.equal(newestWhenRead, raw.stream)
   },
 )
 
-it('a read that waits is not divided into its hundreds of pieces yet', TIMEOUT, async (t) => {
+it('a read that waits is not divided into its hundreds of parts yet', TIMEOUT, async (t) => {
   const port = await portWith()
   const raw = await RawHttp2.open(port.address)
   raw.write(raw.call(LISTEN))
   await until(() => port.figures.calls === 1)
   const { input } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
   input!.setReading(false)
-  const { mock } = t.mock.method(FrameScanner.prototype, 'nextPiece')
+  const { mock } = t.mock.method(FrameScanner.prototype, 'nextPart')
   raw.write(...Array<Buffer>(200).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
   await until(() => input!.heldBytes > 0)
   assert.equal(mock.callCount(), 0)
   input!.setReading(true)
   await until(() => port.messages === 200)
 })
+
+it(
+  'many small frames are passed on in one turn of their connection, however short that is',
+  TIMEOUT,
+  async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    raw.write(raw.call(LISTEN))
+    await until(() => port.figures.calls === 1 && raw.receivedBytes > 0)
+    const { socket, input } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
+    socket.on('data', () => input!.setReading(false))
+    raw.write(...Array<Buffer>(50).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
+    await until(() => port.messages === 50)
+    socket.destroy()
+  },
+)
 
 it('a tiny message does not keep the rest of its read in memory', TIMEOUT, async () => {
   const port = await portWith()
