@@ -5,6 +5,8 @@ import { FrameScanner } from './frame-scanner.js'
 /** With this many reads or bytes, the socket stops reading. A read may be a single byte, or a whole record of TLS. */
 const HELD_READS_MAX = 4
 const HELD_BYTES_MAX = 16 * 1024
+/** What a read takes besides its bytes. One read of TCP can bring 180 records of TLS with one byte each, which all arrive here. */
+const READ_OVERHEAD_BYTES = 256
 /** More than can be on its way when a session is closed. Reading turns may not count it, so the socket is closed beyond this. */
 const DISCARDED_BYTES_MAX = 256 * 1024
 
@@ -44,7 +46,7 @@ export class PacedInput {
 
   /** Also the unfinished headers that HTTP/2 keeps, which take up to twice their encoded size. */
   get heldBytes(): number {
-    return this.#heldBytes + 2 * this.#scanner.unfinishedHeaderBytes
+    return this.#heldBytes + READ_OVERHEAD_BYTES * this.#heldReads + 2 * this.#scanner.unfinishedHeaderBytes
   }
 
   setReading(isReading: boolean): void {

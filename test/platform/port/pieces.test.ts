@@ -457,6 +457,20 @@ describe('a connection with TLS', TIMEOUT, () => {
     assert.ok(most <= 10 * READ_BYTES_MAX, `${most} bytes were held`)
   })
 
+  it('counts tiny records that wait as more than their bytes', async (t) => {
+    const observe = t.mock.method(Connections.prototype, 'observe')
+    const { port, raw } = await secure()
+    raw.write(raw.call(LISTEN))
+    await until(() => port.figures.calls === 1)
+    const { input } = observe.mock.calls[0]!.arguments[0]
+    input!.setReading(false)
+    raw.write(Buffer.alloc(1))
+    await until(() => input!.heldBytes > 0)
+    assert.ok(input!.heldBytes > 100, `${input!.heldBytes} bytes`)
+    input!.setReading(true)
+    raw.close()
+  })
+
   it('ends its calls when the client ends TLS, although TCP stays open', async () => {
     const { port, raw } = await secure()
     raw.write(raw.call(LISTEN), frame(FRAME.data, 0, raw.stream, MESSAGE))
