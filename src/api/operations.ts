@@ -8,9 +8,11 @@ import type {
   CommandReply,
   Mode,
   Notice,
+  Refused,
   RequestId,
 } from '../machine/commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, isDefaultAcquireOptions } from '../machine/commands/generated.js'
+import { refuse } from '../machine/commands/refusals.js'
 import {
   type AcquireRequest,
   type AcquireResponse,
@@ -100,6 +102,8 @@ export function toCommand<N extends OperationName>(
   return CONVERSIONS[name].toCommand(numbers, request)
 }
 
+const OTHER_REPLY = refuse('STALE_REQUEST', 'another request had this slot and seq; use the next seq')
+
 /** What a call returns. @throws RefusalError */
 export function toResponse<N extends OperationName>(name: N, reply: FinalReply): OperationResponses[N] {
   const response = CONVERSIONS[name].toResponse(reply)
@@ -112,13 +116,16 @@ export function toResult(name: OperationName, reply: FinalReply): OperationResul
   const value = CONVERSIONS[name].toResponse(reply)
   if (value !== undefined) return { $case: name, value } as OperationResult
   // Without an error: its stack takes longer than all the rest, and thousands of waits may end together.
-  return { $case: 'refusal', value: toRefusal(reply.kind === 'refused' ? reply : refusalIn(reply)) }
+  return { $case: 'refusal', value: toRefusal(refusedOf(reply)) }
+}
+
+export function refusalIn(reply: FinalReply): RefusalError {
+  return RefusalError.of(refusedOf(reply))
 }
 
 /** A reply that is not for this request is refused: the slot may remember another request. */
-export function refusalIn(reply: FinalReply): RefusalError {
-  if (reply.kind === 'refused') return RefusalError.of(reply)
-  return new RefusalError('STALE_REQUEST', 'another request had this slot and seq; use the next seq')
+function refusedOf(reply: FinalReply): Refused {
+  return reply.kind === 'refused' ? reply : OTHER_REPLY
 }
 
 /**

@@ -63,16 +63,20 @@ export class Requests {
     hash: number,
   ): CommandReply {
     if (slot.hash !== hash && slot.hash !== 0 && hash !== 0) return refusals.OTHER_REQUEST
-    if (hash !== 0 && slot.reply.kind === 'queued' && !this.#asksFor(request, slot.reply.claim))
-      return refusals.OTHER_REQUEST
+    if (hash !== 0 && !this.#fits(request, slot.reply)) return refusals.OTHER_REQUEST
     if (slot.reply.kind !== 'storedResult') return slot.reply
     return this.#denial(session, request) ?? this.#repeatStoredResult(request)
   }
 
-  /** The hash can be forged, and a node keeps a repeated request while its claim waits. So it must have the claim's names, and no more data. */
-  #asksFor(request: Request, claim: number): boolean {
+  /**
+   * The hash can be forged, so a repeated request must be as large as what it causes. An entry has room for a reply with as many permit numbers
+   * as its request asks for. And a node keeps the request while its claim waits, so it must have the claim's names, and no more data.
+   */
+  #fits(request: Request, reply: CommandReply): boolean {
+    if (reply.kind === 'granted') return (reply.permitNumbers?.length ?? 0) <= permitsOf(request)
+    if (reply.kind !== 'queued') return true
     if (request.op !== 'acquire') return false
-    const { names, data } = this.#lifecycle.claims.get(claim)!
+    const { names, data } = this.#lifecycle.claims.get(reply.claim)!
     if (request.data.length > data.length) return false
     return names.length === request.names.length && names.every((name, k) => name === request.names[k])
   }
@@ -371,3 +375,7 @@ function isOnAll(queues: ReadonlySet<Queue | undefined>, { places }: Claim): boo
 }
 
 const CANCELLABLE: ReadonlySet<CommandReply['kind']> = new Set(['queued', 'granted', 'storedResult'] as const)
+
+function permitsOf(request: Request): number {
+  return request.op === 'acquire' && request.mode.kind === 'permits' ? request.mode.permits : 0
+}

@@ -233,6 +233,15 @@ describe('another request with the slot and seq of the newest', () => {
     assert.deepEqual(replies.map(outcome), ['granted', 'queued', 'INVALID'])
   })
 
+  it('does not get more permits than it asks for, even if it has the same hash', () => {
+    const large = acquire(1, { mode: { kind: 'permits', permits: 64, capacity: 64 }, label: 'ilnrlck' })
+    const forged = acquire(1, { mode: { kind: 'permits', permits: 1, capacity: 64 }, label: 'xjzqx3u' })
+    assert.equal(hashRequest(large), hashRequest(forged))
+    const machine = machineWith(1)
+    const { replies } = machine.apply({ at: machine.at, commands: [large, forged, large] })
+    assert.deepEqual(replies.map(outcome), ['granted', 'INVALID', 'granted'])
+  })
+
   it('is recognized by any field that differs, of every operation', () => {
     const by = { session: 1, key: 101, slot: 0, seq: 1 } as const
     const all: Command[] = [
