@@ -77,7 +77,7 @@ export class PacedInput {
     if (!this.#canEmit) return
     this.#scanner.beginPiece()
     do this.#emitPart()
-    while (this.#emittedBytes > 0 && this.#scanner.hasRoom && this.#isFlowing)
+    while (Buffer.isBuffer(this.#held.first) && this.#scanner.hasRoom && this.#isFlowing)
     this.#emitSoon()
   }
 

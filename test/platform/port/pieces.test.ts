@@ -457,16 +457,22 @@ describe('a connection with TLS', TIMEOUT, () => {
     assert.ok(most <= 10 * READ_BYTES_MAX, `${most} bytes were held`)
   })
 
-  it('counts tiny records that wait as more than their bytes', async (t) => {
+  it('counts tiny records that wait as more than their bytes, and passes them on together', async (t) => {
     const observe = t.mock.method(Connections.prototype, 'observe')
     const { port, raw } = await secure()
     raw.write(raw.call(LISTEN))
     await until(() => port.figures.calls === 1)
-    const { input } = observe.mock.calls[0]!.arguments[0]
+    const [{ input }, decrypted] = observe.mock.calls.at(-1)!.arguments
     input!.setReading(false)
-    raw.write(Buffer.alloc(1))
-    await until(() => input!.heldBytes > 0)
-    assert.ok(input!.heldBytes > 100, `${input!.heldBytes} bytes`)
+    for (const records of [1, 2, 3]) {
+      const before = input!.heldBytes
+      raw.write(frame(FRAME.data, 0, raw.stream, MESSAGE))
+      await until(() => input!.heldBytes > before)
+      assert.ok(input!.heldBytes > 100 * records, `${input!.heldBytes} bytes`)
+    }
+    decrypted.once('data', () => input!.setReading(false))
+    input!.setReading(true)
+    await until(() => port.messages === 3)
     input!.setReading(true)
     raw.close()
   })
