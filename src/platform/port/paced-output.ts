@@ -3,6 +3,8 @@ import type { WorkQueue } from '../work-queue.js'
 
 /** Two records of TLS. */
 export const SLICE_BYTES = 32 * 1024
+/** A failed write closes its connection right after the step, which takes some 0.2 ms. */
+const STEPS_PER_FAILURE = 8
 
 type OnWritten = (error?: Error | null) => void
 
@@ -38,15 +40,15 @@ export function writeInSlices(socket: Socket, work: WorkQueue): void {
 /**
  * Delays the completion of an asynchronous write to a step of `work`, which counts as `stepsOf()` more steps. If that is 0, the write completes
  * at once. HTTP/2 then sends the statuses that have waited for the write, and closes their streams. A client can make the writes to all its
- * connections complete together.
+ * connections complete together, or fail together. So a failure is always delayed.
  */
 export function completeWritesInSteps(socket: Socket, work: WorkQueue, stepsOf: () => number): void {
   const run = (write: (onWritten: OnWritten) => void, onWritten: OnWritten): void => {
     let hasWaited = false
     write((error) => {
-      if (!hasWaited || stepsOf() === 0) return onWritten(error)
+      if (!error && (!hasWaited || stepsOf() === 0)) return onWritten()
       work.add(socket, () => {
-        work.spend(stepsOf())
+        work.spend(error ? STEPS_PER_FAILURE : stepsOf())
         onWritten(error)
         return false
       })

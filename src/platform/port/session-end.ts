@@ -112,12 +112,13 @@ export class SessionEnd {
   }
 
   /**
-   * HTTP/2 would destroy hundreds of streams in one turn, and leave their memory to the pause of the next full garbage collection.
-   * Returns false if there are few.
+   * HTTP/2 would destroy all streams in one turn, also those of many sessions whose writes fail together, and leave their memory to the pause
+   * of the next full garbage collection. It would also keep the socket open until their replies are written, which then no longer count.
+   * Returns false if there is no stream.
    */
   #destroyLater(): boolean {
     if (this.#isDestroying) return true
-    if (this.#session.destroyed || this.#streams.size <= STREAMS_PER_TURN) return false
+    if (this.#session.destroyed || this.#streams.size === 0) return false
     this.#isDestroying = true
     this.#input.discard()
     // The socket comes first: a client repeats the calls of a lost connection, but not those that were reset.

@@ -4,9 +4,10 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { describe, it, type TestContext } from 'node:test'
-import { RawHttp2 } from '../../../scripts/attack/raw-http2.js'
+import { FRAME, frame, openWindows, RawHttp2 } from '../../../scripts/attack/raw-http2.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { SLICE_BYTES, writeInSlices } from '../../../src/platform/port/paced-output.js'
+import { STREAMS_PER_TURN } from '../../../src/platform/port/session-end.js'
 import { WorkQueue } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
 import { portsForTests, roomFor } from './test-port.js'
@@ -88,5 +89,65 @@ describe('calls that end while the writes to their clients wait', { timeout: 60_
       const closed = before - port.figures.calls
       assert.ok(closed <= ALL / 2, `${closed} of ${ALL} calls were closed in one turn`)
     }
+  })
+})
+
+describe('connections whose writes wait', { timeout: 60_000 }, () => {
+  const LISTEN = '/test.Port/Listen'
+  const portWith = portsForTests()
+
+  for (const [connections, calls] of [
+    [20, STREAMS_PER_TURN],
+    [200, 0],
+  ] as const)
+    it(`end in many turns when those writes fail together, with ${calls} calls each`, async (t) => {
+      const all = connections * Math.max(1, calls)
+      const port = await portWith({
+        connectionsMax: connections,
+        connectionsPerAddressMax: connections,
+        callsMax: 4 * all,
+        callsPerConnectionMax: STREAMS_PER_TURN,
+        ...roomFor(all),
+      })
+      port.stepMs = 0
+      let ended = 0
+      let started = 0
+      port.onListen = (call) => {
+        started++
+        call.once('cancelled', () => ended++)
+      }
+      const raws = await Promise.all(Array.from({ length: connections }, () => RawHttp2.open(port.address)))
+      t.after(() => raws.map((raw) => raw.close()))
+      for (const raw of raws) raw.write(...Array.from({ length: calls }, () => raw.call(LISTEN)))
+      await until(() => started === connections * calls && raws.every((raw) => raw.receivedBytes > 0))
+      const failures: ((error: Error) => void)[] = []
+      for (const raw of raws) {
+        const { socket, session } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
+        if (calls === 0) socket.once('close', () => ended++)
+        Object.assign(socket, {
+          _writeGeneric: (...values: unknown[]) => failures.push(values.at(-1) as () => void),
+        })
+        session!.ping(() => undefined)
+      }
+      await until(() => failures.length === connections)
+      for (const fail of failures) fail(new Error('write ECONNRESET'))
+      for (let before = 0; before < all; before = ended) {
+        await new Promise(setImmediate)
+        assert.ok(ended - before <= all / 3, `${ended - before} of ${all} ended in one turn`)
+      }
+    })
+
+  it('are closed when their session ends, although the client does not read', async (t) => {
+    const port = await portWith({ bufferedBytesMax: 1e9, bufferedBytesPerConnectionMax: 1e9 })
+    const raw = await RawHttp2.open(port.address, 0)
+    t.after(() => raw.close())
+    raw.socket.pause()
+    const replyBytes = 16_000_000
+    port.onListen = (call) => call.write(Buffer.alloc(replyBytes))
+    raw.write(raw.call(LISTEN))
+    await until(() => port.figures.bufferedBytes >= replyBytes)
+    // The acknowledgement of a ping that was never sent is an error of the protocol.
+    raw.write(openWindows(), frame(FRAME.ping, 1, 0, Buffer.alloc(8)))
+    await until(() => port.figures.connections === 0)
   })
 })
