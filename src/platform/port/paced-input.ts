@@ -6,7 +6,7 @@ import { FrameScanner } from './frame-scanner.js'
 const HELD_READS_MAX = 4
 const HELD_BYTES_MAX = 16 * 1024
 /** What a read takes besides its bytes. One read of TCP can bring 180 records of TLS with one byte each, which all arrive here. */
-const READ_OVERHEAD_BYTES = 256
+export const READ_OVERHEAD_BYTES = 256
 /** More than can be on its way when a session is closed. Reading turns may not count it, so the socket is closed beyond this. */
 const DISCARDED_BYTES_MAX = 256 * 1024
 

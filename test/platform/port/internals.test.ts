@@ -14,7 +14,7 @@ import {
   stopReadingAhead,
 } from '../../../src/platform/port/internals.js'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
-import { PacedInput } from '../../../src/platform/port/paced-input.js'
+import { PacedInput, READ_OVERHEAD_BYTES } from '../../../src/platform/port/paced-input.js'
 
 describe('the internals of gRPC and Node.js', () => {
   it('still have an HTTP/2 server with one listener for streams', () => {
@@ -85,7 +85,7 @@ describe('the internals of gRPC and Node.js', () => {
         'for HTTP/2',
         () => {
           const input = new PacedInput(accepted, assert.fail)
-          return () => input.heldBytes
+          return () => input.heldBytes / (1 + READ_OVERHEAD_BYTES)
         },
       ],
     ]
