@@ -5,6 +5,7 @@ import { NodeBuffer } from './buffered-bytes.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
 import { LeaderOutlook } from './leader-outlook.js'
 import { API_LIMITS } from './limits.js'
+import { OpenCalls } from './open-calls.js'
 import { topologyFrame } from './outgoing.js'
 import { RefusalError } from './refusal.js'
 import { RequestRates } from './request-rates.js'
@@ -30,8 +31,8 @@ export class FrontEnd {
   /** Watches that the quota of a user did not allow. */
   refusedWatches = 0
   readonly #streamParts: StreamParts
-  readonly #streams = new Set<AttachedStream>()
-  readonly #calls = new Set<OpenCall>()
+  readonly #streams: OpenCalls<AttachedStream>
+  readonly #calls: OpenCalls<OpenCall>
   readonly #leaderOutlook: LeaderOutlook
   #policyRevision = 0
   #isStopping = false
@@ -39,6 +40,8 @@ export class FrontEnd {
 
   constructor(readonly context: ServiceContext) {
     const topology = (): Topology => this.#routes()
+    this.#streams = new OpenCalls(context.workQueue)
+    this.#calls = new OpenCalls(context.workQueue)
     this.rates = new RequestRates(context)
     this.#streamParts = {
       service: context,
@@ -49,7 +52,7 @@ export class FrontEnd {
       outgoing: new NodeBuffer(),
     }
     this.#leaderOutlook = new LeaderOutlook(context, (refusal) =>
-      this.#refuseCalls(({ needsLeader }) => (needsLeader ? refusal : undefined)),
+      this.#calls.refuse(({ needsLeader }) => (needsLeader ? refusal : undefined)),
     )
   }
 
@@ -139,7 +142,7 @@ export class FrontEnd {
     if (machine.access.revision === this.#policyRevision) return
     this.#policyRevision = machine.access.revision
     const changed = new RefusalError('NO_LEADER', 'the access policy has changed; repeat the request')
-    this.#refuseCalls(
+    this.#calls.refuse(
       ({ principal, isWatch = false }) => revocationOf(principal, machine) ?? (isWatch ? changed : undefined),
     )
     this.#refuseStreams(({ principal }) => revocationOf(principal, machine))
@@ -179,33 +182,12 @@ export class FrontEnd {
 
   #refuseAll(refusal: RefusalError): void {
     this.#refuseStreams(() => refusal)
-    this.#refuseCalls(() => refusal)
+    this.#calls.refuse(() => refusal)
   }
 
   /** They process no request from now on. */
   #refuseStreams(refusalOf: (stream: AttachedStream) => RefusalError | undefined): void {
-    for (const { target } of this.#refuseInSteps(this.#streams, refusalOf)) target.halt()
-  }
-
-  #refuseCalls(refusalOf: (call: OpenCall) => RefusalError | undefined): void {
-    this.#refuseInSteps(this.#calls, refusalOf)
-  }
-
-  /** Returns those that will be refused, unless they end before. */
-  #refuseInSteps<Target extends Pick<OpenCall, 'refuse'>>(
-    open: ReadonlySet<Target>,
-    refusalOf: (target: Target) => RefusalError | undefined,
-  ): readonly { readonly target: Target }[] {
-    const refused: { readonly target: Target; readonly refusal: RefusalError }[] = []
-    for (const target of open) {
-      const refusal = refusalOf(target)
-      if (refusal !== undefined) refused.push({ target, refusal })
-    }
-    if (refused.length > 0)
-      this.context.workQueue.addEach(open, refused, ({ target, refusal }) => {
-        if (open.has(target)) target.refuse(refusal)
-      })
-    return refused
+    for (const stream of this.#streams.refuse(refusalOf)) stream.halt()
   }
 }
 
