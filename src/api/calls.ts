@@ -1,4 +1,4 @@
-import type { Command, Notice, RequestId, SessionId, Token } from '../machine/commands/command.js'
+import type { ClaimId, Command, Notice, RequestId, SessionId, Token } from '../machine/commands/command.js'
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
 import {
@@ -25,7 +25,7 @@ import {
 } from './operations.js'
 import { PendingRequest } from './pending-request.js'
 import { toPolicy } from './policy-messages.js'
-import { noLeader } from './refusal.js'
+import { noLeader, RefusalError } from './refusal.js'
 import { openingOf, resumptionOf } from './session-commands.js'
 import { boundKey } from './session-key.js'
 import type { StateReads } from './state-reads.js'
@@ -34,6 +34,8 @@ import { TimedCall } from './timed-call.js'
 
 /** How long a call without a deadline waits for a leader. */
 const LEADER_TIMEOUT_MS = 10_000
+/** Repetitions of an acquire that may wait on one node. A grant notifies all of them at once, but counts as the work of one. */
+export const REQUESTS_PER_CLAIM_MAX = 4
 const NOTHING = Buffer.alloc(0)
 
 /** Each resolves with the encoded response. */
@@ -163,7 +165,12 @@ export class Calls {
     return new Promise((resolve, reject) => {
       const source = {
         isGone: false,
-        onQueued: () => call.removeTimeout(),
+        onQueued: (_: PendingRequest, claim: ClaimId): void => {
+          call.removeTimeout()
+          if (context.attachments.waitingFor(claim) <= REQUESTS_PER_CLAIM_MAX) return
+          request.leave()
+          call.respond(context.workQueue, refuseRepetition, resolve)
+        },
         onReply: (_: PendingRequest, reply: FinalReply): void => {
           call.removeTimeout()
           call.respond(context.workQueue, () => encode(reply), resolve)
@@ -178,6 +185,11 @@ export class Calls {
       if (refusal !== undefined) call.refuse(refusal)
     })
   }
+}
+
+function refuseRepetition(): never {
+  const message = `${REQUESTS_PER_CLAIM_MAX} earlier calls with this slot and seq wait on this node; cancel them, or repeat this one later`
+  throw new RefusalError('BUSY', message)
 }
 
 /** Renewals and the end of a session have neither slot nor seq. */

@@ -49,6 +49,11 @@ export class Attachments {
     return this.#claims.add(claim, listener)
   }
 
+  /** How many requests on this node wait for the claim. */
+  waitingFor(claim: ClaimId): number {
+    return this.#claims.sizeOf(claim)
+  }
+
   /** Calls `listener` once, when the session ends. Returns a function that removes it. */
   onSessionEnded(session: SessionId, listener: SessionListener): () => void {
     return this.#sessions.add(session, listener)

@@ -15,6 +15,10 @@ export class Listeners<Key extends number | string, Value> {
     return this.#size
   }
 
+  sizeOf(key: Key): number {
+    return this.#byKey.get(String(key))?.size ?? 0
+  }
+
   has(key: Key): boolean {
     return this.#byKey.get(String(key)) !== undefined
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { status } from '@grpc/grpc-js'
+import { REQUESTS_PER_CLAIM_MAX } from '../../src/api/calls.js'
 import { grpcStatus } from '../../src/api/refusal.js'
 import { Machine } from '../../src/machine/machine.js'
 import { Proposals } from '../../src/proposals/proposals.js'
@@ -9,7 +10,7 @@ import {
   RefusalCode,
   type SessionCredentials,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { type CallTypes, type Ending, OneNode, until } from './one-node.js'
+import { type CallTypes, type Ending, OneNode, refusalOf, until } from './one-node.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE, waiting as waitLimit } from './plain.js'
 import { acquire, KEEP_ALIVE, RawStream } from './raw-stream.js'
 
@@ -68,6 +69,20 @@ describe('unary calls', () => {
     await node.call('release', releasing(mine, 1, 2, token))
     await refused('NOT_HELD', 'release', releasing(mine, 1, 3, token))
     await refused('STALE_REQUEST', 'acquire', asking(mine, 1, 1, 'a'))
+  })
+
+  it('are refused if too many wait for the same claim, which keeps its place', async () => {
+    const [holder, waiter] = [await node.openSession(), await node.openSession()]
+    const { token } = await node.call('acquire', asking(holder, 1, 1, 'repeated'))
+    const request = asking(waiter, 1, 1, 'repeated')
+    const calls = Array.from({ length: REQUESTS_PER_CLAIM_MAX + 1 }, () => node.call('acquire', request))
+    assert.equal((await refusalOf(Promise.race(calls))).code, 'BUSY')
+    await node.call('release', releasing(holder, 1, 2, token))
+    const responses = (await Promise.allSettled(calls)).flatMap((call) =>
+      'value' in call ? [call.value] : [],
+    )
+    assert.deepEqual(responses, Array(REQUESTS_PER_CLAIM_MAX).fill(granted(token + 1)))
+    await node.call('closeSession', { session: waiter })
   })
 
   it('are refused without an open session and its key', async () => {
