@@ -34,7 +34,7 @@ import { TimedCall } from './timed-call.js'
 
 /** How long a call without a deadline waits for a leader. */
 const LEADER_TIMEOUT_MS = 10_000
-/** Repetitions of an acquire that may wait on one node. A grant notifies all of them at once, but counts as the work of one. */
+/** Copies of an acquire that may wait on one node, with the first. A grant notifies all of them at once, but counts as the work of one. */
 export const REQUESTS_PER_CLAIM_MAX = 4
 const NOTHING = Buffer.alloc(0)
 

@@ -110,7 +110,7 @@ export class Connections {
    */
   observe(connection: PortConnection, socket: Socket): void {
     socket.on('data', () => this.hasRead(connection))
-    // This ends its calls now, in a turn whose length is limited, and not together with those of other closed sockets.
+    // This ends a session without streams now, in a turn whose length is limited. For the others, see `SessionEnd`.
     // Node.js also fails an assertion if a session that reads in pieces writes after it has seen the end.
     const onEnd = (): void => {
       this.hasRead(connection)
