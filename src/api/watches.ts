@@ -56,7 +56,11 @@ export class Watches {
       const watched = this.#watched(name, this.#viewerOf(caller))
       const watch = new Watch(this.#frontEnd.context, watched, afterRevision, {
         connection: caller.connection,
-        put,
+        put: (response) => {
+          // A change of the policy ends the watch, but in a step that may wait behind thousands of others.
+          caller.permission.check()
+          return put(response)
+        },
         onFailed: end,
       })
     })

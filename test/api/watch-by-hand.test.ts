@@ -156,6 +156,24 @@ describe('a name with many watchers', () => {
     assert.equal(new Set(parts.map((own) => own[2])).size, 1)
   })
 
+  it('sends nothing to those that have lost their permission, and still wait for their refusal', async () => {
+    const node = await leading({ workBudgetMs: 0 })
+    const { newest } = await crowdWatching(node, 'hot', 20)
+    for (let owner = 0; owner < 10; owner++)
+      node.frontEnd.context.workQueue.addEach(owner, Array(20), () => undefined)
+    node.submit(claim(1, { key: 7, names: ['hot'] }))
+    const policy = { isEnabled: true, roles: [], users: [], tokens: [] }
+    const replies = node.submit({
+      op: 'setAccessPolicy',
+      by: { name: 'root', roles: ['admin'] },
+      ifRevision: 0,
+      policy,
+    })
+    await node.clock.pass(SECOND_MS)
+    assert.deepEqual([replies[0]?.kind, node.replica.machine.revision], ['done', 1])
+    assert.deepEqual(newest(), [])
+  })
+
   it('is forgotten when they have left', async () => {
     const node = await leading()
     await node.clock.pass(SECOND_MS)
