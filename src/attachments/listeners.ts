@@ -20,7 +20,7 @@ export class Listeners<Key extends number | string, Value> {
   }
 
   has(key: Key): boolean {
-    return this.#byKey.get(String(key)) !== undefined
+    return this.sizeOf(key) > 0
   }
 
   /** Returns a function that removes the listener. */

@@ -6,7 +6,7 @@ import type { Notice, SessionId, Token } from '../machine/commands/command.js'
 const REQUESTS_MAX = 10_000
 /** Holders ask often, so the others follow soon. */
 const REQUESTS_PER_REPLY_MAX = 64
-/** To forget a request takes some 2 µs. */
+/** To forget all 10,000 in one renewal took up to 25 ms. */
 export const FORGOTTEN_PER_REPLY_MAX = 1_000
 
 interface RememberedRequest extends Linked<RememberedRequest> {

@@ -63,16 +63,16 @@ export class Requests {
     hash: number,
   ): CommandReply {
     if (slot.hash !== hash && slot.hash !== 0 && hash !== 0) return refusals.OTHER_REQUEST
-    if (hash !== 0 && !this.#fits(request, slot.reply)) return refusals.OTHER_REQUEST
+    if (hash !== 0 && !this.#couldHaveCaused(request, slot.reply)) return refusals.OTHER_REQUEST
     if (slot.reply.kind !== 'storedResult') return slot.reply
     return this.#denial(session, request) ?? this.#repeatStoredResult(request)
   }
 
   /**
-   * The hash can be forged, so a repeated request must be as large as what it causes. An entry has room for a reply with as many permit numbers
-   * as its request asks for. And a node keeps the request while its claim waits, so it must have the claim's names, and no more data.
+   * The hash can be forged, so it does not prove that this request got the stored reply. The work of an entry is limited by the permits that its
+   * requests ask for, so a grant must not have more. And a node keeps the request while its claim waits, so it must have the claim's names, and no more data.
    */
-  #fits(request: Request, reply: CommandReply): boolean {
+  #couldHaveCaused(request: Request, reply: CommandReply): boolean {
     if (reply.kind === 'granted') return (reply.permitNumbers?.length ?? 0) <= permitsOf(request)
     if (reply.kind !== 'queued') return true
     if (request.op !== 'acquire') return false

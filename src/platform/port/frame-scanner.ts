@@ -5,7 +5,7 @@ import { READ_BYTES_MAX } from './limits.js'
  * refer to an invalid one of 4 KiB, which HTTP/2 checks again and then ignores: 17 to 47 µs.
  */
 export const CONTROL_BYTES_PER_PIECE = 128
-/** To pass a part to HTTP/2 takes some 15 µs. */
+/** Each part is a call into HTTP/2, and a read can have hundreds of tiny frames. */
 export const PARTS_PER_PIECE = 64
 /**
  * Of the encoded headers of a call. Huffman coding takes at least 5 bits for a character, so no name can have 16,384. Node.js makes
@@ -23,7 +23,7 @@ const TYPE = { data: 0, headers: 1, priority: 2, goAway: 7, continuation: 9, unk
 /**
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
  *
- * A piece has several parts, each of which ends with a frame of `DATA`. Node.js may pause there until a write is complete. It would then handle
+ * A piece is what a connection may pass on in its turn. It is divided into parts after each `DATA` frame. Node.js may pause there until a write is complete. It would then handle
  * the rest of what it was given without an event, and so outside of the `ReadingTurn`.
  *
  * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see

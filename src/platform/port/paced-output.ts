@@ -3,7 +3,7 @@ import type { WorkQueue } from '../work-queue.js'
 
 /** Two records of TLS. */
 export const SLICE_BYTES = 32 * 1024
-/** A failed write closes its connection right after the step, which takes some 0.2 ms. */
+/** A failed write closes its connection right after the step, where the queue does not measure it. */
 const STEPS_PER_FAILURE = 8
 
 type OnWritten = (error?: Error | null) => void
