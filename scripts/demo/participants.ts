@@ -53,7 +53,7 @@ export async function withParticipants(
       `worker's client sends no renewal for ${formatDuration(TTL_MS)}, its session expires and its locks are released.`,
   )
   reporter.report(
-    `The workers share a bank account (pid ${account.pid}) with a balance of ${opening?.balance}. Every write carries the ` +
+    `The workers share a bank account (pid ${account.pid}) with a balance of ${opening?.balance}. Every read and write carries the ` +
       'fencing token of a lock. The account refuses a write if it has already seen a greater token.',
   )
   await scenario({ cluster, account, ada, ben, cleo })

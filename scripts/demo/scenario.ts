@@ -46,7 +46,7 @@ export class DemoScenario {
     const grantToBen = ben.call('lock', LOCK)
     reporter.showCommand('lockkeeper locks', await this.#waitForQueue('Ada', adasToken))
 
-    const balance = await reporter.step('Ada reads the balance', () => ada.call('readBalance'))
+    const balance = await reporter.step('Ada reads the balance', () => ada.call('readBalance', LOCK))
     ada.freeze()
     const frozenAtMs = reporter.elapsedMs
     const lateWrite = ada.call('writeBalance', LOCK, balance - 10)
@@ -69,7 +69,7 @@ export class DemoScenario {
   async #resumeAda(lateWrite: Promise<WriteResult>, adasToken: number, bensToken: number): Promise<void> {
     const { ada, ben } = this.#participants
     const reporter = this.#reporter
-    const before = await reporter.step('Ben reads the balance', () => ben.call('readBalance'))
+    const before = await reporter.step('Ben reads the balance', () => ben.call('readBalance', LOCK))
     const isEarly = await Promise.race([
       lateWrite.then(() => true),
       new Promise((resolve) => setImmediate(resolve, false)),
@@ -78,7 +78,7 @@ export class DemoScenario {
     ada.resume()
     const result = await reporter.step('Ada gets a response', () => lateWrite)
     expect(!result.isAccepted && result.greatestToken === bensToken, 'the account refuses her write', result)
-    const after = await reporter.step('Ben reads the balance again', () => ben.call('readBalance'))
+    const after = await reporter.step('Ben reads the balance again', () => ben.call('readBalance', LOCK))
     expect(after === before, 'the balance has not changed', { before, after })
     const { state } = await reporter.step('Ada checks her lock', () => ada.call('handle', LOCK))
     expect(state === 'lost', 'her lock is lost', { state })
@@ -194,7 +194,7 @@ export class DemoScenario {
   async #withdraw(amount: number, worker: DemoWorker, token: number): Promise<void> {
     const { name } = worker
     const reporter = this.#reporter
-    const before = await reporter.step(`${name} reads the balance`, () => worker.call('readBalance'))
+    const before = await reporter.step(`${name} reads the balance`, () => worker.call('readBalance', LOCK))
     const after = before - amount
     const result = await reporter.step(`${name} writes the balance`, () =>
       worker.call('writeBalance', LOCK, after),

@@ -36,8 +36,8 @@ const methods = {
 
   release: (lockName: string) => held.get(lockName)!.lock.release(),
 
-  async readBalance(): Promise<number> {
-    const response = await fetch(account)
+  async readBalance(lockName: string): Promise<number> {
+    const response = await fetch(`${account}?token=${held.get(lockName)!.lock.token}`)
     const { balance } = (await response.json()) as AccountWrite
     return balance
   },

@@ -64,7 +64,6 @@ async function pictureOfSale(browser: Browser): Promise<void> {
   await page.close()
 }
 
-const browser = await startBrowser()
+await using browser = await startBrowser()
 await pictureOfCluster(browser)
 await pictureOfSale(browser)
-await browser.close()

@@ -95,7 +95,7 @@ it('with TLS, the web page asks for a token, and then shows all nodes', {
   timeout: 60_000,
 }, async () => {
   await using cluster = await LocalCluster.start({ isSecure: true })
-  const browser = await startBrowser()
+  await using browser = await startBrowser()
   const page = await browser.newPage({ ignoreHTTPSErrors: true })
   await page.goto(`https://${cluster.adminAddresses[0]}/`)
   await page.getByLabel('Token').fill('wrong')
@@ -111,5 +111,4 @@ it('with TLS, the web page asks for a token, and then shows all nodes', {
       .getByRole('row', { name: address })
       .getByText(/leader|follower/)
       .waitFor()
-  await browser.close()
 })

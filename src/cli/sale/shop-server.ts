@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connect, type Lock, LockkeeperError } from '../../client/index.js'
+import { connect, type Keeper, LockkeeperError } from '../../client/index.js'
 import { serve } from '../local-cluster/remote-process.js'
 import type { StockWrite } from './shop.js'
 
@@ -19,8 +19,7 @@ const [addresses, server, ttlMs, shop, locks] = process.argv.slice(2) as [
   string,
   string,
 ]
-const keeper =
-  locks === 'true' ? await connect(addresses, { label: `server ${server}`, ttlMs: Number(ttlMs) }) : undefined
+let connecting: Promise<Keeper> | undefined
 
 export type PurchaseResult = 'sold' | 'sold out' | 'failed'
 
@@ -28,8 +27,8 @@ const methods = {
   /** `failed`: the buyer has not paid, and can try again. */
   async buy(buyer: number): Promise<PurchaseResult> {
     try {
-      const lock = await keeper?.lock(LOCK_NAME)
-      const result = await sell(buyer, lock)
+      const lock = locks === 'true' ? await (await keeper()).lock(LOCK_NAME) : undefined
+      const result = await sell(buyer, lock?.token ?? 0)
       await lock?.release()
       return result
     } catch (error) {
@@ -40,11 +39,20 @@ const methods = {
 }
 export type ShopServerMethods = typeof methods
 
-async function sell(buyer: number, lock: Lock | undefined): Promise<PurchaseResult> {
-  const stock = (await (await fetch(`${shop}/${server}`)).json()) as number
+/** With a short TTL on a busy machine, an attempt to connect can fail. The next buyer makes another. */
+function keeper(): Promise<Keeper> {
+  connecting ??= connect(addresses, { label: `server ${server}`, ttlMs: Number(ttlMs) }).catch((error) => {
+    connecting = undefined
+    throw error
+  })
+  return connecting
+}
+
+async function sell(buyer: number, token: number): Promise<PurchaseResult> {
+  const stock = (await (await fetch(`${shop}?server=${server}&token=${token}`)).json()) as number
   if (stock === 0) return 'sold out'
   await sleep(PAYMENT_MS)
-  const write: StockWrite = { buyer, stock: stock - 1, token: lock?.token ?? 0 }
+  const write: StockWrite = { buyer, stock: stock - 1, token }
   const response = await fetch(shop, { method: 'PUT', body: JSON.stringify(write) })
   return (await response.json()) === true ? 'sold' : 'failed'
 }

@@ -69,7 +69,14 @@ export class Shop implements AsyncDisposable {
   /** The stock, or whether a write was accepted. */
   async #replyTo(request: IncomingMessage): Promise<number | boolean> {
     if (request.method === 'PUT') return this.#write((await jsonOf(request)) as StockWrite)
-    if (this.#stock > 0) this.#options.onRead(Number(request.url!.slice(1)))
+    const query = new URL(request.url!, this.url).searchParams
+    return this.#read(Number(query.get('server')), Number(query.get('token')))
+  }
+
+  /** Stores the token too. Otherwise an earlier holder could still write between this read and the write that is based on it. */
+  #read(server: number, token: number): number {
+    this.#greatestToken = Math.max(this.#greatestToken, token)
+    if (this.#stock > 0) this.#options.onRead(server)
     return this.#stock
   }
 
