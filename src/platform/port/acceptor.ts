@@ -50,7 +50,7 @@ export class Acceptor {
           if (connection.expiresMs < Date.now()) socket.destroy()
           else onOpen(connection, socket)
         },
-        onReading: (connection) => connections.hasRead(connection),
+        scheduleHeld: (connection, decrypt) => connections.scheduleInput(connection, 'backlog', decrypt),
         onFailed: (reason) => connections.countReason(reason),
       })
   }

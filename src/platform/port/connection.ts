@@ -42,6 +42,8 @@ export class PortConnection {
   state: ConnectionState = 'silent'
   /** The port no longer counts this connection. */
   isGone = false
+  /** The port is about to close it, and handles none of its data. */
+  isClosing = false
   /** When it entered its state, as of the last sweep. */
   sinceMs: number
   /** When the port first asked its client to close it. */
@@ -157,7 +159,6 @@ export class PortConnection {
   setReading(isReading: boolean): void {
     setReading(this.socket, isReading)
     this.tlsInput?.setReading(isReading)
-    this.input?.setReading(isReading)
   }
 
   /** Accepts no new calls. Open calls continue. */

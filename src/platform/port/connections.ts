@@ -3,7 +3,8 @@ import type { Logger } from 'pino'
 import { systemClock } from '../clock.js'
 import { WorkQueue } from '../work-queue.js'
 import { type ConnectionState, PortConnection } from './connection.js'
-import { resetOnClose } from './internals.js'
+import { type InputLane, InputQueue } from './input-queue.js'
+import { beforeEachRead, resetOnClose } from './internals.js'
 import type { ConnectionFigures, ConnectionLimits } from './limits.js'
 import { ReadingTurn } from './reading-turn.js'
 
@@ -27,6 +28,7 @@ export class Connections {
   readonly writes: WorkQueue
   /** A separate queue, so that closing a connection does not wait for the calls of others. */
   readonly #cuts: WorkQueue
+  readonly #input: InputQueue
   readonly #options: ConnectionsOptions
   readonly #limits: ConnectionLimits
   readonly #byKey = new Map<string, PortConnection>()
@@ -58,7 +60,10 @@ export class Connections {
     this.work = this.newWorkQueue()
     this.writes = this.newWorkQueue()
     this.#cuts = this.newWorkQueue()
-    this.reading = new ReadingTurn(() => this.#byKey.values(), turnNowMs)
+    this.#input = new InputQueue(turnNowMs)
+    // Expensive data of one connection must not use up the time for reading others.
+    const readingNowMs = (): number => turnNowMs() - this.#input.spentMs
+    this.reading = new ReadingTurn(() => this.#byKey.values(), readingNowMs)
     this.nowMs = options.clock.nowMs()
     this.#nextSweep = this.#sweepSoon()
   }
@@ -100,28 +105,29 @@ export class Connections {
     this.#byState.silent.add(connection)
     this.#countByAddress.set(connection.address, (this.#countByAddress.get(connection.address) ?? 0) + 1)
     socket.once('close', () => this.#remove(connection))
-    this.observe(connection, socket)
+    beforeEachRead(socket, () => {
+      if (this.#has(connection)) this.reading.hasRead(connection)
+    })
+    this.observeEnd(connection, socket)
     return connection
   }
 
   /**
-   * Charges the reads and the end of `socket` to the reading turn. It is that of the connection, or the one that decrypts it.
-   * To be called before HTTP/2 or TLS listens to it.
+   * Ends the session of the connection with `socket`, which is its own or the one that decrypts it. To be called before HTTP/2 or TLS
+   * listens to it.
    */
-  observe(connection: PortConnection, socket: Socket): void {
-    socket.on('data', () => this.hasRead(connection))
+  observeEnd(connection: PortConnection, socket: Socket): void {
     // This ends a session without streams now, in a turn whose length is limited. For the others, see `SessionEnd`.
     // Node.js also fails an assertion if a session that reads in pieces writes after it has seen the end.
-    const onEnd = (): void => {
-      this.hasRead(connection)
-      connection.session?.destroy()
-    }
+    const onEnd = () => connection.session?.destroy()
     socket.once('end', onEnd).once('error', onEnd)
   }
 
-  /** A piece of data is about to be handled, or calls have ended. */
-  hasRead(connection: PortConnection): void {
-    if (this.#has(connection)) this.reading.hasRead(connection)
+  /** See `ScheduleInput`. */
+  scheduleInput(connection: PortConnection, lane: InputLane, step: () => void): void {
+    this.#input.add(lane, () => {
+      if (!connection.isClosing) step()
+    })
   }
 
   messageReceived(connection: PortConnection): void {
@@ -282,6 +288,7 @@ export class Connections {
    * Not at once, because many connections with hundreds of calls each may have to be closed. It is not read meanwhile.
    */
   #closeSoon(connection: PortConnection, close: () => void): void {
+    connection.isClosing = true
     connection.setReading(false)
     this.#cuts.add(this, () => {
       close()

@@ -1,10 +1,10 @@
+import { FieldScanner } from './field-scanner.js'
 import { READ_BYTES_MAX } from './limits.js'
 
-/**
- * Of headers and of the heads of control frames in one piece. A tiny frame can open or reset a stream, which takes 40 µs. Each byte of headers can
- * refer to an invalid one of 4 KiB, which HTTP/2 checks again and then ignores: 17 to 47 µs.
- */
-export const CONTROL_BYTES_PER_PIECE = 128
+/** A tiny frame can open or reset a stream, which takes 40 µs. */
+const CONTROL_FRAMES_PER_PIECE = 15
+/** A field of one byte can refer to an invalid header of 4 KiB, which HTTP/2 checks again and then ignores: 17 to 47 µs. */
+export const FIELDS_PER_PIECE = 16
 /** Each part is a call into HTTP/2, and a read can have hundreds of tiny frames. */
 export const PARTS_PER_PIECE = 64
 /**
@@ -17,14 +17,14 @@ export const HEADER_BLOCK_BYTES_MAX = 10_000
 const PREFACE_BYTES = 24
 const HEAD = { typeAt: 3, flagsAt: 4, bytes: 9 } as const
 const FLAG = { endHeaders: 0x04, padded: 0x08, priority: 0x20 } as const
-const DEPENDENCY_BYTES = 4
+const PRIORITY_BYTES = 5
 const TYPE = { data: 0, headers: 1, priority: 2, goAway: 7, continuation: 9, unknown: 0xff } as const
 
 /**
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
  *
  * A piece is what a connection may pass on in its turn. It is divided into parts after each `DATA` frame. Node.js may pause there until a write is complete. It would then handle
- * the rest of what it was given without an event, and so outside of the `ReadingTurn`.
+ * the rest of what it was given without an event, and so outside of the `InputQueue`.
  *
  * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see
  * `SessionEnd`. The frame means nothing to a server that starts no streams, and the client closes the
@@ -43,10 +43,13 @@ export class FrameScanner {
   #isContinued = false
   /** Of the payload. */
   #leftBytes = PREFACE_BYTES
-  /** What is left of the payload where the dependency of its stream begins. Undefined if it has none. */
-  #dependencyLeftBytes: number | undefined
+  /** What a `HEADERS` frame still has before its fields, and what it has after them. */
+  #hasPaddingLength = false
+  #priorityBytes = 0
+  #paddingBytes = 0
+  readonly #fields = new FieldScanner()
   /** What the current piece may still have. */
-  readonly #room = { bytes: 0, controlBytes: 0, parts: 0 }
+  readonly #room = { bytes: 0, controlFrames: 0, fields: 0, parts: 0 }
 
   /** Of the encoded headers of a call, if they have not all arrived. */
   get unfinishedHeaderBytes(): number {
@@ -60,13 +63,14 @@ export class FrameScanner {
 
   /** Whether the current piece can have another part. */
   get hasRoom(): boolean {
-    const { bytes, controlBytes, parts } = this.#room
-    return bytes > 0 && controlBytes > 0 && parts > 0
+    const { bytes, controlFrames, fields, parts } = this.#room
+    return bytes > 0 && controlFrames > 0 && fields > 0 && parts > 0
   }
 
   beginPiece(): void {
     this.#room.bytes = READ_BYTES_MAX
-    this.#room.controlBytes = CONTROL_BYTES_PER_PIECE
+    this.#room.controlFrames = CONTROL_FRAMES_PER_PIECE
+    this.#room.fields = FIELDS_PER_PIECE
     this.#room.parts = PARTS_PER_PIECE
   }
 
@@ -74,9 +78,10 @@ export class FrameScanner {
   nextPart(data: Buffer): Buffer {
     const end = Math.min(data.length, this.#room.bytes)
     let at = 0
-    while (at < end && this.#room.controlBytes > 0 && !this.isBlockTooLarge) {
+    while (at < end && this.hasRoom && !this.isBlockTooLarge) {
       if (this.#leftBytes === 0) this.#scanHead(data, at++)
-      else at += this.#scanPayload(data, at, end)
+      else if (this.#isHeaders) this.#scanHeaders(data, at++)
+      else at += this.#skipPayload(end - at)
       if (this.#type === TYPE.data && this.#headBytes === 0 && this.#leftBytes === 0) break
     }
     this.#room.bytes -= at
@@ -97,7 +102,7 @@ export class FrameScanner {
       if (this.#isHeaders) this.#blockBytes = this.#length + (byte === TYPE.headers ? 0 : this.#blockBytes)
     } else if (this.#headBytes === HEAD.flagsAt) this.#scanFlags(byte)
     if (++this.#headBytes < HEAD.bytes) return
-    if (this.#type !== TYPE.data && this.#type <= TYPE.continuation) this.#room.controlBytes -= HEAD.bytes
+    if (this.#type !== TYPE.data && this.#type <= TYPE.continuation) this.#room.controlFrames--
     this.#leftBytes = this.#length
     this.#headBytes = 0
     this.#length = 0
@@ -105,25 +110,27 @@ export class FrameScanner {
 
   #scanFlags(flags: number): void {
     this.#isContinued = this.#isHeaders && !(flags & FLAG.endHeaders)
-    const hasDependency = this.#type === TYPE.headers && (flags & FLAG.priority) !== 0
-    // The length of the padding comes before it.
-    this.#dependencyLeftBytes = hasDependency ? this.#length - (flags & FLAG.padded ? 1 : 0) : undefined
+    const ofHeaders = this.#type === TYPE.headers ? flags : 0
+    this.#hasPaddingLength = (ofHeaders & FLAG.padded) !== 0
+    this.#priorityBytes = ofHeaders & FLAG.priority ? PRIORITY_BYTES : 0
+    this.#paddingBytes = 0
   }
 
-  /** Returns how many bytes of it belong to this part. */
-  #scanPayload(data: Buffer, at: number, end: number): number {
-    const bytes = Math.min(this.#leftBytes, end - at, this.#isHeaders ? this.#room.controlBytes : end)
-    this.#hideDependency(data, at, bytes)
+  #scanHeaders(data: Buffer, at: number): void {
+    if (this.#hasPaddingLength) {
+      this.#hasPaddingLength = false
+      this.#paddingBytes = data[at]!
+    } else if (this.#priorityBytes > 0) {
+      // Makes the stream depend on no other. The last byte is its weight.
+      if (--this.#priorityBytes > 0) data[at] = 0
+    } else if (this.#leftBytes > this.#paddingBytes && this.#fields.scan(data[at]!)) this.#room.fields--
+    this.#leftBytes--
+  }
+
+  /** Returns how many bytes it has skipped. */
+  #skipPayload(bytesMax: number): number {
+    const bytes = Math.min(this.#leftBytes, bytesMax)
     this.#leftBytes -= bytes
-    if (this.#isHeaders) this.#room.controlBytes -= bytes
     return bytes
-  }
-
-  /** Makes the stream depend on no other, as far as its dependency is among these next bytes of the payload. */
-  #hideDependency(data: Buffer, at: number, bytes: number): void {
-    if (this.#dependencyLeftBytes === undefined) return
-    const begin = at + this.#leftBytes - this.#dependencyLeftBytes
-    const end = Math.min(begin + DEPENDENCY_BYTES, at + bytes)
-    if (end > at) data.fill(0, Math.max(begin, at), end)
   }
 }

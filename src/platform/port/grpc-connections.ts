@@ -120,7 +120,7 @@ export class GrpcConnections extends Connections implements CallMeter {
 
   /**
    * When the time is used up, a connection's first message in this turn still passes if it is small: it may be a renewal. A large one waits,
-   * because hundreds of connections can have one that has arrived already, which no `ReadingTurn` limits.
+   * because hundreds of connections can have one that has arrived already, which the `InputQueue` no longer limits.
    */
   hasTimeForMessage(connection: PortConnection, bytes: number): boolean {
     return this.#messagesMs < MESSAGES_MS || (bytes <= SMALL_MESSAGE_BYTES && !this.#served.has(connection))
@@ -158,8 +158,6 @@ export class GrpcConnections extends Connections implements CallMeter {
 
   onCallEnded(connection: PortConnection, call: PortCall): void {
     call.onClosed()
-    // When a connection ends, all its calls end in one turn.
-    this.hasRead(connection)
     if (!connection.calls.delete(call)) return
     if (!call.isRefused) this.#countAccepted(connection, -1)
     if (connection.calls.size === 0 && connection.state === 'busy') this.enter(connection, 'idle')

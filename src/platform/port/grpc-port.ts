@@ -162,12 +162,15 @@ export class GrpcPort {
   }
 
   #open(connection: PortConnection, socket: Socket): void {
-    if (socket !== connection.socket) this.connections.observe(connection, socket)
-    connection.input = new PacedInput(socket, () =>
-      this.connections.closeAbusive(
-        connection,
-        `encoded headers of more than ${HEADER_BLOCK_BYTES_MAX} bytes`,
-      ),
+    if (socket !== connection.socket) this.connections.observeEnd(connection, socket)
+    connection.input = new PacedInput(
+      socket,
+      (lane, step) => this.connections.scheduleInput(connection, lane, step),
+      () =>
+        this.connections.closeAbusive(
+          connection,
+          `encoded headers of more than ${HEADER_BLOCK_BYTES_MAX} bytes`,
+        ),
     )
     readInPieces(socket)
     this.#opening = { connection, socket }

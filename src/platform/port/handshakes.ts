@@ -40,8 +40,8 @@ export interface HandshakeHandlers {
   readonly onHello: () => void
   /** The client has proven that it has a certificate of a trusted authority, or has none, if that is allowed. */
   readonly onSecure: (connection: PortConnection, socket: TLSSocket) => void
-  /** After the handshake: data that had to wait is about to be decrypted. */
-  readonly onReading: (connection: PortConnection) => void
+  /** After the handshake: runs `decrypt`, for data that had to wait, in a turn of this connection. */
+  readonly scheduleHeld: (connection: PortConnection, decrypt: () => void) => void
   /** The connection is closed. */
   readonly onFailed: (reason: string) => void
 }
@@ -89,7 +89,7 @@ export class Handshakes {
     const input = new TlsInput(connection, socket, {
       schedule: (action) => this.#handlers.schedule(connection, action),
       onBegun: () => this.#enter(input),
-      onReading: () => this.#handlers.onReading(connection),
+      scheduleHeld: (decrypt) => this.#handlers.scheduleHeld(connection, decrypt),
       checkChain: this.#checkChain,
       onRefused: this.#handlers.onFailed,
     })

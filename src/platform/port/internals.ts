@@ -97,6 +97,17 @@ export function limitReads(socket: Socket): void {
   }
 }
 
+/** Calls `listener` when the kernel has returned data, the end or an error. The events of the socket may come much later. */
+export function beforeEachRead(socket: Socket, listener: () => void): void {
+  const handle = handleOf(socket)
+  if (handle === undefined) return
+  const { onread } = handle
+  handle.onread = (data) => {
+    listener()
+    onread.call(handle, data)
+  }
+}
+
 /**
  * Makes HTTP/2 read this socket as a stream, one read at a time, and `setReading` can stop it after each. Otherwise
  * HTTP/2 takes the handle of the socket and reads up to 2 MiB in one turn of the event loop. To be called before

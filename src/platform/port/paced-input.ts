@@ -1,21 +1,23 @@
 import type { Socket } from 'node:net'
 import { Fifo } from '../../collections/fifo.js'
 import { FrameScanner } from './frame-scanner.js'
+import type { InputLane, ScheduleInput } from './input-queue.js'
 
 /** With this many reads or bytes, the socket stops reading. A read may be a single byte, or a whole record of TLS. */
 const HELD_READS_MAX = 4
 const HELD_BYTES_MAX = 16 * 1024
 /** What a read takes besides its bytes. One read of TCP can bring 180 records of TLS with one byte each, which all arrive here. */
 export const READ_OVERHEAD_BYTES = 256
-/** More than can be on its way when a session is closed. Reading turns may not count it, so the socket is closed beyond this. */
+/** More than can be on its way when a session is closed. The socket is closed beyond this. */
 const DISCARDED_BYTES_MAX = 256 * 1024
 
 /**
- * Makes a socket emit one piece of the `FrameScanner` at a time. The rest follows when the events of that piece are handled.
+ * Makes a socket emit one piece of the `FrameScanner` in each step of the `InputQueue`.
  * Otherwise HTTP/2 would get a whole record of TLS, or all that has arrived while it was writing, without a pause.
  */
 export class PacedInput {
   readonly #socket: Socket
+  readonly #schedule: ScheduleInput
   readonly #onLargeHeaders: () => void
   readonly #push: (piece: Buffer | null) => boolean
   /** What the socket has read. It is not divided in advance, because a read can have 1,800 parts. Null is the end of the data. */
@@ -27,12 +29,13 @@ export class PacedInput {
   #heldBytes = 0
   #isDiscarding = false
   #discardedBytes = 0
-  #isReading = true
+  #lane: InputLane = 'new'
   #isDue = false
 
   /** After `onLargeHeaders` the socket emits no further data, and must be closed. */
-  constructor(socket: Socket, onLargeHeaders: () => void) {
+  constructor(socket: Socket, schedule: ScheduleInput, onLargeHeaders: () => void) {
     this.#socket = socket
+    this.#schedule = schedule
     this.#onLargeHeaders = onLargeHeaders
     this.#push = socket.push.bind(socket)
     socket.push = (data: Buffer | null) => this.#receive(data)
@@ -49,11 +52,6 @@ export class PacedInput {
     return this.#heldBytes + READ_OVERHEAD_BYTES * this.#heldReads + 2 * this.#scanner.unfinishedHeaderBytes
   }
 
-  setReading(isReading: boolean): void {
-    this.#isReading = isReading
-    this.#emitSoon()
-  }
-
   /** From now on the socket emits only its end. */
   discard(): void {
     this.#isDiscarding = true
@@ -64,7 +62,7 @@ export class PacedInput {
     this.#held.push(data)
     this.#heldReads++
     this.#heldBytes += data?.length ?? 0
-    if (!this.#isDue) this.#emit()
+    this.#emitSoon()
     return this.#hasRoom
   }
 
@@ -73,11 +71,13 @@ export class PacedInput {
   }
 
   /** A piece that has begun is finished unless HTTP/2 pauses. Otherwise a client with small frames would get only one through in each of its turns. */
-  #emit(): void {
+  readonly #emit = (): void => {
+    this.#isDue = false
     if (!this.#canEmit) return
     this.#scanner.beginPiece()
     do this.#emitPart()
     while (Buffer.isBuffer(this.#held.first) && this.#scanner.hasRoom && this.#isFlowing)
+    this.#lane = this.#held.first === undefined ? 'new' : 'backlog'
     this.#emitSoon()
   }
 
@@ -115,14 +115,11 @@ export class PacedInput {
   #emitSoon(): void {
     if (this.#isDue || !this.#canEmit) return
     this.#isDue = true
-    process.nextTick(() => {
-      this.#isDue = false
-      this.#emit()
-    })
+    this.#schedule(this.#lane, this.#emit)
   }
 
   get #canEmit(): boolean {
-    return this.#held.first !== undefined && this.#isReading && this.#isFlowing
+    return this.#held.first !== undefined && this.#isFlowing
   }
 
   get #isFlowing(): boolean {

@@ -35,7 +35,10 @@ export class ReadingTurn<Reader extends Stoppable> {
     this.#nowMs = nowMs
   }
 
-  /** Data of this reader is about to be handled. */
+  /**
+   * The kernel has just returned data of this reader. Not for other work: if that used up the time before the event loop polls, turn after turn,
+   * the stopped sockets would never be read.
+   */
   hasRead(reader: Reader): void {
     const isFirst = this.#read.size === 0
     this.#read.add(reader)

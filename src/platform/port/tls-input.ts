@@ -13,15 +13,15 @@ export interface TlsInputHandlers {
   readonly schedule: (action: () => void) => void
   /** The first bytes have arrived. */
   readonly onBegun: (input: TlsInput) => void
-  /** Data that had to wait is about to be decrypted. */
-  readonly onReading: () => void
+  /** After the handshake: runs `decrypt` in a step of the `InputQueue`. */
+  readonly scheduleHeld: (decrypt: () => void) => void
   readonly checkChain: CertificatesCheck
   readonly onRefused: (reason: string) => void
 }
 
 /**
  * A socket as TLS sees it. TLS would otherwise read the socket itself, and do the work of any number of handshakes in one
- * turn. Once the handshake is done, the data passes unchanged, but only while the port reads the connection: a client can make the data
+ * turn. Once the handshake is done, the data passes unchanged. What can't pass at once is decrypted in steps: a client can make the data
  * of hundreds of connections wait, and then release all of it together.
  */
 export class TlsInput extends Duplex {
@@ -34,8 +34,9 @@ export class TlsInput extends Duplex {
   #receivedBytes = 0
   #isSecure = false
   #isReading = true
-  /** Kept until TLS and the port both read again, and dropped if the client closes before that. The socket is paused meanwhile. */
+  /** Kept until TLS reads again and it has its turn, and dropped if the client closes before that. The socket is paused meanwhile. */
   #held: Buffer | undefined
+  #isDue = false
 
   constructor(connection: PortConnection, socket: Socket, handlers: TlsInputHandlers) {
     // See `stopReadingAhead`.
@@ -59,7 +60,6 @@ export class TlsInput extends Duplex {
 
   setReading(isReading: boolean): void {
     this.#isReading = isReading
-    if (isReading) this.#passHeldSoon()
   }
 
   override _read(): void {
@@ -93,27 +93,25 @@ export class TlsInput extends Duplex {
   }
 
   #passHeldSoon(): void {
-    if (this.#held === undefined) return
-    process.nextTick(() => {
-      const piece = this.#held
-      if (piece === undefined || !this.#mayPass) return
+    if (this.#held === undefined || this.#isDue || this.isPaused()) return
+    this.#isDue = true
+    this.#handlers.scheduleHeld(() => {
+      this.#isDue = false
+      if (this.isPaused()) return
+      const piece = this.#held!
       this.#held = undefined
-      this.#handlers.onReading()
       this.#pass(piece)
       this.#socket.resume()
     })
   }
 
-  get #mayPass(): boolean {
-    return this.#isReading && !this.isPaused()
-  }
-
   #receive(piece: Buffer): void {
     if (!this.#isSecure) this.#receiveInHandshake(piece)
-    else if (this.#mayPass) this.#pass(piece)
+    else if (this.#isReading && !this.isPaused()) this.#pass(piece)
     else {
       this.#held = piece
       this.#socket.pause()
+      this.#passHeldSoon()
     }
   }
 

@@ -1,15 +1,39 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FRAME, frame } from '../../../scripts/attack/raw-http2.js'
-import {
-  CONTROL_BYTES_PER_PIECE,
-  FrameScanner,
-  PARTS_PER_PIECE,
-} from '../../../src/platform/port/frame-scanner.js'
+import { FIELDS_PER_PIECE, FrameScanner, PARTS_PER_PIECE } from '../../../src/platform/port/frame-scanner.js'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
+import fc from '../../fast-check.js'
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 const HEADER_BYTE = 0xbe
+
+/** RFC 7541, section 5.1. `prefix`: the greatest value of the bits that the first byte has next to `pattern`. */
+function integer(pattern: number, prefix: number, value: number): number[] {
+  if (value < prefix) return [pattern | value]
+  const bytes = [pattern | prefix]
+  let rest = value - prefix
+  for (; rest >= 128; rest >>= 7) bytes.push(0x80 | (rest & 0x7f))
+  return [...bytes, rest]
+}
+
+const STRING = fc
+  .tuple(fc.constantFrom(0, 0x80), fc.constantFrom(0, 1, 9, 126, 127, 128, 255, 300), fc.nat(255))
+  .map(([huffman, length, byte]) => [...integer(huffman, 0x7f, length), ...Array<number>(length).fill(byte)])
+const INDEX = fc.constantFrom(1, 14, 15, 16, 31, 32, 62, 63, 64, 127, 180)
+const literal = (pattern: number, prefix: number) => {
+  const indexed = INDEX.map((index) => integer(pattern, prefix, index))
+  const spelled = STRING.map((name) => [pattern, ...name])
+  return fc.tuple(fc.oneof(indexed, spelled), STRING).map((parts) => parts.flat())
+}
+/** RFC 7541, section 6. */
+const FIELD = fc.oneof(
+  INDEX.map((index) => integer(0x80, 0x7f, index)),
+  fc.nat(4_096).map((size) => integer(0x20, 0x1f, size)),
+  literal(0x40, 0x3f),
+  literal(0x10, 0x0f),
+  literal(0x00, 0x0f),
+)
 
 /** The parts of each piece of these frames, if the socket reads `readBytes` at a time. */
 function partsOf(frames: readonly Buffer[], readBytes: number): Buffer[][] {
@@ -33,7 +57,7 @@ function piecesOf(frames: readonly Buffer[], readBytes: number): Buffer[] {
 }
 
 describe('the frames of a client', () => {
-  it('are divided into pieces with few bytes of headers, in however many frames these are', () => {
+  it('are divided into pieces with few header fields, in however many frames these are', () => {
     const headers = (kind: number, bytes: number): Buffer =>
       frame(kind, 0, 1, Buffer.alloc(bytes, HEADER_BYTE))
     const frames = [
@@ -49,7 +73,32 @@ describe('the frames of a client', () => {
     assert.deepEqual(Buffer.concat(pieces), Buffer.concat([PREFACE, ...frames]))
     assert.equal(Math.max(...pieces.map(({ length }) => length)), READ_BYTES_MAX)
     const headerBytes = pieces.map((piece) => piece.filter((byte) => byte === HEADER_BYTE).length)
-    assert.equal(Math.max(...headerBytes), CONTROL_BYTES_PER_PIECE)
+    assert.equal(Math.max(...headerBytes), FIELDS_PER_PIECE)
+  })
+
+  it('end a piece after the same number of fields, however these are encoded, padded and continued', () => {
+    const [PADDED, PRIORITY] = [0x08, 0x20]
+    const fields = fc.array(FIELD, { minLength: FIELDS_PER_PIECE, maxLength: FIELDS_PER_PIECE })
+    const padding = fc.option(fc.uint8Array({ maxLength: 255 }))
+    const property = fc.property(
+      fields,
+      padding,
+      fc.boolean(),
+      fc.nat(),
+      (fields, padding, hasPriority, cut) => {
+        const block = fields.flat()
+        const first = block.splice(0, cut % block.length)
+        const prefix = [...(padding ? [padding.length] : []), ...(hasPriority ? [0, 0, 0, 0, 15] : [])]
+        const flags = (padding ? PADDED : 0) | (hasPriority ? PRIORITY : 0)
+        const frames = [
+          frame(FRAME.headers, flags, 1, Buffer.from([...prefix, ...first, ...(padding ?? [])])),
+          frame(FRAME.continuation, flags, 1, Buffer.from([...block, HEADER_BYTE])),
+        ]
+        fc.pre(Buffer.concat([PREFACE, ...frames]).length < READ_BYTES_MAX)
+        assert.deepEqual(piecesOf(frames, 16_384).slice(1), [Buffer.from([HEADER_BYTE])])
+      },
+    )
+    fc.assert(property, { numRuns: 300 })
   })
 
   it('open few streams in one piece, even if they have no headers', () => {

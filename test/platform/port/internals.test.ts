@@ -84,7 +84,7 @@ describe('the internals of gRPC and Node.js', () => {
       [
         'for HTTP/2',
         () => {
-          const input = new PacedInput(accepted, assert.fail)
+          const input = new PacedInput(accepted, (_, step) => process.nextTick(step), assert.fail)
           return () => input.heldBytes / (1 + READ_OVERHEAD_BYTES)
         },
       ],

@@ -169,23 +169,19 @@ it(
     port.onListen = (call) => call.write(Buffer.alloc(20_000))
     raw.write(raw.call(LISTEN))
     await until(() => port.figures.bufferedBytes >= 20_000 && raw.receivedBytes > 60)
-    const { socket, session, input } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
+    const { socket, session } = port.connectionOf(raw)!
     await until(() => raw.receivedBytes === socket.bytesWritten && !socket.isPaused())
     const before = raw.receivedBytes
-    const newest = new Promise((resolve) =>
-      socket.once('data', () => {
-        input!.setReading(false)
-        process.nextTick(() => resolve(session!.state.lastProcStreamID))
-      }),
-    )
+    const giveTurn = port.holdInput()
     // With a large reply waiting, data makes Node.js 20 write the acknowledgement of the ping at once.
     const ping = frame(FRAME.ping, 0, 0, Buffer.alloc(8))
     raw.write(ping, frame(FRAME.data, 0, raw.stream, Buffer.alloc(1)), raw.call(LISTEN))
-    const newestInTurn = await newest
+    await giveTurn()
+    const newestInTurn = session!.state.lastProcStreamID
     await until(() => raw.receivedBytes > before && !socket.isPaused())
     await turn()
     assert.equal(session!.state.lastProcStreamID, newestInTurn)
-    input!.setReading(true)
+    if (newestInTurn !== raw.stream) await giveTurn()
     await until(() => port.figures.calls === 2)
   },
 )
@@ -195,13 +191,13 @@ it('a read that waits is not divided into its hundreds of parts yet', TIMEOUT, a
   const raw = await RawHttp2.open(port.address)
   raw.write(raw.call(LISTEN))
   await until(() => port.figures.calls === 1)
-  const { input } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
-  input!.setReading(false)
+  const { input } = port.connectionOf(raw)!
+  const giveTurn = port.holdInput()
   const { mock } = t.mock.method(FrameScanner.prototype, 'nextPart')
   raw.write(...Array<Buffer>(200).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
   await until(() => input!.heldBytes > 0)
   assert.equal(mock.callCount(), 0)
-  input!.setReading(true)
+  while (input!.heldBytes > 0) await giveTurn()
   await until(() => port.messages === 200)
 })
 
@@ -213,11 +209,10 @@ it(
     const raw = await RawHttp2.open(port.address)
     raw.write(raw.call(LISTEN))
     await until(() => port.figures.calls === 1 && raw.receivedBytes > 0)
-    const { socket, input } = port.connections.get(`127.0.0.1:${raw.socket.localPort}`)!
-    socket.on('data', () => input!.setReading(false))
+    const giveTurn = port.holdInput()
     raw.write(...Array<Buffer>(50).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
+    await giveTurn()
     await until(() => port.messages === 50)
-    socket.destroy()
   },
 )
 
@@ -292,7 +287,7 @@ it('a client that does not acknowledge pings is closed, and one that does is not
 describe('a session never reads a frame when it is closed', TIMEOUT, () => {
   /** The session of the next connection. */
   function nextSession(t: TestContext): () => ServerHttp2Session {
-    const { mock } = t.mock.method(Connections.prototype, 'observe')
+    const { mock } = t.mock.method(Connections.prototype, 'observeEnd')
     return () => mock.calls[0]!.arguments[0].session!
   }
 
@@ -368,13 +363,14 @@ describe('a session never reads a frame when it is closed', TIMEOUT, () => {
     const raw = await RawHttp2.open(port.address)
     raw.write(raw.call('/test.Port/Bytes', Buffer.from('1')))
     await until(() => raw.receivedBytes > 60 && port.figures.calls === 0)
-    const { mock } = t.mock.method(Connections.prototype, 'hasRead')
+    const onData = t.mock.fn()
+    port.connectionOf(raw)!.socket.on('data', onData)
     raw.socket.pause()
     raw.write(...Array.from({ length: 2_000 }, () => raw.call(LISTEN)))
     session().close()
     raw.socket.end()
     await until(() => port.figures.connections === 0)
-    assert.ok(mock.callCount() <= 1, 'only the end was read')
+    assert.equal(onData.mock.callCount(), 0)
     raw.close()
   })
 })
@@ -442,7 +438,7 @@ describe('a connection with TLS', TIMEOUT, () => {
   })
 
   it('is read no faster than HTTP/2 takes its data', async (t) => {
-    const observe = t.mock.method(Connections.prototype, 'observe')
+    const observe = t.mock.method(Connections.prototype, 'observeEnd')
     const { port, raw } = await secure()
     let isReceived = false
     port.onWait = () => {
@@ -458,22 +454,20 @@ describe('a connection with TLS', TIMEOUT, () => {
   })
 
   it('counts tiny records that wait as more than their bytes, and passes them on together', async (t) => {
-    const observe = t.mock.method(Connections.prototype, 'observe')
+    const observe = t.mock.method(Connections.prototype, 'observeEnd')
     const { port, raw } = await secure()
     raw.write(raw.call(LISTEN))
     await until(() => port.figures.calls === 1)
-    const [{ input }, decrypted] = observe.mock.calls.at(-1)!.arguments
-    input!.setReading(false)
+    const [{ input }] = observe.mock.calls.at(-1)!.arguments
+    const giveTurn = port.holdInput()
     for (const records of [1, 2, 3]) {
       const before = input!.heldBytes
       raw.write(frame(FRAME.data, 0, raw.stream, MESSAGE))
       await until(() => input!.heldBytes > before)
       assert.ok(input!.heldBytes > 100 * records, `${input!.heldBytes} bytes`)
     }
-    decrypted.once('data', () => input!.setReading(false))
-    input!.setReading(true)
+    await giveTurn()
     await until(() => port.messages === 3)
-    input!.setReading(true)
     raw.close()
   })
 

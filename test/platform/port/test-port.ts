@@ -11,10 +11,12 @@ import {
 } from '@grpc/grpc-js'
 import { pino } from 'pino'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
+import type { PortConnection } from '../../../src/platform/port/connection.js'
 import type { GrpcPortOptions } from '../../../src/platform/port/grpc-port.js'
 import { GrpcPort, type PortFigures, type PortLimits } from '../../../src/platform/port/index.js'
 import { CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { STEPS_PER_TURN_MAX, TURN_BUDGET_MS } from '../../../src/platform/work-queue.js'
+import { until } from '../../api/one-node.js'
 import { FakeClock } from '../../fake-clock.js'
 
 export const LIMITS: PortLimits = {
@@ -128,6 +130,20 @@ export class TestPort {
 
   get figures(): PortFigures {
     return this.#port.figures
+  }
+
+  connectionOf(client: { readonly socket: Socket }): PortConnection | undefined {
+    return this.connections.get(`127.0.0.1:${client.socket.localPort}`)
+  }
+
+  /** From now on, connections get no turns for their data. The returned function waits until one needs a turn, and gives it that. */
+  holdInput(): () => Promise<void> {
+    const steps: (() => void)[] = []
+    this.connections.scheduleInput = (_connection, _lane, step) => void steps.push(step)
+    return async () => {
+      await until(() => steps.length > 0)
+      steps.shift()!()
+    }
   }
 
   /** Until it stops, the port has so much work for others that a connection gets one turn in `others`. */

@@ -26,7 +26,7 @@ async function pausedClients(t: TestContext, count: number, updates: number) {
   const inputs: TlsInput[] = []
   for (const { socket, records } of clients) {
     t.after(() => socket.destroy())
-    const connection = port.connections.get(`127.0.0.1:${socket.localPort}`)!
+    const connection = port.connectionOf({ socket })!
     await until(() => connection.session !== undefined && socket.writableLength === 0)
     const input = connection.tlsInput as TlsInput
     // Only the test resumes it.

@@ -1,0 +1,63 @@
+import { Fifo } from '../../collections/fifo.js'
+import { TURN_BUDGET_MS } from '../work-queue.js'
+
+/** `new`: the connection had nothing waiting before. `backlog`: its last step has left data. */
+export type InputLane = 'new' | 'backlog'
+
+/** Calls `step` when it is the turn of the connection, unless that is being closed by then. */
+export type ScheduleInput = (lane: InputLane, step: () => void) => void
+
+/**
+ * Decides when the data that sockets have read is handled. New data comes first, so a client that sends little does not wait for those that
+ * send much (as in FQ-CoDel, RFC 8290, section 3). Each lane has a budget in each turn of the event loop, so neither can starve the other.
+ *
+ * Unlike a `WorkQueue`, it starts right after a read, and waits for the events of each step: HTTP/2 does much of its work in those.
+ */
+export class InputQueue {
+  readonly #nowMs: () => number
+  readonly #lanes = {
+    new: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
+    backlog: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
+  }
+  readonly #inOrder = [this.#lanes.new, this.#lanes.backlog]
+  #spentMs = 0
+  #isRunning = false
+  #isRefillDue = false
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs
+  }
+
+  /** By all steps so far. */
+  get spentMs(): number {
+    return this.#spentMs
+  }
+
+  add(lane: InputLane, step: () => void): void {
+    this.#lanes[lane].steps.push(step)
+    if (!this.#isRunning) process.nextTick(this.#runNext)
+    this.#isRunning = true
+  }
+
+  readonly #runNext = (): void => {
+    const lane = this.#inOrder.find(({ steps, leftMs }) => steps.first !== undefined && leftMs > 0)
+    this.#isRunning = lane !== undefined
+    if (lane === undefined) return
+    if (!this.#isRefillDue) setImmediate(this.#refill)
+    this.#isRefillDue = true
+    const beganMs = this.#nowMs()
+    lane.steps.shift()!()
+    process.nextTick(() => {
+      const tookMs = this.#nowMs() - beganMs
+      lane.leftMs -= tookMs
+      this.#spentMs += tookMs
+      this.#runNext()
+    })
+  }
+
+  readonly #refill = (): void => {
+    this.#isRefillDue = false
+    for (const lane of this.#inOrder) lane.leftMs = TURN_BUDGET_MS
+    this.#runNext()
+  }
+}

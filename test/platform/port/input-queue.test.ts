@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { FRAME, frame, invalidHeaders, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
+import { type InputLane, InputQueue } from '../../../src/platform/port/input-queue.js'
+import { TURN_BUDGET_MS } from '../../../src/platform/work-queue.js'
+import { until } from '../../api/one-node.js'
+import { portsForTests, roomFor } from './test-port.js'
+
+const LISTEN = '/test.Port/Listen'
+const MESSAGE = frame(FRAME.data, 0, 1, whole(Buffer.from('1')))
+const portWith = portsForTests()
+
+describe('the input queue', { timeout: 60_000 }, () => {
+  it('gives each lane its budget in each turn, new data first, and counts the events of a step', async () => {
+    let nowMs = 0
+    const queue = new InputQueue(() => nowMs)
+    const done: InputLane[] = []
+    for (const lane of ['backlog', 'new'] as const)
+      for (let k = 0; k < 3; k++)
+        queue.add(lane, () => {
+          done.push(lane)
+          process.nextTick(() => (nowMs += TURN_BUDGET_MS / 2))
+        })
+    await turn()
+    assert.deepEqual(done.splice(0), ['new', 'new', 'backlog', 'backlog'])
+    await turn()
+    assert.deepEqual(done, ['new', 'backlog'])
+    assert.equal(queue.spentMs, nowMs)
+  })
+
+  it('passes on the messages of a client within a few turns, however many others have data waiting', async () => {
+    const count = 50
+    const connections = { connectionsMax: count + 1, connectionsPerAddressMax: count + 1 }
+    const port = await portWith({ ...connections, ...roomFor(count) })
+    const client = await RawHttp2.open(port.address)
+    client.socket.setNoDelay()
+    client.write(client.call(LISTEN), MESSAGE)
+    await until(() => port.messages === 1)
+    const others = await Promise.all(Array.from({ length: count }, () => RawHttp2.open(port.address)))
+    for (const other of others) other.write(...invalidHeaders(1, [9_000]))
+    const isRead = (raw: RawHttp2) => port.connectionOf(raw)?.socket.bytesRead === raw.socket.bytesWritten
+    while (!others.every(isRead)) await turn()
+    for (let k = 0; k < 2 * count; k++) await turn()
+
+    for (let sent = 2; sent <= 10; sent++) {
+      client.write(MESSAGE)
+      for (let turns = 0; turns < count / 2 && port.messages < sent; turns++) await turn()
+      assert.equal(port.messages, sent)
+    }
+    assert.ok(others.every((raw) => port.connectionOf(raw)!.input!.heldBytes > 0))
+  })
+
+  it('passes on nothing of a connection that is being closed', async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    await until(() => raw.receivedBytes > 0)
+    const connection = port.connectionOf(raw)!
+    port.connections.scheduleInput(connection, 'new', assert.fail)
+    port.connections.closeAbusive(connection, 'a test')
+    assert.equal(await raw.closed(10_000), true)
+  })
+})
