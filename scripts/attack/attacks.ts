@@ -22,6 +22,7 @@ import { attack as manyCalls } from './attacks/many-calls.js'
 import { attack as manyConnections } from './attacks/many-connections.js'
 import { attack as openedWindows } from './attacks/opened-windows.js'
 import { attack as oversizedMessages } from './attacks/oversized-messages.js'
+import { attack as pacedHeaders } from './attacks/paced-headers.js'
 import { attack as pageFlood } from './attacks/page-flood.js'
 import { attack as pausedPieces } from './attacks/paused-pieces.js'
 import { attack as pausedReads } from './attacks/paused-reads.js'
@@ -83,5 +84,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'early-cancels': earlyCancels,
   'resumed-streams': resumedStreams,
   'paused-reads': pausedReads,
+  'paced-headers': pacedHeaders,
   'long-names': longNames,
 }

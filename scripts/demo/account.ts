@@ -14,7 +14,7 @@ export interface AccountWrite {
   readonly balance: number
 }
 
-/** That of a read has only its token. */
+/** The line of a read has only its token. */
 type AccountLine = AccountWrite | Pick<AccountWrite, 'token'>
 
 export type WriteResult =

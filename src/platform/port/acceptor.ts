@@ -50,7 +50,7 @@ export class Acceptor {
           if (connection.expiresMs < Date.now()) socket.destroy()
           else onOpen(connection, socket)
         },
-        scheduleHeld: (connection, decrypt) => connections.scheduleInput(connection, 'backlog', decrypt),
+        scheduleHeld: (connection, lane, decrypt) => connections.scheduleInput(connection, lane, decrypt),
         onFailed: (reason) => connections.countReason(reason),
       })
   }

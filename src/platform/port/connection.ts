@@ -42,7 +42,7 @@ export class PortConnection {
   state: ConnectionState = 'silent'
   /** The port no longer counts this connection. */
   isGone = false
-  /** The port is about to close it, and handles none of its data. */
+  /** The port is about to close it, and skips its steps in the `InputQueue`. */
   isClosing = false
   /** When it entered its state, as of the last sweep. */
   sinceMs: number

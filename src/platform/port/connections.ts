@@ -113,7 +113,7 @@ export class Connections {
   }
 
   /**
-   * Ends the session of the connection with `socket`, which is its own or the one that decrypts it. To be called before HTTP/2 or TLS
+   * Destroys the session when `socket` ends, which is that of the connection or the one that decrypts it. To be called before HTTP/2 or TLS
    * listens to it.
    */
   observeEnd(connection: PortConnection, socket: Socket): void {

@@ -11,12 +11,12 @@ const REPRESENTATIONS = [
 
 /**
  * Finds the ends of the fields in a block of encoded headers, without decoding them (HPACK, RFC 7541, section 6). A field is an integer
- * and up to two strings, each of which begins with an integer for its length. If a block is malformed, HTTP/2 ends the connection.
+ * and up to two strings, each of which begins with an integer for its length. If a block is malformed, HTTP/2 ignores all further input.
  */
 export class FieldScanner {
-  /** Of the current field, those that have not begun. */
+  /** The strings of the current field that have not begun. */
   #strings = 0
-  /** Of the current string, as far as its length has arrived. */
+  /** The remaining bytes of the current string, as far as its length has arrived. */
   #stringBytes = 0
   #isInInteger = false
   /** What a digit of the current integer adds to the length of the string. 0 for the first integer of a field. */

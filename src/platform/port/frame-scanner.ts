@@ -1,12 +1,19 @@
 import { FieldScanner } from './field-scanner.js'
 import { READ_BYTES_MAX } from './limits.js'
 
-/** A tiny frame can open or reset a stream, which takes 40 µs. */
-const CONTROL_FRAMES_PER_PIECE = 15
-/** A field of one byte can refer to an invalid header of 4 KiB, which HTTP/2 checks again and then ignores: 17 to 47 µs. */
-export const FIELDS_PER_PIECE = 16
-/** Each part is a call into HTTP/2, and a read can have hundreds of tiny frames. */
-export const PARTS_PER_PIECE = 64
+export interface PieceLimits {
+  readonly bytes: number
+  /** A tiny frame can open or reset a stream, which takes 40 µs. */
+  readonly controlFrames: number
+  /** A field of one byte can refer to an invalid header of 4 KiB, which HTTP/2 checks again and then ignores: 17 to 47 µs. */
+  readonly fields: number
+  /** Each part is a call into HTTP/2, and a read can have hundreds of tiny frames. */
+  readonly parts: number
+}
+
+export const FULL_PIECE: PieceLimits = { bytes: READ_BYTES_MAX, controlFrames: 15, fields: 16, parts: 64 }
+/** Enough for a few messages on an open stream, and cheap whatever a client puts in it. */
+export const SMALL_PIECE: PieceLimits = { bytes: READ_BYTES_MAX, controlFrames: 4, fields: 0, parts: 8 }
 /**
  * Of the encoded headers of a call. Huffman coding takes at least 5 bits for a character, so no name can have 16,384. Node.js makes
  * each name a key, and V8 hashes such long ones by their length alone, so it would compare each with all earlier ones.
@@ -23,7 +30,7 @@ const TYPE = { data: 0, headers: 1, priority: 2, goAway: 7, continuation: 9, unk
 /**
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
  *
- * A piece is what a connection may pass on in its turn. It is divided into parts after each `DATA` frame. Node.js may pause there until a write is complete. It would then handle
+ * A piece is what a connection may pass on in one step. It is divided into parts after each `DATA` frame. Node.js may pause there until a write is complete. It would then handle
  * the rest of what it was given without an event, and so outside of the `InputQueue`.
  *
  * It also hides `GOAWAY` from HTTP/2, which would close or destroy the session in the middle of a read: see
@@ -53,7 +60,7 @@ export class FrameScanner {
 
   /** Of the encoded headers of a call, if they have not all arrived. */
   get unfinishedHeaderBytes(): number {
-    return this.#isContinued || (this.#isHeaders && this.#leftBytes > 0) ? this.#blockBytes : 0
+    return this.#isContinued || this.#isInHeaders ? this.#blockBytes : 0
   }
 
   /** Whether the headers of a call exceed the limit. The last part and all further data must then be dropped. */
@@ -64,14 +71,11 @@ export class FrameScanner {
   /** Whether the current piece can have another part. */
   get hasRoom(): boolean {
     const { bytes, controlFrames, fields, parts } = this.#room
-    return bytes > 0 && controlFrames > 0 && fields > 0 && parts > 0
+    return bytes > 0 && controlFrames > 0 && parts > 0 && (fields > 0 || !this.#isInHeaders)
   }
 
-  beginPiece(): void {
-    this.#room.bytes = READ_BYTES_MAX
-    this.#room.controlFrames = CONTROL_FRAMES_PER_PIECE
-    this.#room.fields = FIELDS_PER_PIECE
-    this.#room.parts = PARTS_PER_PIECE
+  beginPiece(limits: PieceLimits): void {
+    Object.assign(this.#room, limits)
   }
 
   /** Returns the beginning of the data, which must follow the part before it. The current piece must have room. */
@@ -91,6 +95,10 @@ export class FrameScanner {
 
   get #isHeaders(): boolean {
     return this.#type === TYPE.headers || this.#type === TYPE.continuation
+  }
+
+  get #isInHeaders(): boolean {
+    return this.#isHeaders && this.#leftBytes > 0
   }
 
   #scanHead(data: Buffer, at: number): void {

@@ -120,7 +120,7 @@ export class GrpcConnections extends Connections implements CallMeter {
 
   /**
    * When the time is used up, a connection's first message in this turn still passes if it is small: it may be a renewal. A large one waits,
-   * because hundreds of connections can have one that has arrived already, which the `InputQueue` no longer limits.
+   * because hundreds of connections can have one that has already left the `InputQueue`.
    */
   hasTimeForMessage(connection: PortConnection, bytes: number): boolean {
     return this.#messagesMs < MESSAGES_MS || (bytes <= SMALL_MESSAGE_BYTES && !this.#served.has(connection))

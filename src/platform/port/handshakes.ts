@@ -7,6 +7,7 @@ import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
 import type { Clock, Timer } from '../clock.js'
 import type { PortConnection } from './connection.js'
+import type { InputLane } from './input-queue.js'
 import { streamUnder } from './internals.js'
 import { TlsInput } from './tls-input.js'
 import { WaitingHandshakes } from './waiting-handshakes.js'
@@ -40,8 +41,8 @@ export interface HandshakeHandlers {
   readonly onHello: () => void
   /** The client has proven that it has a certificate of a trusted authority, or has none, if that is allowed. */
   readonly onSecure: (connection: PortConnection, socket: TLSSocket) => void
-  /** After the handshake: runs `decrypt`, for data that had to wait, in a turn of this connection. */
-  readonly scheduleHeld: (connection: PortConnection, decrypt: () => void) => void
+  /** After the handshake: schedules the decryption of data that had to wait. */
+  readonly scheduleHeld: (connection: PortConnection, lane: InputLane, decrypt: () => void) => void
   /** The connection is closed. */
   readonly onFailed: (reason: string) => void
 }
@@ -89,7 +90,7 @@ export class Handshakes {
     const input = new TlsInput(connection, socket, {
       schedule: (action) => this.#handlers.schedule(connection, action),
       onBegun: () => this.#enter(input),
-      scheduleHeld: (decrypt) => this.#handlers.scheduleHeld(connection, decrypt),
+      scheduleHeld: (lane, decrypt) => this.#handlers.scheduleHeld(connection, lane, decrypt),
       checkChain: this.#checkChain,
       onRefused: this.#handlers.onFailed,
     })

@@ -1,15 +1,15 @@
 import { Fifo } from '../../collections/fifo.js'
 import { TURN_BUDGET_MS } from '../work-queue.js'
 
-/** `new`: the connection had nothing waiting before. `backlog`: its last step has left data. */
+/** `new`: a cheap first step of a connection that had nothing waiting. `backlog`: all other steps. */
 export type InputLane = 'new' | 'backlog'
 
-/** Calls `step` when it is the turn of the connection, unless that is being closed by then. */
+/** Calls `step` after the earlier steps of its lane, unless the connection is being closed by then. */
 export type ScheduleInput = (lane: InputLane, step: () => void) => void
 
 /**
- * Decides when the data that sockets have read is handled. New data comes first, so a client that sends little does not wait for those that
- * send much (as in FQ-CoDel, RFC 8290, section 3). Each lane has a budget in each turn of the event loop, so neither can starve the other.
+ * Decides when the data that sockets have read is handled. New data comes first, so a renewal on an open stream does not wait for
+ * the headers or the large messages of others. Each lane has a budget in each turn of the event loop, so neither can starve the other.
  *
  * Unlike a `WorkQueue`, it starts right after a read, and waits for the events of each step: HTTP/2 does much of its work in those.
  */

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { Fifo } from '../../collections/fifo.js'
-import { FrameScanner } from './frame-scanner.js'
+import { FrameScanner, FULL_PIECE, SMALL_PIECE } from './frame-scanner.js'
 import type { InputLane, ScheduleInput } from './input-queue.js'
 
 /** With this many reads or bytes, the socket stops reading. A read may be a single byte, or a whole record of TLS. */
@@ -70,13 +70,14 @@ export class PacedInput {
     return this.#heldReads < HELD_READS_MAX && this.#heldBytes < HELD_BYTES_MAX
   }
 
-  /** A piece that has begun is finished unless HTTP/2 pauses. Otherwise a client with small frames would get only one through in each of its turns. */
+  /** A piece that has begun is finished unless HTTP/2 pauses. Otherwise a client with small frames would get only one through in each of its steps. */
   readonly #emit = (): void => {
     this.#isDue = false
     if (!this.#canEmit) return
-    this.#scanner.beginPiece()
-    do this.#emitPart()
-    while (Buffer.isBuffer(this.#held.first) && this.#scanner.hasRoom && this.#isFlowing)
+    this.#scanner.beginPiece(this.#lane === 'new' ? SMALL_PIECE : FULL_PIECE)
+    // The end has a step of its own, after the events of the last data.
+    if (this.#held.first === null) this.#emitPart()
+    while (Buffer.isBuffer(this.#held.first) && this.#scanner.hasRoom && this.#isFlowing) this.#emitPart()
     this.#lane = this.#held.first === undefined ? 'new' : 'backlog'
     this.#emitSoon()
   }
@@ -115,7 +116,8 @@ export class PacedInput {
   #emitSoon(): void {
     if (this.#isDue || !this.#canEmit) return
     this.#isDue = true
-    this.#schedule(this.#lane, this.#emit)
+    // The end of the data destroys the session, which is not cheap.
+    this.#schedule(this.#held.first === null ? 'backlog' : this.#lane, this.#emit)
   }
 
   get #canEmit(): boolean {

@@ -1,4 +1,4 @@
-/** How long one turn of the event loop may read sockets and handle their data. The last read may exceed it. */
+/** How long one turn of the event loop may read sockets, not counting the `InputQueue`. The last read may exceed it. */
 const READING_MS = 4
 /** To stop and resume a socket takes some 10 µs, and there may be thousands. */
 export const RESUMED_PER_TURN_MAX = 256

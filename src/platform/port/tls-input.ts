@@ -4,17 +4,20 @@ import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { RecordFilter } from '../../tls/record-filter.js'
 import { HandshakeError } from '../../tls/wire-reader.js'
 import type { PortConnection } from './connection.js'
+import type { ScheduleInput } from './input-queue.js'
 
 /** Until the handshake is done. Enough for certificates with RSA keys of 4,096 bits and one intermediate authority. */
 export const HANDSHAKE_BYTES_MAX = 6 * 1024
+/** A few short messages, or nine key updates. */
+const SMALL_READ_BYTES = 256
 
 export interface TlsInputHandlers {
   /** Runs `action` in this turn of the event loop or a later one. */
   readonly schedule: (action: () => void) => void
   /** The first bytes have arrived. */
   readonly onBegun: (input: TlsInput) => void
-  /** After the handshake: runs `decrypt` in a step of the `InputQueue`. */
-  readonly scheduleHeld: (decrypt: () => void) => void
+  /** After the handshake: schedules the decryption of data that had to wait. */
+  readonly scheduleHeld: ScheduleInput
   readonly checkChain: CertificatesCheck
   readonly onRefused: (reason: string) => void
 }
@@ -34,7 +37,7 @@ export class TlsInput extends Duplex {
   #receivedBytes = 0
   #isSecure = false
   #isReading = true
-  /** Kept until TLS reads again and it has its turn, and dropped if the client closes before that. The socket is paused meanwhile. */
+  /** Kept until TLS reads again and its step runs, and dropped if the client closes before that. The socket is paused meanwhile. */
   #held: Buffer | undefined
   #isDue = false
 
@@ -95,7 +98,7 @@ export class TlsInput extends Duplex {
   #passHeldSoon(): void {
     if (this.#held === undefined || this.#isDue || this.isPaused()) return
     this.#isDue = true
-    this.#handlers.scheduleHeld(() => {
+    this.#handlers.scheduleHeld(this.#held.length <= SMALL_READ_BYTES ? 'new' : 'backlog', () => {
       this.#isDue = false
       if (this.isPaused()) return
       const piece = this.#held!

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { FRAME, frame } from '../../../scripts/attack/raw-http2.js'
-import { FIELDS_PER_PIECE, FrameScanner, PARTS_PER_PIECE } from '../../../src/platform/port/frame-scanner.js'
+import { FrameScanner, FULL_PIECE } from '../../../src/platform/port/frame-scanner.js'
 import { READ_BYTES_MAX } from '../../../src/platform/port/limits.js'
 import fc from '../../fast-check.js'
 
@@ -42,7 +42,7 @@ function partsOf(frames: readonly Buffer[], readBytes: number): Buffer[][] {
   const pieces: Buffer[][] = []
   for (let at = 0; at < data.length; ) {
     if (!scanner.hasRoom || at % readBytes === 0) {
-      scanner.beginPiece()
+      scanner.beginPiece(FULL_PIECE)
       pieces.push([])
     }
     const part = scanner.nextPart(data.subarray(at, at + readBytes - (at % readBytes)))
@@ -73,12 +73,12 @@ describe('the frames of a client', () => {
     assert.deepEqual(Buffer.concat(pieces), Buffer.concat([PREFACE, ...frames]))
     assert.equal(Math.max(...pieces.map(({ length }) => length)), READ_BYTES_MAX)
     const headerBytes = pieces.map((piece) => piece.filter((byte) => byte === HEADER_BYTE).length)
-    assert.equal(Math.max(...headerBytes), FIELDS_PER_PIECE)
+    assert.equal(Math.max(...headerBytes), FULL_PIECE.fields)
   })
 
   it('end a piece after the same number of fields, however these are encoded, padded and continued', () => {
     const [PADDED, PRIORITY] = [0x08, 0x20]
-    const fields = fc.array(FIELD, { minLength: FIELDS_PER_PIECE, maxLength: FIELDS_PER_PIECE })
+    const fields = fc.array(FIELD, { minLength: FULL_PIECE.fields, maxLength: FULL_PIECE.fields })
     const padding = fc.option(fc.uint8Array({ maxLength: 255 }))
     const property = fc.property(
       fields,
@@ -124,10 +124,10 @@ describe('the frames of a client', () => {
   })
 
   it('have a limited number of parts in a piece', () => {
-    const frames = Array<Buffer>(PARTS_PER_PIECE + 1).fill(frame(FRAME.data, 0, 1, Buffer.alloc(0)))
+    const frames = Array<Buffer>(FULL_PIECE.parts + 1).fill(frame(FRAME.data, 0, 1, Buffer.alloc(0)))
     assert.deepEqual(
       partsOf(frames, 16_384).map(({ length }) => length),
-      [PARTS_PER_PIECE, 1],
+      [FULL_PIECE.parts, 1],
     )
   })
 

@@ -51,6 +51,31 @@ describe('the input queue', { timeout: 60_000 }, () => {
     assert.ok(others.every((raw) => port.connectionOf(raw)!.input!.heldBytes > 0))
   })
 
+  it('does not let headers pass as new data, however few they are', async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    raw.write(raw.call(LISTEN), MESSAGE)
+    await until(() => port.messages === 1)
+    const runStep = port.holdInput()
+    raw.write(MESSAGE, raw.call(LISTEN))
+    await runStep()
+    await until(() => port.messages === 2)
+    assert.ok(port.connectionOf(raw)!.input!.heldBytes > 0)
+    await runStep()
+    await until(() => port.figures.calls === 2)
+  })
+
+  it('does not let the end of a connection pass as new data', async (t) => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address)
+    raw.write(raw.call(LISTEN), MESSAGE)
+    await until(() => port.messages === 1)
+    const { mock } = t.mock.method(port.connections, 'scheduleInput')
+    raw.socket.end()
+    await until(() => port.figures.connections === 0)
+    assert.equal(mock.calls.at(-1)!.arguments[1], 'backlog')
+  })
+
   it('passes on nothing of a connection that is being closed', async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)

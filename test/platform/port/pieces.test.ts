@@ -17,7 +17,7 @@ import {
 } from '../../../scripts/attack/raw-http2.js'
 import { readingSwitch } from '../../../src/api/reading-switch.js'
 import { Connections } from '../../../src/platform/port/connections.js'
-import { FrameScanner } from '../../../src/platform/port/frame-scanner.js'
+import { FrameScanner, SMALL_PIECE } from '../../../src/platform/port/frame-scanner.js'
 import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
 import { CALL_BYTES, READ_BYTES_MAX, WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
@@ -172,16 +172,20 @@ it(
     const { socket, session } = port.connectionOf(raw)!
     await until(() => raw.receivedBytes === socket.bytesWritten && !socket.isPaused())
     const before = raw.receivedBytes
-    const giveTurn = port.holdInput()
+    const runStep = port.holdInput()
     // With a large reply waiting, data makes Node.js 20 write the acknowledgement of the ping at once.
     const ping = frame(FRAME.ping, 0, 0, Buffer.alloc(8))
-    raw.write(ping, frame(FRAME.data, 0, raw.stream, Buffer.alloc(1)), raw.call(LISTEN))
-    await giveTurn()
+    const data = frame(FRAME.data, 0, raw.stream, Buffer.alloc(1))
+    const smallPiece = Array<Buffer>(SMALL_PIECE.parts).fill(
+      frame(FRAME.data, 0, raw.stream, Buffer.alloc(0)),
+    )
+    raw.write(...smallPiece, ping, data, raw.call(LISTEN))
+    await runStep().then(runStep)
     const newestInTurn = session!.state.lastProcStreamID
     await until(() => raw.receivedBytes > before && !socket.isPaused())
     await turn()
     assert.equal(session!.state.lastProcStreamID, newestInTurn)
-    if (newestInTurn !== raw.stream) await giveTurn()
+    if (newestInTurn !== raw.stream) await runStep()
     await until(() => port.figures.calls === 2)
   },
 )
@@ -192,26 +196,28 @@ it('a read that waits is not divided into its hundreds of parts yet', TIMEOUT, a
   raw.write(raw.call(LISTEN))
   await until(() => port.figures.calls === 1)
   const { input } = port.connectionOf(raw)!
-  const giveTurn = port.holdInput()
+  const runStep = port.holdInput()
   const { mock } = t.mock.method(FrameScanner.prototype, 'nextPart')
   raw.write(...Array<Buffer>(200).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
   await until(() => input!.heldBytes > 0)
   assert.equal(mock.callCount(), 0)
-  while (input!.heldBytes > 0) await giveTurn()
+  while (input!.heldBytes > 0) await runStep()
   await until(() => port.messages === 200)
 })
 
 it(
-  'many small frames are passed on in one turn of their connection, however short that is',
+  'many small frames are passed on in two steps of their connection, a small and a full one',
   TIMEOUT,
   async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)
+    // HTTP/2 would pause for a reply.
+    port.onListen = (call) => call.removeAllListeners('data').on('data', () => port.messages++)
     raw.write(raw.call(LISTEN))
     await until(() => port.figures.calls === 1 && raw.receivedBytes > 0)
-    const giveTurn = port.holdInput()
+    const runStep = port.holdInput()
     raw.write(...Array<Buffer>(50).fill(frame(FRAME.data, 0, raw.stream, MESSAGE)))
-    await giveTurn()
+    await runStep().then(runStep)
     await until(() => port.messages === 50)
   },
 )
@@ -459,14 +465,14 @@ describe('a connection with TLS', TIMEOUT, () => {
     raw.write(raw.call(LISTEN))
     await until(() => port.figures.calls === 1)
     const [{ input }] = observe.mock.calls.at(-1)!.arguments
-    const giveTurn = port.holdInput()
+    const runStep = port.holdInput()
     for (const records of [1, 2, 3]) {
       const before = input!.heldBytes
       raw.write(frame(FRAME.data, 0, raw.stream, MESSAGE))
       await until(() => input!.heldBytes > before)
       assert.ok(input!.heldBytes > 100 * records, `${input!.heldBytes} bytes`)
     }
-    await giveTurn()
+    await runStep()
     await until(() => port.messages === 3)
     raw.close()
   })

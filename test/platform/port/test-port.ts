@@ -136,7 +136,7 @@ export class TestPort {
     return this.connections.get(`127.0.0.1:${client.socket.localPort}`)
   }
 
-  /** From now on, connections get no turns for their data. The returned function waits until one needs a turn, and gives it that. */
+  /** From now on, the steps of the `InputQueue` wait. The returned function runs the next one, as soon as there is one. */
   holdInput(): () => Promise<void> {
     const steps: (() => void)[] = []
     this.connections.scheduleInput = (_connection, _lane, step) => void steps.push(step)

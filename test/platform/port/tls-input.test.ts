@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
+import { Socket } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
 import { keyUpdates } from '../../../scripts/attack/raw-tls.js'
+import { PortConnection } from '../../../src/platform/port/connection.js'
 import type { TlsInput } from '../../../src/platform/port/tls-input.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
 import { until } from '../../api/one-node.js'
@@ -42,7 +44,7 @@ async function pausedClients(t: TestContext, count: number, updates: number) {
     t.mock.restoreAll()
     for (const input of inputs) input.resume()
   }
-  return { clients, inputs, passed, resume }
+  return { port, clients, inputs, passed, resume }
 }
 
 describe('records that arrive while TLS is paused', { timeout: 60_000 }, () => {
@@ -56,6 +58,17 @@ describe('records that arrive while TLS is paused', { timeout: 60_000 }, () => {
       await new Promise(setImmediate)
       assert.ok(decrypted() - before < all / 4, `${decrypted() - before} of ${all} bytes in one turn`)
     }
+  })
+
+  it('do not wait for the backlog of others if they are few', async (t) => {
+    const { port, passed, resume } = await pausedClients(t, 1, 2)
+    const other = new PortConnection(new Socket(), 0)
+    let passedBefore: number | undefined
+    for (let k = 0; k < 20; k++) port.connections.scheduleInput(other, 'backlog', () => undefined)
+    port.connections.scheduleInput(other, 'backlog', () => (passedBefore = passed.length))
+    resume()
+    await until(() => passedBefore !== undefined)
+    assert.equal(passedBefore, 1)
   })
 
   it('are dropped with their connection, without an orderly end, if the client closes it', async (t) => {
