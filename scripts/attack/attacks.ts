@@ -1,5 +1,6 @@
 import type { Attack } from './attack.js'
 import { attack as bursts } from './attacks/bursts.js'
+import { busyStreams, renewingStreams } from './attacks/busy-streams.js'
 import { attack as callChurn } from './attacks/call-churn.js'
 import { attack as crowdedWatch } from './attacks/crowded-watch.js'
 import { attack as earlyCancels } from './attacks/early-cancels.js'
@@ -85,5 +86,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'resumed-streams': resumedStreams,
   'paused-reads': pausedReads,
   'paced-headers': pacedHeaders,
+  'busy-streams': busyStreams,
+  'renewing-streams': renewingStreams,
   'long-names': longNames,
 }

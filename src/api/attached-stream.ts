@@ -2,6 +2,7 @@ import type { ClaimId, Command, Notice, Refused } from '../machine/commands/comm
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
 import type { Timer } from '../platform/clock.js'
+import type { WorkStep } from '../platform/work-queue.js'
 import type {
   ClientHello,
   NumberedRequest,
@@ -9,8 +10,8 @@ import type {
   Topology,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResult } from '../protocol/operations.js'
-import type { BeginAudit } from './audit.js'
 import { type NodeBuffer, StreamBuffer } from './buffered-bytes.js'
+import type { ConnectedClient } from './caller.js'
 import { ClientFrames, type FramePart } from './client-frames.js'
 import type { ClientIdentity } from './client-identity.js'
 import { API_LIMITS } from './limits.js'
@@ -29,10 +30,7 @@ import { StreamRequests } from './stream-requests.js'
 import { submit, tooManyInProgress } from './submit.js'
 
 /** The stream to one client, whatever carries it. */
-export interface ClientStream {
-  readonly principal: ClientIdentity
-  /** Undefined: this node has no audit log. */
-  readonly audit?: BeginAudit | undefined
+export interface ClientStream extends Pick<ConnectedClient, 'connection' | 'principal' | 'audit'> {
   /** Sends a frame. The next one is sent when `onWritten` has been called. */
   send(frame: Uint8Array, onWritten: () => void): void
   /** Nothing is sent after this. Without a refusal the stream ends with OK. */
@@ -119,7 +117,9 @@ export class AttachedStream implements RequestSource {
     this.#incomingBuffer = new StreamBuffer(incoming, () => client.isCrowded)
     this.#outgoingBuffer = new StreamBuffer(outgoing, () => false)
     this.#outgoing = new Outgoing(this.#outgoingBuffer, service.replica.machine.hashSeed)
-    this.#welcomeTimeout = queuedTimer(service, this.#outgoing, WELCOME_MS, () => this.#notWelcomedInTime())
+    this.#welcomeTimeout = queuedTimer(service, client.connection, WELCOME_MS, () =>
+      this.#notWelcomedInTime(),
+    )
   }
 
   get principal(): ClientIdentity {
@@ -180,10 +180,15 @@ export class AttachedStream implements RequestSource {
     this.#processSoon()
   }
 
+  /** Connections take turns, and then their streams: a client gets no more time by opening more streams. */
+  #schedule(step: WorkStep): void {
+    this.#context.workQueue.addInterleaved(this.#client.connection, step)
+  }
+
   #processSoon(): void {
     if (this.#isProcessingDue || this.#frames.isEmpty || !this.#mayProcess()) return
     this.#isProcessingDue = true
-    this.#context.workQueue.add(this, () => this.#processSome())
+    this.#schedule(() => this.#processSome())
   }
 
   /** A client that does not read its replies gets no more of them. */
@@ -292,7 +297,7 @@ export class AttachedStream implements RequestSource {
     ]
     this.#outgoing.welcome({ session, ttlMs, clusterId, nodeId, topology: this.#topology() })
     // Not while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
-    this.#context.workQueue.add(this.#outgoing, () => {
+    this.#schedule(() => {
       for (const loss of this.#losses(session)) this.#notice(loss)
       return false
     })
@@ -360,7 +365,7 @@ export class AttachedStream implements RequestSource {
     if (this.#isSending && (isFull || isNodeFull)) this.#watchReader()
     if (this.#isSendDue || this.#isSending) return
     this.#isSendDue = true
-    this.#context.workQueue.add(this.#outgoing, () => this.#sendNext())
+    this.#schedule(() => this.#sendNext())
   }
 
   #sendNext(): boolean {
@@ -387,7 +392,7 @@ export class AttachedStream implements RequestSource {
   #watchReader(): void {
     const readFrames = this.#readFrames
     const ms = this.#outgoingBuffer.isNodeOverflowing ? UNREAD_MS_IF_OVERFLOWING : UNREAD_MS
-    this.#unreadTimer ??= queuedTimer(this.#context, this.#outgoing, ms, () => {
+    this.#unreadTimer ??= queuedTimer(this.#context, this.#client.connection, ms, () => {
       this.#unreadTimer = undefined
       if (this.#readFrames === readFrames) this.#cutOff(`for ${ms} ms`)
       else if (this.#outgoingBuffer.isFull || this.#ending !== undefined) this.#watchReader()
@@ -399,7 +404,7 @@ export class AttachedStream implements RequestSource {
     const { bytes } = this.#outgoingBuffer
     this.halt()
     this.#discardUnsent()
-    this.#context.workQueue.add(this.#outgoing, () => {
+    this.#schedule(() => {
       if (!this.#hasStoppedReceiving) this.#cutOff(when, bytes)
       return false
     })
@@ -443,7 +448,7 @@ export class AttachedStream implements RequestSource {
     this.#frames.clear()
     this.#incomingBuffer.bytes = 0
     this.#client.hold(0)
-    this.#context.workQueue.add(this, () => this.#leaveSome())
+    this.#schedule(() => this.#leaveSome())
     this.#onOver()
   }
 

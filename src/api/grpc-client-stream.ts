@@ -20,32 +20,34 @@ export interface SharedConnection {
 
 /** One Attach call of gRPC. */
 export class GrpcClientStream implements ClientStream {
+  readonly connection: string
   readonly setReading: (isWanted: boolean) => void
   readonly #call: AttachCall
-  readonly #connection: SharedConnection
+  readonly #shared: SharedConnection
   #held = 0
 
-  constructor(call: AttachCall, connection: SharedConnection) {
+  constructor(call: AttachCall, shared: SharedConnection) {
+    this.connection = call.getPeer()
     this.#call = call
-    this.#connection = connection
+    this.#shared = shared
     this.setReading = readingSwitch(call)
   }
 
   get principal(): ClientIdentity {
-    return this.#connection.principal
+    return this.#shared.principal
   }
 
   get audit(): BeginAudit | undefined {
-    return this.#connection.audit
+    return this.#shared.audit
   }
 
   get isCrowded(): boolean {
-    return this.#connection.isCrowded()
+    return this.#shared.isCrowded()
   }
 
   hold(bytes: number): void {
     if (bytes === this.#held) return
-    this.#connection.onHeld(bytes - this.#held)
+    this.#shared.onHeld(bytes - this.#held)
     this.#held = bytes
   }
 

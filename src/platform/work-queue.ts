@@ -78,6 +78,15 @@ export class WorkQueue {
     return entry
   }
 
+  /** As `add`, but each further step goes behind the other work of the owner. */
+  addInterleaved(owner: unknown, step: WorkStep): void {
+    const once = (): boolean => {
+      if (step()) this.add(owner, once)
+      return false
+    }
+    this.add(owner, once)
+  }
+
   /** Calls `action` for each item in order, one item per step. */
   addEach<Item>(owner: unknown, items: Iterable<Item>, action: (item: Item) => void): void {
     const iterator = items[Symbol.iterator]()

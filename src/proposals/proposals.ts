@@ -8,7 +8,7 @@ import { encodeCommands } from '../replica/payload.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../replica/ports/proposal-batch.js'
 import type { Transport } from '../replica/ports/transport.js'
 import type { Replica } from '../replica/replica.js'
-import { endsBatch, isUrgent, laneOf, weightOf } from './lanes.js'
+import { COMMAND_BYTES, endsBatch, isUrgent, laneOf, weightOf } from './lanes.js'
 
 /** Gets the reply to a command, once, synchronously when this node has applied it. `queued` is such a reply, too. */
 export interface ReplyListener {
@@ -111,7 +111,8 @@ export class Proposals {
     this.#nextNumber = parts.firstNumber
     this.#work = new WorkQueue(parts.clock)
     const { heldBytesMax } = parts.limits
-    this.#urgent = { waiting: new FairQueue(heldBytesMax * URGENT_SHARE), pendingBytes: 0 }
+    // One renewal of each session in a round: a session needs no more.
+    this.#urgent = { waiting: new FairQueue(heldBytesMax * URGENT_SHARE, COMMAND_BYTES), pendingBytes: 0 }
     this.#normal = { waiting: new FairQueue(heldBytesMax), pendingBytes: 0 }
     this.#queues = [this.#urgent, this.#normal]
   }

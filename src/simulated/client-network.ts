@@ -241,6 +241,7 @@ class AttachConnection implements Link {
       this.#server = server
       server.process.take(() => {
         this.#stream = server.frontEnd.attach({
+          connection: this.client,
           principal: this.#network.options.identityOf(this.client.name),
           send: (frame, onWritten) => {
             this.#toClient(frame)

@@ -171,6 +171,7 @@ class GuardedNode {
 
   #attach(principal: ClientIdentity, session: typeof SESSION, ends: (string | undefined)[]): AttachedStream {
     const stream = this.#node.frontEnd.attach({
+      connection: {},
       principal,
       send: (_, onWritten) => onWritten(),
       end: (refusal) => void ends.push(refusal?.code),

@@ -119,6 +119,7 @@ describe('the audit log is not flooded', () => {
   /** The client leaves before it has a reply. */
   async function suspendAndLeave(principal: ClientIdentity, times: number): Promise<void> {
     const stream = node.frontEnd.attach({
+      connection: {},
       principal,
       audit: audit.of(principal, 'host:1'),
       isCrowded: false,

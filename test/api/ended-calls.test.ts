@@ -100,7 +100,7 @@ it('a closed stream is not kept by its hello, which waits for the log', async ()
   await assertReleased(node, ({ frontEnd }, connection) => {
     const ignore = (): void => undefined
     const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
-    const stream = frontEnd.attach(Object.assign(connection, client, { setReading: ignore }))
+    const stream = frontEnd.attach(Object.assign(connection, client, { connection: 'a', setReading: ignore }))
     const hello = { session, ttlMs: 0, label: '', clusterId: '' }
     stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
     return () => stream.onClosed()

@@ -86,7 +86,12 @@ describe('stored results that are large together', () => {
 })
 
 /** A stream of a client that takes a frame only when the test says so. It takes the welcome of a new session. */
-async function streamByHand(node: HandDrivenNode, welcomeMs = 100, session = { id: 0, key: newKey() }) {
+async function streamByHand(
+  node: HandDrivenNode,
+  welcomeMs = 100,
+  session = { id: 0, key: newKey() },
+  connection = {},
+) {
   const sent: AttachResponse[] = []
   const state: {
     isReading: boolean
@@ -101,6 +106,7 @@ async function streamByHand(node: HandDrivenNode, welcomeMs = 100, session = { i
     taken: () => assert.fail('nothing was sent'),
   }
   const stream: AttachedStream = node.frontEnd.attach({
+    connection,
     principal: ANONYMOUS,
     get isCrowded() {
       return state.isCrowded
@@ -361,12 +367,28 @@ describe('a stream with many renewals', () => {
 })
 
 describe('many streams', () => {
+  it('of one connection take turns with each other, and delay another connection no more than one stream', async () => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const connection = {}
+    const busy = []
+    for (let k = 0; k < 100; k++) busy.push(await streamByHand(node, 10, undefined, connection))
+    const other = await streamByHand(node)
+    for (const { send } of busy) send(frameOf(Array<NumberedRequest>(1_000).fill(REFUSED)))
+    other.send(frameOf([REFUSED]))
+    for (let turns = 0; turns < 10; turns++) await node.clock.nextTurn()
+    assert.equal(other.answers(), 1)
+    assert.equal(busy.at(-1)!.answers(), 0)
+    for (let turns = 0; turns < 4 * busy.length; turns++) await node.clock.nextTurn()
+    assert.ok(busy.every(({ answers }) => answers() > 0))
+  })
+
   it('get the newest topology only, in slices', async () => {
     const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
     const { frontEnd } = node
     const frames: Uint8Array[] = []
     for (let k = 0; k < 20; k++) {
       const stream = frontEnd.attach({
+        connection: {},
         principal: ANONYMOUS,
         isCrowded: false,
         send: (frame, onWritten) => {

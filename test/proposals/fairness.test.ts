@@ -126,6 +126,15 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
     assert(logged(node).length < 3 + 2 + 4 * 17, 'long before the end of the flood')
   })
 
+  it('sends only one renewal of a session before that of the next session', async () => {
+    const node = await stalled()
+    node.submit(keepAlive(1, 101), keepAlive(1, 101), keepAlive(1, 101), keepAlive(2, 102))
+    await node.clock.turn()
+    await drain(node)
+    const sessions = logged(node).flatMap((command) => (command.op === 'keepAlive' ? [command.session] : []))
+    assert.deepEqual(sessions, [1, 2, 1, 1])
+  })
+
   it('does not let endless renewals keep other commands out', async () => {
     const node = await stalled()
     const renewAll = (): void => {
