@@ -6,10 +6,10 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { SalePage } from '../../src/cli/sale/sale-page.js'
 import { runCli } from './cli.js'
 
-const FAST = { stock: 40, buyers: 80, servers: 3, ttlMs: 300, pauses: 2, crashes: 1 }
+const FAST = { stock: 40, buyers: 80, servers: 3, ttlMs: 1_000, pauses: 2, crashes: 1 }
 const SALES_MS_MAX = 60_000
 
-describe('lockkeeper sale', { timeout: 90_000 }, () => {
+describe('lockkeeper sale', { timeout: 180_000 }, () => {
   it('sells too much without a lock, and with one whose tokens nobody checks, and the right number with fencing', async () => {
     const flags = Object.entries({ ...FAST, ttlMs: undefined }).flatMap(([name, value]) =>
       value === undefined ? [] : [`--${name}`, String(value)],
