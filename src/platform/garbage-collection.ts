@@ -6,8 +6,11 @@ import { setFlagsFromString } from 'node:v8'
  * the heap to cause a collection. `key`: a header, or the name of a field in JSON.
  */
 const PAUSE_US = { key: 0.15, call: 0.5, connection: 20 } as const
-/** A full collection starts when there is this much to do. What clients add until it ends makes the next pause longer. */
-const PAUSE_US_MAX = 20_000
+/**
+ * A full collection starts when there is this much to do. Its pause is several times as long: it also frees the calls that were still open
+ * during the last one, and moves what survives.
+ */
+const PAUSE_US_MAX = 7_000
 const POOL_BYTES = 2 * 1024
 
 /** A performance entry of type `gc`. The types of Node.js lack `detail`. */
