@@ -2,7 +2,7 @@ import type { ClaimId, Command, Notice, Refused } from '../machine/commands/comm
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
 import type { Timer } from '../platform/clock.js'
-import type { WorkStep } from '../platform/work-queue.js'
+import type { QueuedWork, WorkStep } from '../platform/work-queue.js'
 import type {
   ClientHello,
   NumberedRequest,
@@ -93,7 +93,7 @@ export class AttachedStream implements RequestSource {
   /** Set with the welcome. */
   #session: SessionCredentials | undefined
   #stopListening: readonly (() => void)[] = []
-  #isProcessingDue = false
+  #processing: QueuedWork | undefined
   #isSendDue = false
   #isSending = false
   /** How many frames the client has read. */
@@ -181,14 +181,13 @@ export class AttachedStream implements RequestSource {
   }
 
   /** Connections take turns, and then their streams: a client gets no more time by opening more streams. */
-  #schedule(step: WorkStep): void {
-    this.#context.workQueue.addInterleaved(this.#client.connection, step)
+  #schedule(step: WorkStep): QueuedWork {
+    return this.#context.workQueue.addInterleaved(this.#client.connection, step)
   }
 
   #processSoon(): void {
-    if (this.#isProcessingDue || this.#frames.isEmpty || !this.#mayProcess()) return
-    this.#isProcessingDue = true
-    this.#schedule(() => this.#processSome())
+    if (this.#processing !== undefined || this.#frames.isEmpty || !this.#mayProcess()) return
+    this.#processing = this.#schedule(() => this.#processSome())
   }
 
   /** A client that does not read its replies gets no more of them. */
@@ -214,8 +213,8 @@ export class AttachedStream implements RequestSource {
       this.refuse(internalRefusal(this.#context.logger, error))
     }
     this.#readIfRoom()
-    this.#isProcessingDue = !this.#frames.isEmpty && this.#mayProcess()
-    return this.#isProcessingDue
+    if (this.#frames.isEmpty || !this.#mayProcess()) this.#processing = undefined
+    return this.#processing !== undefined
   }
 
   #readIfRoom(): void {
@@ -448,7 +447,9 @@ export class AttachedStream implements RequestSource {
     this.#frames.clear()
     this.#incomingBuffer.bytes = 0
     this.#client.hold(0)
-    this.#schedule(() => this.#leaveSome())
+    // Closed streams count towards no limit, so they must not pile up behind the steps of their connection.
+    this.#processing?.cancel()
+    this.#context.workQueue.add(this, () => this.#leaveSome())
     this.#onOver()
   }
 

@@ -79,12 +79,19 @@ export class WorkQueue {
   }
 
   /** As `add`, but each further step goes behind the other work of the owner. */
-  addInterleaved(owner: unknown, step: WorkStep): void {
+  addInterleaved(owner: unknown, step: WorkStep): QueuedWork {
+    let isCancelled = false
     const once = (): boolean => {
-      if (step()) this.add(owner, once)
+      if (step() && !isCancelled) next = this.add(owner, once)
       return false
     }
-    this.add(owner, once)
+    let next = this.add(owner, once)
+    return {
+      cancel: () => {
+        isCancelled = true
+        next.cancel()
+      },
+    }
   }
 
   /** Calls `action` for each item in order, one item per step. */
