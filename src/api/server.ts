@@ -8,7 +8,7 @@ import type {
 } from '@grpc/grpc-js'
 import type { AuditLog } from '../audit/audit-log.js'
 import type { JwtVerifier } from '../platform/jwt/verifier.js'
-import { type ConnectionFigures, GrpcPort } from '../platform/port/index.js'
+import { type ConnectionFigures, connectionOfCall, GrpcPort } from '../platform/port/index.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
 import { Audit, type AuditedMethod, type AuditedOperations } from './audit.js'
@@ -45,7 +45,8 @@ const SERVICE = {
 
 type UnaryCall = ServerUnaryCall<Undecoded<never>, unknown>
 type StreamCall = ServerWritableStream<Undecoded<never>, unknown>
-type AnyCall = Pick<UnaryCall, 'getPeer' | 'getDeadline' | 'metadata' | 'cancelled'> & EventEmitter
+type AnyCall = Pick<UnaryCall, 'getPeer' | 'getAuthContext' | 'getDeadline' | 'metadata' | 'cancelled'> &
+  EventEmitter
 
 /** What the process may have open, and what the port for peers uses of it. */
 interface Sockets {
@@ -273,13 +274,15 @@ export class ApiServer {
   /** Rejects with a `RefusalError`. */
   async #credentialOf(method: AuditedMethod, call: AnyCall): Promise<Credential> {
     const peer = call.getPeer()
+    const connection = connectionOfCall(call)
     const origin = {
-      address: peer.slice(0, peer.lastIndexOf(':')),
-      owner: this.#port.ownerOf(peer),
+      address: connection.address,
+      owner: connection.owner,
       authorization: call.metadata.get('authorization')[0]?.toString(),
       onGone: onGoneOf(call),
     }
     const credential = await this.#authenticated(method, origin, peer)
+    this.#port.connections.onAuthenticated(connection)
     if (call.cancelled) throw CALLER_LEFT
     return credential
   }

@@ -73,7 +73,7 @@ export function refusalCode(metadata: Metadata): string | undefined {
 const ANSWER_MS = 10_000
 const POLL_MS = 10
 
-export interface OneNodeOptions extends Pick<NodeConfig, 'tls' | 'jwt' | 'audit'> {
+export interface OneNodeOptions extends Partial<Pick<NodeConfig, 'tls' | 'jwt' | 'audit' | 'clients'>> {
   /** Of the generated client; without TLS by default. */
   readonly client?: ChannelCredentials
 }
@@ -110,7 +110,10 @@ export class OneNode {
   }
 
   /** Resolves when it serves and has applied everything; with `members` above 1, where the others never start, when it listens. */
-  static async start(members = 1, { tls, jwt, audit, client }: OneNodeOptions = {}): Promise<OneNode> {
+  static async start(
+    members = 1,
+    { tls, jwt, audit, client, clients = DEFAULT_CLIENTS }: OneNodeOptions = {},
+  ): Promise<OneNode> {
     const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
     const addresses = await freeAddresses(2 * members + 1)
     const nodes = Array.from({ length: members }, (_, k) => ({
@@ -127,7 +130,7 @@ export class OneNode {
       joins: false,
       timing: DEFAULT_TIMING,
       storage: DEFAULT_STORAGE,
-      clients: DEFAULT_CLIENTS,
+      clients,
       metricsPrefixes: ['orders/', 'orders/eu/'],
       tls,
       jwt,

@@ -4,7 +4,7 @@ import type { GrpcStatus } from './metered-call.js'
 
 /**
  * Limits the open streams of clients without a certificate that need no other credential either, such as health
- * watches. They may stay open forever, and a connection with one is never closed to make room for others.
+ * watches. They may stay open forever, and count towards the calls of the port.
  */
 export class AnonymousStreams {
   readonly #max: number

@@ -15,7 +15,7 @@ const PING_BYTES = 8
 
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
- * connections, silent and idle ones are closed.
+ * connections, silent, anonymous and idle ones are closed.
  */
 export type ConnectionState = 'silent' | 'idle' | 'busy'
 
@@ -71,6 +71,8 @@ export class PortConnection {
   cancelledEarly = 0
   /** Of the client; undefined without TLS. */
   certificate: X509Certificate | undefined
+  /** The port demands a credential, and the client has shown none yet. */
+  isAnonymous = false
   /** Of the certificate. */
   owner: CertificateOwner | undefined
   /** When the certificate expires, as a time of the wall clock. */

@@ -19,6 +19,8 @@ export interface ConnectionsOptions {
 }
 
 const SWEEP_MS = 1_000
+/** Up to this part of the connections is not closed for lack of a credential: load balancers have none, and a token takes time to verify. */
+const ANONYMOUS_PART_KEPT = 1 / 4
 
 /** The connections of a port. Enforces the limits: refuses and closes connections. */
 export class Connections {
@@ -41,6 +43,8 @@ export class Connections {
     idle: new Set(),
     busy: new Set(),
   }
+  /** Those that have sent a message, but no valid credential. Oldest first. */
+  readonly #anonymous = new Set<PortConnection>()
   readonly #countByAddress = new Map<string, number>()
   #nextSweep: { cancel(): void }
   nowMs: number
@@ -89,8 +93,8 @@ export class Connections {
   }
 
   /**
-   * Returns undefined if the connection must be closed. If there is no room, one without calls is closed in its place
-   * if possible.
+   * Returns undefined if the connection must be closed. If there is no room, one without calls or without a credential is
+   * closed in its place if possible.
    */
   accept(socket: Socket): PortConnection | undefined {
     // It is closed already, and has no address.
@@ -131,7 +135,14 @@ export class Connections {
   }
 
   messageReceived(connection: PortConnection): void {
+    if (connection.isAnonymous && this.#has(connection)) this.#anonymous.add(connection)
     this.enter(connection, 'busy')
+  }
+
+  /** The client has shown a valid credential. */
+  onAuthenticated(connection: PortConnection): void {
+    connection.isAnonymous = false
+    this.#anonymous.delete(connection)
   }
 
   countReceived(connection: PortConnection, bytes: number): void {
@@ -197,18 +208,19 @@ export class Connections {
   }
 
   /**
-   * Closes the connection that has been silent for the longest time, or else idle. A new one has had no time for a request, so it
-   * comes after the idle ones. Returns false if there is none.
+   * Closes the connection that has been silent for the longest time, or else anonymous, or else idle. A new one has had no time for a
+   * request, so it comes after the idle ones. Returns false if there is none.
    */
   #closeOne(reason: string, address: string | undefined): boolean {
-    const oldest = (state: ConnectionState): PortConnection | undefined => {
-      for (const each of this.#byState[state])
-        if (address === undefined || each.address === address) return each
+    const oldest = (connections: Iterable<PortConnection>): PortConnection | undefined => {
+      for (const each of connections) if (address === undefined || each.address === address) return each
       return undefined
     }
-    const silent = oldest('silent')
+    const silent = oldest(this.#byState.silent)
+    const anonymous =
+      this.#anonymous.size > this.#limits.connectionsMax * ANONYMOUS_PART_KEPT ? this.#anonymous : []
     const isNew = silent === undefined || this.nowMs - silent.sinceMs <= SWEEP_MS
-    const connection = isNew ? (oldest('idle') ?? silent) : silent
+    const connection = isNew ? (oldest(anonymous) ?? oldest(this.#byState.idle) ?? silent) : silent
     if (connection === undefined) this.countReason(reason)
     else this.#cut(connection, reason)
     return connection !== undefined
@@ -226,6 +238,7 @@ export class Connections {
     if (!this.#has(connection)) return
     connection.isGone = true
     this.#byKey.delete(connection.key)
+    this.#anonymous.delete(connection)
     this.reading.remove(connection)
     this.#byState[connection.state].delete(connection)
     this.#bufferedBytes -= connection.bufferedBytes

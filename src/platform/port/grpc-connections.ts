@@ -30,6 +30,8 @@ const LARGE_MESSAGE_BYTES = 4_096
 const STATUS_BYTES = { fixed: 128, perByte: 4 } as const
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
+/** Of a connection without a credential. */
+export const ANONYMOUS_CALLS_MAX = 4
 
 /** Connections that carry gRPC calls. Also enforces the limits on calls. */
 export class GrpcConnections extends Connections implements CallMeter {
@@ -87,6 +89,14 @@ export class GrpcConnections extends Connections implements CallMeter {
       )
     }
     return this.replyRefusal(connection)
+  }
+
+  /** Returns why a unary call of a public service must be refused, or undefined. */
+  anonymousRefusal({ isAnonymous, acceptedCalls }: PortConnection): GrpcStatus | undefined {
+    if (!isAnonymous || acceptedCalls < ANONYMOUS_CALLS_MAX) return undefined
+    return this.#refuse(
+      `${acceptedCalls} calls are in progress on this connection without a credential; try again later`,
+    )
   }
 
   after(delayMs: number, action: () => void): { cancel(): void } {

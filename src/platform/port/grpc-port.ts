@@ -12,7 +12,6 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js'
 import { Fifo } from '../../collections/fifo.js'
-import type { CertificateOwner } from '../../tls/certificate-names.js'
 import type { CredentialFiles } from '../../tls/credential-files.js'
 import { countGarbage } from '../garbage-collection.js'
 import { Acceptor } from './acceptor.js'
@@ -43,9 +42,7 @@ export interface GrpcPortOptions extends GrpcConnectionsOptions {
 /** A call that has arrived, but has not been passed to gRPC. */
 type ArrivedCall = Pick<NewCall, 'stream' | 'connection' | 'headers' | 'input' | 'messageBytesMax'>
 
-/** In place of a client whose connection is closed: its name is not that of another client. */
-const CLOSED: CertificateOwner = { name: 'a closed connection', roles: [] }
-/** Of all connections, those that clients without a certificate can keep open with streams of public services. */
+/** Streams of public services that clients without a certificate can have open, for each connection that the port allows. */
 const ANONYMOUS_PART = 1 / 8
 /**
  * HTTP/2 streams of a connection beyond its calls, for calls that are refused until the client has read the refusal.
@@ -67,8 +64,8 @@ export class GrpcPort {
   readonly #server: Server
   readonly #injector: ConnectionInjector
   readonly #acceptor: Acceptor
-  /** The paths of the streaming calls of public services. */
-  readonly #publicStreams = new Set<string>()
+  /** By path. */
+  readonly #publicMethods = new Map<string, ServiceDefinition[string]>()
   readonly #anonymousStreams: AnonymousStreams
   /** Passes a stream to gRPC. */
   readonly #startCall: StartCall
@@ -108,10 +105,9 @@ export class GrpcPort {
     this.#server.addService(service, implementation)
   }
 
-  /** Its calls need no credential. With TLS, clients without a certificate can have few of its streams open. */
+  /** Its calls need no credential. With TLS, clients without a certificate can have few of them open. */
   addPublicService(service: ServiceDefinition, implementation: UntypedServiceImplementation): void {
-    for (const { path, responseStream } of Object.values(service))
-      if (responseStream) this.#publicStreams.add(path)
+    for (const method of Object.values(service)) this.#publicMethods.set(method.path, method)
     this.addService(service, implementation)
   }
 
@@ -122,13 +118,6 @@ export class GrpcPort {
   received(peer: string, bytes: number): void {
     const connection = this.connections.get(peer)
     if (connection !== undefined) this.connections.countReceived(connection, bytes)
-  }
-
-  /** The identity of this client, as its certificate says; undefined if it has none. */
-  ownerOf(peer: string): CertificateOwner | undefined {
-    if (this.#options.credentials === undefined) return undefined
-    const connection = this.connections.get(peer)
-    return connection === undefined ? CLOSED : connection.owner
   }
 
   /**
@@ -163,6 +152,7 @@ export class GrpcPort {
 
   #open(connection: PortConnection, socket: Socket): void {
     if (socket !== connection.socket) this.connections.observeEnd(connection, socket)
+    connection.isAnonymous = this.#lacksCertificate(connection)
     connection.input = new PacedInput(
       socket,
       (lane, step) => this.connections.scheduleInput(connection, lane, step),
@@ -276,12 +266,24 @@ export class GrpcPort {
       return this.connections.tooLarge('the headers', headers.bytes, METADATA_BYTES_MAX)
     if (headers.error !== undefined) return { code: status.INTERNAL, details: headers.error }
     const refusal = this.connections.refusalOf(connection)
-    const isAnonymous = this.#options.credentials !== undefined && connection.certificate === undefined
-    if (refusal !== undefined || !isAnonymous) return refusal
-    const isLimited = this.#publicStreams.has(path)
-    return (
-      this.#options.refusalWithoutCertificate?.() ??
-      (isLimited ? this.#anonymousStreams.add(stream) : undefined)
-    )
+    if (refusal !== undefined || !this.#lacksCertificate(connection)) return refusal
+    return this.#options.refusalWithoutCertificate?.() ?? this.#publicRefusalOf(stream, connection, path)
+  }
+
+  /** These calls need no credential, and even a unary one stays open while its reply is not read. */
+  #publicRefusalOf(
+    stream: ServerHttp2Stream,
+    connection: PortConnection,
+    path: string,
+  ): GrpcStatus | undefined {
+    const method = this.#publicMethods.get(path)
+    if (method === undefined) return undefined
+    return method.responseStream
+      ? this.#anonymousStreams.add(stream)
+      : this.connections.anonymousRefusal(connection)
+  }
+
+  #lacksCertificate({ certificate }: PortConnection): boolean {
+    return this.#options.credentials !== undefined && certificate === undefined
   }
 }

@@ -13,3 +13,4 @@ export {
   type PortLimits,
 } from './limits.js'
 export { ListenError, tryListening } from './listen.js'
+export { connectionOfCall } from './metered-call.js'

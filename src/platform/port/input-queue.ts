@@ -9,9 +9,9 @@ export type ScheduleInput = (lane: InputLane, step: () => void) => void
 
 /**
  * Decides when the data that sockets have read is handled. New data comes first, so a renewal on an open stream does not wait for
- * the headers or the large messages of others. Each lane has a budget in each turn of the event loop, so neither can starve the other.
+ * the headers or the large messages of other connections. Each lane has a budget in each turn of the event loop, so neither can starve the other.
  *
- * Unlike a `WorkQueue`, it starts right after a read, and waits for the events of each step: HTTP/2 does much of its work in those.
+ * Unlike a `WorkQueue`, it starts right after a read, and waits for the next tick after each step: HTTP/2 does much of its work there.
  */
 export class InputQueue {
   readonly #nowMs: () => number

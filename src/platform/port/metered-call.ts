@@ -18,6 +18,16 @@ type CallListener = Parameters<BaseCall['start']>[0]
 /** The status with which gRPC ends a call. */
 export type GrpcStatus = Parameters<BaseCall['sendStatus']>[0]
 
+type PortAuthContext = ReturnType<BaseCall['getAuthContext']> & { readonly connection: PortConnection }
+
+/**
+ * The connection on which a call has arrived, also if that is closed by now. Never look up an identity by the address of a call: calls
+ * outlive their connection for some turns, and another client may have its address by then.
+ */
+export function connectionOfCall(call: Pick<BaseCall, 'getAuthContext'>): PortConnection {
+  return (call.getAuthContext() as PortAuthContext).connection
+}
+
 /** Counts what calls use, and enforces the limits of the port. */
 export interface CallMeter {
   /** As of the last sweep. */
@@ -151,6 +161,10 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     if (++this.#reads <= READS_AT_ONCE) queueMicrotask(this.#readIfTime)
     else if (this.#isSending) this.#readWhenSent = true
     else this.#readLater()
+  }
+
+  override getAuthContext(): PortAuthContext {
+    return { connection: this.#connection }
   }
 
   override getDeadline(): number {
