@@ -94,18 +94,27 @@ for (const [delay, cause] of Object.entries(DELAYS))
       })
   })
 
-it('a closed stream is not kept by its hello, which waits for the log', async () => {
-  const node = await nodeWithSession()
-  node.diskStalled = true
-  await assertReleased(node, ({ frontEnd }, connection) => {
-    const ignore = (): void => undefined
-    const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
-    const stream = frontEnd.attach(Object.assign(connection, client, { connection: 'a', setReading: ignore }))
-    const hello = { session, ttlMs: 0, label: '', clusterId: '' }
-    stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
-    return () => stream.onClosed()
+for (const [what, delay] of [
+  ['the log', DELAYS['the log']!],
+  [
+    'other steps of its connection',
+    (node: HandDrivenNode) => node.frontEnd.context.workQueue.add('a', () => true),
+  ],
+] as const)
+  it(`a closed stream is not kept by its hello, which waits for ${what}`, async () => {
+    const node = await nodeWithSession()
+    delay(node)
+    await assertReleased(node, ({ frontEnd }, connection) => {
+      const ignore = (): void => undefined
+      const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
+      const stream = frontEnd.attach(
+        Object.assign(connection, client, { connection: 'a', setReading: ignore }),
+      )
+      const hello = { session, ttlMs: 0, label: '', clusterId: '' }
+      stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
+      return () => stream.onClosed()
+    })
   })
-})
 
 const REQUESTS = {
   setAccessPolicy: { ifRevision: 0, policy: AccessPolicy.decode(new Uint8Array()) },
