@@ -11,7 +11,7 @@ export type ScheduleInput = (lane: InputLane, step: () => void) => void
  * Decides when the data that sockets have read is handled. New data comes first, so a renewal on an open stream does not wait for
  * the headers or the large messages of other connections. Each lane has a budget in each turn of the event loop, so neither can starve the other.
  *
- * Unlike a `WorkQueue`, it starts right after a read, and waits for the next tick after each step: HTTP/2 does much of its work there.
+ * Unlike a `WorkQueue`, it starts right after a read, and waits for the events of each step: HTTP/2 and gRPC do much of their work in those.
  */
 export class InputQueue {
   readonly #nowMs: () => number
@@ -47,7 +47,7 @@ export class InputQueue {
     this.#isRefillDue = true
     const beganMs = this.#nowMs()
     lane.steps.shift()!()
-    process.nextTick(() => {
+    afterEvents(() => {
       const tookMs = this.#nowMs() - beganMs
       lane.leftMs -= tookMs
       this.#spentMs += tookMs
@@ -60,4 +60,9 @@ export class InputQueue {
     for (const lane of this.#inOrder) lane.leftMs = TURN_BUDGET_MS
     this.#runNext()
   }
+}
+
+/** Microtasks begin when no tick is left, and the next tick runs when no microtask is left. */
+function afterEvents(action: () => void): void {
+  queueMicrotask(() => process.nextTick(action))
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { FRAME, frame, invalidHeaders, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
+import { PortConnection } from '../../../src/platform/port/connection.js'
 import { type InputLane, InputQueue } from '../../../src/platform/port/input-queue.js'
 import { TURN_BUDGET_MS } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
@@ -49,6 +50,23 @@ describe('the input queue', { timeout: 60_000 }, () => {
       assert.equal(port.messages, sent)
     }
     assert.ok(others.every((raw) => port.connectionOf(raw)!.input!.heldBytes > 0))
+  })
+
+  it('does not use up the time for reading sockets', async (t) => {
+    const port = await portWith()
+    port.stepMs = 0
+    port.onListen = (call) =>
+      call.removeAllListeners('data').on('data', () => {
+        port.messages++
+        port.spend(TURN_BUDGET_MS)
+      })
+    const raws = await Promise.all([1, 2, 3].map(() => RawHttp2.open(port.address)))
+    for (const raw of raws) raw.write(raw.call(LISTEN), MESSAGE)
+    await until(() => port.messages === raws.length)
+    const { mock } = t.mock.method(PortConnection.prototype, 'setReading')
+    for (const raw of raws) raw.socket.setNoDelay().write(MESSAGE)
+    await until(() => port.messages === 2 * raws.length)
+    assert.equal(mock.callCount(), 0)
   })
 
   it('does not let headers pass as new data, however few they are', async () => {

@@ -132,6 +132,11 @@ export class TestPort {
     return this.#port.figures
   }
 
+  /** Makes the current step take this much longer. */
+  spend(ms: number): void {
+    this.#turnMs += ms
+  }
+
   connectionOf(client: { readonly socket: Socket }): PortConnection | undefined {
     return this.connections.get(`127.0.0.1:${client.socket.localPort}`)
   }
