@@ -69,8 +69,17 @@ export class DebugCalls {
     }
   }
 
+  /** After a restart, a node may not know that access control is enabled. Clients without a name exist only without TLS. */
+  #checkIfBehind({ principal }: Caller): void {
+    if (this.#frontEnd.isUpToDate || principal.name === '') return
+    if (this.#frontEnd.context.replica.machine.access.rules.decide(principal, 'admin', '').isAllowed) return
+    const problem = 'this node has not caught up, and may not know the access policy'
+    throw new RefusalError('NO_LEADER', `${problem}; use a certificate with the role admin`)
+  }
+
   #check(caller: Caller, meant: number): void {
     caller.permission.check()
+    this.#checkIfBehind(caller)
     const { nodeId } = this.#frontEnd.context
     if (meant === 0 || meant === nodeId) return
     const problem = `this is node ${memberName(nodeId)}, not ${memberName(meant)}`

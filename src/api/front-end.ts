@@ -61,9 +61,18 @@ export class FrontEnd {
     return [...this.#calls].filter(({ isWatch }) => isWatch).length
   }
 
+  /** False if this node has no leader, or has applied nothing of its term. It may then have missed changes of the access policy. */
+  get isUpToDate(): boolean {
+    const { status, hasAppliedTerm } = this.context.replica
+    return status.leader !== 0 && hasAppliedTerm
+  }
+
   /** A call begins to wait, and may be refused from now on. Returns how to end that. @throws RefusalError */
   enter(call: OpenCall): () => void {
-    const refusal = this.#refusal() ?? (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
+    const refusal =
+      this.#refusal() ??
+      revocationOf(call.principal, this.context.replica.machine) ??
+      (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
     if (refusal !== undefined) throw refusal
     if (this.#calls.size >= API_LIMITS.callsMax) {
       const message = `${API_LIMITS.callsMax} calls are in progress here; repeat this one later, or at another node`

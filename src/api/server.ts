@@ -94,12 +94,11 @@ export class ApiServer {
     const userOfToken = (hash: string) => replica.machine.access.rules.userOfToken(hash)
     const isRequired = sockets.credentials !== undefined
     const hasStaticTokens = () => replica.machine.access.policy.tokens.length > 0
-    const isUpToDate = () => replica.status.leader !== 0 && replica.hasAppliedTerm
     this.#authentication = new Authentication({
       jwt,
       hasStaticTokens,
       userOfToken,
-      isUpToDate,
+      isUpToDate: () => frontEnd.isUpToDate,
       isRequired,
       workQueue,
     })
@@ -251,11 +250,12 @@ export class ApiServer {
 
   #serve(call: AttachCall, credential: Credential): void {
     const peer = call.getPeer()
+    const connection = connectionOfCall(call)
     const client = new GrpcClientStream(call, {
       principal: credential.principal,
       audit: this.#audit?.of(credential.principal, peer),
-      onHeld: (more) => this.#port.received(peer, more),
-      isCrowded: () => this.#port.isCrowded(peer),
+      onHeld: (more) => this.#port.connections.countReceived(connection, more),
+      isCrowded: () => this.#port.connections.isCrowded(connection),
     })
     const stream = this.#frontEnd.attach(client)
     const cancelExpiry = this.#atExpiry(call, credential, (refusal) => stream.refuse(refusal))

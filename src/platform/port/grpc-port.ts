@@ -111,23 +111,6 @@ export class GrpcPort {
     this.addService(service, implementation)
   }
 
-  /**
-   * A service keeps `bytes` more of the data that this client has sent, or fewer if negative. `peer` is the address and
-   * port of the client, as gRPC names it.
-   */
-  received(peer: string, bytes: number): void {
-    const connection = this.connections.get(peer)
-    if (connection !== undefined) this.connections.countReceived(connection, bytes)
-  }
-
-  /**
-   * Whether the connection has half of the received data that would close it. The service should then stop reading it.
-   */
-  isCrowded(peer: string): boolean {
-    const connection = this.connections.get(peer)
-    return connection !== undefined && this.connections.isCrowded(connection)
-  }
-
   /** Rejects with a `ListenError`. */
   async listen(address: string): Promise<void> {
     await this.#acceptor.listen(address, this.#options.listensFor)
