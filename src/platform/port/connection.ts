@@ -37,6 +37,8 @@ export class PortConnection {
   readonly calls = new Set<PortCall>()
   /** Of `calls`, those that were not refused. */
   acceptedCalls = 0
+  /** Of `calls`, the unary ones of public services, if the client has no certificate. */
+  publicCalls = 0
   /** Set when HTTP/2 begins. */
   session: ServerHttp2Session | undefined
   state: ConnectionState = 'silent'

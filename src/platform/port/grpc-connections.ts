@@ -30,7 +30,7 @@ const LARGE_MESSAGE_BYTES = 4_096
 const STATUS_BYTES = { fixed: 128, perByte: 4 } as const
 /** For each connection, between two sweeps. */
 const CANCELLED_EARLY_MAX = 256
-/** Of a connection without a credential. */
+/** Unary calls of public services, on a connection without a credential. */
 export const ANONYMOUS_CALLS_MAX = 4
 
 /** Connections that carry gRPC calls. Also enforces the limits on calls. */
@@ -91,12 +91,15 @@ export class GrpcConnections extends Connections implements CallMeter {
     return this.replyRefusal(connection)
   }
 
-  /** Returns why a unary call of a public service must be refused, or undefined. */
-  anonymousRefusal({ isAnonymous, acceptedCalls }: PortConnection): GrpcStatus | undefined {
-    if (!isAnonymous || acceptedCalls < ANONYMOUS_CALLS_MAX) return undefined
-    return this.#refuse(
-      `${acceptedCalls} calls are in progress on this connection without a credential; try again later`,
-    )
+  /** Counts a unary call of a public service until its stream is closed; or returns why it must be refused. */
+  addPublicCall(connection: PortConnection, stream: ServerHttp2Stream): GrpcStatus | undefined {
+    if (connection.isAnonymous && connection.publicCalls >= ANONYMOUS_CALLS_MAX)
+      return this.#refuse(
+        `${ANONYMOUS_CALLS_MAX} calls without a credential are in progress on this connection; try again later`,
+      )
+    connection.publicCalls++
+    stream.once('close', () => connection.publicCalls--)
+    return undefined
   }
 
   after(delayMs: number, action: () => void): { cancel(): void } {

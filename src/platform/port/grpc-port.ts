@@ -263,7 +263,7 @@ export class GrpcPort {
     if (method === undefined) return undefined
     return method.responseStream
       ? this.#anonymousStreams.add(stream)
-      : this.connections.anonymousRefusal(connection)
+      : this.connections.addPublicCall(connection, stream)
   }
 
   #lacksCertificate({ certificate }: PortConnection): boolean {
