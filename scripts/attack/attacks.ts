@@ -29,6 +29,7 @@ import { attack as pausedPieces } from './attacks/paused-pieces.js'
 import { attack as pausedReads } from './attacks/paused-reads.js'
 import { attack as peerFrames } from './attacks/peer-frames.js'
 import { attack as pipelines } from './attacks/pipelines.js'
+import { attack as reentrantSearches } from './attacks/reentrant-searches.js'
 import { attack as renewals } from './attacks/renewals.js'
 import { attack as repeatedRefusals } from './attacks/repeated-refusals.js'
 import { attack as restarts } from './attacks/restarts.js'
@@ -86,6 +87,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'resumed-streams': resumedStreams,
   'paused-reads': pausedReads,
   'paced-headers': pacedHeaders,
+  'reentrant-searches': reentrantSearches,
   'busy-streams': busyStreams,
   'renewing-streams': renewingStreams,
   'long-names': longNames,

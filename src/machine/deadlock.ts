@@ -191,7 +191,7 @@ class Search {
 }
 
 /** The cost of looking at all its names, in claims. */
-function looksAt({ names }: Claim): number {
+export function looksAt({ names }: Claim): number {
   return Math.ceil(names.length / NAMES_PER_LOOK)
 }
 

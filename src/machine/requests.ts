@@ -20,15 +20,13 @@ import type {
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import { hashRequest } from './commands/request-hash.js'
-import { findDeadlock } from './deadlock.js'
+import { findDeadlock, looksAt } from './deadlock.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import type { InterventionHandler } from './intervention-handler.js'
 import type { Claim, Queue } from './queues.js'
 import type { RequestSlot, Session } from './sessions.js'
 import { claimsAt } from './tasks.js'
 
-/** To compare this many names takes as long as to look at one claim in a search for deadlocks. */
-const NAMES_PER_LOOK = 16
 const RELEASED: CommandReply = { kind: 'released' }
 const CANCELLED: CommandReply = { kind: 'cancelled' }
 const DONE: CommandReply = { kind: 'done', count: 1 }
@@ -251,7 +249,7 @@ export class Requests {
     let looked = 0
     for (const claim of this.#reentrantCandidates(session, names[0]!, options.owner)) {
       if (searchBudget.isSpent && ++looked > LIMITS.reentrantSearchMin) break
-      searchBudget.spend(Math.ceil(claim.names.length / NAMES_PER_LOOK))
+      searchBudget.spend(looksAt(claim))
       if (claim.session !== session.id || claim.options.owner !== options.owner) continue
       if (claim.mode.kind !== mode.kind && claim.mode.kind !== 'exclusive') continue
       if (!isOnAll(queues, claim)) continue

@@ -1,5 +1,5 @@
 import { workOf } from '../machine/budget.js'
-import type { Command, Principal } from '../machine/commands/command.js'
+import type { Acquire, Command, Principal } from '../machine/commands/command.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 
 /** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
@@ -10,6 +10,8 @@ const NAME_BYTES = COMMAND_BYTES
 const POLICY_FACTOR = 8
 /** In names. Far less than the largest claim, or one cancel of an acquire that never arrived would fill the window. See `endsBatch`. */
 const UNKNOWN_CLAIM_WORK = 16
+/** In names: the shortest searches for a deadlock and for a claim to hold again, which are made even if the budget of the entry is spent. */
+const SEARCH_WORK = 3
 /** For requests without a session that this node knows: opening a session, and guessed session ids. */
 const SHARED_LANE = 0
 const ADMINISTRATIVE_LANE = -1
@@ -90,7 +92,7 @@ function bytesOfPrincipal({ name, roles }: Principal): number {
 function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number | undefined {
   switch (command.op) {
     case 'acquire':
-      return workOfClaim(command)
+      return workOfClaim(command) + (maySearch(command) ? SEARCH_WORK : 0)
     case 'release':
     case 'downgrade':
     case 'update':
@@ -108,6 +110,10 @@ function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine):
     default:
       return 0
   }
+}
+
+function maySearch({ options }: Acquire): boolean {
+  return options.owner !== '' || options.priority > 0
 }
 
 function workOfClaim(claim: Parameters<typeof workOf>[0] | undefined): number {

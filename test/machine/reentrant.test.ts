@@ -120,6 +120,20 @@ describe('a reentrant claim', () => {
     assert.ok(tokens.size > 1, 'the last ones have not found it any more')
   })
 
+  it('costs the entry one look for every four names of a claim', () => {
+    const machine = machineWith(1)
+    const names = ['door', ...Array.from({ length: 63 }, (_, k) => `other/${k}`)]
+    const wide = 50
+    for (let slot = 0; slot < wide; slot++)
+      machine.do(acquire(1, { slot, names, mode: SHARED, options: options({ owner: 'p' }) }))
+    const both = (slot: number): Command => again(1, slot, { names: ['door', 'gate'], mode: SHARED })
+    machine.do(both(wide))
+    machine.apply({ at: 1_000, commands: Array.from({ length: 40 }, (_, k) => both(100 + k)) })
+    // The search that spends the budget still finishes, within its minimum.
+    const searches = Math.ceil(LIMITS.deadlockLooksPerEntryMax / ((wide * names.length) / 4 + 1))
+    assert.equal(machine.claims.withToken(wide + 1)!.holdCount, 1 + searches)
+  })
+
   it('costs the entry every claim that is looked at, whatever its owner and its mode', () => {
     const machine = machineWith(1)
     const others = LIMITS.reentrantSearchMax - 1

@@ -7,7 +7,7 @@ import { encodeCommands } from '../../src/replica/payload.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 import { anyOf } from '../machine/any-value.js'
-import { acquire, cancel, machineWith, release } from '../machine/commands.js'
+import { acquire, cancel, machineWith, options, release } from '../machine/commands.js'
 
 const anyCommand = anyOf(COMMAND) as fc.Arbitrary<Command>
 
@@ -23,6 +23,12 @@ describe('the weight of a command', () => {
   it('is as much for a claim on many names as for a claim on each of them', () => {
     const weight = (names: string[]): number => weightOf(acquire(1, { names }), machineWith(1))
     assert.equal(weight(['a', 'b', 'c']), 3 * weight(['a']))
+  })
+
+  it('is several times as much for an acquire that may cause a search', () => {
+    const plain = weightOf(acquire(1), machineWith(1))
+    for (const searching of [options({ owner: 'p' }), options({ priority: 1 })])
+      assert.ok(weightOf(acquire(1, { options: searching }), machineWith(1)) > 3 * plain)
   })
 
   it('is that of many names for a claim that this node does not know yet, and the command ends its batch', () => {
