@@ -9,6 +9,10 @@ import { shapeProblem } from '../schema/msgpack-shape.js'
 const BYTE_ORDER_MARK = 0xfeff
 /** Part of the formats of the log and of checkpoints. */
 const BOM_TEXT_TYPE = 77
+/** The texts of a smaller batch or record may remain slices: a claim takes more memory than that anyway. */
+const SLICED_BYTES_MAX = 512
+/** V8 copies shorter slices. */
+const SLICED_FROM = 13
 
 class BomText {
   constructor(readonly text: string) {}
@@ -35,7 +39,9 @@ export function pack(fields: readonly unknown[]): Uint8Array {
 
 /** Throws if the bytes are not msgpack. */
 export function unpack(bytes: Uint8Array): unknown {
-  return packr.unpack(bytes)
+  const value: unknown = packr.unpack(bytes)
+  if (bytes.length > SLICED_BYTES_MAX && Array.isArray(value)) copyTexts(value)
+  return value
 }
 
 /** For bytes of a peer. Every node gets the same result: no fields, unless the bytes are an array that `pack` could have written. */
@@ -48,6 +54,23 @@ export function unpackFromPeer(bytes: Uint8Array): unknown[] {
     // The extension wraps another value.
     return []
   }
+}
+
+/**
+ * The add-on returns short texts as slices of one string of up to 6 KB. The machine may keep a single name of them for long, and each slice
+ * keeps the whole string in memory.
+ */
+function copyTexts(values: unknown[]): void {
+  for (let k = 0; k < values.length; k++) {
+    const value = values[k]
+    if (typeof value === 'string') values[k] = copyOf(value)
+    else if (Array.isArray(value)) copyTexts(value)
+  }
+}
+
+/** V8 has no function that copies a string, but it copies both parts when the result of `+` is sliced. */
+function copyOf(text: string): string {
+  return text.length < SLICED_FROM ? text : ` ${text}`.slice(1)
 }
 
 function hasBomText(value: unknown): boolean {

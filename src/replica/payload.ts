@@ -29,10 +29,6 @@ const REQUESTS_FROM = 64
 const REGISTRATION_START = Buffer.from(
   encodeCommands([{ op: 'registerDisk', node: 1, disk: 1 }]).subarray(0, 3),
 )
-/** The texts of a smaller batch may remain slices: a claim takes more memory than that anyway. */
-const SLICED_BYTES_MAX = 512
-/** V8 copies shorter slices. */
-const SLICED_FROM = 13
 const NO_REGISTRATIONS: readonly RegisterDisk[] = []
 
 export interface Payload {
@@ -117,28 +113,8 @@ export function decodeCommands(
       into.push(UNKNOWN)
       continue
     }
-    if (bytes.length > SLICED_BYTES_MAX) copyTexts(tuple)
     into.push((isKnown(tuple, level, sizes) ? readCommand(tuple) : undefined) ?? unknown(tuple))
   }
-}
-
-/**
- * msgpackr returns the texts of a batch as slices of long strings, of up to 6 KB. The machine may keep a single name of
- * them for long, and each slice keeps the whole string in memory. Texts are in the tuple of a command, or in a list in
- * it.
- */
-function copyTexts(tuple: unknown[]): void {
-  for (let k = 0; k < tuple.length; k++) {
-    const value = tuple[k]
-    if (typeof value === 'string') tuple[k] = copyOf(value)
-    else if (Array.isArray(value))
-      for (let i = 0; i < value.length; i++) if (typeof value[i] === 'string') value[i] = copyOf(value[i])
-  }
-}
-
-/** V8 has no function that copies a string, but it copies both parts when the result of `+` is sliced. */
-function copyOf(text: string): string {
-  return text.length < SLICED_FROM ? text : ` ${text}`.slice(1)
 }
 
 function isKnown(tuple: readonly unknown[], level: number, sizes: typeof COMMAND_SIZES): boolean {

@@ -6,6 +6,7 @@ import { pack, unpack, unpackFromPeer } from '../../src/replica/msgpack.js'
 import { decodeCommands, encodeCommands } from '../../src/replica/payload.js'
 import { encodeChange, MachineRestorer } from '../../src/replica/record-codec.js'
 import fc from '../fast-check.js'
+import { heapBytes } from '../heap-bytes.js'
 import { acquire, machineWith } from '../machine/commands.js'
 
 /** Short and long ones are decoded by different code. */
@@ -57,4 +58,13 @@ it('reads nothing from a peer that leaves a byte order mark outside the extensio
     assert.deepEqual(unpackFromPeer(pack([text])), [text])
     assert.equal(unpackFromPeer(pack([Buffer.from(text)])).length, 1)
   }
+})
+
+it('does not keep all names of a record in memory because of one of them', async () => {
+  await import('msgpackr')
+  const record = pack([Array.from({ length: 64 }, (_, k) => `${'name'.repeat(20)}/${k}`)])
+  const before = heapBytes()
+  const kept = Array.from({ length: 5_000 }, () => (unpack(record) as string[][])[0]![7])
+  const bytes = (heapBytes() - before) / kept.length
+  assert.ok(bytes < 500, `${bytes} bytes for each name`)
 })
