@@ -131,13 +131,22 @@ export function rollback(
 }
 
 /**
- * Why the sender of this hello must not read the intact parts of this node's disk; undefined if it may. Neither of the
- * two may know the members, so nodes are identified by their numbers, in any incarnation.
+ * Why the sender of this hello must not read the intact parts of this node's disk; undefined if it may. The sender may
+ * not know its incarnation, so nodes are identified by their numbers. A node without a leader may have missed the addition of the sender.
  */
-export function recoveryRefusal(hello: Hello, clusterId: string, self: NodeId): HelloRefusal | undefined {
+export function recoveryRefusal(
+  hello: Hello,
+  { clusterId, self, peerDirectory }: Receiver,
+): HelloRefusal | undefined {
   const mismatch = identityMismatch(hello, clusterId, self)
   if (mismatch !== undefined) return refused(mismatch)
-  return numberOf(hello.from) === numberOf(self) ? refused(sameNode(self)) : undefined
+  const from = numberOf(hello.from)
+  if (from === numberOf(self)) return refused(sameNode(self))
+  const { addresses, isLed } = peerDirectory
+  if (!isLed || [...addresses.keys()].some((id) => numberOf(id) === from)) return undefined
+  return refused(
+    `node ${from} is not a member as far as node ${numberOf(self)} knows: stop it if it was removed`,
+  )
 }
 
 function identityMismatch({ version, clusterId, to }: Hello, own: string, self: NodeId): string | undefined {

@@ -14,7 +14,13 @@ import {
   writeChunkResponse,
   writeLogResponse,
 } from './generated.js'
-import { encodeWelcome, type Hello, recoveryRefusal } from './hello.js'
+import {
+  EMPTY_PEER_DIRECTORY,
+  encodeWelcome,
+  type Hello,
+  type PeerDirectory,
+  recoveryRefusal,
+} from './hello.js'
 import { RECOVERY_CONNECTIONS_MAX, RECOVERY_IDLE_MS } from './limits.js'
 import type { PeerIdentity } from './peer-identity.js'
 import { PeerPort } from './peer-port.js'
@@ -22,6 +28,8 @@ import { PeerPort } from './peer-port.js'
 export interface RecoveryServerOptions {
   readonly clusterId: string
   readonly self: NodeId
+  /** As of now. A node that restores its own disk does not know the members. */
+  readonly peerDirectory?: () => PeerDirectory
   readonly identity: PeerIdentity
   /** On the disk of this node. */
   readonly parts: IntactParts
@@ -52,10 +60,24 @@ export class RecoveryServer {
   }
 
   accept(socket: FrameSocket, hello: Hello): void {
-    const refused = recoveryRefusal(hello, this.#options.clusterId, this.#options.self)
-    if (refused !== undefined) return socket.close(refused.reason)
-    socket.handlers = new RecoverySession(socket, this.#options)
+    if (!this.#isWelcome(socket, hello)) return
+    const session = new RecoverySession(socket, this.#options)
+    socket.handlers = {
+      // The peer may have been removed since its hello.
+      onFrame: (frame) => {
+        if (this.#isWelcome(socket, hello)) session.onFrame(frame)
+      },
+      onEnd: () => session.onEnd(),
+    }
     socket.send(encodeWelcome())
+  }
+
+  #isWelcome(socket: FrameSocket, hello: Hello): boolean {
+    const { clusterId, self } = this.#options
+    const peerDirectory = this.#options.peerDirectory?.() ?? EMPTY_PEER_DIRECTORY
+    const refused = recoveryRefusal(hello, { clusterId, self, peerDirectory })
+    if (refused !== undefined) socket.close(refused.reason)
+    return refused === undefined
   }
 }
 

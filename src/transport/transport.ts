@@ -101,7 +101,14 @@ export class PeerTransport implements Transport {
       connectionsMax,
       identity,
       receiver: () => this.#receiver,
-      recovery: new RecoveryServer({ self, clusterId, identity, parts, logger }),
+      recovery: new RecoveryServer({
+        self,
+        clusterId,
+        peerDirectory: () => this.#peerDirectory,
+        identity,
+        parts,
+        logger,
+      }),
       clock,
       logger,
       onItem: (from, item) => {

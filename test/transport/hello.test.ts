@@ -163,8 +163,16 @@ describe('a member that has reported the end of its log', () => {
 })
 
 describe('a recovery hello', () => {
-  const recoveryRefusalOf = (hello: Partial<Hello>, self = 1) =>
-    recoveryRefusal({ ...HELLO, ...hello }, 'blue', self)
+  const recoveryRefusalOf = (hello: Partial<Hello>, self = 1, isLed = true) =>
+    recoveryRefusal(
+      { ...HELLO, ...hello },
+      { clusterId: 'blue', self, peerDirectory: { ...DIRECTORY, isLed } },
+    )
+
+  it('is accepted from a node that is not a member only while there is no leader', () => {
+    assertRefused(recoveryRefusalOf({ from: 4 }), /node 4 is not a member/)
+    assert.equal(recoveryRefusalOf({ from: 4 }, 1, false), undefined)
+  })
 
   it('is accepted by any incarnation of the node that it is for', () => {
     assert.equal(recoveryRefusalOf({ disk: 0, level: 0, lastIndex: 0, configIndex: 0 }), undefined)

@@ -9,7 +9,7 @@ import type { IntactParts } from '../../src/replica/ports/node-disk.js'
 import type { SnapshotChunk } from '../../src/replica/ports/snapshot.js'
 import { pack } from '../../src/transport/frame.js'
 import { writeRecoveryRequest } from '../../src/transport/generated.js'
-import { encodeHello } from '../../src/transport/hello.js'
+import { EMPTY_PEER_DIRECTORY, encodeHello } from '../../src/transport/hello.js'
 import { PeerIdentity, RecoveryPeer, RecoveryPeerError, RecoveryServer } from '../../src/transport/index.js'
 import { addressesFor, Station, stopStations } from './station.js'
 
@@ -162,6 +162,17 @@ describe('a recovery request', { timeout: 20_000 }, () => {
     assert.deepEqual(await peer.logUpTo({ index: 1, term: 1 }), [])
     assert.equal(await peer.openCheckpoint(), undefined)
     await assert.rejects(connect(addresses.get(2)!, { clusterId: 'red' }), /you are of cluster 'red'/)
+  })
+
+  it('is refused once the peer has been removed, also on a connection from before', async () => {
+    const addresses = await addressesFor(2)
+    const address = addresses.get(2)!
+    const station = new Station(2, addresses)
+    await station.start()
+    const peer = await connect(address)
+    station.transport.update({ ...EMPTY_PEER_DIRECTORY, addresses: new Map([[2, address]]), isLed: true })
+    await assert.rejects(connect(address), /node 1 is not a member/)
+    await assert.rejects(peer.openCheckpoint(), /node 1 is not a member/)
   })
 
   it('rejects with a typed error if no node listens', async () => {
