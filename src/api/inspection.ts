@@ -33,6 +33,8 @@ import type { StateReads } from './state-reads.js'
 const PAGE_SIZE_DEFAULT = 100
 /** To convert this many permit numbers to JSON takes as long as one name. */
 const PERMITS_PER_ITEM = 32
+/** For its other fields. A step that takes much longer than the budget of the read queue takes that time from applying the log. */
+const CLAIM_ITEMS_MIN = 3
 const CLAIM_LISTS: ReadonlyMap<ClaimRole, ClaimListKind> = new Map([
   [ClaimRole.HOLDER, 'holders'],
   [ClaimRole.WAITER, 'waiters'],
@@ -191,7 +193,7 @@ export class Inspection {
 
 /** How many items of a page the claim counts as. */
 function itemsOf({ names, permitNumbers }: ClaimView): number {
-  return workOfNames(names) + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM
+  return Math.max(CLAIM_ITEMS_MIN, workOfNames(names) + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM)
 }
 
 function pageSizeOf({ pageSize }: { readonly pageSize: number }): number {

@@ -131,7 +131,7 @@ describe('a page', () => {
       await node.clock.pass(10)
       const page = ListNamesResponse.decode(await asked)
       const claims = page.names.reduce((sum, { holders }) => sum + holders.length, 0)
-      assert.ok(claims <= 1_000, `${claims} claims`)
+      assert.ok(claims <= 400, `${claims} claims`)
       listed.push(...page.names.map(({ name }) => name))
       more = page.hasMore
     }

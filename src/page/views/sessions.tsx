@@ -26,7 +26,7 @@ export function Sessions({ nodes }: { readonly nodes: Nodes }) {
         linkOf={({ id }) => `#/session/${id}`}
       />
       {value?.sessions.length === 0 && <p class="note">No sessions are open.</p>}
-      {value?.hasMore && <p class="note">These are the oldest {PAGE_SIZE} sessions.</p>}
+      {value?.hasMore && <p class="note">These are the oldest {value.sessions.length} sessions.</p>}
     </section>
   )
 }
