@@ -12,19 +12,19 @@ const POLICY_FACTOR = 8
 const UNKNOWN_CLAIM_WORK = 16
 /** In names: the shortest searches for a deadlock and for a claim to hold again, which are made even if the budget of the entry is spent. */
 const SEARCH_WORK = 3
-/** For requests without a session that this node knows: opening a session, and guessed session ids. */
-const SHARED_LANE = 0
+const UNKNOWN_SESSION_LANE = 0
 const ADMINISTRATIVE_LANE = -1
+const OPENING_LANE = -2
 
 /**
- * The lane in which a command waits; lanes take turns. Each session has its own, so its requests keep their order (P3). Requests that open a
- * session, or have a wrong key or an unknown session id, all share one lane: they take no turns from real sessions, however many ids a client
- * makes up.
+ * The lane in which a command waits; lanes take turns. Each session has its own, so its requests keep their order (P3). Requests with a
+ * wrong key or an unknown session id share one lane: they take no turns from real sessions, however many ids a client makes up. They can be
+ * heavy, so requests that open a session share another one.
  */
 export function laneOf(command: Command, { sessions }: ReadonlyMachine): number {
-  if (command.op === 'openSession') return SHARED_LANE
+  if (command.op === 'openSession') return OPENING_LANE
   if (!('session' in command)) return ADMINISTRATIVE_LANE
-  return sessions.get(command.session)?.key === command.key ? command.session : SHARED_LANE
+  return sessions.get(command.session)?.key === command.key ? command.session : UNKNOWN_SESSION_LANE
 }
 
 /**

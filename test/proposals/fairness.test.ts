@@ -181,7 +181,7 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
     assert(accepts(node, acquire(1, { key: 101, slot: 2_000, names: ['more'] })), 'there is room again')
   })
 
-  it('has one lane for all requests with guessed sessions, and all that open one', async () => {
+  it('has one lane for all requests with guessed sessions, and one for all that open one', async () => {
     const node = await stalled()
     for (let k = 0; k < 60; k++)
       node.submit(open(1_000 + k), acquire(5_000 + k, { key: 5, names: ['guess'] }))
@@ -190,6 +190,16 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
     await drain(node)
     const position = logged(node).findIndex((command) => 'session' in command && command.session === 2)
     assert(position < 3 + 17, `at position ${position}`)
+  })
+
+  it('opens a session without waiting for the requests of guessed sessions', async () => {
+    const node = await stalled()
+    node.submit(...claims(5_000, FLOOD), open(104))
+    await drain(node)
+    const position = logged(node)
+      .map(({ op }) => op)
+      .lastIndexOf('openSession')
+    assert(position > 2 && position < 3 + 17, `at position ${position}`)
   })
 
   it('drops new work of clients that have left, but not commands that end something', async () => {
