@@ -3,6 +3,7 @@ import { attack as bursts } from './attacks/bursts.js'
 import { busyStreams, renewingStreams } from './attacks/busy-streams.js'
 import { attack as callChurn } from './attacks/call-churn.js'
 import { attack as crowdedWatch } from './attacks/crowded-watch.js'
+import { attack as deadlockSearches } from './attacks/deadlock-searches.js'
 import { attack as earlyCancels } from './attacks/early-cancels.js'
 import { attack as endedCalls } from './attacks/ended-calls.js'
 import { attack as flood } from './attacks/flood.js'
@@ -88,6 +89,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'paused-reads': pausedReads,
   'paced-headers': pacedHeaders,
   'reentrant-searches': reentrantSearches,
+  'deadlock-searches': deadlockSearches,
   'busy-streams': busyStreams,
   'renewing-streams': renewingStreams,
   'long-names': longNames,

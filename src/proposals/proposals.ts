@@ -9,6 +9,7 @@ import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../replica/p
 import type { Transport } from '../replica/ports/transport.js'
 import type { Replica } from '../replica/replica.js'
 import { COMMAND_BYTES, endsBatch, isUrgent, laneOf, weightOf } from './lanes.js'
+import { SendWindow } from './send-window.js'
 
 /** Gets the reply to a command, once, synchronously when this node has applied it. `queued` is such a reply, too. */
 export interface ReplyListener {
@@ -42,7 +43,7 @@ const HELD_SHARE = 1 / 8
 
 export const PROPOSAL_LIMITS: ProposalLimits = {
   heldBytesMax: HELD_BYTES_MAX,
-  /** 1,024 small commands, which a leader takes within some 25 ms: a new command waits no longer than that for those that were sent before it. */
+  /** 1,024 small commands, which a leader takes within some 25 ms. For slower ones, see `SendWindow`. */
   windowBytes: 512 * 1024,
 }
 
@@ -69,6 +70,7 @@ interface Submitted {
 /** The commands of one kind: those that wait to be sent, and how much is in flight. */
 interface SendQueue {
   readonly waiting: FairQueue<Submitted>
+  readonly window: SendWindow
   pendingBytes: number
   /** Set while it may not send. */
   pause?: Timer | undefined
@@ -110,10 +112,15 @@ export class Proposals {
     this.#parts = parts
     this.#nextNumber = parts.firstNumber
     this.#work = new WorkQueue(parts.clock)
-    const { heldBytesMax } = parts.limits
+    const { heldBytesMax, windowBytes } = parts.limits
+    const queueOf = (waiting: FairQueue<Submitted>): SendQueue => ({
+      waiting,
+      window: new SendWindow(windowBytes),
+      pendingBytes: 0,
+    })
     // One renewal of each session in a round: a session needs no more.
-    this.#urgent = { waiting: new FairQueue(heldBytesMax * URGENT_SHARE, COMMAND_BYTES), pendingBytes: 0 }
-    this.#normal = { waiting: new FairQueue(heldBytesMax), pendingBytes: 0 }
+    this.#urgent = queueOf(new FairQueue(heldBytesMax * URGENT_SHARE, COMMAND_BYTES))
+    this.#normal = queueOf(new FairQueue(heldBytesMax))
     this.#queues = [this.#urgent, this.#normal]
   }
 
@@ -156,9 +163,9 @@ export class Proposals {
     this.#parts.replica.propose(batch)
   }
 
-  onApplied({ batches }: AppliedEntry): void {
+  onApplied({ batches, tookMs }: AppliedEntry): void {
     for (const { batch, replies } of batches) {
-      if (batch.origin === this.#parts.self) this.#onReplies(batch.first, replies)
+      if (batch.origin === this.#parts.self) this.#onReplies(batch.first, replies, tookMs / batches.length)
     }
   }
 
@@ -202,13 +209,12 @@ export class Proposals {
 
   /** Returns false when there is nothing to send, or too much is in flight. */
   #sendNext(): boolean {
-    const { windowBytes } = this.#parts.limits
     const next = this.#queues.find(
-      ({ waiting, pendingBytes, pause }) =>
-        !waiting.isEmpty && pendingBytes < windowBytes && pause === undefined,
+      ({ waiting, window, pendingBytes, pause }) =>
+        !waiting.isEmpty && pendingBytes < window.bytes && pause === undefined,
     )
     if (this.#stopped || next === undefined) return false
-    const roomBytes = windowBytes - next.pendingBytes
+    const roomBytes = next.window.bytes - next.pendingBytes
     if (next === this.#normal && this.#parts.replica.isCheckpointOverdue) this.#sendPaced(next, roomBytes)
     else this.#sendBatch(next, Math.min(BATCH_WEIGHT, roomBytes))
     return true
@@ -283,9 +289,11 @@ export class Proposals {
   }
 
   /** A batch that is in the log twice settles once: the second time it is not pending any more. */
-  #onReplies(first: number, replies: readonly CommandReply[]): void {
+  #onReplies(first: number, replies: readonly CommandReply[], tookMs: number): void {
     const pending = this.#pending.get(first)
     if (pending === undefined) return
+    // Renewals are cheap, and keep their whole window when they share an entry with slow commands.
+    if (pending.queue === this.#normal) pending.queue.window.onApplied(pending.bytes, tookMs)
     this.#drop(first, pending)
     pending.listeners.forEach((listener, k) => {
       const reply = replies[k]

@@ -36,6 +36,8 @@ export interface AppliedEntry {
   readonly events: readonly MachineEvent[]
   /** Of names, for watches. */
   readonly changes: readonly NameChange[]
+  /** To decode and apply it, on this node. */
+  readonly tookMs: number
 }
 
 export interface ApplierParts {
@@ -163,6 +165,7 @@ export class Applier {
   }
 
   #perform({ index, payload }: Entry): number {
+    const beganMs = this.#clock.nowMs()
     const { at, batches } = decodePayload(payload)
     const before = this.#machine.at
     const commands = commandsOf(batches, this.#machine.level, ({ origin }, op) =>
@@ -177,7 +180,13 @@ export class Applier {
       start += batch.count
       return { batch, replies: own }
     })
-    this.#handlers.onApplied({ index, batches: replied, events, changes })
+    this.#handlers.onApplied({
+      index,
+      batches: replied,
+      events,
+      changes,
+      tookMs: this.#appliedAtMs - beganMs,
+    })
     return replies.length
   }
 }

@@ -11,7 +11,7 @@ it('logs each intervention once, also after a restart and after a snapshot of a 
   const intervene = (name: string): void =>
     interventions.add({ kind: 'forceRelease', name, token: 1, session: 2, note: 'ben', at: 3 })
   const replica = { machine: { interventions } } as unknown as ConstructorParameters<typeof AppliedLog>[1]
-  const entry = { index: 1, batches: [], events: [], changes: [] }
+  const entry = { index: 1, batches: [], events: [], changes: [], tookMs: 0 }
 
   intervene('before the start')
   const log = new AppliedLog(logger, replica)
