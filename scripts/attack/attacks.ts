@@ -39,7 +39,7 @@ import { attack as resumedStreams } from './attacks/resumed-streams.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
 import { attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
-import { attack as tlsConnections } from './attacks/tls-connections.js'
+import { closedConnections, tlsConnections } from './attacks/tls-connections.js'
 import { attack as unreadJson } from './attacks/unread-json.js'
 import { attack as unreadReplies } from './attacks/unread-replies.js'
 import { attack as untakenFrames } from './attacks/untaken-frames.js'
@@ -74,6 +74,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'key-updates': keyUpdates,
   'many-connections': manyConnections,
   'tls-connections': tlsConnections,
+  'closed-connections': closedConnections,
   'paused-pieces': pausedPieces,
   'opened-windows': openedWindows,
   'repeated-refusals': repeatedRefusals,

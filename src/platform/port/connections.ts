@@ -4,7 +4,7 @@ import { systemClock } from '../clock.js'
 import { WorkQueue } from '../work-queue.js'
 import { type ConnectionState, PortConnection } from './connection.js'
 import { type InputLane, InputQueue } from './input-queue.js'
-import { beforeEachRead, resetOnClose } from './internals.js'
+import { beforeEachRead, resetOnClose, scheduleEnd } from './internals.js'
 import type { ConnectionFigures, ConnectionLimits } from './limits.js'
 import { ReadingTurn } from './reading-turn.js'
 
@@ -112,6 +112,7 @@ export class Connections {
     beforeEachRead(socket, () => {
       if (this.#has(connection)) this.reading.hasRead(connection)
     })
+    scheduleEnd(socket, (step) => this.scheduleInput(connection, 'end', step))
     this.observeEnd(connection, socket)
     return connection
   }

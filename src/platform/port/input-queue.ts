@@ -1,15 +1,18 @@
 import { Fifo } from '../../collections/fifo.js'
 import { TURN_BUDGET_MS } from '../work-queue.js'
 
-/** `new`: a cheap first step of a connection that had nothing waiting. `backlog`: all other steps. */
-export type InputLane = 'new' | 'backlog'
+/**
+ * `new`: a cheap first step of a connection that had nothing waiting. `backlog`: all other data. `end`: a client has closed its connection,
+ * which takes up to a millisecond to free, and may have closed thousands.
+ */
+export type InputLane = 'new' | 'backlog' | 'end'
 
 /** Calls `step` after the earlier steps of its lane, unless the connection is being closed by then. */
 export type ScheduleInput = (lane: InputLane, step: () => void) => void
 
 /**
  * Decides when the data that sockets have read is handled. New data comes first, so a renewal on an open stream does not wait for
- * the headers or the large messages of other connections. Each lane has a budget in each turn of the event loop, so neither can starve the other.
+ * the headers or the large messages of other connections. Each lane has a budget in each turn of the event loop, so none can starve another.
  *
  * Unlike a `WorkQueue`, it starts right after a read, and waits for the events of each step: HTTP/2 and gRPC do much of their work in those.
  */
@@ -18,8 +21,9 @@ export class InputQueue {
   readonly #lanes = {
     new: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
     backlog: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
+    end: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
   }
-  readonly #inOrder = [this.#lanes.new, this.#lanes.backlog]
+  readonly #inOrder = [this.#lanes.new, this.#lanes.backlog, this.#lanes.end]
   #spentMs = 0
   #isRunning = false
   #isRefillDue = false

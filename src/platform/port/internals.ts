@@ -109,6 +109,32 @@ export function beforeEachRead(socket: Socket, listener: () => void): void {
 }
 
 /**
+ * When a read finds that the other side has closed or reset the connection, the socket learns of it only in the step that is passed to
+ * `schedule`. Until then it behaves as if that news were still in the kernel.
+ */
+export function scheduleEnd(socket: Socket, schedule: (step: () => void) => void): void {
+  const { push, destroy } = socket
+  const pushEnd = (): void => {
+    push.call(socket, null)
+    // Emits 'end', even if the socket is paused.
+    socket.read(0)
+  }
+  let hasEnded = false
+  socket.push = (data: Buffer | null) => {
+    if (data !== null) return push.call(socket, data)
+    // Each time the socket is resumed, it reads the end again.
+    if (!hasEnded) schedule(pushEnd)
+    hasEnded = true
+    return false
+  }
+  socket.destroy = (error?: NodeJS.ErrnoException) => {
+    if (error?.syscall !== 'read') return destroy.call(socket, error)
+    schedule(() => destroy.call(socket, error))
+    return socket
+  }
+}
+
+/**
  * Makes HTTP/2 read this socket as a stream, one read at a time, and `setReading` can stop it after each. Otherwise
  * HTTP/2 takes the handle of the socket and reads up to 2 MiB in one turn of the event loop. To be called before
  * HTTP/2 gets the socket.

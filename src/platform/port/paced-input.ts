@@ -116,8 +116,7 @@ export class PacedInput {
   #emitSoon(): void {
     if (this.#isDue || !this.#canEmit) return
     this.#isDue = true
-    // The end of the data destroys the session, which is not cheap.
-    this.#schedule(this.#held.first === null ? 'backlog' : this.#lane, this.#emit)
+    this.#schedule(this.#held.first === null ? 'end' : this.#lane, this.#emit)
   }
 
   get #canEmit(): boolean {

@@ -83,15 +83,42 @@ describe('the input queue', { timeout: 60_000 }, () => {
     await until(() => port.figures.calls === 2)
   })
 
-  it('does not let the end of a connection pass as new data', async (t) => {
-    const port = await portWith()
-    const raw = await RawHttp2.open(port.address)
-    raw.write(raw.call(LISTEN), MESSAGE)
-    await until(() => port.messages === 1)
-    const { mock } = t.mock.method(port.connections, 'scheduleInput')
-    raw.socket.end()
-    await until(() => port.figures.connections === 0)
-    assert.equal(mock.calls.at(-1)!.arguments[1], 'backlog')
+  for (const how of ['end', 'resetAndDestroy'] as const)
+    it(`gives the end of a connection a step in a lane of its own (${how})`, async (t) => {
+      const port = await portWith()
+      const raw = await RawHttp2.open(port.address)
+      raw.write(raw.call(LISTEN), MESSAGE)
+      await until(() => port.messages === 1)
+      const { mock } = t.mock.method(port.connections, 'scheduleInput')
+      raw.socket[how]()
+      await until(() => port.figures.connections === 0)
+      assert.equal(mock.calls.at(-1)!.arguments[1], 'end')
+    })
+
+  it('serves a new call before it frees the connections that others have closed', async () => {
+    const count = 200
+    const port = await portWith({ connectionsMax: count + 1, connectionsPerAddressMax: count + 1 })
+    port.stepMs = 0
+    const raws = await Promise.all(Array.from({ length: count + 1 }, () => RawHttp2.open(port.address)))
+    await until(() => raws.every(({ receivedBytes }) => receivedBytes > 0))
+    const client = raws.pop()!
+    let freed = 0
+    const onFreed = (): void => {
+      freed++
+      port.spend(TURN_BUDGET_MS)
+    }
+    for (const raw of raws) {
+      port.connectionOf(raw)!.socket.once('end', onFreed)
+      raw.socket.end()
+    }
+    while (freed === 0) await turn()
+    client.socket.setNoDelay().write(client.call(LISTEN))
+    for (let sent = 1; sent <= 5; sent++) {
+      client.write(MESSAGE)
+      while (port.messages < sent) await turn()
+    }
+    assert.ok(freed < count / 4, `after ${freed} connections`)
+    await until(() => port.figures.connections === 1)
   })
 
   it('passes on nothing of a connection that is being closed', async () => {

@@ -72,9 +72,11 @@ describe('records that arrive while TLS is paused', { timeout: 60_000 }, () => {
   })
 
   it('are dropped with their connection, without an orderly end, if the client closes it', async (t) => {
-    const { clients, inputs, passed } = await pausedClients(t, 1, 10)
+    const { port, clients, inputs, passed } = await pausedClients(t, 1, 10)
+    const { mock } = t.mock.method(port.connections, 'scheduleInput')
     clients[0]!.socket.end()
     await until(() => inputs[0]!.destroyed)
     assert.deepEqual(passed, [])
+    assert.equal(mock.calls[0]?.arguments[1], 'end')
   })
 })
