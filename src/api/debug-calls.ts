@@ -15,7 +15,8 @@ export type Diagnose = (profileMs: number, signal: AbortSignal) => Promise<GetDi
 
 /**
  * The calls for finding out what is wrong with this node, by name. They are needed most when there is no leader, so they are checked
- * against the access policy that this node has. Each rejects with a `RefusalError`.
+ * against the access policy that this node has; if that may be old, a client with a name needs `admin`.
+ * Each rejects with a `RefusalError`.
  */
 export class DebugCalls {
   readonly #frontEnd: FrontEnd

@@ -61,7 +61,7 @@ interface ReadonlyClaims {
   readonly size: number
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
   readonly nextToken: Token
-  readonly queues: { readonly size: number }
+  readonly queues: { readonly size: number; get(name: string): object | undefined }
   get(id: number): ReadonlyClaim | undefined
   withToken(token: Token): ReadonlyClaim | undefined
 }

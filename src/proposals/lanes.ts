@@ -92,7 +92,7 @@ function bytesOfPrincipal({ name, roles }: Principal): number {
 function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number | undefined {
   switch (command.op) {
     case 'acquire':
-      return workOfClaim(command) + (maySearch(command) ? SEARCH_WORK : 0)
+      return workOfClaim(command) + (maySearch(command, claims) ? SEARCH_WORK : 0)
     case 'release':
     case 'downgrade':
     case 'update':
@@ -112,8 +112,10 @@ function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine):
   }
 }
 
-function maySearch({ options }: Acquire): boolean {
-  return options.owner !== '' || options.priority > 0
+/** A claim on free names waits for nobody. If they are taken before it is applied, the `SendWindow` notices the time. */
+function maySearch({ names, options }: Acquire, { queues }: ReadonlyMachine['claims']): boolean {
+  if (options.owner === '' && options.priority === 0) return false
+  return options.reentrant || names.some((name) => queues.get(name) !== undefined)
 }
 
 function workOfClaim(claim: Parameters<typeof workOf>[0] | undefined): number {

@@ -292,8 +292,9 @@ export class Proposals {
   #onReplies(first: number, replies: readonly CommandReply[], tookMs: number): void {
     const pending = this.#pending.get(first)
     if (pending === undefined) return
+    const { queue, bytes } = pending
     // Renewals are cheap, and keep their whole window when they share an entry with slow commands.
-    if (pending.queue === this.#normal) pending.queue.window.onApplied(pending.bytes, tookMs)
+    if (queue === this.#normal) queue.window.onApplied(bytes, queue.pendingBytes, tookMs)
     this.#drop(first, pending)
     pending.listeners.forEach((listener, k) => {
       const reply = replies[k]

@@ -2,9 +2,11 @@ import { APPLY_BUDGET } from '../replica/applier.js'
 
 /** Of the largest size. Entries also do work that their commands have not caused, which must not close the window. */
 const PART_MIN = 1 / 16
+/** If all that is in flight takes less than this, its time is ignored: that of a small entry is mostly a fixed cost. */
+const HARMLESS_MS = APPLY_BUDGET.ms / 2
 
 /**
- * How much a node may have in flight, by `weightOf`: about what it can apply in one turn of the event loop. A renewal waits for all of that.
+ * How much a node may have in flight, by `weightOf`: about what it can apply in one turn of the event loop. A renewal waits for the windows of all nodes.
  * The time is measured, because weights can't predict it: it depends on the state, and on how busy the machine is.
  */
 export class SendWindow {
@@ -20,9 +22,13 @@ export class SendWindow {
     return this.#bytes
   }
 
-  /** Approaches `bytes / tookMs * APPLY_BUDGET.ms`. It at most doubles in a round trip, as in the slow start of TCP. */
-  onApplied(bytes: number, tookMs: number): void {
-    const next = (this.#bytes + bytes) / (1 + tookMs / APPLY_BUDGET.ms)
+  /**
+   * `bytes` of the `pendingBytes` in flight were applied. Under load, the window approaches `bytes / tookMs * APPLY_BUDGET.ms`. It at most
+   * doubles in a round trip, as in the slow start of TCP.
+   */
+  onApplied(bytes: number, pendingBytes: number, tookMs: number): void {
+    const countedMs = (pendingBytes / bytes) * tookMs < HARMLESS_MS ? 0 : tookMs
+    const next = (this.#bytes + bytes) / (1 + countedMs / APPLY_BUDGET.ms)
     this.#bytes = Math.min(this.#bytesMax, Math.max(this.#bytesMax * PART_MIN, next))
   }
 }

@@ -27,8 +27,13 @@ describe('the weight of a command', () => {
 
   it('is several times as much for an acquire that may cause a search', () => {
     const plain = weightOf(acquire(1), machineWith(1))
-    for (const searching of [options({ owner: 'p' }), options({ priority: 1 })])
-      assert.ok(weightOf(acquire(1, { options: searching }), machineWith(1)) > 3 * plain)
+    const [free, held] = [machineWith(1), machineWith(1)]
+    held.do(acquire(1))
+    for (const searching of [options({ owner: 'p' }), options({ priority: 1 })]) {
+      assert.ok(weightOf(acquire(1, { options: searching }), held) > 3 * plain)
+      assert.ok(weightOf(acquire(1, { options: searching }), free) < 2 * plain)
+    }
+    assert.ok(weightOf(acquire(1, { options: options({ owner: 'p', reentrant: true }) }), free) > 3 * plain)
   })
 
   it('is that of many names for a claim that this node does not know yet, and the command ends its batch', () => {

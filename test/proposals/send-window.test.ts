@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
 import { Machine } from '../../src/machine/machine.js'
+import { SendWindow } from '../../src/proposals/send-window.js'
 import { APPLY_BUDGET } from '../../src/replica/applier.js'
 import { acquire } from '../machine/commands.js'
 import { HandDrivenNode, keepAlive, open } from '../replica/hand-driven.js'
@@ -44,6 +45,12 @@ describe('the window of a node', { timeout: 60_000 }, () => {
   it('keeps a sixteenth, however slow commands are', async (t) => {
     const inFlight = await floodedLeader(t)
     assert.equal(await inFlight(acquire(1), APPLY_BUDGET.ms), WINDOW / 16 + 1)
+  })
+
+  it('stays open for a burst after many single commands', () => {
+    const window = new SendWindow(LIMITS.windowBytes)
+    for (let k = 0; k < 1_000; k++) window.onApplied(520, 3 * 520, 0.4)
+    assert.equal(window.bytes, LIMITS.windowBytes)
   })
 
   it('does not shrink for renewals', async (t) => {
