@@ -33,7 +33,7 @@ import type { StateReads } from './state-reads.js'
 const PAGE_SIZE_DEFAULT = 100
 /** To convert this many permit numbers to JSON takes as long as one name. */
 const PERMITS_PER_ITEM = 32
-/** For its other fields. A step that takes much longer than the budget of the read queue takes that time from applying the log. */
+/** Even a claim with one name has many fields to encode, and slow pages make a follower fall behind its log. */
 const CLAIM_ITEMS_MIN = 3
 const CLAIM_LISTS: ReadonlyMap<ClaimRole, ClaimListKind> = new Map([
   [ClaimRole.HOLDER, 'holders'],

@@ -1,6 +1,6 @@
 import { APPLY_BUDGET } from '../replica/applier.js'
 
-/** Of the largest size. Entries also do work that their commands have not caused, which must not close the window. */
+/** The window keeps this part of its maximum, because entries also do work that their commands have not caused. */
 const PART_MIN = 1 / 16
 /** If all that is in flight takes less than this, its time is ignored: that of a small entry is mostly a fixed cost. */
 const HARMLESS_MS = APPLY_BUDGET.ms / 2
