@@ -93,7 +93,10 @@ export class UnaryCaller extends Actor {
   /** Repeats the call until there is a reply. A final refusal is a reply, too: `{ refused }`. */
   async #ask(method: UnaryMethod, request: unknown): Promise<unknown> {
     if (!this.#parts.random.chance(0.3)) return this.#askOnce(method, request)
-    const [one, other] = await Promise.all([this.#askOnce(method, request), this.#askOnce(method, request)])
+    const copies = [this.#askOnce(method, request), this.#askOnce(method, request)]
+    // If one fails, the other would otherwise be repeated after this caller has reported that it is idle.
+    await Promise.allSettled(copies)
+    const [one, other] = await Promise.all(copies)
     const once = method === 'acquire' || method === 'release' || method === 'openSession'
     if (once && JSON.stringify(one) !== JSON.stringify(other) && !this.#hasEnded(one, other))
       this.#parts.history.broken('P5 exactly once: one request, two replies', { method, request, one, other })
