@@ -7,6 +7,7 @@ import { attack as deadlockSearches } from './attacks/deadlock-searches.js'
 import { attack as earlyCancels } from './attacks/early-cancels.js'
 import { attack as endedCalls } from './attacks/ended-calls.js'
 import { attack as flood } from './attacks/flood.js'
+import { paddedWatches, unfinishedFrames } from './attacks/full-buffers.js'
 import { attack as halfSent } from './attacks/half-sent.js'
 import { attack as headerChurn } from './attacks/header-churn.js'
 import { attack as idle } from './attacks/idle.js'
@@ -39,7 +40,12 @@ import { attack as resumedStreams } from './attacks/resumed-streams.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
 import { attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
-import { closedConnections, tlsConnections } from './attacks/tls-connections.js'
+import {
+  anonymousHeaders,
+  closedConnections,
+  resetConnections,
+  tlsConnections,
+} from './attacks/tls-connections.js'
 import { attack as unreadJson } from './attacks/unread-json.js'
 import { attack as unreadReplies } from './attacks/unread-replies.js'
 import { attack as untakenFrames } from './attacks/untaken-frames.js'
@@ -75,6 +81,10 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'many-connections': manyConnections,
   'tls-connections': tlsConnections,
   'closed-connections': closedConnections,
+  'reset-connections': resetConnections,
+  'anonymous-headers': anonymousHeaders,
+  'padded-watches': paddedWatches,
+  'unfinished-frames': unfinishedFrames,
   'paused-pieces': pausedPieces,
   'opened-windows': openedWindows,
   'repeated-refusals': repeatedRefusals,

@@ -130,6 +130,7 @@ const ACK = 1
 const NEWEST_HEADER = 0xbe
 const PING_BYTES = 8
 const PING_HEAD = Buffer.from([0, 0, PING_BYTES, FRAME.ping, 0, 0, 0, 0, 0])
+const FRAME_BYTES_MAX = 16_384
 const WINDOW_BYTES_MAX = 2 ** 31 - 1
 
 export function frame(kind: number, flags: number, stream: number, payload: Buffer): Buffer {
@@ -139,6 +140,14 @@ export function frame(kind: number, flags: number, stream: number, payload: Buff
   head[4] = flags
   head.writeUInt32BE(stream, 5)
   return Buffer.concat([head, payload])
+}
+
+/** These bytes of a stream, in frames of the largest size that HTTP/2 allows by default. */
+export function dataFrames(stream: number, bytes: Buffer): Buffer {
+  const frames: Buffer[] = []
+  for (let at = 0; at < bytes.length; at += FRAME_BYTES_MAX)
+    frames.push(frame(FRAME.data, 0, stream, bytes.subarray(at, at + FRAME_BYTES_MAX)))
+  return Buffer.concat(frames)
 }
 
 /** A frame with 9,000 bytes of a header of 60,000, for this stream. */

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isIP } from 'node:net'
 import { API_LIMITS } from '../api/limits.js'
 import type { HttpClient } from '../api/server.js'
-import { clientOf, isEncrypted } from '../platform/port/index.js'
+import { clientOf, connectionOfRequest, isEncrypted } from '../platform/port/index.js'
 import { copyIfSmallView } from '../platform/small-views.js'
 
 /** JSON takes about twice as much as protobuf. */
@@ -17,8 +17,10 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 export function httpClient(request: IncomingMessage, response: ServerResponse): HttpClient {
   const timeoutMs = Number(request.headers['connect-timeout-ms'])
   const remainingMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
+  const connection = connectionOfRequest(request)
   return {
-    connection: request.socket,
+    connection,
+    onAuthenticated: (name) => connection.nameUser(name),
     origin: {
       address: request.socket.remoteAddress ?? '',
       owner: clientOf(request),

@@ -11,6 +11,7 @@ export type AttachCall = ServerDuplexStream<Buffer, Buffer>
 
 /** The connection of a call, which it shares with others. */
 export interface SharedConnection {
+  readonly connection: ClientStream['connection']
   readonly principal: ClientIdentity
   readonly audit: BeginAudit | undefined
   /** This many more bytes of frames are buffered than before, or fewer if it is negative. */
@@ -20,14 +21,14 @@ export interface SharedConnection {
 
 /** One Attach call of gRPC. */
 export class GrpcClientStream implements ClientStream {
-  readonly connection: string
+  readonly connection: unknown
   readonly setReading: (isWanted: boolean) => void
   readonly #call: AttachCall
   readonly #shared: SharedConnection
   #held = 0
 
   constructor(call: AttachCall, shared: SharedConnection) {
-    this.connection = call.getPeer()
+    this.connection = shared.connection
     this.#call = call
     this.#shared = shared
     this.setReading = readingSwitch(call)

@@ -1,6 +1,6 @@
 import type { Server, ServerWritableStream, UntypedServiceImplementation } from '@grpc/grpc-js'
 import { HealthImplementation } from 'grpc-health-check'
-import type { GrpcPort } from '../platform/port/index.js'
+import { connectionOfCall, type GrpcPort } from '../platform/port/index.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 
 const SERVICES = ['', 'lockkeeper.v1.Lockkeeper']
@@ -42,7 +42,7 @@ export class Health {
     if (!SERVICES.includes(call.request.service)) return void call.write({ status: 'SERVICE_UNKNOWN' })
     const write = call.write.bind(call)
     call.write = (response: { readonly status: string }): boolean => {
-      this.#workQueue.add(call.getPeer(), () => {
+      this.#workQueue.add(connectionOfCall(call), () => {
         write(response)
         return false
       })

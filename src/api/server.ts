@@ -77,6 +77,8 @@ export interface ApiServerParts {
 /** A client that does not use gRPC, and its credential. */
 export interface HttpClient extends Omit<ConnectedClient, 'principal' | 'audit'> {
   readonly origin: Omit<CallOrigin, 'onGone'>
+  /** Its credential is valid, and has this name. */
+  onAuthenticated(name: string): void
 }
 
 /** The gRPC server for clients: the contract, the standard health service, and reflection for tools. */
@@ -143,7 +145,7 @@ export class ApiServer {
   async call<M extends UnaryMethod>(
     method: M,
     request: Undecoded<RequestTo<M>>,
-    { origin, ...client }: HttpClient,
+    { origin, onAuthenticated, ...client }: HttpClient,
   ): Promise<Buffer> {
     try {
       const { principal } = await this.#authenticated(
@@ -151,6 +153,7 @@ export class ApiServer {
         { ...origin, onGone: client.onGone },
         origin.address,
       )
+      onAuthenticated(principal.name)
       const audit = this.#audit?.of(principal, origin.address)
       return await this.#service.call(method, request, { ...client, principal, audit })
     } catch (error) {
@@ -252,6 +255,7 @@ export class ApiServer {
     const peer = call.getPeer()
     const connection = connectionOfCall(call)
     const client = new GrpcClientStream(call, {
+      connection,
       principal: credential.principal,
       audit: this.#audit?.of(credential.principal, peer),
       onHeld: (more) => this.#port.connections.countReceived(connection, more),
@@ -282,7 +286,7 @@ export class ApiServer {
       onGone: onGoneOf(call),
     }
     const credential = await this.#authenticated(method, origin, peer)
-    this.#port.connections.onAuthenticated(connection)
+    this.#port.connections.onAuthenticated(connection, credential.principal.name)
     if (call.cancelled) throw CALLER_LEFT
     return credential
   }
@@ -302,7 +306,7 @@ export class ApiServer {
   #atExpiry(call: AnyCall, credential: Credential, end: (refusal: RefusalError) => void): () => void {
     const { clock, workQueue } = this.#frontEnd.context
     return atExpiry(clock, credential, () =>
-      workQueue.add(call.getPeer(), () => {
+      workQueue.add(connectionOfCall(call), () => {
         end(unauthenticated('the token has expired; send a new one'))
         return false
       }),
@@ -312,7 +316,7 @@ export class ApiServer {
   #callerOf(call: AnyCall, principal: ClientIdentity): ConnectedClient {
     const peer = call.getPeer()
     return {
-      connection: peer,
+      connection: connectionOfCall(call),
       principal,
       audit: this.#audit?.of(principal, peer),
       remainingMs: Number(call.getDeadline()) - Date.now(),

@@ -1,4 +1,5 @@
 import { type Linked, LinkedList } from '../collections/linked-list.js'
+import { type UserItem, UserTurns } from './user-turns.js'
 
 /** What the queue needs of a `Clock`. */
 interface TurnClock {
@@ -15,12 +16,23 @@ export interface QueuedWork {
   cancel(): void
 }
 
+/** An owner of work that shares its time with the other connections of its user. All other owners count as one further user. */
+export class UserConnection {
+  /** Equal for the connections of one user. It may change. */
+  user: string
+
+  constructor(user: string) {
+    this.user = user
+  }
+}
+
 interface StepEntry extends QueuedWork, Linked<StepEntry> {
   readonly step: WorkStep
 }
 
 /** The work of one owner, oldest first. */
-interface OwnerWork extends Linked<OwnerWork> {
+interface OwnerWork extends UserItem<OwnerWork> {
+  user: string
   readonly owner: unknown
   readonly steps: LinkedList<StepEntry>
 }
@@ -31,18 +43,19 @@ export const TURN_BUDGET_MS = 4
  * reply.
  */
 export const STEPS_PER_TURN_MAX = 256
+const MS_PER_STEP = TURN_BUDGET_MS / STEPS_PER_TURN_MAX
 
 /**
- * Runs work without blocking the event loop for long, however much there is. Each turn does a few milliseconds of it,
- * one step of each owner in turn, so an owner with much work does not delay one with little. Between two turns the
- * event loop reads its sockets, so Raft messages and renewals wait for one such budget at most.
+ * Runs work without blocking the event loop for long, however much there is. Each turn does a few milliseconds of it. Users
+ * get equal time, and the owners of one user take turns by steps, so an owner with much work does not delay one with little.
+ * Between two turns the event loop reads its sockets, so Raft messages and renewals wait for one such budget at most.
  */
 export class WorkQueue {
   readonly #clock: TurnClock
   readonly #budgetMs: number
   readonly #byOwner = new Map<unknown, OwnerWork>()
-  /** The owner that was served longest ago comes first. The one whose step is running is not in it. */
-  readonly #order = new LinkedList<OwnerWork>()
+  /** Without the owner whose step is running. */
+  readonly #order = new UserTurns<OwnerWork>()
   #isScheduled = false
   #isBehind = false
   #steps = 0
@@ -111,10 +124,15 @@ export class WorkQueue {
   }
 
   #addOwner(owner: unknown): OwnerWork {
-    const work: OwnerWork = { owner, steps: new LinkedList(), previous: undefined, next: undefined }
+    const work: OwnerWork = { owner, user: '', steps: new LinkedList(), previous: undefined, next: undefined }
     this.#byOwner.set(owner, work)
-    this.#order.append(work)
+    this.#enqueue(work)
     return work
+  }
+
+  #enqueue(work: OwnerWork): void {
+    if (work.owner instanceof UserConnection) work.user = work.owner.user
+    this.#order.append(work)
   }
 
   #remove(work: OwnerWork, entry: StepEntry): void {
@@ -127,11 +145,17 @@ export class WorkQueue {
 
   /** If a step throws, it is dropped and the others still run. */
   readonly #run = (): void => {
-    const endMs = this.#clock.nowMs() + this.#budgetMs
+    let nowMs = this.#clock.nowMs()
+    const endMs = nowMs + this.#budgetMs
     this.#steps = 0
     try {
-      do this.#runStep()
-      while (this.#byOwner.size > 0 && ++this.#steps < STEPS_PER_TURN_MAX && this.#clock.nowMs() < endMs)
+      for (let work = this.#order.take(); work !== undefined; work = this.#order.take()) {
+        const [beganMs, stepsBefore] = [nowMs, this.#steps++]
+        this.#runStep(work)
+        nowMs = this.#clock.nowMs()
+        this.#order.charge(Math.max(nowMs - beganMs, (this.#steps - stepsBefore) * MS_PER_STEP))
+        if (this.#steps >= STEPS_PER_TURN_MAX || nowMs >= endMs) break
+      }
     } finally {
       this.#isBehind = this.#byOwner.size > 0
       this.#isScheduled = this.#isBehind
@@ -139,11 +163,7 @@ export class WorkQueue {
     }
   }
 
-  #runStep(): void {
-    const work = this.#order.oldest
-    // All work may have been cancelled.
-    if (work === undefined) return
-    this.#order.remove(work)
+  #runStep(work: OwnerWork): void {
     const entry = work.steps.oldest!
     let hasMore = false
     try {
@@ -151,7 +171,7 @@ export class WorkQueue {
     } finally {
       if (!hasMore) this.#remove(work, entry)
       if (work.steps.size === 0) this.#byOwner.delete(work.owner)
-      else this.#order.append(work)
+      else this.#enqueue(work)
     }
   }
 }

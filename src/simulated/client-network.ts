@@ -241,7 +241,7 @@ class AttachConnection implements Link {
       this.#server = server
       server.process.take(() => {
         this.#stream = server.frontEnd.attach({
-          connection: this.client,
+          connection: this.client.connection,
           principal: this.#network.options.identityOf(this.client.name),
           send: (frame, onWritten) => {
             this.#toClient(frame)
@@ -401,7 +401,7 @@ class UnaryConnection {
       if (server === undefined) return this.#answer(() => this.#reject(new UnreachableError('refused')))
       server.process.take(() => {
         const caller: ConnectedClient = {
-          connection: this.#client,
+          connection: this.#client.connection,
           principal,
           remainingMs: timeoutMs,
           onGone: (action) => {

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../platform/clock.js'
+import { UserConnection } from '../platform/work-queue.js'
 import type { Random } from './random.js'
 import type { SimulatedWorld } from './world.js'
 
@@ -19,6 +20,8 @@ export interface ProcessOptions {
  */
 export class Process {
   readonly clock: Clock
+  /** As a client, each process is a user with one connection. */
+  readonly connection: UserConnection
   readonly #world: SimulatedWorld
   readonly #random: Random
   readonly #options: ProcessOptions
@@ -39,6 +42,7 @@ export class Process {
     options: ProcessOptions,
     originMs = random.between(0, 1e6),
   ) {
+    this.connection = new UserConnection(name)
     this.#world = world
     this.#random = random
     this.#options = options

@@ -20,8 +20,10 @@ import { initCertificates } from '../../src/cli/certificates/certificates.js'
 import { DEFAULT_CLIENTS } from '../../src/platform/config.js'
 import { ANONYMOUS_CALLS_MAX } from '../../src/platform/port/grpc-connections.js'
 import { STREAMS_PER_TURN } from '../../src/platform/port/session-end.js'
+import { UserConnection, WorkQueue } from '../../src/platform/work-queue.js'
 import { OpenSessionRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { CredentialFiles } from '../../src/tls/credential-files.js'
+import { CredentialFiles, type Credentials } from '../../src/tls/credential-files.js'
+import { ask } from '../admin/operator.js'
 import { TestIssuer } from '../platform/jwt/issuer.js'
 import { RawCall } from '../platform/port/test-port.js'
 import { OneNode, until } from './one-node.js'
@@ -32,6 +34,7 @@ const CLIENTS = { ...DEFAULT_CLIENTS, connectionsMax: 16 }
 describe('clients without a credential', { timeout: 60_000 }, () => {
   let issuer: TestIssuer
   let node: OneNode
+  let authority: Credentials['ca']
 
   beforeEach(async () => {
     issuer = await TestIssuer.create('ES256')
@@ -39,6 +42,7 @@ describe('clients without a credential', { timeout: 60_000 }, () => {
     const nodes = [{ id: 1, peer: '127.0.0.1:1', client: '127.0.0.1:2', data: 'data' }]
     await writeFile(config, stringify({ cluster: { id: 'test' }, nodes }))
     const { ca, key, cert } = new CredentialFiles(await initCertificates(config, certs)).current()
+    authority = ca
     const client = credentials.createSsl(Buffer.from(ca), Buffer.from(key!), Buffer.from(cert!))
     node = await OneNode.start(1, {
       jwt: issuer.config,
@@ -72,7 +76,8 @@ describe('clients without a credential', { timeout: 60_000 }, () => {
     return raw
   }
 
-  it('are closed to make room if they leave replies unread, before an idle client with a token', async () => {
+  /** Returns a function that calls `GetStatus`, always on the same connection. */
+  async function callerWithToken(sub = 'orders'): Promise<() => Promise<string>> {
     const socket = await secureSocket()
     const session = connectHttp2(`https://${node.address}`, { createConnection: () => socket })
     session.on('error', () => undefined)
@@ -80,9 +85,28 @@ describe('clients without a credential', { timeout: 60_000 }, () => {
       ':method': 'POST',
       ':path': '/lockkeeper.v1.Lockkeeper/GetStatus',
       'content-type': 'application/grpc',
-      authorization: `Bearer ${await issuer.token()}`,
+      authorization: `Bearer ${await issuer.token({ sub })}`,
     }
-    const call = () => new RawCall(session.request(headers)).send(Buffer.alloc(0)).end().read().status
+    return () => new RawCall(session.request(headers)).send(Buffer.alloc(0)).end().read().status
+  }
+
+  it('share their time as one user, while each name in a certificate or a token has its own', async (t) => {
+    const { mock } = t.mock.method(WorkQueue.prototype, 'add')
+    const userOf = async (call: () => Promise<unknown>): Promise<string | undefined> => {
+      mock.resetCalls()
+      await call()
+      const owners = mock.calls.map(({ arguments: [owner] }) => owner)
+      return owners.filter((owner) => owner instanceof UserConnection).at(-1)?.user
+    }
+    const request = { credentials: { ca: authority }, token: await issuer.token({ sub: 'monitor' }) }
+    assert.equal(await userOf(() => node.call('getStatus', {})), 'name admin')
+    assert.equal(await userOf(await callerWithToken('billing')), 'name billing')
+    assert.equal(await userOf(() => ask(node.adminAddress, '/metrics', request)), 'name monitor')
+    assert.equal(await userOf(() => leaveUnread(1)), 'anonymous')
+  })
+
+  it('are closed to make room if they leave replies unread, before an idle client with a token', async () => {
+    const call = await callerWithToken()
     assert.equal(await call(), 'OK OK')
     const oldest = await leaveUnread(1)
     for (let k = 0; k < CLIENTS.connectionsMax; k++) await leaveUnread(1)

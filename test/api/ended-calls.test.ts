@@ -55,7 +55,11 @@ const CALLS: Readonly<Record<string, Start>> = {
       node.frontEnd.context,
     )
     const body = Buffer.from('{}'.padEnd(10_000))
-    return calls.respond('GetStatus', 'application/json', body, { ...client, origin: ORIGIN })
+    return calls.respond('GetStatus', 'application/json', body, {
+      ...client,
+      origin: ORIGIN,
+      onAuthenticated: () => undefined,
+    })
   }),
 }
 

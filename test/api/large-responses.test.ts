@@ -50,7 +50,11 @@ describe('calls with JSON', () => {
       { call: (method, decode) => service.call(method, decode, CALLER) },
       node.frontEnd.context,
     )
-    const client = { ...CALLER, origin: { address: '', owner: undefined, authorization: undefined } }
+    const client = {
+      ...CALLER,
+      origin: { address: '', owner: undefined, authorization: undefined },
+      onAuthenticated: () => undefined,
+    }
     const statuses: number[] = []
     const call = (body: string) =>
       calls

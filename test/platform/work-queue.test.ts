@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { WorkQueue } from '../../src/platform/work-queue.js'
+import { UserConnection, WorkQueue } from '../../src/platform/work-queue.js'
 import { FakeClock } from '../fake-clock.js'
 
 const BUDGET_MS = 4
@@ -58,6 +58,39 @@ describe('a work queue', () => {
     add('modest', 2)
     await clock.turn()
     assert.deepEqual(done, ['greedy', 'modest', 'greedy', 'modest'])
+  })
+
+  for (const cost of ['time', 'steps'])
+    it(`gives a user with one connection as much as one with many slow ones, counted by ${cost}`, async () => {
+      const { clock, queue } = queueOn(0)
+      const used = { many: 0, one: 0 }
+      const add = (user: keyof typeof used, steps: number): void =>
+        void queue.add(new UserConnection(user), () => {
+          if (cost === 'time') clock.stall(steps / 32)
+          else queue.spend(steps - 1)
+          const goesOn = used.many + used.one < 10_000
+          if (goesOn) used[user] += steps
+          return goesOn
+        })
+      for (let k = 0; k < 1_000; k++) add('many', 32)
+      add('one', 1)
+      for (let turn = 0; turn < 100; turn++) await clock.nextTurn()
+      assert.ok(used.many + used.one >= 10_000)
+      assert.ok(Math.abs(used.many - used.one) < 100, JSON.stringify(used))
+    })
+
+  it('counts a connection for its new user after its next step', async () => {
+    const { clock, queue, done } = queueOn(0)
+    const add = (connection: UserConnection): void =>
+      void queue.add(connection, () => {
+        clock.stall(1)
+        return done.push(connection.user) < BUDGET_MS
+      })
+    const connections = Array.from({ length: 100 }, () => new UserConnection('anonymous'))
+    connections.forEach(add)
+    connections[0]!.user = 'known'
+    await clock.turn()
+    assert.deepEqual(done, ['known', 'known', 'anonymous', 'known'])
   })
 
   it('does the work of one owner in order', async () => {

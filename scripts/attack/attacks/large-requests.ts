@@ -1,14 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import type { Attack } from '../attack.js'
-import { END_STREAM, FRAME, frame, RawHttp2, whole } from '../raw-http2.js'
+import { dataFrames, END_STREAM, FRAME, frame, RawHttp2, whole } from '../raw-http2.js'
 
 const ROUNDS = 3
 const CONNECTIONS = 8
 const CALLS = 60
 const ACQUIRE = '/lockkeeper.v1.Lockkeeper/Acquire'
-/** The default limit of HTTP/2. */
-const FRAME_BYTES = 16_384
 /** As large as a request may be. Each two bytes are a session without fields. */
 const REQUEST = whole(Buffer.alloc(96 * 1024, Buffer.from([0x0a, 0])))
 
@@ -32,11 +30,7 @@ export const attack: Attack = {
 
 async function sendAllButTheEnd(raw: RawHttp2): Promise<void> {
   for (let k = 0; k < CALLS; k++) {
-    raw.write(raw.call(ACQUIRE))
-    for (let at = 0; at < REQUEST.length - 1; at += FRAME_BYTES) {
-      const piece = REQUEST.subarray(at, Math.min(at + FRAME_BYTES, REQUEST.length - 1))
-      raw.write(frame(FRAME.data, 0, raw.stream, piece))
-    }
+    raw.write(raw.call(ACQUIRE), dataFrames(raw.stream, REQUEST.subarray(0, -1)))
     await sleep(5)
   }
 }

@@ -44,7 +44,7 @@ export class Acceptor {
         onHello: () => connections.work.spend(STEPS_PER_TURN_MAX),
         onSecure: (connection, socket) => {
           stopReadingAhead(socket)
-          writeInSlices(socket, connections.writes)
+          writeInSlices(socket, (step) => connections.writes.add(connection, step))
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()
@@ -76,7 +76,7 @@ export class Acceptor {
     stopReadingAhead(socket)
     // Not only after the handshake: the read that ends it may also contain later records.
     if (!this.#hasLargeReads) limitReads(socket)
-    const connection = this.#connections.accept(socket)
+    const connection = this.#connections.accept(socket, this.#handshakes !== undefined)
     if (connection === undefined) socket.destroy()
     else if (this.#handshakes === undefined) this.#onOpen(connection, socket)
     else this.#handshakes.expect(connection, socket)

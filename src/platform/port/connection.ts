@@ -2,6 +2,7 @@ import { randomBytes, type X509Certificate } from 'node:crypto'
 import { constants, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import { type CertificateOwner, ownerOf } from '../../tls/certificate-names.js'
+import { UserConnection } from '../work-queue.js'
 import { setReading } from './internals.js'
 import type { PacedInput } from './paced-input.js'
 
@@ -12,6 +13,8 @@ const UNCONFIRMED_BYTES_FREE = 64 * 1024
 /** What Linux buffers for one socket at most, by default (`net.ipv4.tcp_wmem`). */
 const KERNEL_BYTES_MAX = 4 * 1024 * 1024
 const PING_BYTES = 8
+/** With TLS, all connections without a credential are one user: a client may have any number of addresses. */
+const ANONYMOUS_USER = 'anonymous'
 
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
@@ -29,8 +32,11 @@ export interface PortCall {
   onClosed(): void
 }
 
-/** One connection of a client, and the memory that it uses. */
-export class PortConnection {
+/**
+ * One connection of a client, and the memory that it uses. Its `user` is the name in the first credential that it has shown. Without TLS,
+ * it is its address until then.
+ */
+export class PortConnection extends UserConnection {
   /** As gRPC names its client: by address and port. */
   readonly key: string
   readonly address: string
@@ -64,6 +70,8 @@ export class PortConnection {
   waitingBytes = 0
   /** What the kernel may still have for the client, as of the last sweep. */
   kernelBytes = 0
+  /** Greater for a connection whose buffers were almost empty more recently. */
+  fillOrder = 0
   /** Of the statuses of calls that are not closed yet, and the most that this has ever been. */
   statusBytes = 0
   statusPeakBytes = STATUS_BYTES_FREE
@@ -75,6 +83,7 @@ export class PortConnection {
   certificate: X509Certificate | undefined
   /** The port demands a credential, and the client has shown none yet. */
   isAnonymous = false
+  #hasName = false
   /** Of the certificate. */
   owner: CertificateOwner | undefined
   /** When the certificate expires, as a time of the wall clock. */
@@ -85,7 +94,8 @@ export class PortConnection {
   /** Undefined without TLS. */
   tlsInput: { setReading(isReading: boolean): void } | undefined
 
-  constructor(socket: Socket, nowMs: number) {
+  constructor(socket: Socket, nowMs: number, isSecure = false) {
+    super(isSecure ? ANONYMOUS_USER : `address ${socket.remoteAddress}`)
     this.socket = socket
     this.key = `${socket.remoteAddress}:${socket.remotePort}`
     this.address = socket.remoteAddress ?? ''
@@ -99,6 +109,14 @@ export class PortConnection {
     this.certificate = certificate
     this.owner = ownerOf(certificate)
     this.expiresMs = Date.parse(certificate.validTo)
+    this.nameUser(this.owner.name)
+  }
+
+  /** The client has shown a valid credential with this name, which may be empty. */
+  nameUser(name: string): void {
+    if (this.#hasName || name === '') return
+    this.#hasName = true
+    this.user = `name ${name}`
   }
 
   get bufferedBytes(): number {

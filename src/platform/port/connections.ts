@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
 import { systemClock } from '../clock.js'
 import { WorkQueue } from '../work-queue.js'
+import { closingOrder } from './buffer-shares.js'
 import { type ConnectionState, PortConnection } from './connection.js'
 import { type InputLane, InputQueue } from './input-queue.js'
 import { beforeEachRead, resetOnClose, scheduleEnd } from './internals.js'
@@ -24,7 +25,7 @@ const ANONYMOUS_PART_KEPT = 1 / 4
 
 /** The connections of a port. Enforces the limits: refuses and closes connections. */
 export class Connections {
-  /** Work that need not be done while a socket is read. Connections take turns. */
+  /** Work that need not be done while a socket is read. Users take turns, and then their connections. */
   readonly work: WorkQueue
   /** For slices of large writes. HTTP/2 reads nothing during a write, so slices must not wait for other work. */
   readonly writes: WorkQueue
@@ -49,6 +50,7 @@ export class Connections {
   #nextSweep: { cancel(): void }
   nowMs: number
   #bufferedBytes = 0
+  #fills = 0
   #refused = 0
   #closed = 0
   #trimDue = false
@@ -96,10 +98,10 @@ export class Connections {
    * Returns undefined if the connection must be closed. If there is no room, one without calls or without a credential is
    * closed in its place if possible.
    */
-  accept(socket: Socket): PortConnection | undefined {
+  accept(socket: Socket, isSecure: boolean): PortConnection | undefined {
     // It is closed already, and has no address.
     if (socket.remoteAddress === undefined) return undefined
-    const connection = new PortConnection(socket, this.nowMs)
+    const connection = new PortConnection(socket, this.nowMs, isSecure)
     // A host name may have several addresses of this machine, to which a client can connect from the same port.
     if (this.#byKey.has(connection.key) || !this.#makeRoom(connection.address)) {
       this.#refused++
@@ -130,7 +132,7 @@ export class Connections {
 
   /** See `ScheduleInput`. */
   scheduleInput(connection: PortConnection, lane: InputLane, step: () => void): void {
-    this.#input.add(lane, () => {
+    this.#input.add(connection.user, lane, () => {
       if (!connection.isClosing) step()
     })
   }
@@ -140,8 +142,9 @@ export class Connections {
     this.enter(connection, 'busy')
   }
 
-  /** The client has shown a valid credential. */
-  onAuthenticated(connection: PortConnection): void {
+  /** The client has shown a valid credential, with this name. */
+  onAuthenticated(connection: PortConnection, name: string): void {
+    connection.nameUser(name)
     connection.isAnonymous = false
     this.#anonymous.delete(connection)
   }
@@ -149,7 +152,7 @@ export class Connections {
   countReceived(connection: PortConnection, bytes: number): void {
     if (!this.#has(connection)) return
     connection.receivedBytes += bytes
-    this.#bufferedBytes += bytes
+    this.#countBuffered(connection, bytes)
     if (bytes > 0) this.#trimIfNeeded(connection.receivedBytes)
   }
 
@@ -157,14 +160,14 @@ export class Connections {
     if (!this.#has(connection)) return
     if (bytes < 0 || connection.waitingBytes === 0) connection.takenAtMs = this.nowMs
     connection.waitingBytes += bytes
-    this.#bufferedBytes += bytes
+    this.#countBuffered(connection, bytes)
     if (bytes > 0) this.#trimIfNeeded(0)
   }
 
   /** Counts what the kernel may have for a client that does not read. */
   protected measureKernel(connection: PortConnection): void {
     if (!this.#has(connection)) return
-    this.#bufferedBytes += connection.measureKernelBytes()
+    this.#countBuffered(connection, connection.measureKernelBytes())
     this.#trimIfNeeded(0)
   }
 
@@ -249,6 +252,15 @@ export class Connections {
     else this.#countByAddress.delete(connection.address)
   }
 
+  /** `bytes` have been added to the buffers of the connection. */
+  #countBuffered(connection: PortConnection, bytes: number): void {
+    const { bufferedBytesMax, connectionsMax } = this.#limits
+    this.#bufferedBytes += bytes
+    // All connections that are this empty take at most half of the buffers.
+    const wasAlmostEmpty = connection.bufferedBytes - bytes <= bufferedBytesMax / connectionsMax / 2
+    if (wasAlmostEmpty) connection.fillOrder = ++this.#fills
+  }
+
   #trimIfNeeded(receivedBytes: number): void {
     const { bufferedBytesMax, bufferedBytesPerConnectionMax } = this.#limits
     if (this.#trimDue) return
@@ -261,12 +273,16 @@ export class Connections {
   #trim(): void {
     this.#trimDue = false
     const { bufferedBytesMax, bufferedBytesPerConnectionMax } = this.#limits
-    const descending = [...this.#byKey.values()].sort((a, b) => b.bufferedBytes - a.bufferedBytes)
-    for (const connection of descending) {
+    for (const connection of this.#byKey.values())
       if (connection.receivedBytes > bufferedBytesPerConnectionMax)
         this.#cut(connection, `more than ${bufferedBytesPerConnectionMax} bytes of unread messages`)
-      else if (this.#bufferedBytes > bufferedBytesMax)
-        this.#cut(connection, `it uses the most of the ${bufferedBytesMax} bytes that this port may buffer`)
+    if (this.#bufferedBytes <= bufferedBytesMax) return
+    for (const connection of closingOrder(this.#byKey.values())) {
+      this.#cut(
+        connection,
+        `its user has the most of the ${bufferedBytesMax} bytes that this port may buffer`,
+      )
+      if (this.#bufferedBytes <= bufferedBytesMax) return
     }
   }
 

@@ -68,8 +68,8 @@ export class GrpcConnections extends Connections implements CallMeter {
     }
   }
 
-  override accept(socket: Socket): PortConnection | undefined {
-    const connection = super.accept(socket)
+  override accept(socket: Socket, isSecure: boolean): PortConnection | undefined {
+    const connection = super.accept(socket, isSecure)
     if (connection !== undefined) this.dropUnreadOnClose(connection)
     return connection
   }

@@ -158,7 +158,7 @@ export class GrpcPort {
     setPeerAddress(session, connection.socket)
     connection.session = session
     const end = new SessionEnd(session, socket, connection.input!, this.#destroyer)
-    completeWritesInSteps(socket, this.connections.writeCompletions, () => end.endedStreams)
+    completeWritesInSteps(socket, this.connections.writeCompletions, connection, () => end.endedStreams)
     const waiting = new Fifo<ArrivedCall>()
     const onTrailers = () => this.connections.closeAbusive(connection, 'trailers, which no gRPC request has')
     session.on('stream', (stream, headers, _flags, namesAndValues?: string[]) => {

@@ -73,7 +73,7 @@ export class HttpInput extends Duplex {
     this.#isBusy = true
     this.#isRead = false
     let done = 0
-    this.#work.add(this, () => {
+    this.#work.add(this.connection, () => {
       if (this.destroyed) return false
       this.#work.spend(STEPS_PER_PIECE)
       this.push(bytes.subarray(done, done + PIECE_BYTES))

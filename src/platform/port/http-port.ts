@@ -86,7 +86,7 @@ export class HttpPort {
    * room, nor because it is silent. Returns false if too many wait already, or the client has left.
    */
   serve(request: IncomingMessage, response: ServerResponse): boolean {
-    const connection = connectionOf(request)
+    const connection = openConnectionOf(request)
     const { connectionsMax } = this.#options
     if (connection === undefined || this.#served.size >= connectionsMax * SERVED_PART) return false
     const fromAddress = [...this.#served].filter(({ address }) => address === connection.address)
@@ -103,7 +103,7 @@ export class HttpPort {
 
   /** The response is ready, and the client has to accept it. Its headers must be set, but not written. */
   respond(request: IncomingMessage, response: ServerResponse, body: string | Uint8Array): void {
-    const connection = connectionOf(request)
+    const connection = openConnectionOf(request)
     if (connection === undefined) return
     connection.socket.setTimeout(SILENT_MS_MAX)
     const bytes = Buffer.byteLength(body)
@@ -122,7 +122,7 @@ export class HttpPort {
   /** Calls `action` in this turn of the event loop or a later one, with a few others at most. */
   inStep(request: IncomingMessage, action: () => void): void {
     const { work } = this.#connections
-    work.add(request.socket, () => {
+    work.add(openConnectionOf(request), () => {
       work.spend(STEPS_PER_PIECE)
       action()
       return false
@@ -157,15 +157,20 @@ export class HttpPort {
   }
 }
 
+/** Also if it is closed by now. */
+export function connectionOfRequest({ socket }: IncomingMessage): PortConnection {
+  return (socket as unknown as HttpInput).connection
+}
+
 /** Undefined if the client has left. */
-function connectionOf({ socket: input }: IncomingMessage): PortConnection | undefined {
+function openConnectionOf({ socket: input }: IncomingMessage): PortConnection | undefined {
   const connection = (input as unknown as HttpInput | null)?.connection
   return connection?.socket.destroyed ? undefined : connection
 }
 
 /** The sender of the request, as its certificate says; undefined without a valid one. */
-export function clientOf({ socket }: IncomingMessage): CertificateOwner | undefined {
-  const { owner, expiresMs } = (socket as unknown as HttpInput).connection
+export function clientOf(request: IncomingMessage): CertificateOwner | undefined {
+  const { owner, expiresMs } = connectionOfRequest(request)
   // It may have expired since the handshake.
   return expiresMs < Date.now() ? undefined : owner
 }

@@ -4,7 +4,7 @@ export { Connections } from './connections.js'
 export { connectionLimits, descriptorsMax } from './descriptors.js'
 export { logGrpcTo } from './grpc-logger.js'
 export { GrpcPort } from './grpc-port.js'
-export { clientOf, HttpPort, type HttpPortOptions, isEncrypted } from './http-port.js'
+export { clientOf, connectionOfRequest, HttpPort, type HttpPortOptions, isEncrypted } from './http-port.js'
 export {
   CALL_BYTES,
   type ConnectionFigures,

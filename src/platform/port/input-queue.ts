@@ -1,4 +1,4 @@
-import { Fifo } from '../../collections/fifo.js'
+import { type UserItem, UserTurns } from '../user-turns.js'
 import { TURN_BUDGET_MS } from '../work-queue.js'
 
 /**
@@ -7,21 +7,26 @@ import { TURN_BUDGET_MS } from '../work-queue.js'
  */
 export type InputLane = 'new' | 'backlog' | 'end'
 
-/** Calls `step` after the earlier steps of its lane, unless the connection is being closed by then. */
+/** Calls `step` after the earlier steps of its user in this lane, unless the connection is being closed by then. */
 export type ScheduleInput = (lane: InputLane, step: () => void) => void
+
+interface InputStep extends UserItem<InputStep> {
+  readonly run: () => void
+}
 
 /**
  * Decides when the data that sockets have read is handled. New data comes first, so a renewal on an open stream does not wait for
  * the headers or the large messages of other connections. Each lane has a budget in each turn of the event loop, so none can starve another.
+ * Within a lane, users get equal time.
  *
  * Unlike a `WorkQueue`, it starts right after a read, and waits for the events of each step: HTTP/2 and gRPC do much of their work in those.
  */
 export class InputQueue {
   readonly #nowMs: () => number
   readonly #lanes = {
-    new: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
-    backlog: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
-    end: { steps: new Fifo<() => void>(), leftMs: TURN_BUDGET_MS },
+    new: { steps: new UserTurns<InputStep>(), leftMs: TURN_BUDGET_MS },
+    backlog: { steps: new UserTurns<InputStep>(), leftMs: TURN_BUDGET_MS },
+    end: { steps: new UserTurns<InputStep>(), leftMs: TURN_BUDGET_MS },
   }
   readonly #inOrder = [this.#lanes.new, this.#lanes.backlog, this.#lanes.end]
   #spentMs = 0
@@ -37,22 +42,23 @@ export class InputQueue {
     return this.#spentMs
   }
 
-  add(lane: InputLane, step: () => void): void {
-    this.#lanes[lane].steps.push(step)
+  add(user: string, lane: InputLane, run: () => void): void {
+    this.#lanes[lane].steps.append({ user, run, previous: undefined, next: undefined })
     if (!this.#isRunning) process.nextTick(this.#runNext)
     this.#isRunning = true
   }
 
   readonly #runNext = (): void => {
-    const lane = this.#inOrder.find(({ steps, leftMs }) => steps.first !== undefined && leftMs > 0)
+    const lane = this.#inOrder.find(({ steps, leftMs }) => !steps.isEmpty && leftMs > 0)
     this.#isRunning = lane !== undefined
     if (lane === undefined) return
     if (!this.#isRefillDue) setImmediate(this.#refill)
     this.#isRefillDue = true
     const beganMs = this.#nowMs()
-    lane.steps.shift()!()
+    lane.steps.take()!.run()
     afterEvents(() => {
       const tookMs = this.#nowMs() - beganMs
+      lane.steps.charge(tookMs)
       lane.leftMs -= tookMs
       this.#spentMs += tookMs
       this.#runNext()

@@ -19,7 +19,7 @@ describe('the input queue', { timeout: 60_000 }, () => {
     const done: InputLane[] = []
     for (const lane of ['backlog', 'new'] as const)
       for (let k = 0; k < 3; k++)
-        queue.add(lane, () => {
+        queue.add('a', lane, () => {
           done.push(lane)
           process.nextTick(() => (nowMs += TURN_BUDGET_MS / 2))
         })
@@ -28,6 +28,20 @@ describe('the input queue', { timeout: 60_000 }, () => {
     await turn()
     assert.deepEqual(done, ['new', 'backlog'])
     assert.equal(queue.spentMs, nowMs)
+  })
+
+  it('lets the steps of a user pass the slow ones of another in the same lane', async () => {
+    let nowMs = 0
+    const queue = new InputQueue(() => nowMs)
+    const done: string[] = []
+    for (let k = 0; k < 100; k++)
+      queue.add('many', 'backlog', () => {
+        done.push('many')
+        nowMs++
+      })
+    for (let k = 0; k < 3; k++) queue.add('one', 'backlog', () => done.push('one'))
+    await until(() => done.length === 103)
+    assert.equal(done.lastIndexOf('one'), 3)
   })
 
   it('passes on the messages of a client within a few turns, however many others have data waiting', async () => {

@@ -19,7 +19,8 @@ async function socketPair(t: TestContext): Promise<{ writer: Socket; reader: Soc
   const [writer] = (await once(server, 'connection')) as [Socket]
   server.close()
   t.after(() => [writer, reader].map((socket) => socket.destroy()))
-  writeInSlices(writer, new WorkQueue(systemClock))
+  const work = new WorkQueue(systemClock)
+  writeInSlices(writer, (step) => work.add(writer, step))
   return { writer, reader }
 }
 

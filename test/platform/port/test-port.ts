@@ -15,7 +15,7 @@ import type { PortConnection } from '../../../src/platform/port/connection.js'
 import type { GrpcPortOptions } from '../../../src/platform/port/grpc-port.js'
 import { GrpcPort, type PortFigures, type PortLimits } from '../../../src/platform/port/index.js'
 import { CALL_BYTES } from '../../../src/platform/port/limits.js'
-import { STEPS_PER_TURN_MAX, TURN_BUDGET_MS } from '../../../src/platform/work-queue.js'
+import { STEPS_PER_TURN_MAX, TURN_BUDGET_MS, UserConnection } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
 import { FakeClock } from '../../fake-clock.js'
 
@@ -138,7 +138,7 @@ export class TestPort {
   }
 
   connectionOf(client: { readonly socket: Socket }): PortConnection | undefined {
-    return this.connections.get(`127.0.0.1:${client.socket.localPort}`)
+    return this.connections.get(`${client.socket.localAddress}:${client.socket.localPort}`)
   }
 
   /** From now on, the steps of the `InputQueue` wait. The returned function runs the next one, as soon as there is one. */
@@ -151,15 +151,15 @@ export class TestPort {
     }
   }
 
-  /** Until it stops, the port has so much work for others that a connection gets one turn in `others`. */
+  /** Until it stops, the port has so much work for other connections from this address that a connection gets one turn in `others`. */
   crowd(others = 100): void {
     const { work } = this.#port.connections
     let isStopped = false
     this.#closing.push(() => {
       isStopped = true
     })
-    for (let owner = 0; owner < others; owner++) {
-      work.add(owner, () => {
+    for (let k = 0; k < others; k++) {
+      work.add(new UserConnection('address 127.0.0.1'), () => {
         work.spend(STEPS_PER_TURN_MAX)
         return !isStopped
       })
