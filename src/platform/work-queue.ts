@@ -1,5 +1,5 @@
 import { type Linked, LinkedList } from '../collections/linked-list.js'
-import { type UserItem, UserTurns } from './user-turns.js'
+import { FairScheduler, type Scheduled } from './fair-scheduler.js'
 
 /** What the queue needs of a `Clock`. */
 interface TurnClock {
@@ -31,10 +31,11 @@ interface StepEntry extends QueuedWork, Linked<StepEntry> {
 }
 
 /** The work of one owner, oldest first. */
-interface OwnerWork extends UserItem<OwnerWork> {
-  user: string
+interface OwnerWork {
   readonly owner: unknown
   readonly steps: LinkedList<StepEntry>
+  /** Undefined while its step is running. */
+  scheduled: Scheduled<OwnerWork> | undefined
 }
 
 export const TURN_BUDGET_MS = 4
@@ -46,16 +47,15 @@ export const STEPS_PER_TURN_MAX = 256
 const MS_PER_STEP = TURN_BUDGET_MS / STEPS_PER_TURN_MAX
 
 /**
- * Runs work without blocking the event loop for long, however much there is. Each turn does a few milliseconds of it. Users
- * get equal time, and the owners of one user take turns by steps, so an owner with much work does not delay one with little.
+ * Runs work without blocking the event loop for long, however much there is. Each turn does a few milliseconds of it, one step
+ * of an owner at a time, in the order of a `FairScheduler`. So an owner or a user with much work does not delay one with little.
  * Between two turns the event loop reads its sockets, so Raft messages and renewals wait for one such budget at most.
  */
 export class WorkQueue {
   readonly #clock: TurnClock
   readonly #budgetMs: number
   readonly #byOwner = new Map<unknown, OwnerWork>()
-  /** Without the owner whose step is running. */
-  readonly #order = new UserTurns<OwnerWork>()
+  readonly #order = new FairScheduler<OwnerWork>()
   #isScheduled = false
   #isBehind = false
   #steps = 0
@@ -124,22 +124,22 @@ export class WorkQueue {
   }
 
   #addOwner(owner: unknown): OwnerWork {
-    const work: OwnerWork = { owner, user: '', steps: new LinkedList(), previous: undefined, next: undefined }
+    const work: OwnerWork = { owner, steps: new LinkedList(), scheduled: undefined }
     this.#byOwner.set(owner, work)
     this.#enqueue(work)
     return work
   }
 
   #enqueue(work: OwnerWork): void {
-    if (work.owner instanceof UserConnection) work.user = work.owner.user
-    this.#order.append(work)
+    const user = work.owner instanceof UserConnection ? work.owner.user : ''
+    work.scheduled = this.#order.add(user, work)
   }
 
   #remove(work: OwnerWork, entry: StepEntry): void {
     if (!work.steps.has(entry)) return
     work.steps.remove(entry)
-    if (work.steps.size > 0 || !this.#order.has(work)) return
-    this.#order.remove(work)
+    if (work.steps.size > 0 || work.scheduled === undefined) return
+    this.#order.remove(work.scheduled)
     this.#byOwner.delete(work.owner)
   }
 
@@ -164,6 +164,7 @@ export class WorkQueue {
   }
 
   #runStep(work: OwnerWork): void {
+    work.scheduled = undefined
     const entry = work.steps.oldest!
     let hasMore = false
     try {

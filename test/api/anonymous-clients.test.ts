@@ -96,6 +96,11 @@ describe('clients without a credential', { timeout: 60_000 }, () => {
       mock.resetCalls()
       await call()
       const owners = mock.calls.map(({ arguments: [owner] }) => owner)
+      assert.deepEqual(
+        owners.filter((owner) => typeof owner === 'string'),
+        [],
+        'no owner is only an address',
+      )
       return owners.filter((owner) => owner instanceof UserConnection).at(-1)?.user
     }
     const request = { credentials: { ca: authority }, token: await issuer.token({ sub: 'monitor' }) }

@@ -44,7 +44,7 @@ export class Acceptor {
         onHello: () => connections.work.spend(STEPS_PER_TURN_MAX),
         onSecure: (connection, socket) => {
           stopReadingAhead(socket)
-          writeInSlices(socket, (step) => connections.writes.add(connection, step))
+          writeInSlices(socket, connections.writes, connection)
           connection.identify(socket.getPeerX509Certificate())
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()

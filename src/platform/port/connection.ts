@@ -70,7 +70,7 @@ export class PortConnection extends UserConnection {
   waitingBytes = 0
   /** What the kernel may still have for the client, as of the last sweep. */
   kernelBytes = 0
-  /** Greater for a connection whose buffers were almost empty more recently. */
+  /** Greater for a connection that was within its reserved part of the buffers more recently. */
   fillOrder = 0
   /** Of the statuses of calls that are not closed yet, and the most that this has ever been. */
   statusBytes = 0
@@ -94,7 +94,7 @@ export class PortConnection extends UserConnection {
   /** Undefined without TLS. */
   tlsInput: { setReading(isReading: boolean): void } | undefined
 
-  constructor(socket: Socket, nowMs: number, isSecure = false) {
+  constructor(socket: Socket, nowMs: number, isSecure: boolean) {
     super(isSecure ? ANONYMOUS_USER : `address ${socket.remoteAddress}`)
     this.socket = socket
     this.key = `${socket.remoteAddress}:${socket.remotePort}`

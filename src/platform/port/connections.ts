@@ -25,7 +25,7 @@ const ANONYMOUS_PART_KEPT = 1 / 4
 
 /** The connections of a port. Enforces the limits: refuses and closes connections. */
 export class Connections {
-  /** Work that need not be done while a socket is read. Users take turns, and then their connections. */
+  /** Work that need not be done while a socket is read. Connections take turns. */
   readonly work: WorkQueue
   /** For slices of large writes. HTTP/2 reads nothing during a write, so slices must not wait for other work. */
   readonly writes: WorkQueue
@@ -34,6 +34,8 @@ export class Connections {
   readonly #input: InputQueue
   readonly #options: ConnectionsOptions
   readonly #limits: ConnectionLimits
+  /** Of the buffers, for each connection. Together that is half of them. */
+  readonly #reservedBytes: number
   readonly #byKey = new Map<string, PortConnection>()
   /** Its active connections are those that have sent something since the last sweep. */
   protected readonly reading: ReadingTurn<PortConnection>
@@ -61,6 +63,7 @@ export class Connections {
   constructor(options: ConnectionsOptions) {
     this.#options = options
     this.#limits = options.limits
+    this.#reservedBytes = options.limits.bufferedBytesMax / options.limits.connectionsMax / 2
     const { turnNowMs = systemClock.nowMs } = options
     this.turnNowMs = turnNowMs
     this.work = this.newWorkQueue()
@@ -254,11 +257,8 @@ export class Connections {
 
   /** `bytes` have been added to the buffers of the connection. */
   #countBuffered(connection: PortConnection, bytes: number): void {
-    const { bufferedBytesMax, connectionsMax } = this.#limits
     this.#bufferedBytes += bytes
-    // All connections that are this empty take at most half of the buffers.
-    const wasAlmostEmpty = connection.bufferedBytes - bytes <= bufferedBytesMax / connectionsMax / 2
-    if (wasAlmostEmpty) connection.fillOrder = ++this.#fills
+    if (connection.bufferedBytes - bytes <= this.#reservedBytes) connection.fillOrder = ++this.#fills
   }
 
   #trimIfNeeded(receivedBytes: number): void {
@@ -277,10 +277,10 @@ export class Connections {
       if (connection.receivedBytes > bufferedBytesPerConnectionMax)
         this.#cut(connection, `more than ${bufferedBytesPerConnectionMax} bytes of unread messages`)
     if (this.#bufferedBytes <= bufferedBytesMax) return
-    for (const connection of closingOrder(this.#byKey.values())) {
+    for (const connection of closingOrder(this.#byKey.values(), this.#reservedBytes)) {
       this.#cut(
         connection,
-        `its user has the most of the ${bufferedBytesMax} bytes that this port may buffer`,
+        `all ${bufferedBytesMax} bytes of buffers are in use; largest user: ${connection.user}`,
       )
       if (this.#bufferedBytes <= bufferedBytesMax) return
     }

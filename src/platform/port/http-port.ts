@@ -26,7 +26,7 @@ export interface HttpPortOptions {
 /** Of the connections, those whose client may wait for long. The others are left for health checks, metrics and short calls. */
 const SERVED_PART = 7 / 8
 const SERVED_PER_ADDRESS_PART = 3 / 4
-/** Of responses that clients have not accepted. Beyond this, the connection with the most of them is closed. */
+/** Of responses that clients have not accepted. Beyond this, connections are closed: see `closingOrder`. */
 export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
 /**
  * HTTP/1 has no ping that shows whether a client reads. So the response that takes a connection past this is its last one, and counts as

@@ -1,4 +1,4 @@
-import { type UserItem, UserTurns } from '../user-turns.js'
+import { FairScheduler } from '../fair-scheduler.js'
 import { TURN_BUDGET_MS } from '../work-queue.js'
 
 /**
@@ -10,23 +10,19 @@ export type InputLane = 'new' | 'backlog' | 'end'
 /** Calls `step` after the earlier steps of its user in this lane, unless the connection is being closed by then. */
 export type ScheduleInput = (lane: InputLane, step: () => void) => void
 
-interface InputStep extends UserItem<InputStep> {
-  readonly run: () => void
-}
-
 /**
  * Decides when the data that sockets have read is handled. New data comes first, so a renewal on an open stream does not wait for
  * the headers or the large messages of other connections. Each lane has a budget in each turn of the event loop, so none can starve another.
- * Within a lane, users get equal time.
+ * Within a lane, a `FairScheduler` divides the time among users.
  *
  * Unlike a `WorkQueue`, it starts right after a read, and waits for the events of each step: HTTP/2 and gRPC do much of their work in those.
  */
 export class InputQueue {
   readonly #nowMs: () => number
   readonly #lanes = {
-    new: { steps: new UserTurns<InputStep>(), leftMs: TURN_BUDGET_MS },
-    backlog: { steps: new UserTurns<InputStep>(), leftMs: TURN_BUDGET_MS },
-    end: { steps: new UserTurns<InputStep>(), leftMs: TURN_BUDGET_MS },
+    new: { steps: new FairScheduler<() => void>(), leftMs: TURN_BUDGET_MS },
+    backlog: { steps: new FairScheduler<() => void>(), leftMs: TURN_BUDGET_MS },
+    end: { steps: new FairScheduler<() => void>(), leftMs: TURN_BUDGET_MS },
   }
   readonly #inOrder = [this.#lanes.new, this.#lanes.backlog, this.#lanes.end]
   #spentMs = 0
@@ -42,8 +38,8 @@ export class InputQueue {
     return this.#spentMs
   }
 
-  add(user: string, lane: InputLane, run: () => void): void {
-    this.#lanes[lane].steps.append({ user, run, previous: undefined, next: undefined })
+  add(user: string, lane: InputLane, step: () => void): void {
+    this.#lanes[lane].steps.add(user, step)
     if (!this.#isRunning) process.nextTick(this.#runNext)
     this.#isRunning = true
   }
@@ -55,7 +51,7 @@ export class InputQueue {
     if (!this.#isRefillDue) setImmediate(this.#refill)
     this.#isRefillDue = true
     const beganMs = this.#nowMs()
-    lane.steps.take()!.run()
+    lane.steps.take()!()
     afterEvents(() => {
       const tookMs = this.#nowMs() - beganMs
       lane.steps.charge(tookMs)

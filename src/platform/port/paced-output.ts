@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { WorkQueue, WorkStep } from '../work-queue.js'
+import type { WorkQueue } from '../work-queue.js'
 
 /** Two records of TLS. */
 export const SLICE_BYTES = 32 * 1024
@@ -9,17 +9,17 @@ const STEPS_PER_FAILURE = 8
 type OnWritten = (error?: Error | null) => void
 
 /**
- * Makes a TLS socket encrypt a large write in slices: one in each step that it passes to `schedule`, when the previous slice is written. HTTP/2 may write
+ * Makes a TLS socket encrypt a large write in slices: one in each step of `work`, when the previous slice is written. HTTP/2 may write
  * megabytes at once. TLS would encrypt them in one turn, and keep a buffer of that size until the connection closes.
  * Only buffers may be written to the socket, no strings.
  */
-export function writeInSlices(socket: Socket, schedule: (step: WorkStep) => void): void {
+export function writeInSlices(socket: Socket, work: WorkQueue, owner: unknown): void {
   const write = socket._write.bind(socket)
   const writeAll = socket._writev!.bind(socket)
   const writeNext = (slices: Iterator<Buffer, void>, onWritten: OnWritten): void => {
     const slice = slices.next()
     if (slice.done) return onWritten()
-    schedule(() => {
+    work.add(owner, () => {
       write(slice.value, 'buffer' as BufferEncoding, (error) =>
         error ? onWritten(error) : writeNext(slices, onWritten),
       )

@@ -59,15 +59,21 @@ describe('the order of closing', () => {
   const use = (user: string, bufferedBytes: number, fillOrder: number) => ({ user, bufferedBytes, fillOrder })
 
   it('goes on to another user as soon as that one has the most', () => {
-    const all = [use('a', 40, 1), use('a', 30, 2), use('a', 30, 3), use('b', 50, 4), use('c', 0, 5)]
+    const all = [use('a', 40, 1), use('a', 30, 2), use('a', 30, 3), use('b', 50, 4)]
     assert.deepEqual(
-      closingOrder(all).map(({ fillOrder }) => fillOrder),
-      [1, 2, 4, 3, 5],
+      closingOrder(all, 0).map(({ fillOrder }) => fillOrder),
+      [1, 2, 4, 3],
     )
+  })
+
+  it('counts only what connections have beyond their reserved bytes', () => {
+    const many = Array.from({ length: 100 }, (_, k) => use('many', k === 0 ? 11 : 10, k))
+    const large = use('one', 50, 100)
+    assert.deepEqual(closingOrder([...many, large], 10), [large, many[0]])
   })
 
   it('spares an old connection with little data if a new one has most of it', () => {
     const all = [use('a', 10, 1), use('a', 10, 2), use('a', 100, 3)]
-    assert.equal(closingOrder(all)[0], all[2])
+    assert.equal(closingOrder(all, 0)[0], all[2])
   })
 })

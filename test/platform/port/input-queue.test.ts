@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { Socket } from 'node:net'
 import { describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { FRAME, frame, invalidHeaders, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
@@ -31,17 +32,21 @@ describe('the input queue', { timeout: 60_000 }, () => {
   })
 
   it('lets the steps of a user pass the slow ones of another in the same lane', async () => {
-    let nowMs = 0
-    const queue = new InputQueue(() => nowMs)
+    const port = await portWith()
+    port.stepMs = 0
     const done: string[] = []
-    for (let k = 0; k < 100; k++)
-      queue.add('many', 'backlog', () => {
-        done.push('many')
-        nowMs++
+    const add = (user: string, ms: number): void => {
+      const connection = new PortConnection(new Socket(), 0, true)
+      connection.nameUser(user)
+      port.connections.scheduleInput(connection, 'backlog', () => {
+        done.push(user)
+        port.spend(ms)
       })
-    for (let k = 0; k < 3; k++) queue.add('one', 'backlog', () => done.push('one'))
+    }
+    for (let k = 0; k < 100; k++) add('slow', 1)
+    for (let k = 0; k < 3; k++) add('fast', 0)
     await until(() => done.length === 103)
-    assert.equal(done.lastIndexOf('one'), 3)
+    assert.equal(done.lastIndexOf('fast'), 4)
   })
 
   it('passes on the messages of a client within a few turns, however many others have data waiting', async () => {

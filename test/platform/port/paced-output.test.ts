@@ -19,8 +19,7 @@ async function socketPair(t: TestContext): Promise<{ writer: Socket; reader: Soc
   const [writer] = (await once(server, 'connection')) as [Socket]
   server.close()
   t.after(() => [writer, reader].map((socket) => socket.destroy()))
-  const work = new WorkQueue(systemClock)
-  writeInSlices(writer, (step) => work.add(writer, step))
+  writeInSlices(writer, new WorkQueue(systemClock), writer)
   return { writer, reader }
 }
 

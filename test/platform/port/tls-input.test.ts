@@ -62,7 +62,7 @@ describe('records that arrive while TLS is paused', { timeout: 60_000 }, () => {
 
   it('do not wait for the backlog of others if they are few', async (t) => {
     const { port, passed, resume } = await pausedClients(t, 1, 2)
-    const other = new PortConnection(new Socket(), 0)
+    const other = new PortConnection(new Socket(), 0, true)
     let passedBefore: number | undefined
     for (let k = 0; k < 20; k++) port.connections.scheduleInput(other, 'backlog', () => undefined)
     port.connections.scheduleInput(other, 'backlog', () => (passedBefore = passed.length))

@@ -414,7 +414,7 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
     const { connections } = await portWith()
     const done: number[] = []
     for (const bytes of [...Array<number>(100).fill(30_000), 1_000]) {
-      const connection = new PortConnection(new Socket(), 0)
+      const connection = new PortConnection(new Socket(), 0, false)
       connections.scheduleReading(connection, new CallSteps(), () => done.push(bytes), bytes)
     }
     await until(() => done.length === 101)
@@ -424,7 +424,7 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
   it('do not delay a connection with one small message at a time, although the port is busy', async () => {
     const port = await portWith()
     const raw = await RawHttp2.open(port.address)
-    const busy = new PortConnection(new Socket(), 0)
+    const busy = new PortConnection(new Socket(), 0, false)
     port.onListen = (call) =>
       call.on('data', () => {
         for (let k = 0; k < 10; k++) port.connections.deliver(busy, () => undefined)
