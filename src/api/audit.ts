@@ -1,5 +1,5 @@
 import type { AuditLog } from '../audit/audit-log.js'
-import type { Policy } from '../machine/commands/command.js'
+import type { ClaimId, Policy } from '../machine/commands/command.js'
 import type { PolicyVerb } from '../machine/commands/policy.js'
 import type { NameChange } from '../machine/name-change.js'
 import {
@@ -17,8 +17,12 @@ import type { ServiceContext } from './service-context.js'
 export type AuditedMethod = keyof typeof LockkeeperService
 export type AuditedResult = CodeName | 'OK'
 
-/** To be called once, when the call has ended. `response`: of the contract, encoded or not. */
-export type EndAudit = (result: AuditedResult, response?: unknown) => void
+export interface EndAudit {
+  /** To be called once, when the call has ended. `response`: of the contract, encoded or not. */
+  (result: AuditedResult, response?: unknown): void
+  /** The request waits as this claim. Its names replace those of the request, which no limit would count. */
+  readonly onQueued: (claim: ClaimId) => void
+}
 /** To be called for each call of a client, and each operation in its Attach stream. */
 export type BeginAudit = (method: AuditedMethod, request: object) => EndAudit
 
@@ -94,7 +98,7 @@ interface AuditedCall {
   readonly client: ClientIdentity
   readonly address: string
   readonly method: AuditedMethod
-  readonly details: { readonly names: readonly string[]; readonly steal?: boolean }
+  readonly details: { names: readonly string[]; readonly steal?: boolean }
   /** Of a call that sets it: the policy when the call began, and the one in the request. */
   readonly policy: { readonly before: Policy; readonly after: AccessPolicy } | undefined
 }
@@ -128,7 +132,11 @@ export class Audit {
       const { policy: after } = request as Partial<SetAccessPolicyRequest>
       const details = { names: this.#namesIn(request), ...fieldsOf(request, REQUEST_FIELDS) }
       const call = { client, address, method, details, policy: after && { before, after } }
-      return (result, response) => this.#end(call, result, response)
+      const onQueued = (claim: ClaimId): void => {
+        details.names = this.#context.replica.machine.claims.get(claim)?.names ?? details.names
+      }
+      const end = (result: AuditedResult, response?: unknown): void => this.#end(call, result, response)
+      return Object.assign(end, { onQueued })
     }
   }
 

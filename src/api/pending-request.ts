@@ -47,6 +47,7 @@ export class PendingRequest implements ReplyListener {
     if (this.isGone) return
     if (reply.kind !== 'queued') return this.#source.onReply(this, reply)
     this.claim = reply.claim
+    this.endAudit?.onQueued(reply.claim)
     this.#stopListening = this.#attachments.onDecided(reply.claim, (outcome) => {
       if (!this.isGone) this.#source.onReply(this, outcome)
     })

@@ -2,11 +2,13 @@ import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { Audit } from '../../src/api/audit.js'
 import { ANONYMOUS, type ClientIdentity } from '../../src/api/client-identity.js'
+import { PendingRequest } from '../../src/api/pending-request.js'
 import { Service } from '../../src/api/service.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
 import { heapBytes } from '../heap-bytes.js'
+import { acquire } from '../machine/commands.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 import { operation } from './plain.js'
 import { helloOf, newKey } from './raw-stream.js'
@@ -106,6 +108,35 @@ describe('the audit log is not flooded', () => {
     })
     const bytesEach = (heapBytes() - before) / ends.length
     assert.ok(bytesEach < 6_000, `${bytesEach} bytes each`)
+  })
+
+  it('and keeps no copy of the names of a claim that waits', async () => {
+    const namesOf = () => Array.from({ length: 64 }, (_, k) => Buffer.alloc(500, `${k}/`).toString())
+    node.submit({
+      op: 'openSession',
+      key: 101,
+      ttlMs: 10_000,
+      label: '',
+      principal: { name: 'ann', roles: [] },
+    })
+    const replies = node.submit(...[0, 1].map((slot) => acquire(1, { key: 101, slot, names: namesOf() })))
+    await node.clock.pass(10)
+    assert.deepEqual(
+      replies.map(({ kind }) => kind),
+      ['granted', 'queued'],
+    )
+    const source = { isGone: false, onQueued: () => undefined, onReply: () => undefined }
+    const before = heapBytes()
+    const requests = Array.from({ length: 200 }, () => {
+      const end = audit.of(ANN, 'host:1')('acquire', { names: namesOf() })
+      const request = new PendingRequest(node.frontEnd.context.attachments, source, 1, 1, 'acquire', end)
+      request.onReply(replies[1]!)
+      return request
+    })
+    const bytesEach = (heapBytes() - before) / requests.length
+    assert.ok(bytesEach < 6_000, `${bytesEach} bytes each`)
+    requests[0]!.endAudit!('PERMISSION_DENIED')
+    assert.match(JSON.stringify(lines.at(-1)), /0\/0\/0\//)
   })
 
   it('by the texts of refused requests', () => {
