@@ -123,3 +123,8 @@ export function acquire(
 export function cancel(slot: number, seq: number): NumberedRequest {
   return { slot, seq, operation: { $case: 'cancel', value: { session: undefined, slot: 0, seq: 0 } } }
 }
+
+export function update(slot: number, seq: number, token: number, data: string): NumberedRequest {
+  const value = { session: undefined, slot: 0, seq: 0, token, data }
+  return { slot, seq, operation: { $case: 'update', value } }
+}

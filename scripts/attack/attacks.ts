@@ -32,6 +32,7 @@ import { attack as pausedReads } from './attacks/paused-reads.js'
 import { attack as peerFrames } from './attacks/peer-frames.js'
 import { attack as pipelines } from './attacks/pipelines.js'
 import { attack as reentrantSearches } from './attacks/reentrant-searches.js'
+import { attack as renewalRounds } from './attacks/renewal-rounds.js'
 import { attack as renewals } from './attacks/renewals.js'
 import { attack as repeatedRefusals } from './attacks/repeated-refusals.js'
 import { attack as restarts } from './attacks/restarts.js'
@@ -49,6 +50,7 @@ import {
 import { attack as unreadJson } from './attacks/unread-json.js'
 import { attack as unreadReplies } from './attacks/unread-replies.js'
 import { attack as untakenFrames } from './attacks/untaken-frames.js'
+import { attack as updateFlood } from './attacks/update-flood.js'
 import { attack as wideClaims } from './attacks/wide-claims.js'
 
 /** By the name on the command line. */
@@ -103,5 +105,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'deadlock-searches': deadlockSearches,
   'busy-streams': busyStreams,
   'renewing-streams': renewingStreams,
+  'renewal-rounds': renewalRounds,
+  'update-flood': updateFlood,
   'long-names': longNames,
 }

@@ -1,5 +1,6 @@
 import { Fifo } from './fifo.js'
 
+/** What a flow may take before it is the next one's turn. */
 const QUANTUM_BYTES = 4 * 1024
 
 interface Queued<T> {
@@ -25,7 +26,6 @@ interface Flow<T> {
  */
 export class FairQueue<T> {
   readonly #bytesMax: number
-  readonly #quantumBytes: number
   /** The flows that have items. */
   readonly #flows = new Map<unknown, Flow<T>>()
   /** The same flows by the round of their next turn, in the order of their turns. */
@@ -33,10 +33,8 @@ export class FairQueue<T> {
   #round = 0
   #bytes = 0
 
-  /** `quantumBytes`: what a flow may take before it is the next one's turn. */
-  constructor(bytesMax: number, quantumBytes = QUANTUM_BYTES) {
+  constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
-    this.#quantumBytes = quantumBytes
   }
 
   get isEmpty(): boolean {
@@ -53,7 +51,7 @@ export class FairQueue<T> {
     let flow = this.#flows.get(id)
     if ((flow?.bytes ?? 0) + bytes > this.#bytesMax - this.#bytes) return false
     if (flow === undefined) {
-      flow = { id, queued: new Fifo(), bytes: 0, deficit: this.#quantumBytes }
+      flow = { id, queued: new Fifo(), bytes: 0, deficit: QUANTUM_BYTES }
       this.#flows.set(id, flow)
       this.#schedule(flow, 1)
     }
@@ -74,8 +72,8 @@ export class FairQueue<T> {
     flow.deficit -= queued.bytes
     if (flow.bytes === 0) this.#flows.delete(turns.shift()!.id)
     else if (flow.deficit <= 0) {
-      const rounds = 1 + Math.floor(-flow.deficit / this.#quantumBytes)
-      flow.deficit += rounds * this.#quantumBytes
+      const rounds = 1 + Math.floor(-flow.deficit / QUANTUM_BYTES)
+      flow.deficit += rounds * QUANTUM_BYTES
       this.#schedule(turns.shift()!, rounds)
     }
     return queued

@@ -28,6 +28,16 @@ export function laneOf(command: Command, { sessions }: ReadonlyMachine): number 
 }
 
 /**
+ * The group of a lane in the `RenewalQueue`: the sessions of one user whose TTLs differ by less than a factor of two. So a session does not wait for
+ * those of other users, nor for those that have much more time.
+ */
+export function groupOf(lane: number, { sessions }: ReadonlyMachine): string {
+  const session = lane > 0 ? sessions.get(lane) : undefined
+  if (session === undefined) return String(lane)
+  return `${Math.floor(Math.log2(session.ttlMs))} ${session.principal.name}`
+}
+
+/**
  * Renewals overtake everything else: no other request depends on when its session is renewed. So do the commands of the cluster itself, which
  * are rare. A command that says `by` whom it is comes from a client, and may be large.
  */

@@ -8,7 +8,8 @@ import { encodeCommands } from '../replica/payload.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../replica/ports/proposal-batch.js'
 import type { Transport } from '../replica/ports/transport.js'
 import type { Replica } from '../replica/replica.js'
-import { COMMAND_BYTES, endsBatch, isUrgent, laneOf, weightOf } from './lanes.js'
+import { endsBatch, groupOf, isUrgent, laneOf, weightOf } from './lanes.js'
+import { RenewalQueue } from './renewal-queue.js'
 import { SendWindow } from './send-window.js'
 
 /** Gets the reply to a command, once, synchronously when this node has applied it. `queued` is such a reply, too. */
@@ -68,8 +69,8 @@ interface Submitted {
 }
 
 /** The commands of one kind: those that wait to be sent, and how much is in flight. */
-interface SendQueue {
-  readonly waiting: FairQueue<Submitted>
+interface SendQueue<Waiting = FairQueue<Submitted> | RenewalQueue<Submitted>> {
+  readonly waiting: Waiting
   readonly window: SendWindow
   pendingBytes: number
   /** Set while it may not send. */
@@ -96,8 +97,8 @@ interface PendingBatch {
 export class Proposals {
   readonly #parts: ProposalsParts
   #nextNumber: number
-  readonly #urgent: SendQueue
-  readonly #normal: SendQueue
+  readonly #urgent: SendQueue<RenewalQueue<Submitted>>
+  readonly #normal: SendQueue<FairQueue<Submitted>>
   /** The first of these that has something to send, and room for it, sends. */
   readonly #queues: readonly SendQueue[]
   /** Sends one batch a step. */
@@ -113,14 +114,13 @@ export class Proposals {
     this.#nextNumber = parts.firstNumber
     this.#work = new WorkQueue(parts.clock)
     const { heldBytesMax, windowBytes } = parts.limits
-    const queueOf = (waiting: FairQueue<Submitted>): SendQueue => ({
+    const queueOf = <Waiting>(waiting: Waiting): SendQueue<Waiting> => ({
       waiting,
       window: new SendWindow(windowBytes),
       pendingBytes: 0,
     })
-    // One renewal of each session in a round: a session needs no more.
-    this.#urgent = queueOf(new FairQueue(heldBytesMax * URGENT_SHARE, COMMAND_BYTES))
-    this.#normal = queueOf(new FairQueue(heldBytesMax))
+    this.#urgent = queueOf(new RenewalQueue<Submitted>(heldBytesMax * URGENT_SHARE))
+    this.#normal = queueOf(new FairQueue<Submitted>(heldBytesMax))
     this.#queues = [this.#urgent, this.#normal]
   }
 
@@ -132,12 +132,14 @@ export class Proposals {
   /** False: too much waits here, or in the lane of this session. Nothing was taken, and the request may be repeated as it is. */
   submit(command: Command, listener: ReplyListener): boolean {
     if (this.#stopped) return false
-    const { waiting } = this.#queueFor(command)
     const { machine } = this.#parts.replica
-    if (!waiting.push(laneOf(command, machine), { command, listener }, weightOf(command, machine)))
-      return false
-    this.#flushSoon()
-    return true
+    const lane = laneOf(command, machine)
+    const bytes = weightOf(command, machine)
+    const isTaken = isUrgent(command)
+      ? this.#urgent.waiting.push(groupOf(lane, machine), lane, { command, listener }, bytes)
+      : this.#normal.waiting.push(lane, { command, listener }, bytes)
+    if (isTaken) this.#flushSoon()
+    return isTaken
   }
 
   /** Sends a command of this node itself at once, in a batch of its own. */
@@ -192,10 +194,6 @@ export class Proposals {
     this.#stopped = true
     this.#repeatTimer?.cancel()
     this.#normal.pause?.cancel()
-  }
-
-  #queueFor(command: Command): SendQueue {
-    return isUrgent(command) ? this.#urgent : this.#normal
   }
 
   #flushSoon(): void {
@@ -256,7 +254,8 @@ export class Proposals {
   }
 
   #sendAlone(command: Command, batch: ProposalBatch, listener: ReplyListener): void {
-    this.#track(this.#queueFor(command), batch, [listener], weightOf(command, this.#parts.replica.machine))
+    const queue = isUrgent(command) ? this.#urgent : this.#normal
+    this.#track(queue, batch, [listener], weightOf(command, this.#parts.replica.machine))
   }
 
   #batchOf(commands: readonly Command[]): ProposalBatch {

@@ -135,6 +135,39 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
     assert.deepEqual(sessions, [1, 2, 1, 1])
   })
 
+  const CROWDS = {
+    'with a longer TTL': (key: number) => open(key, 60_000),
+    'of another user': (key: number) => ({ ...open(key), principal: { name: 'other', roles: [] } }),
+  }
+  for (const [what, opening] of Object.entries(CROWDS))
+    it(`neither delays nor refuses a renewal because of hundreds of sessions ${what}`, async () => {
+      const node = await HandDrivenNode.leading({ limits: LIMITS })
+      const crowd = Array.from({ length: 200 }, (_, k) => k + 2)
+      node.submit(open(101), ...crowd.map((id) => opening(100 + id)))
+      await drain(node)
+      assert.equal(node.machine.sessions.size, 201)
+      const before = logged(node).length
+      const taken = crowd.filter((id) => accepts(node, keepAlive(id, 100 + id)))
+      assert(taken.length > 40 && taken.length < crowd.length, `${taken.length} were taken`)
+      assert(accepts(node, keepAlive(1, 101)))
+      await drain(node)
+      const sessions = logged(node)
+        .slice(before)
+        .map((command) => 'session' in command && command.session)
+      assert.equal(sessions.length, taken.length + 1)
+      assert(sessions.indexOf(1) < 4, `at position ${sessions.indexOf(1)}`)
+    })
+
+  it('refuses the renewals of a session that has many waiting, and not the first of one with the same TTL', async () => {
+    const node = await stalled()
+    let taken = 0
+    while (taken < 1_000 && accepts(node, keepAlive(1, 101))) taken++
+    assert(taken < 100, `${taken} were taken`)
+    assert(accepts(node, keepAlive(2, 102)))
+    await drain(node)
+    assert.equal(node.proposals.heldBytes, 0)
+  })
+
   it('does not let endless renewals keep other commands out', async () => {
     const node = await stalled()
     const renewAll = (): void => {
