@@ -25,7 +25,7 @@ interface UserShare<Item> extends Linked<UserShare<Item>> {
 }
 
 /**
- * Decides which item runs next. Half of the time is divided equally among users, however many items each has and however long they take
+ * Decides which item runs next. Half of the time is divided equally among users, by the time that their items take
  * (deficit round robin, Shreedhar and Varghese 1996). The other half goes to the oldest items: otherwise a service with a thousand
  * connections would get no more than any busy user with one. The items of one user keep their order.
  *

@@ -54,8 +54,8 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
   return { ...PROPOSAL_LIMITS, heldBytesMax }
 }
 
-/** Of `heldBytesMax`; urgent commands, which are mostly renewals, have room of their own. */
-const URGENT_SHARE = 1 / 4
+/** Of `heldBytesMax`; urgent commands, which are mostly renewals, have room of their own. One group of sessions can use half of it. */
+const URGENT_SHARE = 1 / 2
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
 /** While a checkpoint is overdue, a node sends small batches, and only this much, encoded. Renewals are exempt. */

@@ -1,6 +1,9 @@
 import { Fifo } from '../collections/fifo.js'
 import { FairScheduler, QUANTUM_MS } from '../platform/fair-scheduler.js'
 
+/** The user of all lanes whose items follow each other without a pause. A well-behaved session waits for the reply to a renewal. */
+const REPEATING = 'repeating'
+
 interface Queued<T> {
   readonly item: T
   readonly bytes: number
@@ -68,7 +71,7 @@ export class RenewalQueue<T> {
     this.#order.charge(QUANTUM_MS)
     const queued = lane.queued.shift()!
     this.#count(lane, -queued.bytes)
-    if (lane.bytes > 0) this.#order.add(lane.group.name, lane)
+    if (lane.bytes > 0) this.#order.add(REPEATING, lane)
     else this.#lanes.delete(lane.id)
     if (lane.group.bytes === 0) this.#groups.delete(lane.group.name)
     return queued

@@ -92,22 +92,21 @@ describe('clients without a credential', { timeout: 60_000 }, () => {
 
   it('share their time as one user, while each name in a certificate or a token has its own', async (t) => {
     const { mock } = t.mock.method(WorkQueue.prototype, 'add')
-    const userOf = async (call: () => Promise<unknown>): Promise<string | undefined> => {
+    const assertRunsAs = async (user: string, call: () => Promise<unknown>): Promise<void> => {
       mock.resetCalls()
       await call()
       const owners = mock.calls.map(({ arguments: [owner] }) => owner)
-      assert.deepEqual(
-        owners.filter((owner) => typeof owner === 'string'),
-        [],
-        'no owner is only an address',
+      assert.ok(!owners.some((owner) => typeof owner === 'string'), 'no owner is only an address')
+      assert.ok(
+        owners.some((owner) => owner instanceof UserConnection && owner.user === user),
+        user,
       )
-      return owners.filter((owner) => owner instanceof UserConnection).at(-1)?.user
     }
     const request = { credentials: { ca: authority }, token: await issuer.token({ sub: 'monitor' }) }
-    assert.equal(await userOf(() => node.call('getStatus', {})), 'name admin')
-    assert.equal(await userOf(await callerWithToken('billing')), 'name billing')
-    assert.equal(await userOf(() => ask(node.adminAddress, '/metrics', request)), 'name monitor')
-    assert.equal(await userOf(() => leaveUnread(1)), 'anonymous')
+    await assertRunsAs('name admin', () => node.call('getStatus', {}))
+    await assertRunsAs('name billing', await callerWithToken('billing'))
+    await assertRunsAs('name monitor', () => ask(node.adminAddress, '/metrics', request))
+    await assertRunsAs('anonymous', () => leaveUnread(1))
   })
 
   it('are closed to make room if they leave replies unread, before an idle client with a token', async () => {

@@ -44,7 +44,7 @@ function timesOf(loads: readonly { readonly items: number; readonly ms: number }
 }
 
 describe('a fair scheduler', () => {
-  it('gives each user an equal part of half the time, whatever the number and the length of the items of others', () => {
+  it('gives each user an equal part of half the time, whatever the number of the items of others, and their length up to the limit', () => {
     fc.assert(
       fc.property(LOADS, (loads) => {
         assert.ok(Math.min(...timesOf(loads)) >= RUN_MS / 2 / loads.length - SLACK_MS)

@@ -158,6 +158,22 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
       assert(sessions.indexOf(1) < 4, `at position ${sessions.indexOf(1)}`)
     })
 
+  it('gives sessions that repeat their renewals one share together, whatever their TTLs', async () => {
+    const node = await HandDrivenNode.leading({ limits: LIMITS })
+    const ids = Array.from({ length: 50 }, (_, k) => k + 1)
+    const [repeating, others] = [ids.slice(0, 10), ids.slice(10)]
+    node.submit(...ids.map((id) => open(100 + id, repeating.includes(id) ? 10_000 * 2 ** id : 10_000)))
+    await drain(node)
+    const before = logged(node).length
+    for (const id of [...repeating, ...others, ...Array(5).fill(repeating).flat()])
+      assert(accepts(node, keepAlive(id, 100 + id)))
+    await drain(node)
+    const position = logged(node)
+      .slice(before)
+      .findIndex((command) => 'session' in command && command.session === 50)
+    assert(position < 70, `at position ${position}`)
+  })
+
   it('refuses the renewals of a session that has many waiting, and not the first of one with the same TTL', async () => {
     const node = await stalled()
     let taken = 0

@@ -4,7 +4,7 @@ type BufferUse = Pick<PortConnection, 'user' | 'bufferedBytes' | 'fillOrder'>
 
 /**
  * The order in which connections are closed when the buffers of a port are full. Each one belongs to the user that has the most once
- * the earlier ones are closed. So a user gains little by spreading its data over many connections.
+ * the earlier ones are closed. So data that is spread over many connections counts together.
  *
  * `reservedBytes` of each connection don't count, and one that has no more is left out: a user may need many connections.
  */
