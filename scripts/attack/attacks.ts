@@ -8,6 +8,7 @@ import { attack as earlyCancels } from './attacks/early-cancels.js'
 import { attack as endedCalls } from './attacks/ended-calls.js'
 import { attack as flood } from './attacks/flood.js'
 import { paddedWatches, unfinishedFrames } from './attacks/full-buffers.js'
+import { attack as fullPort } from './attacks/full-port.js'
 import { attack as halfSent } from './attacks/half-sent.js'
 import { attack as headerChurn } from './attacks/header-churn.js'
 import { attack as idle } from './attacks/idle.js'
@@ -107,5 +108,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'renewing-streams': renewingStreams,
   'renewal-rounds': renewalRounds,
   'update-flood': updateFlood,
+  'full-port': fullPort,
   'long-names': longNames,
 }

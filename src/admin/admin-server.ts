@@ -134,7 +134,7 @@ export class AdminServer {
       return text(413, `a request has at most ${REQUEST_BYTES_MAX} bytes, and ${REQUEST_MS_MAX} ms\n`)
     const { connectCalls } = this.#loaded()
     // The calls that wait must not keep out those that would end their wait.
-    if (!this.#port.serve(request, response) && !UNLIMITED_CALLS.has(methodNamed(name) ?? ''))
+    if (!this.#port.serve(request, response, UNLIMITED_CALLS.has(methodNamed(name) ?? '')))
       throw new RefusalError(
         'BUSY',
         'too many calls are in progress on this port; try again later, or use gRPC',

@@ -1,6 +1,7 @@
 import { CALL_BYTES, type PortLimits } from '../platform/port/index.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { API_LIMITS } from './limits.js'
+import { UNLIMITED_CALLS } from './request-rates.js'
 
 /** Of the heap, for calls in progress. Streams and watches stay open, and the state may take half of the heap. */
 const CALLS_SHARE = 1 / 4
@@ -14,6 +15,7 @@ export function clientPortLimits(connectionsMax: number, heapLimitBytes: number)
     callsPerConnectionMax: API_LIMITS.callsPerConnectionMax,
     bufferedBytesMax: API_LIMITS.bufferedBytesMax,
     bufferedBytesPerConnectionMax: API_LIMITS.bufferedBytesPerConnectionMax,
+    essentialPaths: ESSENTIAL_PATHS,
     messageBytesMax: (path) => MESSAGE_BYTES_MAX.get(path) ?? OTHER_BYTES_MAX,
     silentMsMax: API_LIMITS.silentMsMax,
     idleMsMax: API_LIMITS.idleMsMax,
@@ -23,6 +25,11 @@ export function clientPortLimits(connectionsMax: number, heapLimitBytes: number)
   }
 }
 
+const ESSENTIAL_PATHS = new Set(
+  Object.entries(LockkeeperService).flatMap(([method, { path }]) =>
+    UNLIMITED_CALLS.has(method) ? [path] : [],
+  ),
+)
 const MESSAGE_BYTES_MAX = new Map<string, number>([
   ...Object.values(LockkeeperService).map(({ path }) => [path, API_LIMITS.unaryRequestBytesMax] as const),
   [LockkeeperService.setAccessPolicy.path, API_LIMITS.policyBytesMax],

@@ -119,6 +119,22 @@ describe('the port for operators', { timeout: 120_000 }, () => {
       assert.equal((await ask(node.adminAddress, path)).status, 200)
   })
 
+  it('does not close an essential request for new connections, even if no other may wait', async (t) => {
+    const { port, address, get } = await startPort(t)
+    const serveNext = async (isEssential: boolean) => {
+      const { socket, request, response } = await get()
+      return { socket, request, response, isServed: port.serve(request, response, isEssential) }
+    }
+    for (let k = 0; k < SERVED_PER_ADDRESS_MAX; k++) await serveNext(false)
+    const [essential, other] = [await serveNext(true), await serveNext(false)]
+    assert.deepEqual([essential.isServed, other.isServed], [true, false])
+    const closed = once(other.socket.resume(), 'close')
+    for (let k = 0; k < 100; k++) await send(t, address, Buffer.alloc(0))
+    await closed
+    port.respond(essential.request, essential.response, 'renewed')
+    assert.match(String(await buffer(essential.socket)), /renewed$/)
+  })
+
   it('closes connections when too much is unread, and serves the others', async (t) => {
     const { port, get } = await startPort(t)
     const large = Buffer.alloc(UNSENT_BYTES_MAX / 2 - 1)

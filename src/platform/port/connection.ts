@@ -14,7 +14,7 @@ const UNCONFIRMED_BYTES_FREE = 64 * 1024
 const KERNEL_BYTES_MAX = 4 * 1024 * 1024
 const PING_BYTES = 8
 /** With TLS, all connections without a credential are one user: a client may have any number of addresses. */
-const ANONYMOUS_USER = 'anonymous'
+export const ANONYMOUS_USER = 'anonymous'
 
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
@@ -24,8 +24,8 @@ export type ConnectionState = 'silent' | 'idle' | 'busy'
 
 /** What a connection needs of each of its calls. */
 export interface PortCall {
-  /** Refused when it began. The client may take long to close its stream. */
-  readonly isRefused: boolean
+  /** Whether it counts towards the limits on calls. One that was refused does not: the client may take long to close its stream. */
+  readonly isCounted: boolean
   /** Ends what has taken too long. */
   sweep(nowMs: number, messageMsMax: number): void
   /** The stream is closed, and with it nothing of the call is kept. */
@@ -45,6 +45,8 @@ export class PortConnection extends UserConnection {
   acceptedCalls = 0
   /** Of `calls`, the unary ones of public services, if the client has no certificate. */
   publicCalls = 0
+  /** One of `calls` is beyond the limits, and not among `acceptedCalls`: see `takeSpareCall`. */
+  hasSpareCall = false
   /** Set when HTTP/2 begins. */
   session: ServerHttp2Session | undefined
   state: ConnectionState = 'silent'

@@ -4,6 +4,7 @@ import { systemClock } from '../clock.js'
 import { WorkQueue } from '../work-queue.js'
 import { closingOrder } from './buffer-shares.js'
 import { type ConnectionState, PortConnection } from './connection.js'
+import { displacedBy } from './connection-shares.js'
 import { type InputLane, InputQueue } from './input-queue.js'
 import { beforeEachRead, resetOnClose, scheduleEnd } from './internals.js'
 import type { ConnectionFigures, ConnectionLimits } from './limits.js'
@@ -98,15 +99,15 @@ export class Connections {
   }
 
   /**
-   * Returns undefined if the connection must be closed. If there is no room, one without calls or without a credential is
-   * closed in its place if possible.
+   * Returns undefined if the connection must be closed. If there is no room, another one is closed in its place if
+   * possible: see `closeOne`.
    */
   accept(socket: Socket, isSecure: boolean): PortConnection | undefined {
     // It is closed already, and has no address.
     if (socket.remoteAddress === undefined) return undefined
     const connection = new PortConnection(socket, this.nowMs, isSecure)
     // A host name may have several addresses of this machine, to which a client can connect from the same port.
-    if (this.#byKey.has(connection.key) || !this.#makeRoom(connection.address)) {
+    if (this.#byKey.has(connection.key) || !this.#makeRoom(connection)) {
       this.#refused++
       return undefined
     }
@@ -206,28 +207,39 @@ export class Connections {
     return !connection.isGone
   }
 
-  #makeRoom(address: string): boolean {
+  #makeRoom({ address, user }: PortConnection): boolean {
     const { connectionsMax, connectionsPerAddressMax } = this.#limits
-    if ((this.#countByAddress.get(address) ?? 0) >= connectionsPerAddressMax)
-      return this.#closeOne(`more than ${connectionsPerAddressMax} connections from one address`, address)
+    if ((this.#countByAddress.get(address) ?? 0) >= connectionsPerAddressMax) {
+      const reason = `more than ${connectionsPerAddressMax} connections from one address`
+      return this.#closeOne(reason, user, (other) => other.address === address)
+    }
     if (this.#byKey.size < connectionsMax) return true
-    return this.#closeOne(`more than ${connectionsMax} connections`, undefined)
+    return this.#closeOne(`more than ${connectionsMax} connections`, user, () => true)
   }
 
   /**
-   * Closes the connection that has been silent for the longest time, or else anonymous, or else idle. A new one has had no time for a
-   * request, so it comes after the idle ones. Returns false if there is none.
+   * Makes room for a connection of `user` among those that are `counted`. Closes the one that has been silent for the longest time, or else anonymous,
+   * or else idle, or else one of a user with more. A new one has had no time for a request, so it comes last, and makes room only for its own user,
+   * or for one without any connection. Returns false if there is none.
    */
-  #closeOne(reason: string, address: string | undefined): boolean {
+  #closeOne(reason: string, user: string, counted: (connection: PortConnection) => boolean): boolean {
     const oldest = (connections: Iterable<PortConnection>): PortConnection | undefined => {
-      for (const each of connections) if (address === undefined || each.address === address) return each
+      for (const each of connections) if (counted(each)) return each
       return undefined
     }
-    const silent = oldest(this.#byState.silent)
+    const { silent, idle } = this.#byState
+    const longestSilent = oldest(silent)
     const anonymous =
       this.#anonymous.size > this.#limits.connectionsMax * ANONYMOUS_PART_KEPT ? this.#anonymous : []
-    const isNew = silent === undefined || this.nowMs - silent.sinceMs <= SWEEP_MS
-    const connection = isNew ? (oldest(anonymous) ?? oldest(this.#byState.idle) ?? silent) : silent
+    const isNew = longestSilent === undefined || this.nowMs - longestSilent.sinceMs <= SWEEP_MS
+    const lastResort = (): PortConnection | undefined => {
+      const all = [...this.#byKey.values()].filter(counted)
+      const own = all.filter((other) => other.user === user)
+      const newOne = own.length === 0 ? longestSilent : own.find(({ state }) => state === 'silent')
+      return displacedBy(user, all) ?? newOne
+    }
+    const connection =
+      (isNew ? undefined : longestSilent) ?? oldest(anonymous) ?? oldest(idle) ?? lastResort()
     if (connection === undefined) this.countReason(reason)
     else this.#cut(connection, reason)
     return connection !== undefined

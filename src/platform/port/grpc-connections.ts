@@ -74,6 +74,20 @@ export class GrpcConnections extends Connections implements CallMeter {
     return connection
   }
 
+  /**
+   * A connection that may have no further call still gets one at a time for the methods that keep a session alive, or end a wait. Returns
+   * whether this call is that one.
+   */
+  takeSpareCall(connection: PortConnection, stream: ServerHttp2Stream, path: string): boolean {
+    if (connection.hasSpareCall || !this.#limits.essentialPaths.has(path)) return false
+    if (connection.acceptedCalls < this.#shares.shareOf(connection.address)) return false
+    connection.hasSpareCall = true
+    stream.once('close', () => {
+      connection.hasSpareCall = false
+    })
+    return true
+  }
+
   /** Returns why a new call must be refused, or undefined. */
   refusalOf(connection: PortConnection): GrpcStatus | undefined {
     const { callsPerConnectionMax } = this.#limits
@@ -166,13 +180,13 @@ export class GrpcConnections extends Connections implements CallMeter {
 
   onCallOpened(connection: PortConnection, call: PortCall): void {
     connection.calls.add(call)
-    if (!call.isRefused) this.#countAccepted(connection, 1)
+    if (call.isCounted) this.#countAccepted(connection, 1)
   }
 
   onCallEnded(connection: PortConnection, call: PortCall): void {
     call.onClosed()
     if (!connection.calls.delete(call)) return
-    if (!call.isRefused) this.#countAccepted(connection, -1)
+    if (call.isCounted) this.#countAccepted(connection, -1)
     if (connection.calls.size === 0 && connection.state === 'busy') this.enter(connection, 'idle')
   }
 

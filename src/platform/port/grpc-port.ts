@@ -234,21 +234,27 @@ export class GrpcPort {
     const starting = this.#starting
     const { stream, connection } = starting
     this.#starting = undefined
+    const isSpare = this.connections.takeSpareCall(connection, stream, method.path)
     const call = new MeteredCall(base, this.connections, {
       ...starting,
       method,
-      refusal: this.#refusalOf(starting, method.path),
+      isSpare,
+      refusal: this.#refusalOf(starting, method.path, isSpare),
     })
     this.connections.onCallOpened(connection, call)
     stream.once('close', () => this.connections.onCallEnded(connection, call))
     return call
   }
 
-  #refusalOf({ stream, connection, headers }: ArrivedCall, path: string): GrpcStatus | undefined {
+  #refusalOf(
+    { stream, connection, headers }: ArrivedCall,
+    path: string,
+    isSpare: boolean,
+  ): GrpcStatus | undefined {
     if (headers.bytes > METADATA_BYTES_MAX)
       return this.connections.tooLarge('the headers', headers.bytes, METADATA_BYTES_MAX)
     if (headers.error !== undefined) return { code: status.INTERNAL, details: headers.error }
-    const refusal = this.connections.refusalOf(connection)
+    const refusal = isSpare ? undefined : this.connections.refusalOf(connection)
     if (refusal !== undefined || !this.#lacksCertificate(connection)) return refusal
     return this.#options.refusalWithoutCertificate?.() ?? this.#publicRefusalOf(stream, connection, path)
   }

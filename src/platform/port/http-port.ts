@@ -83,14 +83,12 @@ export class HttpPort {
 
   /**
    * The client has sent its request, and may wait long for the response. Until then its connection is not closed to make
-   * room, nor because it is silent. Returns false if too many wait already, or the client has left.
+   * room, nor because it is silent. Returns false if the client has left, or if too many wait already and this request is not
+   * essential.
    */
-  serve(request: IncomingMessage, response: ServerResponse): boolean {
+  serve(request: IncomingMessage, response: ServerResponse, isEssential: boolean): boolean {
     const connection = openConnectionOf(request)
-    const { connectionsMax } = this.#options
-    if (connection === undefined || this.#served.size >= connectionsMax * SERVED_PART) return false
-    const fromAddress = [...this.#served].filter(({ address }) => address === connection.address)
-    if (fromAddress.length >= connectionsMax * SERVED_PER_ADDRESS_PART) return false
+    if (connection === undefined || !(isEssential || this.#mayWait(connection))) return false
     connection.socket.setTimeout(0)
     this.#served.add(connection)
     this.#connections.enter(connection, 'busy')
@@ -132,6 +130,13 @@ export class HttpPort {
   close(): void {
     this.#acceptor.stop()
     this.#connections.close()
+  }
+
+  #mayWait({ address }: PortConnection): boolean {
+    const { connectionsMax } = this.#options
+    if (this.#served.size >= connectionsMax * SERVED_PART) return false
+    const fromAddress = [...this.#served].filter((served) => served.address === address)
+    return fromAddress.length < connectionsMax * SERVED_PER_ADDRESS_PART
   }
 
   #open(connection: PortConnection, source: Socket): void {

@@ -15,6 +15,8 @@ export interface PortLimits extends ConnectionLimits {
   /** Open at the same time. */
   readonly callsMax: number
   readonly callsPerConnectionMax: number
+  /** Of the methods for which a connection has one spare call beyond these limits. */
+  readonly essentialPaths: ReadonlySet<string>
   /** For the method at this path. */
   readonly messageBytesMax: (path: string) => number
   /** From the end of the last call on a connection to the next call. */

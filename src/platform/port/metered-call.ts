@@ -69,6 +69,8 @@ export interface NewCall {
   readonly method: ServerMethodDefinition<unknown, unknown>
   /** If defined, the call is refused with this status. */
   readonly refusal: GrpcStatus | undefined
+  /** It is beyond the limits on calls, and does not count towards them. */
+  readonly isSpare: boolean
 }
 
 /** Messages that are read one after the other. Thousands may have arrived, and as many for a thousand other calls. */
@@ -87,6 +89,7 @@ const UNREADABLE: GrpcStatus = { code: status.INTERNAL, details: "the request ca
  * limits, or is used for too long.
  */
 export class MeteredCall extends ServerInterceptingCall implements PortCall {
+  readonly isCounted: boolean
   readonly #base: BaseCall
   readonly #meter: CallMeter
   readonly #stream: ServerHttp2Stream
@@ -126,6 +129,7 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
     this.#connection = connection
     this.#method = method
     this.#refusal = refusal
+    this.isCounted = refusal === undefined && !call.isSpare
     this.#messageBytesMax = messageBytesMax
     this.#awaitedSinceMs = meter.nowMs
     this.#headers = headers
@@ -137,10 +141,6 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
       this.#deadline = meter.after(Math.max(0, deadlineMs - Date.now()), () =>
         this.#endLate('the deadline of the call has passed'),
       )
-  }
-
-  get isRefused(): boolean {
-    return this.#refusal !== undefined
   }
 
   override start(listener: CallListener): void {

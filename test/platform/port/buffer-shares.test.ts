@@ -1,22 +1,18 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { connect } from 'node:net'
 import { describe, it } from 'node:test'
 import { dataFrames, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
 import { closingOrder } from '../../../src/platform/port/buffer-shares.js'
 import { CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { until } from '../../api/one-node.js'
-import { portsForTests, type TestPort } from './test-port.js'
+import { portsForTests, type TestPort, WITH_ADDRESSES } from './test-port.js'
 
 const portWith = portsForTests()
 const LIMITS = { connectionsMax: 32, connectionsPerAddressMax: 32, bufferedBytesMax: 1_000_000 }
 const SMALL = { count: 18, bytes: 50_000 }
 
 /** Resolves when the port has buffered about this much for a new connection, in an unfinished message. */
-async function holding(port: TestPort, bytes: number, localAddress = '127.0.0.1'): Promise<RawHttp2> {
-  const socket = connect({ host: '127.0.0.1', port: Number(port.address.split(':')[1]), localAddress })
-  await once(socket, 'connect')
-  const raw = RawHttp2.over(socket)
+async function holding(port: TestPort, bytes: number, localAddress?: string): Promise<RawHttp2> {
+  const raw = RawHttp2.over(await port.silent(localAddress))
   raw.write(raw.call('/test.Port/Listen'), dataFrames(1, whole(Buffer.alloc(bytes - CALL_BYTES), 400_000)))
   await until(() => (port.connectionOf(raw)?.receivedBytes ?? 0) >= bytes)
   return raw
@@ -29,18 +25,19 @@ async function manyHolding(port: TestPort, localAddress?: string): Promise<RawHt
 }
 
 describe('a port whose buffers are full', { timeout: 30_000 }, () => {
-  it('closes connections of the user with the most, even if another has a larger and older one', async (t) => {
-    const port = await portWith(LIMITS)
-    const large = await holding(port, 80_000)
-    const small = await manyHolding(port, '127.0.0.2').catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EADDRNOTAVAIL') throw error
-    })
-    if (small === undefined) return t.skip('needs the address 127.0.0.2')
-    await holding(port, SMALL.bytes, '127.0.0.2')
-    await until(() => port.figures.connectionsClosed === 1)
-    assert.notEqual(port.connectionOf(large), undefined)
-    await until(() => small.some(({ isClosed }) => isClosed))
-  })
+  it(
+    'closes connections of the user with the most, even if another has a larger and older one',
+    WITH_ADDRESSES,
+    async () => {
+      const port = await portWith(LIMITS)
+      const large = await holding(port, 80_000)
+      const small = await manyHolding(port, '127.0.0.2')
+      await holding(port, SMALL.bytes, '127.0.0.2')
+      await until(() => port.figures.connectionsClosed === 1)
+      assert.notEqual(port.connectionOf(large), undefined)
+      await until(() => small.some(({ isClosed }) => isClosed))
+    },
+  )
 
   it('lets a large message pass, and closes connections of the same user that have had their data for longer', async () => {
     const port = await portWith(LIMITS)

@@ -167,6 +167,22 @@ describe('connections', TIMEOUT, () => {
     await until(() => port.figures.calls === 4)
   })
 
+  it('have one spare call at a time for essential methods, which does not count', async () => {
+    const essentialPaths = new Set(['/test.Port/Bytes'])
+    const port = await portWith({ callsPerConnectionMax: 2, essentialPaths })
+    const client = await port.client()
+    for (let k = 0; k < 2; k++) client.call('Wait').send(Buffer.from('1')).end()
+    await until(() => port.figures.calls === 2)
+    for (let k = 0; k < 2; k++) {
+      const spare = client.call('Bytes').read()
+      for (const name of ['Bytes', 'Wait'])
+        assert.match(await client.call(name).send(Buffer.from('1')).end().read().status, /BUSY: 2 calls/)
+      assert.equal(port.figures.calls, 2)
+      assert.match(await spare.send(Buffer.from('1')).end().status, /^OK/)
+      await until(() => port.connectionOf(client)?.hasSpareCall === false)
+    }
+  })
+
   it('are no longer counted once they are closed', async () => {
     const port = await portWith()
     const client = await port.client()

@@ -19,11 +19,15 @@ import { STEPS_PER_TURN_MAX, TURN_BUDGET_MS, UserConnection } from '../../../src
 import { until } from '../../api/one-node.js'
 import { FakeClock } from '../../fake-clock.js'
 
+/** For tests with clients at several addresses. */
+export const WITH_ADDRESSES = { skip: process.platform !== 'linux' && 'needs the address 127.0.0.2' }
+
 export const LIMITS: PortLimits = {
   connectionsMax: 8,
   connectionsPerAddressMax: 8,
   callsMax: 100,
   callsPerConnectionMax: 50,
+  essentialPaths: new Set(),
   bufferedBytesMax: 4_000_000,
   bufferedBytesPerConnectionMax: 1_000_000,
   messageBytesMax: () => 500_000,
@@ -166,10 +170,10 @@ export class TestPort {
     }
   }
 
-  /** A TCP connection that sends nothing. */
-  async silent(): Promise<Socket> {
+  /** A TCP connection that sends nothing. Other addresses than the default exist only on Linux. */
+  async silent(localAddress = '127.0.0.1'): Promise<Socket> {
     const [host, port] = this.address.split(':')
-    const socket = connectTcp(Number(port), host)
+    const socket = connectTcp({ port: Number(port), host, localAddress })
     socket.on('error', () => undefined)
     socket.resume()
     this.#closing.push(() => socket.destroy())
@@ -201,6 +205,10 @@ export class RawClient {
     this.#session = session
     // An error comes first if the port had not read everything.
     this.closed = new Promise((resolve) => session.once('close', resolve))
+  }
+
+  get socket(): Socket {
+    return this.#session.socket
   }
 
   destroy(): void {
