@@ -3,7 +3,7 @@ import type { Registry } from 'prom-client'
 import { type ConnectCalls, errorResponse, type HttpResponse } from '../api/connect-calls.js'
 import { type MessageFormat, methodNamed } from '../api/message-codec.js'
 import { internalRefusal, RefusalError } from '../api/refusal.js'
-import { UNLIMITED_CALLS } from '../api/request-rates.js'
+import { ESSENTIAL_CALLS } from '../api/request-rates.js'
 import type { ApiServer } from '../api/server.js'
 import { HttpPort, type HttpPortOptions } from '../platform/port/index.js'
 import { type AdminNode, originsOf, sharingHeaders } from './admin-nodes.js'
@@ -134,7 +134,7 @@ export class AdminServer {
       return text(413, `a request has at most ${REQUEST_BYTES_MAX} bytes, and ${REQUEST_MS_MAX} ms\n`)
     const { connectCalls } = this.#loaded()
     // The calls that wait must not keep out those that would end their wait.
-    if (!this.#port.serve(request, response, UNLIMITED_CALLS.has(methodNamed(name) ?? '')))
+    if (!this.#port.serve(request, response, ESSENTIAL_CALLS.has(methodNamed(name) ?? '')))
       throw new RefusalError(
         'BUSY',
         'too many calls are in progress on this port; try again later, or use gRPC',

@@ -1,7 +1,7 @@
 import { CALL_BYTES, type PortLimits } from '../platform/port/index.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { API_LIMITS } from './limits.js'
-import { UNLIMITED_CALLS } from './request-rates.js'
+import { ESSENTIAL_CALLS } from './request-rates.js'
 
 /** Of the heap, for calls in progress. Streams and watches stay open, and the state may take half of the heap. */
 const CALLS_SHARE = 1 / 4
@@ -27,7 +27,7 @@ export function clientPortLimits(connectionsMax: number, heapLimitBytes: number)
 
 const ESSENTIAL_PATHS = new Set(
   Object.entries(LockkeeperService).flatMap(([method, { path }]) =>
-    UNLIMITED_CALLS.has(method) ? [path] : [],
+    ESSENTIAL_CALLS.has(method) ? [path] : [],
   ),
 )
 const MESSAGE_BYTES_MAX = new Map<string, number>([

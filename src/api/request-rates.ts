@@ -5,7 +5,7 @@ import type { ServiceContext } from './service-context.js'
 
 const SECOND_MS = 1_000
 /** A session expires without renewals, and what is released or cancelled makes room. */
-export const UNLIMITED_CALLS: ReadonlySet<string> = new Set([
+export const ESSENTIAL_CALLS: ReadonlySet<string> = new Set([
   'keepAlive',
   'closeSession',
   'release',
@@ -27,7 +27,7 @@ export class RequestRates {
   /** `BUSY` if the quota of the user does not allow this request now. `name`: of a call, or of an operation. */
   refusalOf(name: string, principal: ClientIdentity): RefusalError | undefined {
     const { policy, rules } = this.#context.replica.machine.access
-    if (!policy.isEnabled || UNLIMITED_CALLS.has(name)) return undefined
+    if (!policy.isEnabled || ESSENTIAL_CALLS.has(name)) return undefined
     const { requestsPerSecond: max } = rules.quotaOf(principal)
     if (max === 0) return undefined
     const nowMs = this.#context.clock.nowMs()

@@ -135,6 +135,14 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     assert.match(String(await buffer(essential.socket)), /renewed$/)
   })
 
+  it('has room for another request, however many essential ones wait', async (t) => {
+    const { port, get } = await startPort(t)
+    for (let k = 0; k < 300; k++) {
+      const { request, response } = await get()
+      assert.equal(port.serve(request, response, true), true)
+    }
+  })
+
   it('closes connections when too much is unread, and serves the others', async (t) => {
     const { port, get } = await startPort(t)
     const large = Buffer.alloc(UNSENT_BYTES_MAX / 2 - 1)

@@ -85,3 +85,12 @@ describe('the descriptors of a process', () => {
     })
   }
 })
+
+it('the port for clients keeps a spare call for renewals, and not for acquires', () => {
+  const { essentialPaths } = clientPortLimits(2_048, 2 ** 30)
+  const paths = ['KeepAlive', 'Acquire'].map((name) => `/lockkeeper.v1.Lockkeeper/${name}`)
+  assert.deepEqual(
+    paths.map((path) => essentialPaths.has(path)),
+    [true, false],
+  )
+})

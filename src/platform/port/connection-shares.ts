@@ -1,27 +1,55 @@
-import { ANONYMOUS_USER, type PortConnection } from './connection.js'
+import type { PortConnection } from './connection.js'
+import type { ConnectionLimits } from './limits.js'
 
-/** Of the connections, the part that those without a credential can take from other users. Every new one with TLS begins like that. */
-const ANONYMOUS_PART = 1 / 8
+/** Of each limit on connections, the part that is kept for those whose user is not known yet. */
+const ARRIVING_PART = 1 / 16
 
 /**
- * The connection that must make room for a new one of `user`, even if it has calls: the newest of the user with the most. Undefined if `user`
- * would then have more than that one. `connections`: all that count towards the limit that is reached, oldest first.
+ * Divides the connections of a port among users. A connection is admitted when it has sent a request, with a valid credential if one is
+ * needed. Admitted connections never fill the port, so a client of another user can always get that far.
  */
-export function displacedBy<Connection extends Pick<PortConnection, 'user'>>(
-  user: string,
-  connections: readonly Connection[],
-): Connection | undefined {
+export class ConnectionShares {
+  readonly #max: number
+  readonly #perAddressMax: number
+  /** Oldest first. */
+  readonly #admitted = new Set<PortConnection>()
+  readonly #byAddress = new Map<string, Set<PortConnection>>()
+
+  constructor({ connectionsMax, connectionsPerAddressMax }: ConnectionLimits) {
+    this.#max = Math.ceil(connectionsMax * (1 - ARRIVING_PART))
+    this.#perAddressMax = Math.ceil(connectionsPerAddressMax * (1 - ARRIVING_PART))
+  }
+
+  /** Returns the connection that must be closed and removed to make room, which may be this one; undefined if there is room. */
+  admit(connection: PortConnection): PortConnection | undefined {
+    if (this.#admitted.has(connection)) return undefined
+    const ofAddress = this.#byAddress.get(connection.address) ?? new Set()
+    this.#byAddress.set(connection.address, ofAddress.add(connection))
+    this.#admitted.add(connection)
+    if (ofAddress.size > this.#perAddressMax) return surplusOf(ofAddress)
+    return this.#admitted.size > this.#max ? surplusOf(this.#admitted) : undefined
+  }
+
+  remove(connection: PortConnection): void {
+    if (!this.#admitted.delete(connection)) return
+    const ofAddress = this.#byAddress.get(connection.address)!
+    ofAddress.delete(connection)
+    if (ofAddress.size === 0) this.#byAddress.delete(connection.address)
+  }
+}
+
+/** The oldest connection without calls, or else the newest of the users with the most. */
+function surplusOf(connections: ReadonlySet<PortConnection>): PortConnection | undefined {
   const counts = new Map<string, number>()
   let most = 0
-  let newest: Connection | undefined
+  let newest: PortConnection | undefined
   for (const connection of connections) {
+    if (connection.state === 'idle') return connection
     const count = (counts.get(connection.user) ?? 0) + 1
     counts.set(connection.user, count)
     if (count < most) continue
     most = count
     newest = connection
   }
-  const own = counts.get(user) ?? 0
-  if (user === ANONYMOUS_USER && own >= connections.length * ANONYMOUS_PART) return undefined
-  return own + 1 < most ? newest : undefined
+  return newest
 }

@@ -14,11 +14,11 @@ const UNCONFIRMED_BYTES_FREE = 64 * 1024
 const KERNEL_BYTES_MAX = 4 * 1024 * 1024
 const PING_BYTES = 8
 /** With TLS, all connections without a credential are one user: a client may have any number of addresses. */
-export const ANONYMOUS_USER = 'anonymous'
+const ANONYMOUS_USER = 'anonymous'
 
 /**
  * `silent`: no complete message has arrived yet. `idle`: no call is open. `busy`: calls are open. To make room for new
- * connections, silent, anonymous and idle ones are closed.
+ * connections, silent, anonymous and idle ones are closed. For busy ones, see `ConnectionShares`.
  */
 export type ConnectionState = 'silent' | 'idle' | 'busy'
 
@@ -41,7 +41,7 @@ export class PortConnection extends UserConnection {
   readonly key: string
   readonly address: string
   readonly calls = new Set<PortCall>()
-  /** Of `calls`, those that were not refused. */
+  /** Of `calls`, those that count towards the limits. */
   acceptedCalls = 0
   /** Of `calls`, the unary ones of public services, if the client has no certificate. */
   publicCalls = 0

@@ -4,7 +4,6 @@ import { systemClock } from '../clock.js'
 import { WorkQueue } from '../work-queue.js'
 import { closingOrder } from './buffer-shares.js'
 import { type ConnectionState, PortConnection } from './connection.js'
-import { displacedBy } from './connection-shares.js'
 import { type InputLane, InputQueue } from './input-queue.js'
 import { beforeEachRead, resetOnClose, scheduleEnd } from './internals.js'
 import type { ConnectionFigures, ConnectionLimits } from './limits.js'
@@ -21,7 +20,7 @@ export interface ConnectionsOptions {
 }
 
 const SWEEP_MS = 1_000
-/** Up to this part of the connections is not closed for lack of a credential: load balancers have none, and a token takes time to verify. */
+/** Up to this part of the connections is closed for lack of a credential only if none is idle: load balancers have none, and a token takes time to verify. */
 const ANONYMOUS_PART_KEPT = 1 / 4
 
 /** The connections of a port. Enforces the limits: refuses and closes connections. */
@@ -99,15 +98,15 @@ export class Connections {
   }
 
   /**
-   * Returns undefined if the connection must be closed. If there is no room, another one is closed in its place if
-   * possible: see `closeOne`.
+   * Returns undefined if the connection must be closed. If there is no room, one without calls or without a credential is
+   * closed in its place if possible.
    */
   accept(socket: Socket, isSecure: boolean): PortConnection | undefined {
     // It is closed already, and has no address.
     if (socket.remoteAddress === undefined) return undefined
     const connection = new PortConnection(socket, this.nowMs, isSecure)
     // A host name may have several addresses of this machine, to which a client can connect from the same port.
-    if (this.#byKey.has(connection.key) || !this.#makeRoom(connection)) {
+    if (this.#byKey.has(connection.key) || !this.#makeRoom(connection.address)) {
       this.#refused++
       return undefined
     }
@@ -197,6 +196,11 @@ export class Connections {
     return new WorkQueue({ ...systemClock, nowMs: this.turnNowMs, after: (_, run) => setImmediate(run) })
   }
 
+  /** Closes a connection whose client has done nothing wrong. It gets no reason, so gRPC lets it repeat its calls. */
+  protected displace(connection: PortConnection, reason: string): void {
+    this.#cut(connection, reason, () => connection.socket.destroy())
+  }
+
   /** Called once a second for each connection that is within the limits. */
   protected onSwept(_connection: PortConnection): void {}
 
@@ -207,39 +211,31 @@ export class Connections {
     return !connection.isGone
   }
 
-  #makeRoom({ address, user }: PortConnection): boolean {
+  #makeRoom(address: string): boolean {
     const { connectionsMax, connectionsPerAddressMax } = this.#limits
-    if ((this.#countByAddress.get(address) ?? 0) >= connectionsPerAddressMax) {
-      const reason = `more than ${connectionsPerAddressMax} connections from one address`
-      return this.#closeOne(reason, user, (other) => other.address === address)
-    }
+    if ((this.#countByAddress.get(address) ?? 0) >= connectionsPerAddressMax)
+      return this.#closeOne(`more than ${connectionsPerAddressMax} connections from one address`, address)
     if (this.#byKey.size < connectionsMax) return true
-    return this.#closeOne(`more than ${connectionsMax} connections`, user, () => true)
+    return this.#closeOne(`more than ${connectionsMax} connections`, undefined)
   }
 
   /**
-   * Makes room for a connection of `user` among those that are `counted`. Closes the one that has been silent for the longest time, or else anonymous,
-   * or else idle, or else one of a user with more. A new one has had no time for a request, so it comes last, and makes room only for its own user,
-   * or for one without any connection. Returns false if there is none.
+   * Closes the connection that has been silent for the longest time, or else anonymous, or else idle. A new one has had no time for a
+   * request, so it comes after the idle ones. Returns false if there is none.
    */
-  #closeOne(reason: string, user: string, counted: (connection: PortConnection) => boolean): boolean {
+  #closeOne(reason: string, address: string | undefined): boolean {
     const oldest = (connections: Iterable<PortConnection>): PortConnection | undefined => {
-      for (const each of connections) if (counted(each)) return each
+      for (const each of connections) if (address === undefined || each.address === address) return each
       return undefined
     }
-    const { silent, idle } = this.#byState
-    const longestSilent = oldest(silent)
+    const silent = oldest(this.#byState.silent)
     const anonymous =
       this.#anonymous.size > this.#limits.connectionsMax * ANONYMOUS_PART_KEPT ? this.#anonymous : []
-    const isNew = longestSilent === undefined || this.nowMs - longestSilent.sinceMs <= SWEEP_MS
-    const lastResort = (): PortConnection | undefined => {
-      const all = [...this.#byKey.values()].filter(counted)
-      const own = all.filter((other) => other.user === user)
-      const newOne = own.length === 0 ? longestSilent : own.find(({ state }) => state === 'silent')
-      return displacedBy(user, all) ?? newOne
-    }
-    const connection =
-      (isNew ? undefined : longestSilent) ?? oldest(anonymous) ?? oldest(idle) ?? lastResort()
+    const isNew = silent === undefined || this.nowMs - silent.sinceMs <= SWEEP_MS
+    // Otherwise a few anonymous connections could take all the room that `ConnectionShares` keeps for new ones.
+    const last =
+      this.#anonymous.size > this.#byState.silent.size ? (oldest(this.#anonymous) ?? silent) : silent
+    const connection = isNew ? (oldest(anonymous) ?? oldest(this.#byState.idle) ?? last) : silent
     if (connection === undefined) this.countReason(reason)
     else this.#cut(connection, reason)
     return connection !== undefined
@@ -319,11 +315,11 @@ export class Connections {
     this.#report()
   }
 
-  #cut(connection: PortConnection, reason: string): void {
+  #cut(connection: PortConnection, reason: string, close = () => connection.cut()): void {
     this.#closed++
     this.countReason(reason)
     this.#remove(connection)
-    this.#closeSoon(connection, () => connection.cut())
+    this.#closeSoon(connection, close)
   }
 
   /**

@@ -4,6 +4,7 @@ import type { WorkQueue } from '../work-queue.js'
 import { CallShares } from './call-shares.js'
 import { type CallSteps, STEPS_PER_ACTION, STEPS_PER_READING } from './call-steps.js'
 import type { PortCall, PortConnection } from './connection.js'
+import { ConnectionShares } from './connection-shares.js'
 import { Connections, type ConnectionsOptions } from './connections.js'
 import { type PortFigures, type PortLimits, UNTAKEN_BYTES_FREE } from './limits.js'
 import type { CallMeter, GrpcStatus } from './metered-call.js'
@@ -42,6 +43,7 @@ export class GrpcConnections extends Connections implements CallMeter {
   readonly #options: GrpcConnectionsOptions
   readonly #limits: PortLimits
   readonly #shares: CallShares
+  readonly #connectionShares: ConnectionShares
   #nextMeasuring: { cancel(): void }
   #callsRefused = 0
   #written = 0
@@ -54,6 +56,7 @@ export class GrpcConnections extends Connections implements CallMeter {
     this.#options = options
     this.#limits = options.limits
     this.#shares = new CallShares(options.limits)
+    this.#connectionShares = new ConnectionShares(options.limits)
     this.#nextMeasuring = this.#measureSoon()
   }
 
@@ -72,6 +75,16 @@ export class GrpcConnections extends Connections implements CallMeter {
     const connection = super.accept(socket, isSecure)
     if (connection !== undefined) this.dropUnreadOnClose(connection)
     return connection
+  }
+
+  override messageReceived(connection: PortConnection): void {
+    super.messageReceived(connection)
+    this.#admit(connection)
+  }
+
+  override onAuthenticated(connection: PortConnection, name: string): void {
+    super.onAuthenticated(connection, name)
+    this.#admit(connection)
   }
 
   /**
@@ -240,6 +253,13 @@ export class GrpcConnections extends Connections implements CallMeter {
   protected override onRemoved(connection: PortConnection): void {
     this.#countAccepted(connection, -connection.acceptedCalls)
     connection.calls.clear()
+    this.#connectionShares.remove(connection)
+  }
+
+  #admit(connection: PortConnection): void {
+    if (connection.isAnonymous || connection.isGone) return
+    const surplus = this.#connectionShares.admit(connection)
+    if (surplus !== undefined) this.displace(surplus, `too many connections; their user: ${surplus.user}`)
   }
 
   /** Its client has `messageMsMax` to close it, or to complete a request that it has begun. */

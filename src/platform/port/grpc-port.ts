@@ -254,7 +254,9 @@ export class GrpcPort {
     if (headers.bytes > METADATA_BYTES_MAX)
       return this.connections.tooLarge('the headers', headers.bytes, METADATA_BYTES_MAX)
     if (headers.error !== undefined) return { code: status.INTERNAL, details: headers.error }
-    const refusal = isSpare ? undefined : this.connections.refusalOf(connection)
+    const refusal = isSpare
+      ? this.connections.replyRefusal(connection)
+      : this.connections.refusalOf(connection)
     if (refusal !== undefined || !this.#lacksCertificate(connection)) return refusal
     return this.#options.refusalWithoutCertificate?.() ?? this.#publicRefusalOf(stream, connection, path)
   }

@@ -26,6 +26,8 @@ export interface HttpPortOptions {
 /** Of the connections, those whose client may wait for long. The others are left for health checks, metrics and short calls. */
 const SERVED_PART = 7 / 8
 const SERVED_PER_ADDRESS_PART = 3 / 4
+/** Replaces both for essential requests. Further ones are still answered, but their connections may be closed to make room. */
+const ESSENTIAL_PART = 15 / 16
 /** Of responses that clients have not accepted. Beyond this, connections are closed: see `closingOrder`. */
 export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
 /**
@@ -88,7 +90,8 @@ export class HttpPort {
    */
   serve(request: IncomingMessage, response: ServerResponse, isEssential: boolean): boolean {
     const connection = openConnectionOf(request)
-    if (connection === undefined || !(isEssential || this.#mayWait(connection))) return false
+    if (connection === undefined) return false
+    if (!this.#mayWait(connection, isEssential)) return isEssential
     connection.socket.setTimeout(0)
     this.#served.add(connection)
     this.#connections.enter(connection, 'busy')
@@ -132,8 +135,9 @@ export class HttpPort {
     this.#connections.close()
   }
 
-  #mayWait({ address }: PortConnection): boolean {
+  #mayWait({ address }: PortConnection, isEssential: boolean): boolean {
     const { connectionsMax } = this.#options
+    if (isEssential) return this.#served.size < connectionsMax * ESSENTIAL_PART
     if (this.#served.size >= connectionsMax * SERVED_PART) return false
     const fromAddress = [...this.#served].filter((served) => served.address === address)
     return fromAddress.length < connectionsMax * SERVED_PER_ADDRESS_PART
