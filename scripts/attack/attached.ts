@@ -110,6 +110,12 @@ export class AttackStream {
   }
 }
 
+export const RENEWAL: NumberedRequest = {
+  slot: 0,
+  seq: 0,
+  operation: { $case: 'keepAlive', value: { session: undefined } },
+}
+
 export function acquire(
   slot: number,
   seq: number,

@@ -41,6 +41,7 @@ import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as resumedStreams } from './attacks/resumed-streams.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
 import { attack as slowCertificates } from './attacks/slow-certificates.js'
+import { attack as smallEntries } from './attacks/small-entries.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
 import {
   anonymousHeaders,
@@ -109,5 +110,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'renewal-rounds': renewalRounds,
   'update-flood': updateFlood,
   'full-port': fullPort,
+  'small-entries': smallEntries,
   'long-names': longNames,
 }

@@ -58,6 +58,11 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
 const URGENT_SHARE = 1 / 2
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
+/**
+ * In flight from each queue while the machine has work left, as many as fill a window. Each entry then does some of that work, so a window of
+ * single commands would take seconds to apply.
+ */
+export const BATCHES_MAX_WITH_WORK_LEFT = PROPOSAL_LIMITS.windowBytes / BATCH_WEIGHT
 /** While a checkpoint is overdue, a node sends small batches, and only this much, encoded. Renewals are exempt. */
 const PACED = { batchWeight: 16 * 1024, bytesPerMs: 1024 } as const
 /** How often to look for batches that may have been lost. */
@@ -73,6 +78,7 @@ interface SendQueue<Waiting = FairQueue<Submitted> | RenewalQueue<Submitted>> {
   readonly waiting: Waiting
   readonly window: SendWindow
   pendingBytes: number
+  pendingBatches: number
   /** Set while it may not send. */
   pause?: Timer | undefined
 }
@@ -118,6 +124,7 @@ export class Proposals {
       waiting,
       window: new SendWindow(windowBytes),
       pendingBytes: 0,
+      pendingBatches: 0,
     })
     this.#urgent = queueOf(new RenewalQueue<Submitted>(heldBytesMax * URGENT_SHARE))
     this.#normal = queueOf(new FairQueue<Submitted>(heldBytesMax))
@@ -207,15 +214,17 @@ export class Proposals {
 
   /** Returns false when there is nothing to send, or too much is in flight. */
   #sendNext(): boolean {
-    const next = this.#queues.find(
-      ({ waiting, window, pendingBytes, pause }) =>
-        !waiting.isEmpty && pendingBytes < window.bytes && pause === undefined,
-    )
+    const next = this.#queues.find((queue) => !queue.waiting.isEmpty && this.#hasRoom(queue))
     if (this.#stopped || next === undefined) return false
     const roomBytes = next.window.bytes - next.pendingBytes
     if (next === this.#normal && this.#parts.replica.isCheckpointOverdue) this.#sendPaced(next, roomBytes)
     else this.#sendBatch(next, Math.min(BATCH_WEIGHT, roomBytes))
     return true
+  }
+
+  #hasRoom({ window, pendingBytes, pendingBatches, pause }: SendQueue): boolean {
+    if (pendingBytes >= window.bytes || pause !== undefined) return false
+    return pendingBatches < BATCHES_MAX_WITH_WORK_LEFT || !this.#parts.replica.machine.hasWorkLeft
   }
 
   /** Clients can write the log faster than a large checkpoint lets the node drop it. */
@@ -273,6 +282,7 @@ export class Proposals {
   #track(queue: SendQueue, batch: ProposalBatch, listeners: readonly ReplyListener[], bytes: number): void {
     const pending = { queue, batch, bytes, listeners, sentAtMs: 0, timeoutMs: REPEAT_MS }
     queue.pendingBytes += bytes
+    queue.pendingBatches++
     this.#pending.set(batch.first, pending)
     this.#send(pending)
     this.#repeatLater()
@@ -304,6 +314,7 @@ export class Proposals {
   #drop(first: number, pending: PendingBatch): void {
     this.#pending.delete(first)
     pending.queue.pendingBytes -= pending.bytes
+    pending.queue.pendingBatches--
     if (this.#queues.some(({ waiting }) => !waiting.isEmpty)) this.#flushSoon()
   }
 

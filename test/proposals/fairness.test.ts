@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, CommandReply } from '../../src/machine/commands/command.js'
+import { BATCHES_MAX_WITH_WORK_LEFT } from '../../src/proposals/proposals.js'
 import { decodeCommands } from '../../src/replica/payload.js'
 import { acquire, release } from '../machine/commands.js'
 import { HandDrivenNode, keepAlive, open } from '../replica/hand-driven.js'
@@ -183,6 +184,32 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
     await drain(node)
     assert.equal(node.proposals.heldBytes, 0)
   })
+
+  const SINGLE_COMMANDS = {
+    renewals: () => keepAlive(2, 102),
+    acquires: (slot: number) => acquire(2, { key: 102, slot, names: [`other/${slot}`] }),
+  }
+  for (const [what, single] of Object.entries(SINGLE_COMMANDS))
+    it(`gathers single ${what} into few batches while each entry has to continue earlier work`, async () => {
+      const node = await HandDrivenNode.leading()
+      node.submit(open(101), open(102))
+      await node.clock.turn()
+      node.submit(...claims(1, 3_000))
+      await node.clock.pass(100)
+      node.submit({ op: 'closeSession', session: 1, key: 101 })
+      await node.clock.turn()
+      node.diskStalled = true
+      assert(node.machine.hasWorkLeft)
+      const before = node.batches.length
+      const replies: CommandReply[][] = []
+      for (let slot = 0; slot < 40; slot++) {
+        replies.push(node.submit(single(slot)))
+        await node.clock.turn()
+      }
+      await drain(node)
+      assert.equal(replies.flat().length, 40)
+      assert.equal(node.batches.length - before, BATCHES_MAX_WITH_WORK_LEFT + 1)
+    })
 
   it('does not let endless renewals keep other commands out', async () => {
     const node = await stalled()

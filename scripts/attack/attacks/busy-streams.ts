@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AttachRequest, type NumberedRequest } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { AttackStream, http2To } from '../attached.js'
+import { AttackStream, http2To, RENEWAL } from '../attached.js'
 import type { Attack } from '../attack.js'
 
 const CONNECTIONS = 40
@@ -8,7 +8,7 @@ const STREAMS = 100
 const REQUESTS = 500
 
 export const busyStreams = attackWith('empty requests', undefined)
-export const renewingStreams = attackWith('renewals', { $case: 'keepAlive', value: { session: undefined } })
+export const renewingStreams = attackWith('renewals', RENEWAL.operation)
 
 function attackWith(what: string, operation: NumberedRequest['operation']): Attack {
   const streams: AttackStream[] = []

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { ClientHttp2Session } from 'node:http2'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AttachRequest, type NumberedRequest } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { AttackStream, acquire, http2To, update } from '../attached.js'
+import { AttackStream, acquire, http2To, RENEWAL, update } from '../attached.js'
 import type { Attack } from '../attack.js'
 
 const CONNECTIONS = 70
@@ -11,11 +11,6 @@ const RENEWALS = 60
 const UPDATES_AT_ONCE = 64
 const ATTACK_MS = 15_000
 const DATA = randomBytes(8 * 1024).toString('hex')
-const RENEWAL: NumberedRequest = {
-  slot: 0,
-  seq: 0,
-  operation: { $case: 'keepAlive', value: { session: undefined } },
-}
 
 const clients: ClientHttp2Session[] = []
 const renewers: AttackStream[] = []
