@@ -287,7 +287,7 @@ export class ApiServer {
     }
     const credential = await this.#authenticated(method, origin, peer)
     this.#port.connections.onAuthenticated(connection, credential.principal.name)
-    if (call.cancelled) throw CALLER_LEFT
+    if (call.cancelled || connection.isClosing) throw CALLER_LEFT
     return credential
   }
 

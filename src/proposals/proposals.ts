@@ -59,7 +59,7 @@ const URGENT_SHARE = 1 / 2
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
 /**
- * In flight from each queue while the machine has work left, as many as fill a window. Each entry then does some of that work, so a window of
+ * In flight from each queue while the machine has work left, as many full batches as fill a window. Each entry then does some of that work, so a window of
  * single commands would take seconds to apply.
  */
 export const BATCHES_MAX_WITH_WORK_LEFT = PROPOSAL_LIMITS.windowBytes / BATCH_WEIGHT

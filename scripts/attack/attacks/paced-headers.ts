@@ -3,7 +3,7 @@ import { FULL_PIECE } from '../../../src/platform/port/frame-scanner.js'
 import type { Attack } from '../attack.js'
 import { invalidHeaders, RawHttp2 } from '../raw-http2.js'
 
-const CONNECTIONS = 1_500
+const CONNECTIONS = 1_400
 const ROUNDS = 8
 const CHECK = '/grpc.health.v1.Health/Check'
 

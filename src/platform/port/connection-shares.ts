@@ -6,7 +6,7 @@ const ARRIVING_PART = 1 / 16
 
 /**
  * Divides the connections of a port among users. A connection is admitted when it has sent a request, with a valid credential if one is
- * needed. Admitted connections never fill the port, so a client of another user can always get that far.
+ * needed. Admitted connections never fill the port, so there is room for a client of another user to get that far.
  */
 export class ConnectionShares {
   readonly #max: number

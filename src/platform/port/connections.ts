@@ -234,7 +234,9 @@ export class Connections {
     const isNew = silent === undefined || this.nowMs - silent.sinceMs <= SWEEP_MS
     // Otherwise a few anonymous connections could take all the room that `ConnectionShares` keeps for new ones.
     const last =
-      this.#anonymous.size > this.#byState.silent.size ? (oldest(this.#anonymous) ?? silent) : silent
+      this.#anonymous.size > this.#byState.silent.size
+        ? (oldest(this.#anonymous) ?? silent)
+        : (silent ?? oldest(this.#anonymous))
     const connection = isNew ? (oldest(anonymous) ?? oldest(this.#byState.idle) ?? last) : silent
     if (connection === undefined) this.countReason(reason)
     else this.#cut(connection, reason)

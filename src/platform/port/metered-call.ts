@@ -270,6 +270,8 @@ export class MeteredCall extends ServerInterceptingCall implements PortCall {
 
   #deliver(bytes: Buffer): void {
     this.#meter.messageReceived(this.#connection)
+    // There may have been no room for the connection.
+    if (this.#connection.isClosing) return
     if (this.#method.requestStream) this.#endWaiting()
     else {
       this.#requestBytes += bytes.length

@@ -41,6 +41,15 @@ describe('a port that is full of connections with calls', { timeout: 30_000, ...
     assert.deepEqual(second.filter(isOpenAt(port)), second.slice(0, 7))
   })
 
+  it('passes on no request of a connection for which there is no room', async () => {
+    const port = await portWith(LIMITS)
+    await openMany(ADMITTED_MAX, from(port, '127.0.0.1'))
+    const raw = RawHttp2.over(await port.silent())
+    raw.write(raw.call('/test.Port/Listen', Buffer.from('1')))
+    assert.equal(await raw.closed(10_000), true)
+    assert.equal(port.messages, 0)
+  })
+
   it('closes none of them for connections that send nothing', async () => {
     const port = await portWith(LIMITS)
     const raws = await openMany(ADMITTED_MAX, from(port, '127.0.0.1'))

@@ -7,7 +7,7 @@ import { PortConnection } from '../../../src/platform/port/connection.js'
 import { type InputLane, InputQueue } from '../../../src/platform/port/input-queue.js'
 import { TURN_BUDGET_MS } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
-import { portsForTests, roomFor } from './test-port.js'
+import { placesFor, portsForTests, roomFor } from './test-port.js'
 
 const LISTEN = '/test.Port/Listen'
 const MESSAGE = frame(FRAME.data, 0, 1, whole(Buffer.from('1')))
@@ -51,7 +51,7 @@ describe('the input queue', { timeout: 60_000 }, () => {
 
   it('passes on the messages of a client within a few turns, however many others have data waiting', async () => {
     const count = 50
-    const connections = { connectionsMax: count + 1, connectionsPerAddressMax: count + 1 }
+    const connections = placesFor(count + 1)
     const port = await portWith({ ...connections, ...roomFor(count) })
     const client = await RawHttp2.open(port.address)
     client.socket.setNoDelay()
@@ -116,7 +116,7 @@ describe('the input queue', { timeout: 60_000 }, () => {
 
   it('serves a new call before it frees the connections that others have closed', async () => {
     const count = 200
-    const port = await portWith({ connectionsMax: count + 1, connectionsPerAddressMax: count + 1 })
+    const port = await portWith(placesFor(count + 1))
     port.stepMs = 0
     const raws = await Promise.all(Array.from({ length: count + 1 }, () => RawHttp2.open(port.address)))
     await until(() => raws.every(({ receivedBytes }) => receivedBytes > 0))

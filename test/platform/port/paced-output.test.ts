@@ -10,7 +10,7 @@ import { SLICE_BYTES, writeInSlices } from '../../../src/platform/port/paced-out
 import { STREAMS_PER_TURN } from '../../../src/platform/port/session-end.js'
 import { WorkQueue } from '../../../src/platform/work-queue.js'
 import { until } from '../../api/one-node.js'
-import { portsForTests, roomFor } from './test-port.js'
+import { placesFor, portsForTests, roomFor } from './test-port.js'
 
 async function socketPair(t: TestContext): Promise<{ writer: Socket; reader: Socket }> {
   const server = createServer().listen(0, '127.0.0.1')
@@ -103,8 +103,7 @@ describe('connections whose writes wait', { timeout: 60_000 }, () => {
     it(`end in many turns when those writes fail together, with ${calls} calls each`, async (t) => {
       const all = connections * Math.max(1, calls)
       const port = await portWith({
-        connectionsMax: connections,
-        connectionsPerAddressMax: connections,
+        ...placesFor(connections),
         callsMax: 4 * all,
         callsPerConnectionMax: STREAMS_PER_TURN,
         ...roomFor(all),

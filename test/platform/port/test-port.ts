@@ -44,6 +44,11 @@ export function roomFor(calls: number): Partial<PortLimits> {
   return { bufferedBytesMax: bytes, bufferedBytesPerConnectionMax: bytes }
 }
 
+/** Limits with which this many connections can have calls. A port keeps some places for new ones. */
+export function placesFor(connections: number): Partial<PortLimits> {
+  return { connectionsMax: 2 * connections, connectionsPerAddressMax: 2 * connections }
+}
+
 const asItIs = (bytes: Buffer): Buffer => bytes
 const method = (name: string, isStream: boolean) => ({
   path: `/test.Port/${name}`,

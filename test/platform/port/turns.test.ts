@@ -10,7 +10,7 @@ import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
 import { CALL_BYTES, WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { STREAMS_PER_TURN } from '../../../src/platform/port/session-end.js'
 import { until } from '../../api/one-node.js'
-import { LIMITS, portsForTests, roomFor, TestPort } from './test-port.js'
+import { LIMITS, placesFor, portsForTests, roomFor, TestPort } from './test-port.js'
 
 const CONNECTIONS = 20
 const CALLS = 500
@@ -29,8 +29,7 @@ describe('work of many connections at once', { timeout: 180_000 }, () => {
   /** Opens the connections, each with `CALLS` calls. */
   async function connections(call = (raw: RawHttp2) => raw.call(LISTEN)): Promise<void> {
     port = await TestPort.start({
-      connectionsMax: CONNECTIONS,
-      connectionsPerAddressMax: CONNECTIONS,
+      ...placesFor(CONNECTIONS),
       callsMax: 2 * ALL,
       callsPerConnectionMax: CALLS,
       ...roomFor(ALL),
@@ -44,7 +43,7 @@ describe('work of many connections at once', { timeout: 180_000 }, () => {
   }
 
   async function connectionsWithoutCalls(count = 1_000): Promise<void> {
-    const connections = { connectionsMax: count, connectionsPerAddressMax: count }
+    const connections = placesFor(count)
     port = await TestPort.start({ ...connections, callsMax: 4 * count, ...roomFor(count) })
     for (let k = 0; k < count; k++) raws.push(await RawHttp2.open(port.address))
     await until(() => raws.every(({ receivedBytes }) => receivedBytes > 0))
@@ -224,8 +223,7 @@ describe('small messages', { timeout: 60_000 }, () => {
 
   async function connections(count: number, windowBytes?: number): Promise<void> {
     port = await TestPort.start({
-      connectionsMax: CONNECTIONS,
-      connectionsPerAddressMax: CONNECTIONS,
+      ...placesFor(CONNECTIONS),
       bufferedBytesMax: 1e9,
       bufferedBytesPerConnectionMax: 1e9,
     })
@@ -388,7 +386,7 @@ describe('messages of many calls that one read completes', { timeout: 60_000 }, 
 
   it('are passed on in many turns if they are large, even if each is the only one of its connection', async (t) => {
     const count = 100
-    const connections = { connectionsMax: count, connectionsPerAddressMax: count }
+    const connections = placesFor(count)
     const port = await portWith({ ...connections, callsMax: 4 * count, ...roomFor(2 * count) })
     const resumes: (() => void)[] = []
     port.onListen = (call) => {
