@@ -3,7 +3,7 @@ import { Fifo } from './fifo.js'
 /** What a flow may take before it is the next one's turn. */
 const QUANTUM_BYTES = 4 * 1024
 
-interface Queued<T> {
+export interface Queued<T> {
   readonly item: T
   readonly bytes: number
 }

@@ -1,5 +1,5 @@
+import { FairScheduler, type Scheduled } from '../collections/fair-scheduler.js'
 import { type Linked, LinkedList } from '../collections/linked-list.js'
-import { FairScheduler, type Scheduled } from './fair-scheduler.js'
 
 /** What the queue needs of a `Clock`. */
 interface TurnClock {

@@ -3,7 +3,7 @@ import type { Acquire, Command, Principal } from '../machine/commands/command.js
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 
 /** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
-export const COMMAND_BYTES = 512
+const COMMAND_BYTES = 512
 /** A name takes about as much time and memory in the state machine as a small command. */
 const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */

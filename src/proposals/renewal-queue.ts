@@ -1,22 +1,18 @@
+import type { Queued } from '../collections/fair-queue.js'
+import { FairScheduler, QUANTUM_MS } from '../collections/fair-scheduler.js'
 import { Fifo } from '../collections/fifo.js'
-import { FairScheduler, QUANTUM_MS } from '../platform/fair-scheduler.js'
 
 /** The user of all lanes whose items follow each other without a pause. A well-behaved session waits for the reply to a renewal. */
 const REPEATING = 'repeating'
 
-interface Queued<T> {
-  readonly item: T
-  readonly bytes: number
-}
-
-interface Group {
+interface LaneGroup {
   readonly name: string
   bytes: number
 }
 
 interface Lane<T> {
   readonly id: number
-  readonly group: Group
+  readonly group: LaneGroup
   readonly queued: Fifo<Queued<T>>
   bytes: number
 }
@@ -30,7 +26,7 @@ interface Lane<T> {
 export class RenewalQueue<T> {
   readonly #bytesMax: number
   /** Those that have items. */
-  readonly #groups = new Map<string, Group>()
+  readonly #groups = new Map<string, LaneGroup>()
   readonly #lanes = new Map<number, Lane<T>>()
   readonly #order = new FairScheduler<Lane<T>>()
   #bytes = 0

@@ -1,4 +1,4 @@
-import { FairScheduler } from '../fair-scheduler.js'
+import { FairScheduler } from '../../collections/fair-scheduler.js'
 import { TURN_BUDGET_MS } from '../work-queue.js'
 
 /**

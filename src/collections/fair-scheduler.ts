@@ -1,4 +1,4 @@
-import { type Linked, LinkedList } from '../collections/linked-list.js'
+import { type Linked, LinkedList } from './linked-list.js'
 
 /** The time that a user gets in one round. */
 export const QUANTUM_MS = 0.125

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { CHARGE_MS_MAX, FairScheduler, QUANTUM_MS } from '../../src/platform/fair-scheduler.js'
+import { CHARGE_MS_MAX, FairScheduler, QUANTUM_MS } from '../../src/collections/fair-scheduler.js'
 import fc from '../fast-check.js'
 
 interface Item {
