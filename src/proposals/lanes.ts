@@ -28,8 +28,8 @@ export function laneOf(command: Command, { sessions }: ReadonlyMachine): number 
 }
 
 /**
- * The group of a lane in the `RenewalQueue`: the sessions of one user whose TTLs differ by less than a factor of two. So a session does not wait for
- * those of other users, nor for those that have much more time.
+ * The group of a lane in the `RenewalQueue`: the sessions of one user whose TTLs lie between the same powers of two. So a session does not
+ * wait for all those of other users, nor for all those that have much more time.
  */
 export function groupOf(lane: number, { sessions }: ReadonlyMachine): string {
   const session = lane > 0 ? sessions.get(lane) : undefined

@@ -221,7 +221,7 @@ export class Connections {
 
   /**
    * Closes the connection that has been silent for the longest time, or else anonymous, or else idle. A new one has had no time for a
-   * request, so it comes after the idle ones. Returns false if there is none.
+   * request, so it comes after the idle ones, as do a few anonymous ones. Returns false if there is none.
    */
   #closeOne(reason: string, address: string | undefined): boolean {
     const oldest = (connections: Iterable<PortConnection>): PortConnection | undefined => {

@@ -26,7 +26,7 @@ export interface HttpPortOptions {
 /** Of the connections, those whose client may wait for long. The others are left for health checks, metrics and short calls. */
 const SERVED_PART = 7 / 8
 const SERVED_PER_ADDRESS_PART = 3 / 4
-/** Replaces both for essential requests. Further ones are still answered, but their connections may be closed to make room. */
+/** The limit for essential requests, from any address. Further ones are still answered, but their connections may be closed to make room. */
 const ESSENTIAL_PART = 15 / 16
 /** Of responses that clients have not accepted. Beyond this, connections are closed: see `closingOrder`. */
 export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
