@@ -27,9 +27,16 @@ export interface NodeFigures {
   /** Of all threads of the node, during that turn. */
   readonly kernelMs: number
   readonly pageFaults: number
-  /** Since the attack began. */
+  /** Since the attack began. Without `mappedMaxMiB`. */
   readonly memoryGrewMiB: number
   readonly memoryMaxMiB: number
+  /** Resident pages of the program and of LevelDB's tables. They are the page cache, which the kernel takes back when it needs to. */
+  readonly mappedMaxMiB: number
+}
+
+interface Resident {
+  ownMiB: number
+  mappedMiB: number
 }
 
 /** Starts the nodes so that they can be watched; `main` is the program, of this build or of another one. */
@@ -44,25 +51,26 @@ export async function startWatched(
 
 /** Watches the nodes of a cluster from now on. */
 export class NodeWatch {
-  readonly #nodes: readonly { node: NodeProcess; from: number; firstMiB: number; maxMiB: number }[]
+  readonly #nodes: readonly { node: NodeProcess; from: number; firstMiB: number; max: Resident }[]
   readonly #timer: NodeJS.Timeout
 
   constructor(cluster: LocalCluster) {
     this.#nodes = cluster.nodes.map((node) => {
-      const mib = residentMiB(node) ?? 0
-      return { node, from: Buffer.byteLength(node.output()), firstMiB: mib, maxMiB: mib }
+      const max = residentOf(node)
+      return { node, from: Buffer.byteLength(node.output()), firstMiB: max.ownMiB, max }
     })
     this.#timer = setInterval(() => this.#sample(), SAMPLE_MS)
   }
 
   stop(): NodeFigures[] {
     clearInterval(this.#timer)
-    return this.#nodes.map(({ node, from, firstMiB, maxMiB }) => ({
+    return this.#nodes.map(({ node, from, firstMiB, max }) => ({
       node: node.id,
       isRunning: node.isRunning,
       ...longestTurn(node, from),
-      memoryGrewMiB: Math.round(maxMiB - firstMiB),
-      memoryMaxMiB: Math.round(maxMiB),
+      memoryGrewMiB: Math.round(max.ownMiB - firstMiB),
+      memoryMaxMiB: Math.round(max.ownMiB),
+      mappedMaxMiB: Math.round(max.mappedMiB),
     }))
   }
 
@@ -83,7 +91,11 @@ export class NodeWatch {
   }
 
   #sample(): void {
-    for (const each of this.#nodes) each.maxMiB = Math.max(each.maxMiB, residentMiB(each.node) ?? 0)
+    for (const { node, max } of this.#nodes) {
+      const { ownMiB, mappedMiB } = residentOf(node)
+      max.ownMiB = Math.max(max.ownMiB, ownMiB)
+      max.mappedMiB = Math.max(max.mappedMiB, mappedMiB)
+    }
   }
 }
 
@@ -125,12 +137,13 @@ function* linesOf(node: NodeProcess, from: number) {
   for (const line of node.output(from).split('\n')) if (line.startsWith('{')) yield JSON.parse(line)
 }
 
-/** On Linux; undefined elsewhere, or if the node has ended. */
-function residentMiB({ pid }: NodeProcess): number | undefined {
+/** On Linux; 0 elsewhere, or if the node has ended. */
+function residentOf({ pid }: NodeProcess): Resident {
   try {
-    const [, kib] = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? []
-    return kib === undefined ? undefined : Number(kib) / KIB_PER_MIB
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8')
+    const mibOf = (line: RegExp): number => Number(line.exec(status)?.[1] ?? 0) / KIB_PER_MIB
+    return { ownMiB: mibOf(/RssAnon:\s+(\d+) kB/), mappedMiB: mibOf(/RssFile:\s+(\d+) kB/) }
   } catch {
-    return undefined
+    return { ownMiB: 0, mappedMiB: 0 }
   }
 }

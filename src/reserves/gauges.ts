@@ -2,7 +2,7 @@ import type { Gauge } from './reserves.js'
 
 const BYTES_PER_MIB = 1024 * 1024
 const DISK_EVERY_MS = 1_000
-const DISK_RESERVE_BYTES_MIN = 64 * BYTES_PER_MIB
+const DISK_RESERVE_BYTES_MIN = 128 * BYTES_PER_MIB
 const DISK_RESERVE_CHECKPOINTS = 16
 /** Clients can add some 50 MB of locks per second. */
 const MEMORY_EVERY_MS = 100

@@ -30,7 +30,7 @@ test('when all disks are nearly full, new locks are refused, and renewals and re
   for (const disk of small.disks.values()) await disk.fill(LOW_MIB)
   for (const [k, session] of sessions.entries()) {
     const said = await eventually(`node ${k + 1} refuses`, SOON_MS, () => refusal(session, `new/${k}`))
-    assert.match(said, /node \d \(\d+ MiB free, its reserve is 80 MiB\).*enlarge it/)
+    assert.match(said, /node \d \(\d+ MiB free, its reserve is 144 MiB\).*enlarge it/)
     await assert.rejects(opened(cluster.clientAddress(k + 1), TTL_MS), { code: 'BUSY' })
   }
   const renewals = sessions.flatMap((session) =>

@@ -65,7 +65,7 @@ export class SmallDisk implements AsyncDisposable {
 }
 
 /** A sparse file; larger than the reserve of a node. */
-const IMAGE_MIB = 192
+const IMAGE_MIB = 256
 /** Nothing reaches the image by itself: neither periodically, nor because a file was replaced by another. */
 const LAZY = 'loop,commit=300,noauto_da_alloc'
 

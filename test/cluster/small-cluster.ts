@@ -1,9 +1,9 @@
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { SmallDisk } from './mounts.js'
 
-/** A node keeps 64 MiB and sixteen times this in reserve. */
+/** A node keeps 128 MiB and sixteen times this in reserve. */
 const SMALL = { checkpointMiB: 1 }
-const DISK_MIB = 160
+const DISK_MIB = 224
 /** Free space that is less than the reserve. */
 export const LOW_MIB = 40
 

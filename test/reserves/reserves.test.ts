@@ -26,7 +26,7 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     await cluster.clock.pass(NOTICED_MS)
     assert.deepEqual(shortages(cluster), [true, true, true])
     const reason = cluster.node(3).reserves.shortage
-    assert.match(reason ?? '', /node 1 \(191 MiB free, its reserve is 192 MiB\)/)
+    assert.match(reason ?? '', /node 1 \(255 MiB free, its reserve is 256 MiB\)/)
     assert.match(reason ?? '', /node 2 \(3 MiB free.*enlarge it$/)
     two!.freeBytes = RESERVE_BYTES
     await cluster.clock.pass(3_000 + NOTICED_MS)
@@ -66,7 +66,7 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     await cluster.clock.pass(300)
     assert.deepEqual(shortages(cluster), [true, true, true], 'within a few tenths of a second')
     const reason = cluster.node(3).reserves.shortage ?? ''
-    assert.match(reason, /^low memory on node 1 \(191 MiB free/)
+    assert.match(reason, /^low memory on node 1 \(255 MiB free/)
     assert.match(reason, /node 2 \(3 MiB free.*larger heap/)
     two!.freeHeapBytes = RESERVE_BYTES
     await cluster.clock.pass(3_000 + NOTICED_MS)

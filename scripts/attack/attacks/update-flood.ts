@@ -4,11 +4,11 @@ import { AttackStream, acquire, http2To, update } from '../attached.js'
 import type { Attack } from '../attack.js'
 
 /** Their data is nearly all that the cluster keeps. */
-const LOCKS = 2_600
+const LOCKS = 1_300
 const AT_ONCE = 128
 const ATTACK_MS = 40_000
-/** Each character takes one byte in memory, and two in the log. It does not compress well. */
-const DATA = Buffer.from(randomBytes(8 * 1024).map((byte) => byte | 0xc0)).toString('latin1')
+/** As large as data may be. It does not compress well. */
+const DATA = randomBytes(12 * 1024).toString('base64')
 
 export const attack: Attack = {
   summary: `one session at each node rewrites the data of ${LOCKS} locks again and again`,

@@ -12,7 +12,7 @@ import { loadRecords } from './load.js'
 import { LevelSnapshotSource } from './snapshot.js'
 import { LevelStaging } from './staging.js'
 
-/** The checkpoints, in a LevelDB of their own: so a large one never delays the log's synced writes. */
+/** The checkpoints, in a LevelDB of their own: so the synced writes of the log do not queue behind a large one. */
 export class LevelRecordStore implements RecordStore {
   readonly #directory: string
   #generation: number

@@ -17,6 +17,8 @@ export interface DatabaseSpec {
   /** What is in it when it is created. */
   readonly first: readonly (readonly [string, Buffer])[]
   readonly damaged: (key: string, what: string, options?: ErrorOptions) => Error
+  /** LevelDB has two buffers of this size, and blocks writes while both wait to become tables. 4 MiB by default. */
+  readonly writeBufferSize?: number | undefined
 }
 
 /**
@@ -24,14 +26,14 @@ export interface DatabaseSpec {
  * `UnusableDirectoryError`, or what `damaged` gives.
  */
 export async function openDatabase(spec: DatabaseSpec): Promise<Database> {
-  const { directory, name, damaged } = spec
+  const { directory, name, damaged, writeBufferSize } = spec
   const location = join(directory, name)
   try {
     if (!(await exists(location))) await create(spec)
     const fault = (await faultInTables(location)) ?? (await faultInLogs(location))
     if (fault !== undefined) throw damaged('files', fault)
     // LevelDB would take files without its CURRENT for an empty database, and this node for a new one.
-    return await openLevel(location, { createIfMissing: false })
+    return await openLevel(location, { createIfMissing: false, writeBufferSize })
   } catch (error) {
     if (isDamage(error)) throw damaged('CURRENT', textOf(error), { cause: error })
     throw unusable(directory, error)
@@ -58,7 +60,10 @@ async function create({ directory, name, first }: DatabaseSpec): Promise<void> {
 /** The least that LevelDB accepts: 64 tables of 2 to 4 MiB. It maps them into memory, and would keep 990. */
 const OPEN_FILES_MAX = 74
 
-export async function openLevel(location: string, options: { createIfMissing: boolean }): Promise<Database> {
+export async function openLevel(
+  location: string,
+  options: Pick<DatabaseSpec, 'writeBufferSize'> & { createIfMissing: boolean },
+): Promise<Database> {
   const database = new Level<string, Buffer>(location, {
     ...options,
     keyEncoding: 'utf8',

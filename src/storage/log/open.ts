@@ -27,6 +27,12 @@ export const LOG_DATABASE = 'db'
 const FIRST_HARD_STATE = { term: 0, vote: NOBODY }
 const FIRST_HEAD = { lastIndex: 0, lastTerm: 0, writes: 0 }
 const DISKS = 2 ** 48 - 1
+/**
+ * All databases of a process share one thread, which turns full write buffers into tables and compacts tables. So the log must be able
+ * to continue for as long as a compaction of the checkpoints takes: some 50 MiB, during which clients can add a third as much to the
+ * log. A write that waits for 600 ms makes a leader step down.
+ */
+const WRITE_BUFFER_BYTES = 16 * 1024 * 1024
 
 export interface OpenedLog {
   readonly log: LevelLogStore
@@ -56,6 +62,7 @@ export async function openLevelLog(
         [HARD_STATE_KEY, encodeHardState(FIRST_HARD_STATE, FIRST_HEAD)],
       ],
       damaged,
+      writeBufferSize: WRITE_BUFFER_BYTES,
     })
     const found = await identityIn(database)
     checkIdentity(found, directory, identity)
