@@ -16,7 +16,11 @@ export interface ProcessFigures {
 /** Figures of the ports, by name. */
 const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, help: string])[] = [
   ['connections', 'connections', 'Open connections.'],
-  ['connections_max', 'connectionsMax', 'Connections that this port accepts.'],
+  [
+    'connections_max',
+    'connectionsMax',
+    'Connections that this port accepts. A sixteenth of those for clients is kept for new ones.',
+  ],
   ['calls', 'calls', 'Calls in progress, with open streams.'],
   ['calls_max', 'callsMax', 'Calls that this port accepts at the same time.'],
   ['buffered_bytes', 'bufferedBytes', 'Received and not processed, or not accepted by the receiver.'],

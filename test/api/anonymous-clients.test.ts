@@ -21,7 +21,7 @@ import { DEFAULT_CLIENTS } from '../../src/platform/config.js'
 import { ANONYMOUS_CALLS_MAX } from '../../src/platform/port/grpc-connections.js'
 import { STREAMS_PER_TURN } from '../../src/platform/port/session-end.js'
 import { UserConnection, WorkQueue } from '../../src/platform/work-queue.js'
-import { OpenSessionRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { OpenSessionRequest, WatchRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { CredentialFiles, type Credentials } from '../../src/tls/credential-files.js'
 import { ask } from '../admin/operator.js'
 import { TestIssuer } from '../platform/jwt/issuer.js'
@@ -29,7 +29,9 @@ import { RawCall } from '../platform/port/test-port.js'
 import { OneNode, until } from './one-node.js'
 
 const OPEN_SESSION = '/lockkeeper.v1.Lockkeeper/OpenSession'
-const CLIENTS = { ...DEFAULT_CLIENTS, connectionsMax: 16 }
+const CLIENTS = { ...DEFAULT_CLIENTS, connectionsMax: 32 }
+/** Three quarters of the connections, less a sixteenth of those. */
+const ADMITTED_PER_ADDRESS = 23
 
 describe('clients without a credential', { timeout: 60_000 }, () => {
   let issuer: TestIssuer
@@ -76,19 +78,40 @@ describe('clients without a credential', { timeout: 60_000 }, () => {
     return raw
   }
 
-  /** Returns a function that calls `GetStatus`, always on the same connection. */
-  async function callerWithToken(sub = 'orders'): Promise<() => Promise<string>> {
+  /** Returns a function that starts calls, always on the same connection. */
+  async function connectionWithToken(sub = 'orders'): Promise<(method: string) => RawCall> {
     const socket = await secureSocket()
     const session = connectHttp2(`https://${node.address}`, { createConnection: () => socket })
     session.on('error', () => undefined)
     const headers = {
       ':method': 'POST',
-      ':path': '/lockkeeper.v1.Lockkeeper/GetStatus',
       'content-type': 'application/grpc',
       authorization: `Bearer ${await issuer.token({ sub })}`,
     }
-    return () => new RawCall(session.request(headers)).send(Buffer.alloc(0)).end().read().status
+    return (method) =>
+      new RawCall(session.request({ ...headers, ':path': `/lockkeeper.v1.Lockkeeper/${method}` }))
   }
+
+  /** Returns a function that calls `GetStatus`, always on the same connection. */
+  async function callerWithToken(sub?: string): Promise<() => Promise<string>> {
+    const start = await connectionWithToken(sub)
+    return () => start('GetStatus').send(Buffer.alloc(0)).end().read().status
+  }
+
+  it('get nothing done by a request whose token shows that their user has no room', async () => {
+    const opening = Buffer.from(OpenSessionRequest.encode({ ttlMs: 60_000, label: '', key: 0 }).finish())
+    const watch = Buffer.from(WatchRequest.encode({ name: 'a' }).finish())
+    let opened = 0
+    for (; opened < CLIENTS.connectionsMax; opened++) {
+      const start = await connectionWithToken()
+      // The watch keeps the connection from being idle.
+      if (opened < ADMITTED_PER_ADDRESS) await once(start('Watch').send(watch).end().stream, 'data')
+      if ((await start('OpenSession').send(opening).end().read().status) !== 'OK OK') break
+    }
+    assert.equal(opened, ADMITTED_PER_ADDRESS)
+    const { session } = await node.call('openSession', { ttlMs: 60_000, label: '', key: 0 })
+    assert.equal(session!.id, opened + 1)
+  })
 
   it('share their time as one user, while each name in a certificate or a token has its own', async (t) => {
     const { mock } = t.mock.method(WorkQueue.prototype, 'add')

@@ -149,7 +149,7 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
       assert.equal(node.machine.sessions.size, 201)
       const before = logged(node).length
       const taken = crowd.filter((id) => accepts(node, keepAlive(id, 100 + id)))
-      assert(taken.length > 40 && taken.length < crowd.length, `${taken.length} were taken`)
+      assert(taken.length > 90 && taken.length < crowd.length, `${taken.length} were taken`)
       assert(accepts(node, keepAlive(1, 101)))
       await drain(node)
       const sessions = logged(node)
