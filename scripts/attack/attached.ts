@@ -16,12 +16,28 @@ const TTL_MS = 60_000
 const REQUESTS_PER_FRAME = 2_000
 const UNTIL_MS_MAX = 60_000
 const HEAD_BYTES = 5
+const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' }
+/** So that a loop of calls over a closed connection does not spin. */
+const CLOSED_PAUSE_MS = 100
 
 export function http2To(address: string): ClientHttp2Session {
   return connect(`http://${address}`, { settings: { initialWindowSize: 2 ** 24 } }).on(
     'error',
     () => undefined,
   )
+}
+
+/** Resolves when the call has ended, however it did. `body`: see `whole`. */
+export function callOver(
+  client: ClientHttp2Session,
+  path: string,
+  body: Buffer,
+  timeoutMs?: number,
+): Promise<unknown> {
+  if (client.closed || client.destroyed) return sleep(CLOSED_PAUSE_MS)
+  const timeout = timeoutMs === undefined ? {} : { 'grpc-timeout': `${timeoutMs}m` }
+  const stream = client.request({ ...GRPC_HEADERS, ':path': path, ...timeout })
+  return new Promise((resolve) => stream.on('error', resolve).on('close', resolve).resume().end(body))
 }
 
 /** An Attach stream that ignores all limits: it sends as much and as fast as it can. */
@@ -37,12 +53,7 @@ export class AttackStream {
   #received: Buffer = Buffer.alloc(0)
 
   private constructor(client: ClientHttp2Session, session: SessionCredentials) {
-    this.stream = client.request({
-      ':method': 'POST',
-      ':path': ATTACH,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    })
+    this.stream = client.request({ ...GRPC_HEADERS, ':path': ATTACH })
     this.stream
       .on('error', () => undefined)
       .on('close', () => {

@@ -94,7 +94,7 @@ export class AttachedStream implements RequestSource {
   #session: SessionCredentials | undefined
   #stopListening: readonly (() => void)[] = []
   #processing: QueuedWork | undefined
-  #isSendDue = false
+  #sendDue: QueuedWork | undefined
   #isSending = false
   /** How many frames the client has read. */
   #readFrames = 0
@@ -180,7 +180,10 @@ export class AttachedStream implements RequestSource {
     this.#processSoon()
   }
 
-  /** Connections take turns, and then their streams: a client gets no more time by opening more streams. */
+  /**
+   * Connections take turns, and then their streams: a client gets no more time by opening more streams. Each step must be cancelled
+   * when the stream closes, because closed streams count towards no limit.
+   */
   #schedule(step: WorkStep): QueuedWork {
     return this.#context.workQueue.addInterleaved(this.#client.connection, step)
   }
@@ -289,17 +292,18 @@ export class AttachedStream implements RequestSource {
     this.#session = { id: session.id, key: boundKey(session.key, this.#client.principal.name) }
     this.#hello = undefined
     this.#welcomeTimeout.cancel()
+    // Not while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
+    const repeating = this.#schedule(() => {
+      for (const loss of this.#losses(session)) this.#notice(loss)
+      return false
+    })
     this.#stopListening = [
       attachments.onSessionEnded(session.id, (reason) => this.#sessionEnded(reason)),
       attachments.onNoticed(session.id, (notice) => this.#notice(notice)),
       this.#sessionStreams.add(session.id, this),
+      () => repeating.cancel(),
     ]
     this.#outgoing.welcome({ session, ttlMs, clusterId, nodeId, topology: this.#topology() })
-    // Not while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
-    this.#schedule(() => {
-      for (const loss of this.#losses(session)) this.#notice(loss)
-      return false
-    })
     this.#sendSoon()
   }
 
@@ -362,13 +366,11 @@ export class AttachedStream implements RequestSource {
   #sendSoon(): void {
     const { isFull, isNodeFull } = this.#outgoingBuffer
     if (this.#isSending && (isFull || isNodeFull)) this.#watchReader()
-    if (this.#isSendDue || this.#isSending) return
-    this.#isSendDue = true
-    this.#schedule(() => this.#sendNext())
+    if (!this.#isSending) this.#sendDue ??= this.#schedule(() => this.#sendNext())
   }
 
   #sendNext(): boolean {
-    this.#isSendDue = false
+    this.#sendDue = undefined
     const frame = this.#outgoing.nextFrame() ?? this.#ending?.frame
     if (frame === undefined) {
       if (this.#ending !== undefined) this.#endStream()
@@ -403,8 +405,9 @@ export class AttachedStream implements RequestSource {
     const { bytes } = this.#outgoingBuffer
     this.halt()
     this.#discardUnsent()
-    this.#schedule(() => {
-      if (!this.#hasStoppedReceiving) this.#cutOff(when, bytes)
+    this.#processing?.cancel()
+    this.#processing = this.#schedule(() => {
+      this.#cutOff(when, bytes)
       return false
     })
   }
@@ -447,7 +450,6 @@ export class AttachedStream implements RequestSource {
     this.#frames.clear()
     this.#incomingBuffer.bytes = 0
     this.#client.hold(0)
-    // Closed streams count towards no limit, so they must not pile up behind the steps of their connection.
     this.#processing?.cancel()
     this.#context.workQueue.add(this, () => this.#leaveSome())
     this.#onOver()
@@ -467,6 +469,8 @@ export class AttachedStream implements RequestSource {
   /** Nothing more is sent. */
   #discardUnsent(): void {
     this.#unreadTimer?.cancel()
+    this.#sendDue?.cancel()
+    this.#sendDue = undefined
     this.#outgoing.clear()
     this.#ending = undefined
   }

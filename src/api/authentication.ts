@@ -1,12 +1,14 @@
 import { createHash } from 'node:crypto'
 import { FairQueue } from '../collections/fair-queue.js'
-import type { Clock, Timer } from '../platform/clock.js'
+import type { Timer } from '../platform/clock.js'
 import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import type { CertificateOwner } from '../tls/certificate-names.js'
 import { type ConnectedClient, listenWhileWaiting } from './caller.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
+import { queuedTimer } from './queued-timer.js'
 import { CALLER_LEFT, RefusalError } from './refusal.js'
+import type { ServiceContext } from './service-context.js'
 
 const BEARER = /^Bearer (.+)$/i
 /** Three parts. The last one is empty if it has no signature. */
@@ -151,13 +153,18 @@ export class Authentication {
   }
 }
 
-/** Calls `action` when the credential expires. Returns how to cancel that. */
-export function atExpiry(clock: Clock, { expiresMs }: Credential, action: () => void): () => void {
+/** Calls `action` when the credential expires, in a step of `connection`: many streams may have the same token. Returns how to cancel that. */
+export function atExpiry(
+  context: Pick<ServiceContext, 'clock' | 'workQueue'>,
+  connection: unknown,
+  { expiresMs }: Credential,
+  action: () => void,
+): () => void {
   if (expiresMs === Number.POSITIVE_INFINITY) return () => undefined
   let timer: Timer
   const wait = (): void => {
-    const leftMs = expiresMs - Date.now()
-    timer = clock.after(Math.max(0, Math.min(leftMs, TIMER_MS_MAX)), leftMs > 0 ? wait : action)
+    const leftMs = Math.max(0, Math.min(expiresMs - Date.now(), TIMER_MS_MAX))
+    timer = queuedTimer(context, connection, leftMs, () => (expiresMs > Date.now() ? wait() : action()))
   }
   wait()
   return () => timer.cancel()

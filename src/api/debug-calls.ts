@@ -1,11 +1,13 @@
 import { LOG_LEVELS, PROFILE_MS_MAX } from '../platform/debugging.js'
 import { memberName } from '../platform/member-id.js'
-import type {
-  GetDiagnosticsRequest,
-  GetDiagnosticsResponse,
-  SetLogLevelRequest,
-  SetLogLevelResponse,
+import {
+  type GetDiagnosticsRequest,
+  type GetDiagnosticsResponse,
+  LockkeeperService,
+  type SetLogLevelRequest,
+  type SetLogLevelResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { charged, inCallStep } from './call-step.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { CALLER_LEFT, RefusalError } from './refusal.js'
@@ -46,7 +48,7 @@ export class DebugCalls {
   readonly getDiagnostics = async (
     { nodeId, profileMs }: GetDiagnosticsRequest,
     caller: Caller,
-  ): Promise<GetDiagnosticsResponse> => {
+  ): Promise<Buffer> => {
     this.#check(caller, nodeId)
     if (profileMs > PROFILE_MS_MAX)
       throw new RefusalError('INVALID', `profile_ms must be at most ${PROFILE_MS_MAX}`)
@@ -63,7 +65,10 @@ export class DebugCalls {
       this.#frontEnd.context.logger.info({ profileMs, by: caller.principal.name }, 'collecting diagnostics')
       const diagnostics = await this.#diagnose(profileMs, end.signal)
       end.signal.throwIfAborted()
-      return diagnostics
+      // Before the next call may begin: only encoded responses count towards the limits of the port.
+      const { readQueue } = this.#frontEnd.context
+      const encode = (): Buffer => LockkeeperService.getDiagnostics.responseSerialize(diagnostics)
+      return await inCallStep(readQueue, caller, () => charged(readQueue, encode()))
     } finally {
       this.#isCollecting = false
       leave()

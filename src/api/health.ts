@@ -1,7 +1,7 @@
 import type { Server, ServerWritableStream, UntypedServiceImplementation } from '@grpc/grpc-js'
 import { HealthImplementation } from 'grpc-health-check'
 import { connectionOfCall, type GrpcPort } from '../platform/port/index.js'
-import type { WorkQueue } from '../platform/work-queue.js'
+import type { QueuedWork, WorkQueue } from '../platform/work-queue.js'
 
 const SERVICES = ['', 'lockkeeper.v1.Lockkeeper']
 
@@ -41,8 +41,12 @@ export class Health {
   #watch(call: WatchCall, watch: (call: WatchCall) => void): void {
     if (!SERVICES.includes(call.request.service)) return void call.write({ status: 'SERVICE_UNKNOWN' })
     const write = call.write.bind(call)
+    let queued: QueuedWork | undefined
+    // The port no longer counts an ended call, so the queue must not keep it.
+    call.once('cancelled', () => queued?.cancel())
     call.write = (response: { readonly status: string }): boolean => {
-      this.#workQueue.add(connectionOfCall(call), () => {
+      queued?.cancel()
+      queued = this.#workQueue.add(connectionOfCall(call), () => {
         write(response)
         return false
       })

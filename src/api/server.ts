@@ -302,14 +302,9 @@ export class ApiServer {
     }
   }
 
-  /** Many streams may have the same token. */
   #atExpiry(call: AnyCall, credential: Credential, end: (refusal: RefusalError) => void): () => void {
-    const { clock, workQueue } = this.#frontEnd.context
-    return atExpiry(clock, credential, () =>
-      workQueue.add(connectionOfCall(call), () => {
-        end(unauthenticated('the token has expired; send a new one'))
-        return false
-      }),
+    return atExpiry(this.#frontEnd.context, connectionOfCall(call), credential, () =>
+      end(unauthenticated('the token has expired; send a new one')),
     )
   }
 

@@ -18,7 +18,7 @@ import { RefusalError } from './refusal.js'
 import { StateReads } from './state-reads.js'
 import { Watches } from './watches.js'
 
-/** Resolves with the response, encoded or not. Large ones are encoded in steps that are measured. */
+/** Resolves with the response, encoded or not. A large one must be encoded already: no limit counts those that wait for `#encoded`. */
 type UnaryHandlers = {
   readonly [M in UnaryMethod]: (request: RequestTo<M>, caller: Caller) => Promise<unknown>
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { AttachedStream } from '../../src/api/attached-stream.js'
+import { atExpiry } from '../../src/api/authentication.js'
 import type { ConnectedClient } from '../../src/api/caller.js'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { ConnectCalls } from '../../src/api/connect-calls.js'
@@ -70,19 +72,20 @@ async function nodeWithSession(): Promise<HandDrivenNode> {
   return node
 }
 
+async function passTurns({ clock }: HandDrivenNode): Promise<void> {
+  for (let k = 0; k < TURNS; k++) await clock.nextTurn()
+}
+
 async function assertReleased(node: HandDrivenNode, start: Start): Promise<void> {
-  const passTurns = async (): Promise<void> => {
-    for (let k = 0; k < TURNS; k++) await node.clock.nextTurn()
-  }
   const startAndEnd = async (): Promise<WeakRef<object>> => {
     const connection = {}
     const end = start(node, connection)
-    await passTurns()
+    await passTurns(node)
     end()
     return new WeakRef(connection)
   }
   const connection = await startAndEnd()
-  await passTurns()
+  await passTurns(node)
   heapBytes()
   assert.equal(connection.deref(), undefined)
   assert.ok(node.isAlive)
@@ -98,27 +101,69 @@ for (const [delay, cause] of Object.entries(DELAYS))
       })
   })
 
+/** Later steps of the connection 'a' wait forever. */
+function occupyConnection(node: HandDrivenNode): void {
+  node.frontEnd.context.workQueue.add('a', () => true)
+}
+
+/** On the connection 'a'. `call` becomes the stream of the client. */
+function streamWithHello({ frontEnd }: HandDrivenNode, call: object): AttachedStream {
+  const ignore = (): void => undefined
+  const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
+  const stream = frontEnd.attach(Object.assign(call, client, { connection: 'a', setReading: ignore }))
+  const hello = { session, ttlMs: 0, label: '', clusterId: '' }
+  stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
+  return stream
+}
+
 for (const [what, delay] of [
   ['the log', DELAYS['the log']!],
-  [
-    'other steps of its connection',
-    (node: HandDrivenNode) => node.frontEnd.context.workQueue.add('a', () => true),
-  ],
+  ['other steps of its connection', occupyConnection],
 ] as const)
   it(`a closed stream is not kept by its hello, which waits for ${what}`, async () => {
     const node = await nodeWithSession()
     delay(node)
-    await assertReleased(node, ({ frontEnd }, connection) => {
-      const ignore = (): void => undefined
-      const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
-      const stream = frontEnd.attach(
-        Object.assign(connection, client, { connection: 'a', setReading: ignore }),
-      )
-      const hello = { session, ttlMs: 0, label: '', clusterId: '' }
-      stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
+    await assertReleased(node, (_, connection) => {
+      const stream = streamWithHello(node, connection)
       return () => stream.onClosed()
     })
   })
+
+it('a closed stream is not kept by its welcome, which waits for other steps of its connection', async () => {
+  const node = await nodeWithSession()
+  await assertReleased(node, (_, connection) => {
+    const stream = streamWithHello(node, connection)
+    occupyConnection(node)
+    return () => stream.onClosed()
+  })
+})
+
+it('a closed stream is not kept by the expiry of its token', async () => {
+  const node = await nodeWithSession()
+  occupyConnection(node)
+  await assertReleased(node, ({ frontEnd }, connection) =>
+    atExpiry(frontEnd.context, 'a', { principal: ANONYMOUS, expiresMs: 0 }, () =>
+      assert.fail(`${connection}`),
+    ),
+  )
+})
+
+it('diagnostics are refused while the last ones wait to be encoded', async () => {
+  const node = await nodeWithSession()
+  const diagnose = async () => ({ cpuProfile: '', config: '', metrics: '', log: '' })
+  const service = new Service(node.frontEnd, () => 9, NO_PORTS, diagnose)
+  const onGone = (): void => undefined
+  const client = { connection: 'a', principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone }
+  const call = () => service.call('getDiagnostics', () => ({ nodeId: 0, profileMs: 0 }), client)
+  const other = node.frontEnd.context.readQueue.add('a', () => true)
+  const first = call()
+  await passTurns(node)
+  const refused = assert.rejects(call(), { code: 'BUSY' })
+  await passTurns(node)
+  other.cancel()
+  await passTurns(node)
+  await Promise.all([first, refused])
+})
 
 const REQUESTS = {
   setAccessPolicy: { ifRevision: 0, policy: AccessPolicy.decode(new Uint8Array()) },

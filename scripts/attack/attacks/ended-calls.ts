@@ -1,4 +1,3 @@
-import type { ClientHttp2Session } from 'node:http2'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
   AcquireRequest,
@@ -6,7 +5,7 @@ import {
   type NumberedRequest,
   ReleaseRequest,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { AttackStream, http2To } from '../attached.js'
+import { AttackStream, callOver, http2To } from '../attached.js'
 import type { Attack } from '../attack.js'
 import { whole } from '../raw-http2.js'
 
@@ -39,7 +38,13 @@ export const attack: Attack = {
     const body = whole(LockkeeperService.acquire.requestSerialize(request))
     let calls = 0
     const calling = Array.from({ length: CALLS_AT_ONCE }, async (_, k) => {
-      for (; performance.now() < endMs; calls++) await call(clients[CONNECTIONS + (k % CONNECTIONS)]!, body)
+      for (; performance.now() < endMs; calls++)
+        await callOver(
+          clients[CONNECTIONS + (k % CONNECTIONS)]!,
+          LockkeeperService.acquire.path,
+          body,
+          DEADLINE_MS,
+        )
     })
     await Promise.all([...slowing, ...calling])
     for (const client of clients) client.destroy()
@@ -56,15 +61,4 @@ async function keepReleasing(attached: AttackStream, endMs: number): Promise<voi
     const count = RELEASES_AT_ONCE - (sent - attached.answered)
     attached.send(Array.from({ length: count }, () => release(++sent)))
   }
-}
-
-function call(client: ClientHttp2Session, body: Buffer): Promise<unknown> {
-  if (client.closed || client.destroyed) return sleep(DEADLINE_MS)
-  const stream = client.request({
-    ':method': 'POST',
-    ':path': LockkeeperService.acquire.path,
-    'content-type': 'application/grpc',
-    'grpc-timeout': `${DEADLINE_MS}m`,
-  })
-  return new Promise((resolve) => stream.on('error', resolve).on('close', resolve).resume().end(body))
 }
