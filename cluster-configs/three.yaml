@@ -55,7 +55,7 @@ nodes:
 # Optional. May differ from node to node. A node writes down its state (a checkpoint) each time that its log has grown by
 # this much, and keeps eight times as much of the log before it, for nodes that were away for a moment. A smaller figure means a
 # shorter log, a quicker restart, which replays at most two of these, and more to write; a larger one means longer pauses.
-# Sixteen of these, 64 MiB, and as much as the state takes in memory are kept free on its disk: with less, nothing new is
+# Sixteen of these, 128 MiB, and as much as the state takes in memory are kept free on its disk: with less, nothing new is
 # accepted.
 #
 # storage:

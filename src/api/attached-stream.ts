@@ -451,7 +451,7 @@ export class AttachedStream implements RequestSource {
     this.#incomingBuffer.bytes = 0
     this.#client.hold(0)
     this.#processing?.cancel()
-    this.#context.workQueue.add(this, () => this.#leaveSome())
+    if (this.#pending.size > 0) this.#context.workQueue.add(this, () => this.#leaveSome())
     this.#onOver()
   }
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, open, rm } from 'node:fs/promises'
+import { mkdtemp, open, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import { openRecords } from '../../src/storage/checkpoints/directories.js'
 import { openLevel } from '../../src/storage/leveldb/database.js'
 import { openLevelLog } from '../../src/storage/log/index.js'
 import { within } from '../cluster/eventually.js'
@@ -33,6 +34,16 @@ it('the log takes 24 MiB while another database occupies the background thread o
   }
 })
 
+it('the checkpoints keep small write buffers', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
+  t.after(() => rm(directory, { recursive: true }))
+  const database = await openRecords(directory, 1)
+  // The last of these waits until the first buffer is a table.
+  for (const key of ['a', 'b', 'c']) await database.put(key, Buffer.alloc(5 * MIB))
+  await database.close()
+  assert.ok((await readdir(database.location)).filter((name) => name.endsWith('.ldb')).length > 0)
+})
+
 /** Makes the thread write a table into a pipe that nobody reads, until the returned function is called. */
 async function occupyThread(location: string): Promise<() => Promise<void>> {
   const database = await openLevel(location, { createIfMissing: true })
@@ -40,7 +51,7 @@ async function occupyThread(location: string): Promise<() => Promise<void>> {
   await database.put('fills the write buffer', Buffer.alloc(5 * MIB))
   await database.put('begins the next one', Buffer.alloc(1))
   // This resolves when the thread has opened the other end.
-  const pipe = await open(join(location, FIRST_TABLE))
+  const pipe = await within('the thread begins the table', SOON_MS, open(join(location, FIRST_TABLE)))
   return async () => {
     assert.ok((await pipe.readFile()).length > 5 * MIB, 'the thread has waited with the whole table')
     await pipe.close()

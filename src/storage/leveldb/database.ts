@@ -57,15 +57,21 @@ async function create({ directory, name, first }: DatabaseSpec): Promise<void> {
   await syncDirectory(directory)
 }
 
-/** The least that LevelDB accepts: 64 tables of 2 to 4 MiB. It maps them into memory, and would keep 990. */
+/** The least that LevelDB accepts: 64 tables, most of 2 to 4 MiB. It maps them into memory, and would keep 990. */
 const OPEN_FILES_MAX = 74
+/** That of LevelDB. It must be given: for an option that is undefined, `level` reads uninitialised memory. */
+const DEFAULT_WRITE_BUFFER_BYTES = 4 * 1024 * 1024
 
 export async function openLevel(
   location: string,
-  options: Pick<DatabaseSpec, 'writeBufferSize'> & { createIfMissing: boolean },
+  {
+    createIfMissing,
+    writeBufferSize = DEFAULT_WRITE_BUFFER_BYTES,
+  }: Pick<DatabaseSpec, 'writeBufferSize'> & { createIfMissing: boolean },
 ): Promise<Database> {
   const database = new Level<string, Buffer>(location, {
-    ...options,
+    createIfMissing,
+    writeBufferSize,
     keyEncoding: 'utf8',
     valueEncoding: 'buffer',
     // So that `faultInTables` can read them.
