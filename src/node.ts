@@ -433,6 +433,7 @@ function createFrontEnd(
     version,
     clock,
     workQueue: new WorkQueue(clock, workBudgetMs),
+    replyQueue: new WorkQueue(clock, workBudgetMs),
     readQueue: new WorkQueue(clock, workBudgetMs),
     watchQueue: new WorkQueue(clock, workBudgetMs),
     lateRenewals: new LateRenewals(served.replica),

@@ -2,7 +2,7 @@ import type { Attack } from './attack.js'
 import { attack as bursts } from './attacks/bursts.js'
 import { busyStreams, renewingStreams } from './attacks/busy-streams.js'
 import { attack as callChurn } from './attacks/call-churn.js'
-import { diagnostics, endedWatches } from './attacks/crowded-queues.js'
+import { diagnostics, endedWatches, slowRefusals } from './attacks/crowded-queues.js'
 import { attack as crowdedWatch } from './attacks/crowded-watch.js'
 import { attack as deadlockSearches } from './attacks/deadlock-searches.js'
 import { attack as earlyCancels } from './attacks/early-cancels.js'
@@ -114,5 +114,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'small-entries': smallEntries,
   'ended-watches': endedWatches,
   diagnostics,
+  'slow-refusals': slowRefusals,
   'long-names': longNames,
 }

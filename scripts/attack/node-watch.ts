@@ -51,13 +51,25 @@ export async function startWatched(
 
 /** Watches the nodes of a cluster from now on. */
 export class NodeWatch {
-  readonly #nodes: readonly { node: NodeProcess; from: number; firstMiB: number; max: Resident }[]
+  readonly #nodes: readonly {
+    node: NodeProcess
+    from: number
+    terms: number
+    firstMiB: number
+    max: Resident
+  }[]
   readonly #timer: NodeJS.Timeout
 
   constructor(cluster: LocalCluster) {
     this.#nodes = cluster.nodes.map((node) => {
       const max = residentOf(node)
-      return { node, from: Buffer.byteLength(node.output()), firstMiB: max.ownMiB, max }
+      return {
+        node,
+        from: Buffer.byteLength(node.output()),
+        terms: termsLedBy(node),
+        firstMiB: max.ownMiB,
+        max,
+      }
     })
     this.#timer = setInterval(() => this.#sample(), SAMPLE_MS)
   }
@@ -81,13 +93,7 @@ export class NodeWatch {
 
   /** How often a node has become leader since this watch began. */
   elections(): number {
-    return this.#nodes.reduce((sum, { node, from }) => {
-      const terms = new Set<number>()
-      for (const { msg, role, term } of linesOf(node, from)) {
-        if (msg === 'status' && role === 'leader') terms.add(term)
-      }
-      return sum + terms.size
-    }, 0)
+    return this.#nodes.reduce((sum, { node, terms }) => sum + termsLedBy(node) - terms, 0)
   }
 
   #sample(): void {
@@ -97,6 +103,12 @@ export class NodeWatch {
       max.mappedMiB = Math.max(max.mappedMiB, mappedMiB)
     }
   }
+}
+
+/** A leader logs its status again when the members change. */
+function termsLedBy(node: NodeProcess): number {
+  const led = [...linesOf(node, 0)].filter(({ msg, role }) => msg === 'status' && role === 'leader')
+  return new Set(led.map(({ term }) => term)).size
 }
 
 /** The longest turn of its own work, since its output had this length. */

@@ -2,7 +2,7 @@ import type { ClaimId, Command, Notice, Refused } from '../machine/commands/comm
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
 import type { Timer } from '../platform/clock.js'
-import type { QueuedWork, WorkStep } from '../platform/work-queue.js'
+import type { QueuedWork } from '../platform/work-queue.js'
 import type {
   ClientHello,
   NumberedRequest,
@@ -184,13 +184,17 @@ export class AttachedStream implements RequestSource {
    * Connections take turns, and then their streams: a client gets no more time by opening more streams. Each step must be cancelled
    * when the stream closes, because closed streams count towards no limit.
    */
-  #schedule(step: WorkStep): QueuedWork {
-    return this.#context.workQueue.addInterleaved(this.#client.connection, step)
+  #schedule(step: () => void, queue = this.#context.replyQueue): QueuedWork {
+    return queue.add(this.#client.connection, () => {
+      step()
+      return false
+    })
   }
 
   #processSoon(): void {
     if (this.#processing !== undefined || this.#frames.isEmpty || !this.#mayProcess()) return
-    this.#processing = this.#schedule(() => this.#processSome())
+    const { workQueue, replyQueue } = this.#context
+    this.#processing = this.#schedule(() => this.#processSome(), this.#hasHello ? workQueue : replyQueue)
   }
 
   /** A client that does not read its replies gets no more of them. */
@@ -205,7 +209,7 @@ export class AttachedStream implements RequestSource {
     return this.#pending.renewals < RENEWALS_IN_PROGRESS_MAX
   }
 
-  #processSome(): boolean {
+  #processSome(): void {
     try {
       for (let k = 0; k < REQUESTS_PER_STEP && this.#mayProcess(); k++) {
         const part = this.#frames.next()
@@ -216,8 +220,8 @@ export class AttachedStream implements RequestSource {
       this.refuse(internalRefusal(this.#context.logger, error))
     }
     this.#readIfRoom()
-    if (this.#frames.isEmpty || !this.#mayProcess()) this.#processing = undefined
-    return this.#processing !== undefined
+    this.#processing = undefined
+    this.#processSoon()
   }
 
   #readIfRoom(): void {
@@ -295,7 +299,6 @@ export class AttachedStream implements RequestSource {
     // Not while the entry is applied, which may have a thousand hellos. This step comes before the one that sends the welcome.
     const repeating = this.#schedule(() => {
       for (const loss of this.#losses(session)) this.#notice(loss)
-      return false
     })
     this.#stopListening = [
       attachments.onSessionEnded(session.id, (reason) => this.#sessionEnded(reason)),
@@ -369,12 +372,12 @@ export class AttachedStream implements RequestSource {
     if (!this.#isSending) this.#sendDue ??= this.#schedule(() => this.#sendNext())
   }
 
-  #sendNext(): boolean {
+  #sendNext(): void {
     this.#sendDue = undefined
     const frame = this.#outgoing.nextFrame() ?? this.#ending?.frame
     if (frame === undefined) {
       if (this.#ending !== undefined) this.#endStream()
-      return false
+      return
     }
     if (this.#outgoing.isEmpty && frame === this.#ending?.frame) this.#ending = {}
     this.#isSending = true
@@ -386,7 +389,6 @@ export class AttachedStream implements RequestSource {
     })
     // Watches the reader, if the node is full.
     if (!this.#outgoing.isEmpty) this.#sendSoon()
-    return false
   }
 
   /** A client that reads, however slowly, is not cut off. */
@@ -406,10 +408,7 @@ export class AttachedStream implements RequestSource {
     this.halt()
     this.#discardUnsent()
     this.#processing?.cancel()
-    this.#processing = this.#schedule(() => {
-      this.#cutOff(when, bytes)
-      return false
-    })
+    this.#processing = this.#schedule(() => this.#cutOff(when, bytes))
   }
 
   #cutOff(when: string, bytes = this.#outgoingBuffer.bytes): void {

@@ -36,3 +36,13 @@ export function inCallStep<T>(
     })
   })
 }
+
+/** Makes and encodes a response in one step of its call. No limit would count a response that waits for its step. Rejects as `inCallStep`. */
+export function encodedInStep<Response>(
+  queue: WorkQueue,
+  client: Pick<ConnectedClient, 'connection' | 'onGone'>,
+  { responseSerialize }: { readonly responseSerialize: (response: Response) => Buffer },
+  make: () => Response,
+): Promise<Buffer> {
+  return inCallStep(queue, client, () => charged(queue, responseSerialize(make())))
+}

@@ -169,11 +169,11 @@ export class Calls {
           call.removeTimeout()
           if (context.attachments.waitingFor(claim) <= REQUESTS_PER_CLAIM_MAX) return
           request.leave()
-          call.respond(context.workQueue, refuseRepetition, resolve)
+          call.respond(context.replyQueue, refuseRepetition, resolve)
         },
         onReply: (_: PendingRequest, reply: FinalReply): void => {
           call.removeTimeout()
-          call.respond(context.workQueue, () => encode(reply), resolve)
+          call.respond(context.replyQueue, () => encode(reply), resolve)
         },
       }
       const request = new PendingRequest(context.attachments, source)

@@ -7,7 +7,7 @@ import {
   type SetLogLevelRequest,
   type SetLogLevelResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import { charged, inCallStep } from './call-step.js'
+import { encodedInStep } from './call-step.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { CALLER_LEFT, RefusalError } from './refusal.js'
@@ -67,8 +67,7 @@ export class DebugCalls {
       end.signal.throwIfAborted()
       // Before the next call may begin: only encoded responses count towards the limits of the port.
       const { readQueue } = this.#frontEnd.context
-      const encode = (): Buffer => LockkeeperService.getDiagnostics.responseSerialize(diagnostics)
-      return await inCallStep(readQueue, caller, () => charged(readQueue, encode()))
+      return await encodedInStep(readQueue, caller, LockkeeperService.getDiagnostics, () => diagnostics)
     } finally {
       this.#isCollecting = false
       leave()

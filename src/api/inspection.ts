@@ -23,6 +23,7 @@ import {
   NodeRole,
   ResourceKind,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { encodedInStep } from './call-step.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { encodedPage } from './pages.js'
@@ -128,8 +129,13 @@ export class Inspection {
       },
     )
 
-  readonly getStatus = async (_: GetStatusRequest, caller: Caller): Promise<GetStatusResponse> => {
+  readonly getStatus = async (_: GetStatusRequest, caller: Caller): Promise<Buffer> => {
     caller.permission.check()
+    const { readQueue } = this.#frontEnd.context
+    return await encodedInStep(readQueue, caller, LockkeeperService.getStatus, () => this.#status())
+  }
+
+  #status(): GetStatusResponse {
     const { clusterId, nodeId, replica, reserves, version, fencedOff } = this.#frontEnd.context
     const { role, term, commitIndex, config } = replica.status
     return {

@@ -1,20 +1,23 @@
 import { ChangeRefused } from '../membership/change-refused.js'
 import { checkAddresses } from '../membership/check-addresses.js'
 import type { LeaderRequests } from '../membership/leader-requests.js'
-import type {
-  AddMemberRequest,
-  AddMemberResponse,
-  ListMembersRequest,
-  ListMembersResponse,
-  PromoteMemberRequest,
-  PromoteMemberResponse,
-  RemoveMemberRequest,
-  RemoveMemberResponse,
-  TransferLeadershipRequest,
-  TransferLeadershipResponse,
-  UpdateMemberRequest,
-  UpdateMemberResponse,
+import {
+  type AddMemberRequest,
+  type AddMemberResponse,
+  type ListMembersRequest,
+  type ListMembersResponse,
+  LockkeeperService,
+  type PromoteMemberRequest,
+  type PromoteMemberResponse,
+  type RemoveMemberRequest,
+  type RemoveMemberResponse,
+  type TransferLeadershipRequest,
+  type TransferLeadershipResponse,
+  type UpdateMemberRequest,
+  type UpdateMemberResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { MemberList } from '../replica/ports/member-requests.js'
+import { encodedInStep } from './call-step.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { RefusalError } from './refusal.js'
@@ -29,6 +32,9 @@ export class MemberCalls {
   readonly #frontEnd: FrontEnd
   readonly #leader: LeaderRequests
   readonly #reads: StateReads
+  #listsAsked = 0
+  /** The list that was asked for last, of those that have arrived. Thousands of calls may wait for their step, and don't each keep their own. */
+  #newest: { readonly number: number; readonly list: MemberList } | undefined
 
   constructor(frontEnd: FrontEnd, reads: StateReads) {
     this.#frontEnd = frontEnd
@@ -75,11 +81,21 @@ export class MemberCalls {
     return { leaderId: leader }
   }
 
-  readonly listMembers = async (_: ListMembersRequest, caller: Caller): Promise<ListMembersResponse> => {
+  readonly listMembers = async (_: ListMembersRequest, caller: Caller): Promise<Buffer> => {
     caller.permission.check()
-    const { leader, lastIndex, members, changing } = await this.#within(caller, () =>
-      this.#leader.ask({ op: 'list' }, 'listed'),
-    )
+    await this.#within(caller, () => this.#refreshList())
+    const { readQueue } = this.#frontEnd.context
+    return await encodedInStep(readQueue, caller, LockkeeperService.listMembers, () => this.#listResponse())
+  }
+
+  async #refreshList(): Promise<void> {
+    const number = ++this.#listsAsked
+    const list = await this.#leader.ask({ op: 'list' }, 'listed')
+    if (number > (this.#newest?.number ?? 0)) this.#newest = { number, list }
+  }
+
+  #listResponse(): ListMembersResponse {
+    const { leader, lastIndex, members, changing } = this.#newest!.list
     return {
       clusterId: this.#frontEnd.context.clusterId,
       leaderId: leader,

@@ -21,8 +21,10 @@ export interface ServiceContext {
   readonly attachments: Attachments
   readonly reserves: Reserves
   readonly clock: Clock
-  /** For requests and their replies. */
+  /** For requests. */
   readonly workQueue: WorkQueue
+  /** For replies and hellos. Sessions depend on them, so they do not wait behind the requests of all other connections. */
+  readonly replyQueue: WorkQueue
   /** For pages, whose steps take longer: requests do not wait behind them. */
   readonly readQueue: WorkQueue
   /** For watches. One client may have thousands, each of which gets its turn: pages do not wait behind them. */

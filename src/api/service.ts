@@ -3,7 +3,7 @@ import { LIMITS } from '../machine/commands/limits.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { AccessCalls } from './access-calls.js'
 import { Backups } from './backups.js'
-import { charged, inCallStep } from './call-step.js'
+import { encodedInStep } from './call-step.js'
 import type { Caller, ConnectedClient } from './caller.js'
 import { Calls } from './calls.js'
 import { DebugCalls, type Diagnose } from './debug-calls.js'
@@ -18,7 +18,7 @@ import { RefusalError } from './refusal.js'
 import { StateReads } from './state-reads.js'
 import { Watches } from './watches.js'
 
-/** Resolves with the response, encoded or not. A large one must be encoded already: no limit counts those that wait for `#encoded`. */
+/** Resolves with the response, encoded or not. One that may be large must be encoded: see `encodedInStep`. */
 type UnaryHandlers = {
   readonly [M in UnaryMethod]: (request: RequestTo<M>, caller: Caller) => Promise<unknown>
 }
@@ -75,8 +75,8 @@ export class Service {
   /** In a step that is measured: the responses of hundreds of calls may be ready together. */
   #encoded(method: UnaryMethod, response: unknown, client: ConnectedClient): Promise<Buffer> {
     const { readQueue } = this.#frontEnd.context
-    const encode = LockkeeperService[method].responseSerialize as (response: unknown) => Buffer
-    return inCallStep(readQueue, client, () => charged(readQueue, encode(response)))
+    const definition = LockkeeperService[method] as { responseSerialize: (response: unknown) => Buffer }
+    return encodedInStep(readQueue, client, definition, () => response)
   }
 
   async #perform<M extends UnaryMethod>(

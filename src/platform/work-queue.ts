@@ -91,22 +91,6 @@ export class WorkQueue {
     return entry
   }
 
-  /** As `add`, but each further step goes behind the other work of the owner. */
-  addInterleaved(owner: unknown, step: WorkStep): QueuedWork {
-    let isCancelled = false
-    const once = (): boolean => {
-      if (step() && !isCancelled) next = this.add(owner, once)
-      return false
-    }
-    let next = this.add(owner, once)
-    return {
-      cancel: () => {
-        isCancelled = true
-        next.cancel()
-      },
-    }
-  }
-
   /** Calls `action` for each item in order, one item per step. */
   addEach<Item>(owner: unknown, items: Iterable<Item>, action: (item: Item) => void): void {
     const iterator = items[Symbol.iterator]()

@@ -6,7 +6,11 @@ import type { ConnectedClient } from '../../src/api/caller.js'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { ConnectCalls } from '../../src/api/connect-calls.js'
 import { Service } from '../../src/api/service.js'
-import { AccessPolicy, AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import {
+  AccessPolicy,
+  AttachRequest,
+  ListMembersResponse,
+} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
 import { heapBytes } from '../heap-bytes.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
@@ -14,8 +18,14 @@ import { HandDrivenNode, open } from '../replica/hand-driven.js'
 const TURNS = 20
 const session = { id: 1, key: 7 }
 const ORIGIN = { address: '', owner: undefined, authorization: undefined }
+const CLIENT: ConnectedClient = {
+  connection: 'a',
+  principal: ANONYMOUS,
+  remainingMs: Number.POSITIVE_INFINITY,
+  onGone: () => undefined,
+}
 
-const crowd = (queue: 'workQueue' | 'readQueue') => (node: HandDrivenNode) => {
+const crowd = (queue: 'workQueue' | 'replyQueue' | 'readQueue') => (node: HandDrivenNode) => {
   for (let owner = 0; owner < 100 * TURNS; owner++) node.frontEnd.context[queue].add(owner, () => true)
 }
 const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
@@ -23,6 +33,7 @@ const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
     node.diskStalled = true
   },
   'the work queue': crowd('workQueue'),
+  'the reply queue': crowd('replyQueue'),
   'the read queue': crowd('readQueue'),
 }
 
@@ -103,7 +114,8 @@ for (const [delay, cause] of Object.entries(DELAYS))
 
 /** Later steps of the connection 'a' wait forever. */
 function occupyConnection(node: HandDrivenNode): void {
-  node.frontEnd.context.workQueue.add('a', () => true)
+  const { workQueue, replyQueue } = node.frontEnd.context
+  for (const queue of [workQueue, replyQueue]) queue.add('a', () => true)
 }
 
 /** On the connection 'a'. `call` becomes the stream of the client. */
@@ -152,9 +164,7 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
   const node = await nodeWithSession()
   const diagnose = async () => ({ cpuProfile: '', config: '', metrics: '', log: '' })
   const service = new Service(node.frontEnd, () => 9, NO_PORTS, diagnose)
-  const onGone = (): void => undefined
-  const client = { connection: 'a', principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone }
-  const call = () => service.call('getDiagnostics', () => ({ nodeId: 0, profileMs: 0 }), client)
+  const call = () => service.call('getDiagnostics', () => ({ nodeId: 0, profileMs: 0 }), CLIENT)
   const other = node.frontEnd.context.readQueue.add('a', () => true)
   const first = call()
   await passTurns(node)
@@ -163,6 +173,31 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
   other.cancel()
   await passTurns(node)
   await Promise.all([first, refused])
+})
+
+it('calls that wait to list the members keep one list together', async () => {
+  const node = await nodeWithSession()
+  const { leaderRequests, readQueue } = node.frontEnd.context
+  const lists: WeakRef<object>[] = []
+  const ask = leaderRequests.ask.bind(leaderRequests)
+  leaderRequests.ask = async (request, kind) => {
+    const reply = await ask(request, kind)
+    if ('members' in reply) lists.push(new WeakRef(reply.members))
+    return reply
+  }
+  const other = readQueue.add('a', () => true)
+  const service = serviceOf(node)
+  const calls = Array.from({ length: 5 }, () => service.call('listMembers', () => ({}), CLIENT))
+  await passTurns(node)
+  heapBytes()
+  assert.deepEqual(
+    lists.map((list) => list.deref() !== undefined),
+    [false, false, false, false, true],
+  )
+  other.cancel()
+  await passTurns(node)
+  for (const response of await Promise.all(calls))
+    assert.equal(ListMembersResponse.decode(response).members.length, 1)
 })
 
 const REQUESTS = {

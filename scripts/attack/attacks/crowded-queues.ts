@@ -1,12 +1,17 @@
 /** Attacks that keep a queue of a node busy, so that the steps of further calls wait in it. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { LockkeeperService, type NumberedRequest } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import {
+  AttachRequest,
+  LockkeeperService,
+  type NumberedRequest,
+} from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { AttackStream, acquire, callOver, http2To } from '../attached.js'
 import type { Attack } from '../attack.js'
 import { whole } from '../raw-http2.js'
 
 const ATTACK_MS = 25_000
+const OPENED_AT_ONCE = 100
 const EMPTY = whole(Buffer.alloc(0))
 
 const STREAMS = 800
@@ -22,14 +27,39 @@ const READERS = 200
 const SUSPENSIONS = 750
 const DIAGNOSTICS_EVERY_MS = 15
 
+const REFUSED_STREAMS_PER_NODE = 1_200
+const REFUSED_AT_ONCE = 8
+/** More than a claim may have, and nearly as many as a node decodes. */
+const REFUSED_NAMES = Array<string>(500).fill('é')
+
 const streams: AttackStream[] = []
+
+export const slowRefusals: Attack = {
+  summary: `${REFUSED_STREAMS_PER_NODE} connections at each node, from the address of the other clients, send acquires that are slow to decode and are refused`,
+  prepare: async (cluster) => {
+    for (const address of cluster.clientAddresses) await openStreams(address, REFUSED_STREAMS_PER_NODE)
+  },
+  run: async () => {
+    const requests = Array<NumberedRequest>(REFUSED_AT_ONCE).fill(acquire(0, 1, REFUSED_NAMES))
+    const frame = whole(Buffer.from(AttachRequest.encode({ hello: undefined, requests }).finish()))
+    const sent = streams.map(() => 0)
+    await repeat(1, () => {
+      for (const [k, { stream, answered, isEnded }] of streams.entries()) {
+        if (isEnded || sent[k]! - answered > REFUSED_AT_ONCE) continue
+        sent[k]! += REFUSED_AT_ONCE
+        stream.write(frame)
+      }
+      return sleep(20)
+    })
+    const refusals = streams.reduce((sum, { answered }) => sum + answered, 0)
+    closeStreams()
+    return { refusals }
+  },
+}
 
 export const endedWatches: Attack = {
   summary: `${STREAMS} streams keep a node busy, while one connection opens health watches that end after ${WATCH_MS} ms`,
-  prepare: async (cluster) => {
-    const address = cluster.clientAddress((await cluster.leader()).id)
-    for (let k = 0; k < STREAMS; k++) streams.push(await AttackStream.open(http2To(address)))
-  },
+  prepare: async (cluster) => openStreams(cluster.clientAddress((await cluster.leader()).id), STREAMS),
   run: async (cluster) => {
     const client = http2To(cluster.clientAddress((await cluster.leader()).id))
     const watch = () => callOver(client, '/grpc.health.v1.Health/Watch', EMPTY, WATCH_MS)
@@ -39,7 +69,7 @@ export const endedWatches: Attack = {
       ),
       repeat(WATCHES_AT_ONCE, watch),
     ])
-    for (const { stream } of streams.splice(0)) stream.session?.destroy()
+    closeStreams()
     client.destroy()
     return { watches }
   },
@@ -73,6 +103,18 @@ export const diagnostics: Attack = {
     for (const each of [client, ...readers]) each.destroy()
     return { calls }
   },
+}
+
+/** Each on a connection of its own. */
+async function openStreams(address: string, count: number): Promise<void> {
+  for (let k = 0; k < count; k += OPENED_AT_ONCE) {
+    const opening = Array.from({ length: OPENED_AT_ONCE }, () => AttackStream.open(http2To(address)))
+    streams.push(...(await Promise.all(opening)))
+  }
+}
+
+function closeStreams(): void {
+  for (const { stream } of streams.splice(0)) stream.session?.destroy()
 }
 
 /** Each is logged. With one character that is not Latin, the text of the log takes twice the memory. */
