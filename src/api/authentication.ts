@@ -155,7 +155,7 @@ export class Authentication {
 
 /** Calls `action` when the credential expires, in a step of `connection`: many streams may have the same token. Returns how to cancel that. */
 export function atExpiry(
-  context: Pick<ServiceContext, 'clock' | 'workQueue'>,
+  context: Pick<ServiceContext, 'clock' | 'replyQueue'>,
   connection: unknown,
   { expiresMs }: Credential,
   action: () => void,

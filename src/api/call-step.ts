@@ -37,7 +37,7 @@ export function inCallStep<T>(
   })
 }
 
-/** Makes and encodes a response in one step of its call. No limit would count a response that waits for its step. Rejects as `inCallStep`. */
+/** Makes and encodes a response in one step of its call. One that was made earlier would wait in memory that no limit counts. Rejects as `inCallStep`. */
 export function encodedInStep<Response>(
   queue: WorkQueue,
   client: Pick<ConnectedClient, 'connection' | 'onGone'>,

@@ -1,4 +1,5 @@
 import { status } from '@grpc/grpc-js'
+import type { WorkQueue } from '../platform/work-queue.js'
 import { Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { inCallStep } from './call-step.js'
 import {
@@ -33,7 +34,7 @@ const CONNECT_ERRORS: Readonly<Partial<Record<status, readonly [code: string, ht
   [status.UNAUTHENTICATED]: ['unauthenticated', 401],
 }
 
-type WorkQueues = Pick<ServiceContext, 'workQueue' | 'readQueue'>
+type WorkQueues = Pick<ServiceContext, 'workQueue' | 'replyQueue' | 'readQueue'>
 
 const SMALL_BYTES_MAX = 4 * 1024
 
@@ -63,9 +64,12 @@ export class ConnectCalls {
       const method = methodNamed(name)
       if (method === undefined)
         throw new RefusalError('UNSUPPORTED', `there is no unary call ${name}: see lockkeeper.proto`)
-      const decode = () => this.#convert(body, client, () => decodeRequest(method, format, body))
+      const { workQueue, replyQueue } = this.#queues
+      const decode = () => this.#convert(body, workQueue, client, () => decodeRequest(method, format, body))
       const response = await this.#api.call(method, decode, client)
-      const encoded = await this.#convert(response, client, () => encodeResponse(method, format, response))
+      const encoded = await this.#convert(response, replyQueue, client, () =>
+        encodeResponse(method, format, response),
+      )
       return { status: 200, contentType: format, body: encoded }
     } catch (error) {
       if (error instanceof RefusalError) return errorResponse(error)
@@ -74,10 +78,9 @@ export class ConnectCalls {
   }
 
   /** In a step that is measured, because JSON takes up to some 15 ms. Messages that are known to be small don't wait for large ones. */
-  #convert<T>(message: Buffer, client: HttpClient, convert: () => T): Promise<T> {
-    const { workQueue, readQueue } = this.#queues
+  #convert<T>(message: Buffer, queueIfSmall: WorkQueue, client: HttpClient, convert: () => T): Promise<T> {
     const isSmall = message.length <= SMALL_BYTES_MAX
-    return inCallStep(isSmall ? workQueue : readQueue, client, convert)
+    return inCallStep(isSmall ? queueIfSmall : this.#queues.readQueue, client, convert)
   }
 }
 

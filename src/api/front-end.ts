@@ -40,8 +40,8 @@ export class FrontEnd {
 
   constructor(readonly context: ServiceContext) {
     const topology = (): Topology => this.#routes()
-    this.#streams = new OpenCalls(context.workQueue)
-    this.#calls = new OpenCalls(context.workQueue)
+    this.#streams = new OpenCalls(context.replyQueue)
+    this.#calls = new OpenCalls(context.replyQueue)
     this.rates = new RequestRates(context)
     this.#streamParts = {
       service: context,

@@ -130,12 +130,12 @@ export class Inspection {
     )
 
   readonly getStatus = async (_: GetStatusRequest, caller: Caller): Promise<Buffer> => {
-    caller.permission.check()
     const { readQueue } = this.#frontEnd.context
-    return await encodedInStep(readQueue, caller, LockkeeperService.getStatus, () => this.#status())
+    return await encodedInStep(readQueue, caller, LockkeeperService.getStatus, () => this.#statusFor(caller))
   }
 
-  #status(): GetStatusResponse {
+  #statusFor({ permission }: Caller): GetStatusResponse {
+    permission.check()
     const { clusterId, nodeId, replica, reserves, version, fencedOff } = this.#frontEnd.context
     const { role, term, commitIndex, config } = replica.status
     return {

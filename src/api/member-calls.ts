@@ -85,7 +85,7 @@ export class MemberCalls {
     caller.permission.check()
     await this.#within(caller, () => this.#refreshList())
     const { readQueue } = this.#frontEnd.context
-    return await encodedInStep(readQueue, caller, LockkeeperService.listMembers, () => this.#listResponse())
+    return await encodedInStep(readQueue, caller, LockkeeperService.listMembers, () => this.#listFor(caller))
   }
 
   async #refreshList(): Promise<void> {
@@ -94,7 +94,9 @@ export class MemberCalls {
     if (number > (this.#newest?.number ?? 0)) this.#newest = { number, list }
   }
 
-  #listResponse(): ListMembersResponse {
+  #listFor({ permission }: Caller): ListMembersResponse {
+    // Again, because the list may be newer than the first check.
+    permission.check()
     const { leader, lastIndex, members, changing } = this.#newest!.list
     return {
       clusterId: this.#frontEnd.context.clusterId,

@@ -23,7 +23,7 @@ export interface ServiceContext {
   readonly clock: Clock
   /** For requests. */
   readonly workQueue: WorkQueue
-  /** For replies and hellos. Sessions depend on them, so they do not wait behind the requests of all other connections. */
+  /** For replies, refusals, timeouts and hellos. Sessions depend on them, so they do not wait behind the requests of all other connections. */
   readonly replyQueue: WorkQueue
   /** For pages, whose steps take longer: requests do not wait behind them. */
   readonly readQueue: WorkQueue

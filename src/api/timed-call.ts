@@ -17,7 +17,7 @@ export class TimedCall implements OpenCall {
   readonly needsLeader = true
   readonly principal: ClientIdentity
   readonly #connection: unknown
-  readonly #workQueue: WorkQueue
+  readonly #replyQueue: WorkQueue
   readonly #leave: () => void
   readonly #stopListening: () => void
   readonly #timeout: Timer
@@ -38,7 +38,7 @@ export class TimedCall implements OpenCall {
   ) {
     this.principal = caller.principal
     this.#connection = caller.connection
-    this.#workQueue = frontEnd.context.workQueue
+    this.#replyQueue = frontEnd.context.replyQueue
     this.#onFailed = onFailed
     this.#leave = frontEnd.enter(this)
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
@@ -73,7 +73,7 @@ export class TimedCall implements OpenCall {
   refuse(refusal: RefusalError): void {
     if (this.#isOver) return
     this.end()
-    this.#workQueue.spend(STEPS_PER_ENDED_CALL)
+    this.#replyQueue.spend(STEPS_PER_ENDED_CALL)
     this.#responding?.cancel()
     this.#onFailed(refusal)
   }

@@ -49,7 +49,7 @@ const MS_PER_STEP = TURN_BUDGET_MS / STEPS_PER_TURN_MAX
 /**
  * Runs work without blocking the event loop for long, however much there is. Each turn does a few milliseconds of it, one step
  * of an owner at a time, in the order of a `FairScheduler`. So an owner or a user with much work does not delay one with little.
- * Between two turns the event loop reads its sockets, so Raft messages and renewals wait for one such budget at most.
+ * Between two turns the event loop reads its sockets, so Raft messages and renewals wait for at most one budget of each queue.
  */
 export class WorkQueue {
   readonly #clock: TurnClock

@@ -150,6 +150,19 @@ it('a closed stream is not kept by its welcome, which waits for other steps of i
   })
 })
 
+it('a closed stream is not kept by requests that wait for other steps of its connection', async () => {
+  const node = await nodeWithSession()
+  node.frontEnd.context.workQueue.add('a', () => true)
+  await assertReleased(node, (_, connection) => {
+    const stream = streamWithHello(node, connection)
+    return () => {
+      const requests = [{ slot: 0, seq: 1, operation: undefined }]
+      stream.receive(AttachRequest.encode({ hello: undefined, requests }).finish())
+      stream.onClosed()
+    }
+  })
+})
+
 it('a closed stream is not kept by the expiry of its token', async () => {
   const node = await nodeWithSession()
   occupyConnection(node)
@@ -175,19 +188,27 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
   await Promise.all([first, refused])
 })
 
-it('calls that wait to list the members keep one list together', async () => {
+it('calls that wait to list the members keep only the list that was asked for last', async () => {
   const node = await nodeWithSession()
   const { leaderRequests, readQueue } = node.frontEnd.context
   const lists: WeakRef<object>[] = []
+  let arrive = (): void => undefined
   const ask = leaderRequests.ask.bind(leaderRequests)
   leaderRequests.ask = async (request, kind) => {
     const reply = await ask(request, kind)
     if ('members' in reply) lists.push(new WeakRef(reply.members))
+    // The first list arrives last.
+    if (lists.length === 1)
+      await new Promise<void>((resolve) => {
+        arrive = resolve
+      })
     return reply
   }
   const other = readQueue.add('a', () => true)
   const service = serviceOf(node)
   const calls = Array.from({ length: 5 }, () => service.call('listMembers', () => ({}), CLIENT))
+  await passTurns(node)
+  arrive()
   await passTurns(node)
   heapBytes()
   assert.deepEqual(

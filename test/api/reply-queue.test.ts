@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
+import { queuedTimer } from '../../src/api/queued-timer.js'
 import { Service } from '../../src/api/service.js'
 import { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { NO_PORTS } from '../../src/simulated/serving.js'
@@ -52,6 +53,20 @@ describe('while thousands of other connections have requests waiting', () => {
     await passTurns()
     const results = frames.flatMap(({ replies }) => replies.map(({ result }) => result?.$case))
     assert.deepEqual(results, ['keepAlive'])
+  })
+
+  it('a timer of a call runs, after the replies of its connection that were due before', async () => {
+    const { context } = node.frontEnd
+    const reply = context.replyQueue.add('a', () => true)
+    let hasRun = false
+    queuedTimer(context, 'a', 0, () => {
+      hasRun = true
+    })
+    await passTurns()
+    assert.ok(!hasRun)
+    reply.cancel()
+    await passTurns()
+    assert.ok(hasRun)
   })
 
   it('a unary renewal is answered', async () => {
