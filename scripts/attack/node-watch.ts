@@ -150,7 +150,7 @@ function* linesOf(node: NodeProcess, from: number) {
 }
 
 /** On Linux; 0 elsewhere, or if the node has ended. */
-function residentOf({ pid }: NodeProcess): Resident {
+export function residentOf({ pid }: NodeProcess): Resident {
   try {
     const status = readFileSync(`/proc/${pid}/status`, 'utf8')
     const mibOf = (line: RegExp): number => Number(line.exec(status)?.[1] ?? 0) / KIB_PER_MIB
