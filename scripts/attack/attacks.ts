@@ -26,6 +26,7 @@ import { attack as longNames } from './attacks/long-names.js'
 import { attack as manyCalls } from './attacks/many-calls.js'
 import { attack as manyConnections } from './attacks/many-connections.js'
 import { attack as openedWindows } from './attacks/opened-windows.js'
+import { attack as overflowingWindows } from './attacks/overflowing-windows.js'
 import { attack as oversizedMessages } from './attacks/oversized-messages.js'
 import { attack as pacedHeaders } from './attacks/paced-headers.js'
 import { attack as pageFlood } from './attacks/page-flood.js'
@@ -115,5 +116,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'ended-watches': endedWatches,
   diagnostics,
   'slow-refusals': slowRefusals,
+  'overflowing-windows': overflowingWindows,
   'long-names': longNames,
 }

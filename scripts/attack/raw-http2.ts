@@ -29,10 +29,7 @@ export class RawHttp2 {
   /** The same on a socket that is open, such as one of TLS. */
   static over(socket: Socket, windowBytes = WINDOW_BYTES_MAX): RawHttp2 {
     const raw = new RawHttp2(socket)
-    const window = Buffer.alloc(6)
-    window.writeUInt16BE(4, 0)
-    window.writeUInt32BE(windowBytes, 2)
-    raw.write(Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), frame(FRAME.settings, 0, 0, window))
+    raw.write(Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), initialWindow(windowBytes))
     return raw
   }
 
@@ -131,7 +128,7 @@ const NEWEST_HEADER = 0xbe
 const PING_BYTES = 8
 const PING_HEAD = Buffer.from([0, 0, PING_BYTES, FRAME.ping, 0, 0, 0, 0, 0])
 const FRAME_BYTES_MAX = 16_384
-const WINDOW_BYTES_MAX = 2 ** 31 - 1
+export const WINDOW_BYTES_MAX = 2 ** 31 - 1
 
 export function frame(kind: number, flags: number, stream: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(9)
@@ -157,11 +154,23 @@ export function unfinishedHeaders(stream: number): Buffer {
   return frame(FRAME.headers, 0, stream, Buffer.concat([start, Buffer.alloc(9_000, 'a')]))
 }
 
+/** Changes the windows of all streams. */
+export function initialWindow(bytes: number): Buffer {
+  const setting = Buffer.from([0, 4, 0, 0, 0, 0])
+  setting.writeUInt32BE(bytes, 2)
+  return frame(FRAME.settings, 0, 0, setting)
+}
+
+/** Stream 0 is the connection. */
+export function windowUpdate(stream: number, bytes: number): Buffer {
+  const increment = Buffer.alloc(4)
+  increment.writeUInt32BE(bytes)
+  return frame(FRAME.windowUpdate, 0, stream, increment)
+}
+
 /** Lets the other end send on all streams at once. */
 export function openWindows(): Buffer {
-  const bytes = Buffer.from([0x40, 0, 0, 0])
-  const setting = Buffer.concat([Buffer.from([0, 4]), bytes])
-  return Buffer.concat([frame(FRAME.windowUpdate, 0, 0, bytes), frame(FRAME.settings, 0, 0, setting)])
+  return Buffer.concat([windowUpdate(0, 2 ** 30), initialWindow(2 ** 30)])
 }
 
 /** A whole call without a message. HPACK: `POST http://x/`, and these headers. */

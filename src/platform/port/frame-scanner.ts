@@ -1,5 +1,6 @@
 import { FieldScanner } from './field-scanner.js'
 import { READ_BYTES_MAX } from './limits.js'
+import { WindowScanner } from './window-scanner.js'
 
 export interface PieceLimits {
   readonly bytes: number
@@ -22,10 +23,19 @@ export const HEADER_BLOCK_BYTES_MAX = 10_000
 
 /** RFC 9113, sections 3.4, 4.1 and 6. Frames of a type above `continuation` are unknown, and are ignored. */
 const PREFACE_BYTES = 24
-const HEAD = { typeAt: 3, flagsAt: 4, bytes: 9 } as const
+const HEAD = { typeAt: 3, flagsAt: 4, streamAt: 5, bytes: 9 } as const
 const FLAG = { endHeaders: 0x04, padded: 0x08, priority: 0x20 } as const
 const PRIORITY_BYTES = 5
-const TYPE = { data: 0, headers: 1, priority: 2, goAway: 7, continuation: 9, unknown: 0xff } as const
+const TYPE = {
+  data: 0,
+  headers: 1,
+  priority: 2,
+  settings: 4,
+  goAway: 7,
+  windowUpdate: 8,
+  continuation: 9,
+  unknown: 0xff,
+} as const
 
 /**
  * Follows the frames that a client sends, before HTTP/2 gets them, and divides them into pieces that take little time.
@@ -44,6 +54,8 @@ export class FrameScanner {
   #length = 0
   /** Of the current frame, as HTTP/2 gets it. */
   #type: number = TYPE.unknown
+  /** The current frame belongs to a stream, not to the connection. */
+  #isOfStream = false
   /** Of a `HEADERS` frame and those that continue it. */
   #blockBytes = 0
   /** The current frame does not end its headers. */
@@ -55,6 +67,7 @@ export class FrameScanner {
   #priorityBytes = 0
   #paddingBytes = 0
   readonly #fields = new FieldScanner()
+  readonly #windows = new WindowScanner()
   /** What the current piece may still have. */
   readonly #room = { bytes: 0, controlFrames: 0, fields: 0, parts: 0 }
 
@@ -63,9 +76,13 @@ export class FrameScanner {
     return this.#isContinued || this.#isInHeaders ? this.#blockBytes : 0
   }
 
-  /** Whether the headers of a call exceed the limit. The last part and all further data must then be dropped. */
-  get isBlockTooLarge(): boolean {
-    return this.#blockBytes > HEADER_BLOCK_BYTES_MAX
+  /** Why the connection must be closed, if so. The last part and all further data must then be dropped. */
+  get abuse(): string | undefined {
+    if (this.#blockBytes > HEADER_BLOCK_BYTES_MAX)
+      return `encoded headers of more than ${HEADER_BLOCK_BYTES_MAX} bytes`
+    return this.#windows.mayOverflow
+      ? 'an initial window that could overflow those of its streams'
+      : undefined
   }
 
   /** Whether the current piece can have another part. */
@@ -82,9 +99,12 @@ export class FrameScanner {
   nextPart(data: Buffer): Buffer {
     const end = Math.min(data.length, this.#room.bytes)
     let at = 0
-    while (at < end && this.hasRoom && !this.isBlockTooLarge) {
+    while (at < end && this.hasRoom && this.abuse === undefined) {
       if (this.#leftBytes === 0) this.#scanHead(data, at++)
       else if (this.#isHeaders) this.#scanHeaders(data, at++)
+      else if (this.#type === TYPE.settings) this.#windows.scanSettings(data[at++]!, --this.#leftBytes)
+      else if (this.#type === TYPE.windowUpdate && this.#isOfStream)
+        this.#windows.scanUpdate(data[at++]!, --this.#leftBytes)
       else at += this.#skipPayload(end - at)
       if (this.#type === TYPE.data && this.#headBytes === 0 && this.#leftBytes === 0) break
     }
@@ -109,6 +129,7 @@ export class FrameScanner {
       data[at] = this.#type
       if (this.#isHeaders) this.#blockBytes = this.#length + (byte === TYPE.headers ? 0 : this.#blockBytes)
     } else if (this.#headBytes === HEAD.flagsAt) this.#scanFlags(byte)
+    else this.#isOfStream = byte !== 0 || (this.#isOfStream && this.#headBytes > HEAD.streamAt)
     if (++this.#headBytes < HEAD.bytes) return
     if (this.#type !== TYPE.data && this.#type <= TYPE.continuation) this.#room.controlFrames--
     this.#leftBytes = this.#length

@@ -20,7 +20,6 @@ import { type CallHeaders, readHeaders } from './call-headers.js'
 import { CallInput } from './call-input.js'
 import { STEPS_PER_READING } from './call-steps.js'
 import type { PortConnection } from './connection.js'
-import { HEADER_BLOCK_BYTES_MAX } from './frame-scanner.js'
 import { GrpcConnections, type GrpcConnectionsOptions } from './grpc-connections.js'
 import { interceptSessions, readInPieces, type StartCall, setPeerAddress } from './internals.js'
 import { CALL_BYTES, METADATA_BYTES_MAX, type PortFigures, WAITING_CALL_BYTES } from './limits.js'
@@ -139,11 +138,7 @@ export class GrpcPort {
     connection.input = new PacedInput(
       socket,
       (lane, step) => this.connections.scheduleInput(connection, lane, step),
-      () =>
-        this.connections.closeAbusive(
-          connection,
-          `encoded headers of more than ${HEADER_BLOCK_BYTES_MAX} bytes`,
-        ),
+      (reason) => this.connections.closeAbusive(connection, reason),
     )
     readInPieces(socket)
     this.#opening = { connection, socket }

@@ -18,7 +18,7 @@ const DISCARDED_BYTES_MAX = 256 * 1024
 export class PacedInput {
   readonly #socket: Socket
   readonly #schedule: ScheduleInput
-  readonly #onLargeHeaders: () => void
+  readonly #onAbuse: (reason: string) => void
   readonly #push: (piece: Buffer | null) => boolean
   /** What the socket has read. It is not divided in advance, because a read can have 1,800 parts. Null is the end of the data. */
   readonly #held = new Fifo<Buffer | null>()
@@ -32,11 +32,11 @@ export class PacedInput {
   #lane: InputLane = 'new'
   #isDue = false
 
-  /** After `onLargeHeaders` the socket emits no further data, and must be closed. */
-  constructor(socket: Socket, schedule: ScheduleInput, onLargeHeaders: () => void) {
+  /** After `onAbuse` the socket emits no further data, and must be closed. */
+  constructor(socket: Socket, schedule: ScheduleInput, onAbuse: (reason: string) => void) {
     this.#socket = socket
     this.#schedule = schedule
-    this.#onLargeHeaders = onLargeHeaders
+    this.#onAbuse = onAbuse
     this.#push = socket.push.bind(socket)
     socket.push = (data: Buffer | null) => this.#receive(data)
     // The socket asks for more after each piece, and a record of TLS would bring four.
@@ -84,9 +84,10 @@ export class PacedInput {
 
   #emitPart(): void {
     const part = this.#takePart()
-    if (!this.#isDiscarding && this.#scanner.isBlockTooLarge) {
+    const { abuse } = this.#scanner
+    if (!this.#isDiscarding && abuse !== undefined) {
       this.discard()
-      this.#onLargeHeaders()
+      this.#onAbuse(abuse)
     }
     if (this.#isDiscarding && part !== null) this.#drop(part)
     else this.#push(part)

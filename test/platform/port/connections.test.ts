@@ -7,9 +7,13 @@ import {
   END_STREAM,
   FRAME,
   frame,
+  initialWindow,
   RawHttp2,
   unfinishedHeaders,
+  WINDOW_BYTES_MAX,
+  windowUpdate,
 } from '../../../scripts/attack/raw-http2.js'
+import { OVERFLOWING_STREAMS_MAX } from '../../../src/platform/port/window-scanner.js'
 import { until } from '../../api/one-node.js'
 import { portsForTests, roomFor } from './test-port.js'
 
@@ -70,6 +74,17 @@ describe('connections', TIMEOUT, () => {
     assert.equal(await raw.closed(10_000), true)
     await port.clock.pass(1_000)
     assert.match(port.logged.join(), /encoded headers of more than 10000 bytes/)
+  })
+
+  it('are closed before a setting makes the windows of many streams overflow', async () => {
+    const port = await portWith()
+    const raw = await RawHttp2.open(port.address, 0)
+    for (let k = 0; k <= OVERFLOWING_STREAMS_MAX; k++)
+      raw.write(raw.call('/test.Port/Listen'), windowUpdate(raw.stream, 2))
+    raw.write(initialWindow(WINDOW_BYTES_MAX - 1))
+    assert.equal(await raw.closed(10_000), true)
+    await port.clock.pass(1_000)
+    assert.match(port.logged.join(), /could overflow/)
   })
 
   it('are closed if a request has trailers, which would not be counted', async () => {
