@@ -153,24 +153,33 @@ export class Authentication {
   }
 }
 
-/** Calls `action` when the credential expires, in a step of `connection`: many streams may have the same token. Returns how to cancel that. */
+/**
+ * When the credential expires, calls `halt` at once, and `end` in a step of `connection`: many streams may have the same token. Returns how
+ * to cancel that.
+ */
 export function atExpiry(
   context: Pick<ServiceContext, 'clock' | 'replyQueue'>,
   connection: unknown,
   { expiresMs }: Credential,
-  action: () => void,
+  { halt, end }: { readonly halt?: () => void; readonly end: (refusal: RefusalError) => void },
 ): () => void {
   if (expiresMs === Number.POSITIVE_INFINITY) return () => undefined
   let timer: Timer
   const wait = (): void => {
-    const leftMs = Math.max(0, Math.min(expiresMs - Date.now(), TIMER_MS_MAX))
-    timer = queuedTimer(context, connection, leftMs, () => (expiresMs > Date.now() ? wait() : action()))
+    const leftMs = expiresMs - Date.now()
+    if (leftMs > 0) timer = context.clock.after(Math.min(leftMs, TIMER_MS_MAX), wait)
+    else {
+      halt?.()
+      timer = queuedTimer(context, connection, 0, () =>
+        end(unauthenticated('the token has expired; send a new one')),
+      )
+    }
   }
   wait()
   return () => timer.cancel()
 }
 
-export function unauthenticated(message: string): RefusalError {
+function unauthenticated(message: string): RefusalError {
   return new RefusalError('UNAUTHENTICATED', message)
 }
 

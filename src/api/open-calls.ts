@@ -1,16 +1,16 @@
 import type { WorkQueue } from '../platform/work-queue.js'
 import type { RefusalError } from './refusal.js'
 
-/** Calls or streams that are in progress. Thousands may have to be refused at once, which is done in steps of the work queue. */
+/** Calls or streams that are in progress. Thousands may have to be refused at once, which is done in steps of `queue`. */
 export class OpenCalls<Call extends { refuse(refusal: RefusalError): void }> {
-  readonly #workQueue: WorkQueue
+  readonly #queue: WorkQueue
   readonly #all = new Set<Call>()
   /** Those that wait for their step, each once: a client can cause refusals faster than they are made. */
   readonly #refusals = new Map<Call, RefusalError>()
   #isRefusing = false
 
-  constructor(workQueue: WorkQueue) {
-    this.#workQueue = workQueue
+  constructor(queue: WorkQueue) {
+    this.#queue = queue
   }
 
   get size(): number {
@@ -47,7 +47,7 @@ export class OpenCalls<Call extends { refuse(refusal: RefusalError): void }> {
     this.#isRefusing = true
     // It also reaches those that are added later.
     const waiting = this.#refusals.entries()
-    this.#workQueue.add(this, () => {
+    this.#queue.add(this, () => {
       const { done, value } = waiting.next()
       this.#isRefusing = !done
       if (done) return false

@@ -12,13 +12,7 @@ import { type ConnectionFigures, connectionOfCall, GrpcPort } from '../platform/
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
 import { Audit, type AuditedMethod, type AuditedOperations } from './audit.js'
-import {
-  Authentication,
-  atExpiry,
-  type CallOrigin,
-  type Credential,
-  unauthenticated,
-} from './authentication.js'
+import { Authentication, atExpiry, type CallOrigin, type Credential } from './authentication.js'
 import type { ConnectedClient } from './caller.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
 import type { Diagnose } from './debug-calls.js'
@@ -223,10 +217,12 @@ export class ApiServer {
     let cancelExpiry = (): void => undefined
     try {
       const credential = await this.#credentialOf(method, call)
-      cancelExpiry = this.#atExpiry(call, credential, (refusal) => {
-        call.emit('error', grpcError(refusal))
-        // The service stops as if the client had left.
-        call.emit('cancelled', refusal.message)
+      cancelExpiry = atExpiry(this.#frontEnd.context, connectionOfCall(call), credential, {
+        end: (refusal) => {
+          call.emit('error', grpcError(refusal))
+          // The service stops as if the client had left.
+          call.emit('cancelled', refusal.message)
+        },
       })
       await this.#service.stream(
         method,
@@ -262,7 +258,10 @@ export class ApiServer {
       isCrowded: () => this.#port.connections.isCrowded(connection),
     })
     const stream = this.#frontEnd.attach(client)
-    const cancelExpiry = this.#atExpiry(call, credential, (refusal) => stream.refuse(refusal))
+    const cancelExpiry = atExpiry(this.#frontEnd.context, connection, credential, {
+      halt: () => stream.halt(),
+      end: (refusal) => stream.refuse(refusal),
+    })
     call.on('data', (frame) => stream.receive(frame))
     call.on('end', () => {
       stream.onClosed()
@@ -300,12 +299,6 @@ export class ApiServer {
         this.#audit?.of(ANONYMOUS, peer)(method, {})(error.code)
       throw error
     }
-  }
-
-  #atExpiry(call: AnyCall, credential: Credential, end: (refusal: RefusalError) => void): () => void {
-    return atExpiry(this.#frontEnd.context, connectionOfCall(call), credential, () =>
-      end(unauthenticated('the token has expired; send a new one')),
-    )
   }
 
   #callerOf(call: AnyCall, principal: ClientIdentity): ConnectedClient {

@@ -167,8 +167,11 @@ it('a closed stream is not kept by the expiry of its token', async () => {
   const node = await nodeWithSession()
   occupyConnection(node)
   await assertReleased(node, ({ frontEnd }, connection) =>
-    atExpiry(frontEnd.context, 'a', { principal: ANONYMOUS, expiresMs: 0 }, () =>
-      assert.fail(`${connection}`),
+    atExpiry(
+      frontEnd.context,
+      'a',
+      { principal: ANONYMOUS, expiresMs: 0 },
+      { end: () => assert.fail(`${connection}`) },
     ),
   )
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
+import { atExpiry } from '../../src/api/authentication.js'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { queuedTimer } from '../../src/api/queued-timer.js'
 import { Service } from '../../src/api/service.js'
@@ -67,6 +68,23 @@ describe('while thousands of other connections have requests waiting', () => {
     reply.cancel()
     await passTurns()
     assert.ok(hasRun)
+  })
+
+  it('a stream is halted as soon as its token expires, and ended in its step', async () => {
+    const { context } = node.frontEnd
+    const reply = context.replyQueue.add('a', () => true)
+    const events: string[] = []
+    atExpiry(
+      context,
+      'a',
+      { principal: ANONYMOUS, expiresMs: 0 },
+      { halt: () => events.push('halted'), end: ({ code }) => events.push(code) },
+    )
+    await passTurns()
+    assert.deepEqual(events, ['halted'])
+    reply.cancel()
+    await passTurns()
+    assert.deepEqual(events, ['halted', 'UNAUTHENTICATED'])
   })
 
   it('a unary renewal is answered', async () => {

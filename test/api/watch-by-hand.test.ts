@@ -160,7 +160,7 @@ describe('a name with many watchers', () => {
     const node = await leading({ workBudgetMs: 0 })
     const { newest } = await crowdWatching(node, 'hot', 20)
     for (let owner = 0; owner < 10; owner++)
-      node.frontEnd.context.workQueue.addEach(owner, Array(20), () => undefined)
+      node.frontEnd.context.replyQueue.addEach(owner, Array(20), () => undefined)
     node.submit(claim(1, { key: 7, names: ['hot'] }))
     const policy = { isEnabled: true, roles: [], users: [], tokens: [] }
     const replies = node.submit({

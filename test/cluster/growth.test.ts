@@ -30,6 +30,7 @@ test('acquiring and releasing for ever does not let a node grow', { skip, timeou
   for (let round = 1; round <= ROUNDS_TO_SETTLE + ROUNDS; round++) {
     await churn(keeper, MIB_PER_ROUND)
     for (const { node, disk, memory } of watched) {
+      assert.ok(node.isRunning)
       disk.push(Math.round(await mibIn(cluster.dataDirectory(node.id))))
       memory.push(Math.round(residentOf(node).ownMiB))
     }

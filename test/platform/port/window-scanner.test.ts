@@ -28,6 +28,7 @@ const CASES: readonly (readonly [what: string, frames: readonly Buffer[], isAbus
     false,
   ],
   ['a window of 16 MiB after 33 GiB', [...tooMany, initialWindow(2 ** 24)], false],
+  ['a window that is not raised', [initialWindow(WINDOW_BYTES_MAX), ...tooMany, initialWindow(GIB)], false],
   ['another setting', [...tooMany, frame(FRAME.settings, 0, 0, OTHER_SETTING)], false],
   ['the reserved bit of increments', [...updates(100, RESERVED_BIT + 1), initialWindow(GIB)], false],
   ['large increments', [...tooMany, initialWindow(GIB)], true],
