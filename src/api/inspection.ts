@@ -180,8 +180,7 @@ export class Inspection {
       pageIn,
       (views, hasMore) =>
         ListNamesResponse.encode({ names: views.map((view) => this.#nameState(view, caller)), hasMore }),
-      ({ holders, waiters, members }) =>
-        [holders, waiters, members].flat().reduce((sum, claim) => sum + itemsOf(claim), 0),
+      itemsInName,
     )
   }
 
@@ -195,6 +194,19 @@ export class Inspection {
     const { rules } = this.#frontEnd.context.replica.machine.access
     return (name) => rules.authorize(principal, 'read', name).isAllowed
   }
+}
+
+/** How many items of a page its claims and attributes count as. */
+function itemsInName({
+  holders,
+  waiters,
+  members,
+  cooldownUntil,
+  suspension,
+  storedResult,
+}: NameView): number {
+  const attributes = [cooldownUntil, suspension, storedResult].filter((each) => each !== undefined).length
+  return [holders, waiters, members].flat().reduce((sum, claim) => sum + itemsOf(claim), attributes)
 }
 
 /** How many items of a page the claim counts as. */

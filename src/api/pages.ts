@@ -18,12 +18,12 @@ export function encodedPage<View>(
   let bytes = 0
   let shown = 0
   for (const view of page.views) {
-    if (shown >= ITEMS_MAX) return joined(parts, encode([], true))
+    shown += 1 + itemsIn(view)
+    if (parts.length > 0 && shown > ITEMS_MAX) return joined(parts, encode([], true))
     const part = encode([view], false)
     bytes += part.length
     if (parts.length > 0 && bytes > API_LIMITS.pageBytesMax) return joined(parts, encode([], true))
     parts.push(part)
-    shown += 1 + itemsIn(view)
   }
   return joined(parts, encode([], page.more))
 }

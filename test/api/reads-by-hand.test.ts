@@ -97,7 +97,7 @@ describe('claims on many names, each of which needs a check of the permission,',
       WatchResponse.decode(watched.state().bytes).state!.holders,
       WatchResponse.decode(watched.changes(1, node.machine.revision).bytes).changes,
     ].map(({ length }) => length)
-    assert.deepEqual(counts, [16, 7, 7, 32])
+    assert.deepEqual(counts, [15, 7, 7, 32])
   })
 })
 
@@ -113,7 +113,28 @@ describe('a page', () => {
     const asked = inspection.listClaims(request, anonymousCaller(node.replica))
     await node.clock.pass(10)
     const { claims, hasMore } = ListClaimsResponse.decode(await asked)
-    assert.deepEqual([claims.length, hasMore], [31, true])
+    assert.deepEqual([claims.length, hasMore], [30, true])
+  })
+
+  it('counts the attributes of names without claims, which have many fields', async () => {
+    const { node, inspection } = await nodeInSlices()
+    node.submit(open(7, 60_000))
+    for (let slot = 0; slot < 600; slot++)
+      node.submit({
+        op: 'suspend',
+        session: 1,
+        key: 7,
+        slot,
+        seq: 1,
+        name: `${slot}`,
+        forMs: 60_000,
+        note: '',
+      })
+    await node.clock.pass(500)
+    const asked = inspection.listNames({ ...NAMES, pageSize: 1_000 }, anonymousCaller(node.replica))
+    await node.clock.pass(10)
+    const { names, hasMore } = ListNamesResponse.decode(await asked)
+    assert.deepEqual([names.length, hasMore], [500, true])
   })
 
   it('has no more names and claims than can be encoded in a few milliseconds, and says that there are more', async () => {
