@@ -55,6 +55,7 @@ import { attack as unreadJson } from './attacks/unread-json.js'
 import { attack as unreadReplies } from './attacks/unread-replies.js'
 import { attack as untakenFrames } from './attacks/untaken-frames.js'
 import { attack as updateFlood } from './attacks/update-flood.js'
+import { attack as waitingRequests } from './attacks/waiting-requests.js'
 import { attack as wideClaims } from './attacks/wide-claims.js'
 
 /** By the name on the command line. */
@@ -117,5 +118,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   diagnostics,
   'slow-refusals': slowRefusals,
   'overflowing-windows': overflowingWindows,
+  'waiting-requests': waitingRequests,
   'long-names': longNames,
 }

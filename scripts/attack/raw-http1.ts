@@ -1,15 +1,14 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 
-/** The bytes of a call with JSON, for the port for operators. */
+/** The bytes of a call for the port for operators. A buffer is sent as protobuf, another request as JSON. */
 export function adminCall(name: string, request: object): Buffer {
-  const body = JSON.stringify(request)
-  const headers = [
-    'host: localhost',
-    'content-type: application/json',
-    `content-length: ${Buffer.byteLength(body)}`,
-  ]
-  return Buffer.from([`POST /lockkeeper.v1.Lockkeeper/${name} HTTP/1.1`, ...headers, '', body].join('\r\n'))
+  const [format, body] = Buffer.isBuffer(request)
+    ? ['proto', request]
+    : ['json', Buffer.from(JSON.stringify(request))]
+  const headers = ['host: localhost', `content-type: application/${format}`, `content-length: ${body.length}`]
+  const head = [`POST /lockkeeper.v1.Lockkeeper/${name} HTTP/1.1`, ...headers, '', ''].join('\r\n')
+  return Buffer.concat([Buffer.from(head), body])
 }
 
 /** It reads nothing unless it is asked to, and ignores errors. `from`: an address of this machine. */

@@ -129,7 +129,7 @@ export class AdminServer {
     if (isRebound(request, this.#options.hostNames))
       return text(403, 'use an IP address, localhost, or a name from the configuration of the nodes\n')
     const client = httpClient(request, response)
-    const body = await bodyOf(request)
+    const body = await bodyOf(request, this.#port.meter(request, response))
     if (body === undefined)
       return text(413, `a request has at most ${REQUEST_BYTES_MAX} bytes, and ${REQUEST_MS_MAX} ms\n`)
     const { connectCalls } = this.#loaded()

@@ -8,6 +8,8 @@ import { copyIfSmallView } from '../platform/small-views.js'
 /** JSON takes about twice as much as protobuf. */
 export const REQUEST_BYTES_MAX = 2 * API_LIMITS.unaryRequestBytesMax
 export const REQUEST_MS_MAX = 10_000
+/** One character beyond Latin-1 doubles the size of a whole string. */
+const DECODED_BYTES_PER_BYTE = 2
 /** A scheme, a host name and a port. To parse a longer one can take 70 ms. */
 const SITE_LENGTH_MAX = 300
 /** Of Node.js: 24 days. */
@@ -57,8 +59,14 @@ export function isRebound(request: IncomingMessage, hostNames: ReadonlySet<strin
   )
 }
 
-/** The body of a request; undefined if it is too large, or takes too long. */
-export async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {
+/**
+ * The body of a request; undefined if it is too large, or takes too long. `count` is called with the memory that it takes as it grows, and
+ * then with what its decoded text may take.
+ */
+export async function bodyOf(
+  request: IncomingMessage,
+  count: (moreBytes: number) => void,
+): Promise<Buffer | undefined> {
   const timeout = setTimeout(() => request.destroy(), REQUEST_MS_MAX)
   // Otherwise the client would get no reply that says so.
   const body: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false })
@@ -69,10 +77,14 @@ export async function bodyOf(request: IncomingMessage): Promise<Buffer | undefin
     for await (const piece of body) {
       const needed = bytes + piece.length
       if (needed > REQUEST_BYTES_MAX) return undefined
-      if (needed > whole.length)
-        whole = Buffer.concat([whole], Math.min(Math.max(needed, 2 * bytes), REQUEST_BYTES_MAX))
+      if (needed > whole.length) {
+        const length = Math.min(Math.max(needed, 2 * bytes), REQUEST_BYTES_MAX)
+        count(length - whole.length)
+        whole = Buffer.concat([whole], length)
+      }
       bytes += piece.copy(whole, bytes)
     }
+    count(bytes * DECODED_BYTES_PER_BYTE)
     return copyIfSmallView(whole.subarray(0, bytes))
   } catch {
     return undefined

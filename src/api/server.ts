@@ -7,6 +7,7 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js'
 import type { AuditLog } from '../audit/audit-log.js'
+import { heapBytesOf } from '../machine/held-bytes.js'
 import type { JwtVerifier } from '../platform/jwt/verifier.js'
 import { type ConnectionFigures, connectionOfCall, GrpcPort } from '../platform/port/index.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
@@ -197,11 +198,21 @@ export class ApiServer {
 
   /** Never rejects. */
   async #answer(method: UnaryMethod, call: UnaryCall, callback: sendUnaryData<unknown>): Promise<void> {
+    const connection = connectionOfCall(call)
+    let wideBytes = 0
+    const decode = async () => {
+      const request = await call.request()
+      wideBytes = wideTextBytes(request)
+      this.#port.connections.countReceived(connection, wideBytes)
+      return request
+    }
     try {
       const { principal } = await this.#credentialOf(method, call)
-      callback(null, await this.#service.call(method, call.request, this.#callerOf(call, principal)))
+      callback(null, await this.#service.call(method, decode, this.#callerOf(call, principal)))
     } catch (error) {
       if (error !== CALLER_LEFT) callback(grpcError(this.#refusalOf(error)))
+    } finally {
+      this.#port.connections.countReceived(connection, -wideBytes)
     }
   }
 
@@ -315,6 +326,14 @@ export class ApiServer {
   #refusalOf(error: unknown): RefusalError {
     return error instanceof RefusalError ? error : internalRefusal(this.#frontEnd.context.logger, error)
   }
+}
+
+/** What a request may take beyond its encoded size, which the port counts: one character beyond Latin-1 doubles the size of a whole string. */
+function wideTextBytes(request: object): number {
+  let bytes = 0
+  for (const value of Object.values(request).flat())
+    if (typeof value === 'string') bytes += heapBytesOf(value) - value.length
+  return bytes
 }
 
 function onGoneOf(call: AnyCall): ConnectedClient['onGone'] {

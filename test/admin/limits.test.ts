@@ -12,13 +12,14 @@ import { pino } from 'pino'
 import { Registry } from 'prom-client'
 import { adminCall, rawSocket } from '../../scripts/attack/raw-http1.js'
 import { keyUpdates, rawTls } from '../../scripts/attack/raw-tls.js'
-import { bodyOf, httpClient } from '../../src/admin/requests.js'
+import { bodyOf, httpClient, REQUEST_BYTES_MAX } from '../../src/admin/requests.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../src/client/index.js'
 import { systemClock } from '../../src/platform/clock.js'
 import type { HttpInput } from '../../src/platform/port/http-input.js'
-import { HttpPort, KEPT_ALIVE_BYTES_MAX, UNSENT_BYTES_MAX } from '../../src/platform/port/http-port.js'
+import { BUFFERED_BYTES_MAX, HttpPort, KEPT_ALIVE_BYTES_MAX } from '../../src/platform/port/http-port.js'
 import { READ_BYTES_MAX } from '../../src/platform/port/limits.js'
+import { AcquireRequest, LockkeeperService } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { OneNode, until } from '../api/one-node.js'
 import { heapBytes } from '../heap-bytes.js'
@@ -28,6 +29,7 @@ import { ask } from './operator.js'
 /** Of a node with 2,048 descriptors or more. */
 const SERVED_MAX = 224
 const SERVED_PER_ADDRESS_MAX = 192
+const PLAIN_ACQUIRE = AcquireRequest.decode(new Uint8Array())
 
 async function send(t: TestContext, address: string, request: Buffer, from?: string): Promise<Socket> {
   const socket = await rawSocket(address, from)
@@ -145,7 +147,7 @@ describe('the port for operators', { timeout: 120_000 }, () => {
 
   it('closes connections when too much is unread, and serves the others', async (t) => {
     const { port, get } = await startPort(t)
-    const large = Buffer.alloc(UNSENT_BYTES_MAX / 2 - 1)
+    const large = Buffer.alloc(BUFFERED_BYTES_MAX / 2 - 1)
     const sockets: Socket[] = []
     for (const body of [large, large, large, large, large, 'x']) {
       const { socket, request, response } = await get()
@@ -155,6 +157,50 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     const received = await Promise.all(sockets.map((socket) => buffer(socket).catch(() => '')))
     assert.equal(received.filter(({ length }) => length > large.length).length, 2)
     assert.match(String(received.at(-1)), /\r\n\r\nx$/)
+  })
+
+  it('counts the requests of waiting calls, encoded and decoded, and closes connections beyond the limit', async (t) => {
+    const node = await OneNode.start()
+    t.after(() => node.stop())
+    const { session } = await node.call('openSession', { ttlMs: 60_000, label: '', key: 0 })
+    const acquire = (slot: number) => ({ ...PLAIN_ACQUIRE, session, slot, seq: 1, names: ['held'] })
+    await node.call('acquire', acquire(0))
+    const waiters = async () => (await node.call('getName', { name: 'held' })).name!.waiterCount
+    const fingerprint = '€'.padEnd(REQUEST_BYTES_MAX - 100)
+    const fitting = Math.floor(BUFFERED_BYTES_MAX / (3 * REQUEST_BYTES_MAX))
+    let closed = 0
+    for (let slot = 1; slot <= fitting + 1; slot++) {
+      assert.equal(closed, 0)
+      const body = LockkeeperService.acquire.requestSerialize({ ...acquire(slot), fingerprint })
+      const socket = await send(t, node.adminAddress, adminCall('Acquire', body))
+      socket.resume().on('close', () => closed++)
+      await until(async () => closed > 0 || (await waiters()) === slot)
+    }
+    await until(() => closed > 0)
+    await ask(node.adminAddress, '/livez')
+    assert.equal(closed, 1)
+  })
+
+  it('counts requests that are incomplete', async (t) => {
+    const { address, received } = await startPort(t)
+    await send(t, address, adminCall('Acquire', Buffer.alloc(REQUEST_BYTES_MAX)).subarray(0, -1))
+    await until(() => received.length === 1)
+    let counted = 0
+    void bodyOf(received[0]![0], (bytes) => (counted += bytes))
+    await until(() => counted >= REQUEST_BYTES_MAX - 1)
+    assert.ok(counted <= REQUEST_BYTES_MAX, `${counted} bytes`)
+  })
+
+  it('does not count requests that were answered', async (t) => {
+    const node = await OneNode.start()
+    t.after(() => node.stop())
+    const socket = await send(t, node.adminAddress, Buffer.alloc(0))
+    const closed = new Promise((resolve) => socket.on('close', resolve))
+    const request = adminCall('GetStatus', Buffer.alloc(REQUEST_BYTES_MAX))
+    for (let bytes = 0; bytes < BUFFERED_BYTES_MAX; bytes += 2 * REQUEST_BYTES_MAX) {
+      socket.write(request)
+      assert.match(String(await Promise.race([once(socket, 'data'), closed])), /^HTTP\/1.1 400 /)
+    }
   })
 
   it('decrypts in many turns what clients have sent at once', async (t) => {
@@ -175,7 +221,7 @@ describe('the port for operators', { timeout: 120_000 }, () => {
 
   it('does not count responses that were read', async (t) => {
     const { port, get } = await startPort(t)
-    const [slow, large] = [await get(), Buffer.alloc(UNSENT_BYTES_MAX / 2)]
+    const [slow, large] = [await get(), Buffer.alloc(BUFFERED_BYTES_MAX / 2)]
     port.respond(slow.request, slow.response, large)
     for (let k = 0; k < 3; k++) {
       const { socket, request, response } = await get('keep-alive')
@@ -247,7 +293,7 @@ describe('the port for operators', { timeout: 120_000 }, () => {
       socket.allowHalfOpen = true
       const { socket: accepted } = (request.socket as unknown as HttpInput).connection
       accepted.on('close', () => resets.push('resetAndClosing' in accepted))
-      port.respond(request, response, Buffer.alloc(0.4 * UNSENT_BYTES_MAX))
+      port.respond(request, response, Buffer.alloc(0.4 * BUFFERED_BYTES_MAX))
       if (k < 2) await once(socket.resume(), 'end')
     }
     await until(() => resets.length > 0)
@@ -300,7 +346,7 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     await send(t, address, Buffer.from(head))
     await until(() => received.length === 1)
     const [request] = received[0]!
-    const body = bodyOf(request)
+    const body = bodyOf(request, () => undefined)
     const before = heapBytes()
     for (let k = 0; k < 20_000; k++) {
       request.push(Buffer.from('x'))
@@ -325,7 +371,7 @@ describe('the port for operators', { timeout: 120_000 }, () => {
     await until(() => received.length === 1)
     const [request] = received[0]!
     const before = process.memoryUsage().arrayBuffers
-    const body = bodyOf(request)
+    const body = bodyOf(request, () => undefined)
     assert.ok(process.memoryUsage().arrayBuffers - before < 100_000)
     request.destroy()
     assert.equal(await body, undefined)

@@ -8,7 +8,7 @@ import { DEFAULT_CLIENTS } from '../../src/platform/config.js'
 import { connectionLimits } from '../../src/platform/port/index.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { OneNode, until } from './one-node.js'
-import { PLAIN_CLAIM } from './plain.js'
+import { PLAIN_CLAIM, PLAIN_RELEASE } from './plain.js'
 
 const ATTACH = '/lockkeeper.v1.Lockkeeper/Attach'
 
@@ -46,6 +46,24 @@ describe('the sockets of a node', () => {
     raw.close()
     await until(async () => (await clientPort()).connections === 1)
   })
+
+  for (const [first, copies] of [
+    ['é', 1],
+    ['€', 2],
+  ] as const)
+    it(`count the text of a waiting call that begins with ${first} as ${copies} times its length`, async () => {
+      const LENGTH = 16_000
+      const session = await node.openSession()
+      const claim = { ...PLAIN_CLAIM, session, seq: 1, names: [first] }
+      const { token } = await node.call('acquire', { ...claim, slot: 0 })
+      const waiting = node.call('acquire', { ...claim, slot: 1, data: first.padEnd(LENGTH) })
+      await until(async () => (await node.call('getName', { name: first })).name?.waiterCount === 1)
+      const counted = async () => Math.round((await clientPort()).bufferedBytes / LENGTH)
+      assert.equal(await counted(), copies)
+      await node.call('release', { ...PLAIN_RELEASE, session, slot: 0, seq: 2, token })
+      await waiting
+      await until(async () => (await counted()) === 0)
+    })
 
   it('buffer incomplete frames up to a limit, without an effect on others', async () => {
     const session = await node.openSession()

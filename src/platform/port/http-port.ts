@@ -28,8 +28,8 @@ const SERVED_PART = 7 / 8
 const SERVED_PER_ADDRESS_PART = 3 / 4
 /** The limit for essential requests, from any address. Further ones are still answered, but their connections may be closed to make room. */
 const ESSENTIAL_PART = 15 / 16
-/** Of responses that clients have not accepted. Beyond this, connections are closed: see `closingOrder`. */
-export const UNSENT_BYTES_MAX = 32 * 1024 * 1024
+/** Of requests in progress, and of responses that clients have not accepted. Beyond this, connections are closed: see `closingOrder`. */
+export const BUFFERED_BYTES_MAX = 32 * 1024 * 1024
 /**
  * HTTP/1 has no ping that shows whether a client reads. So the response that takes a connection past this is its last one, and counts as
  * unsent until the connection is closed.
@@ -45,8 +45,8 @@ function limitsOf(connectionsMax: number): ConnectionLimits {
   return {
     connectionsMax,
     connectionsPerAddressMax: connectionsMax,
-    bufferedBytesMax: UNSENT_BYTES_MAX,
-    bufferedBytesPerConnectionMax: UNSENT_BYTES_MAX,
+    bufferedBytesMax: BUFFERED_BYTES_MAX,
+    bufferedBytesPerConnectionMax: BUFFERED_BYTES_MAX,
     silentMsMax: SILENT_MS_MAX,
   }
 }
@@ -84,8 +84,8 @@ export class HttpPort {
   }
 
   /**
-   * The client has sent its request, and may wait long for the response. Until then its connection is not closed to make
-   * room, nor because it is silent. Returns false if the client has left, or if too many wait already and this request is not
+   * The client has sent its request, and may wait long for the response. Until then its connection is not closed for a new
+   * one, nor because it is silent. Returns false if the client has left, or if too many wait already and this request is not
    * essential.
    */
   serve(request: IncomingMessage, response: ServerResponse, isEssential: boolean): boolean {
@@ -100,6 +100,17 @@ export class HttpPort {
       this.#connections.enter(connection, 'idle')
     })
     return true
+  }
+
+  /** Returns a function that adds to the memory that this request takes. It is counted until the response is closed. */
+  meter(request: IncomingMessage, response: ServerResponse): (moreBytes: number) => void {
+    const connection = connectionOfRequest(request)
+    let bytes = 0
+    response.once('close', () => this.#connections.countReceived(connection, -bytes))
+    return (moreBytes) => {
+      bytes += moreBytes
+      this.#connections.countReceived(connection, moreBytes)
+    }
   }
 
   /** The response is ready, and the client has to accept it. Its headers must be set, but not written. */

@@ -3,7 +3,7 @@ export interface ConnectionLimits {
   readonly connectionsMax: number
   /** From one IP address. */
   readonly connectionsPerAddressMax: number
-  /** Incomplete or unread messages, replies that the clients have not accepted or that the kernel may hold, and the buffers for statuses. */
+  /** Incomplete or unread messages, requests of calls in progress, replies that the clients have not accepted or that the kernel may hold, and the buffers for statuses. */
   readonly bufferedBytesMax: number
   readonly bufferedBytesPerConnectionMax: number
   /** From the beginning of a connection to its first complete message. */
