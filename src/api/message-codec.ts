@@ -23,8 +23,11 @@ const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFile
 const { method: METHODS } = registry.getService('lockkeeper.v1.Lockkeeper')!
 const REFUSAL = registry.getMessage('lockkeeper.v1.Refusal')!
 
-/** A field takes ten times as long as in protobuf. Only an access policy can have more, and must then be sent as protobuf. */
-const JSON_FIELDS_MAX = 8_192
+/**
+ * A field takes up to 10 µs in code that V8 has not optimised yet, ten times as long as in protobuf. Only an access policy can have
+ * more, and must then be sent as protobuf.
+ */
+export const JSON_FIELDS_MAX = 2_048
 
 /** More than any field may have. To read a string of digits as a number takes quadratic time. */
 const JSON_TEXT_MAX = 2 * LIMITS.dataBytesMax

@@ -213,7 +213,7 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
 
   it('are refused if they are too large', async () => {
     assert.equal((await call('GetStatus', { x: 'x'.repeat(300_000) })).status, 413)
-    const { message } = await call('SetAccessPolicy', { policy: { roles: Array(20_000).fill({}) } })
+    const { message } = await call('SetAccessPolicy', { policy: { roles: Array(2_048).fill({}) } })
     assert.match(message, /too many fields/)
     const digits = await call('ListSessions', { after: '9'.repeat(190_000) })
     assert.match(digits.message, /a string has 190000 characters/)

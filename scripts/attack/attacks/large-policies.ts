@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { JSON_FIELDS_MAX } from '../../../src/api/message-codec.js'
 import { LockkeeperService } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { http2To } from '../attached.js'
 import type { Attack } from '../attack.js'
@@ -12,11 +13,11 @@ const { path, requestSerialize } = LockkeeperService.setAccessPolicy
 
 /** An empty role takes two bytes to send, and a hundred when it is decoded. */
 export const attack: Attack = {
-  summary: `${CONNECTIONS * CALLS} access policies of 27,000 roles at once, and then ${JSON_CALLS} as JSON`,
+  summary: `${CONNECTIONS * CALLS} access policies of 27,000 roles at once, and then ${JSON_CALLS} as JSON, beyond its limit and just within`,
   run: async (cluster) => {
     const { id } = await cluster.leader()
     await overGrpc(cluster.clientAddress(id))
-    await asJson(cluster.adminAddresses[id - 1]!)
+    for (const roles of [27_000, JSON_FIELDS_MAX - 3]) await asJson(cluster.adminAddresses[id - 1]!, roles)
     return {}
   },
 }
@@ -40,8 +41,8 @@ async function overGrpc(address: string): Promise<void> {
   for (const client of clients) client.destroy()
 }
 
-async function asJson(address: string): Promise<void> {
-  const request = adminCall('SetAccessPolicy', { policy: { roles: Array(27_000).fill({}) } })
+async function asJson(address: string, roles: number): Promise<void> {
+  const request = adminCall('SetAccessPolicy', { policy: { roles: Array(roles).fill({}) } })
   const sockets = await Promise.all(Array.from({ length: JSON_CALLS }, () => rawSocket(address)))
   for (const socket of sockets) socket.write(request.subarray(0, -1))
   await sleep(3_000)
