@@ -1,13 +1,15 @@
 /** Keys or children of one node. A fuller one is split in two. */
 const NODE_MAX = 128
+/** Two neighbours with no more than this together are merged. Otherwise a client could make each key take a leaf of its own. */
+const MERGED_MAX = NODE_MAX / 2
 /** Changes that are sorted in at once, which takes one or two microseconds each. */
 const CHANGED_MAX = 1_024
 /** The same in characters: long keys with a common prefix take up to 20 µs each. */
 const CHANGED_LENGTH_MAX = 64 * CHANGED_MAX
 
-/** Of a B+ tree. Only the root can be empty. Nodes are never merged, which costs memory but no time. */
+/** Of a B+ tree. Only the root can be empty. */
 interface KeyNode<K> {
-  /** Of a leaf: ascending. Otherwise the lower bound of each child, except that the first child has none. */
+  /** Ascending. With children, the lowest key of each: a bound that is no longer a key would keep its text in memory. */
   readonly keys: K[]
   readonly children: KeyNode<K>[] | undefined
 }
@@ -74,17 +76,35 @@ function toggleIn<K>(node: KeyNode<K>, key: K): KeyNode<K> | undefined {
     if (keys[at] === key) keys.splice(at, 1)
     else keys.splice(at, 0, key)
   } else {
-    const upper = toggleIn(children[at]!, key)
+    const child = children[at]!
+    const upper = toggleIn(child, key)
+    if (child.keys.length > 0) keys[at] = child.keys[0]!
     if (upper !== undefined) {
       keys.splice(at + 1, 0, upper.keys[0]!)
       children.splice(at + 1, 0, upper)
-    } else if (children[at]!.keys.length === 0) {
-      keys.splice(at, 1)
-      children.splice(at, 1)
+    } else if (child.keys.length === 0) removeChild(node, at)
+    else if (child.keys.length < MERGED_MAX) {
+      mergeIfSparse(node, at + 1)
+      mergeIfSparse(node, at)
     }
   }
   if (keys.length <= NODE_MAX) return undefined
   return { keys: keys.splice(NODE_MAX / 2), children: children?.splice(NODE_MAX / 2) }
+}
+
+/** Merges the child at this index into the one before it, if both exist. */
+function mergeIfSparse<K>(parent: KeyNode<K>, at: number): void {
+  const lower = at > 0 ? parent.children![at - 1] : undefined
+  const upper = parent.children![at]
+  if (lower === undefined || upper === undefined || lower.keys.length + upper.keys.length > MERGED_MAX) return
+  lower.keys.push(...upper.keys)
+  lower.children?.push(...upper.children!)
+  removeChild(parent, at)
+}
+
+function removeChild<K>({ keys, children }: KeyNode<K>, at: number): void {
+  keys.splice(at, 1)
+  children!.splice(at, 1)
 }
 
 function* keysFrom<K>(node: KeyNode<K>, first: K): Generator<K, void> {

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { hashOfKey } from '../../src/collections/linear-hash-map.js'
 import { OrderedKeys } from '../../src/collections/ordered-keys.js'
 import fc from '../fast-check.js'
+import { heapBytes } from '../heap-bytes.js'
 import { splicesIn } from './splices.js'
 
 describe('the keys of a map in order', () => {
@@ -47,6 +48,55 @@ describe('the keys of a map in order', () => {
     assert.deepEqual([...keys.from(0)], [])
     keys.toggle(5)
     assert.deepEqual([...keys.from(0)], [5])
+  })
+
+  for (const [left, every] of [
+    ['a key of each leaf', 64],
+    ['half of each leaf', 2],
+  ] as const)
+    it(`keep neither the room nor the text of removed ones, if only ${left} is left`, () => {
+      const COUNT = 128_000
+      const isLeft = (k: number): boolean => k % every === 1
+      const keyOf = (k: number): string => {
+        const key = `${k}`.padStart(8, '0')
+        return isLeft(k) ? key : Buffer.from(key.padEnd(k % 64 === 0 ? 16_000 : 0)).toString()
+      }
+      const keys = new OrderedKeys<string>((key) => hashOfKey(0, key), 1)
+      for (let k = 0; k < COUNT; k++) keys.toggle(keyOf(k))
+      for (let k = 0; k < COUNT; k++) if (!isLeft(k)) keys.toggle(keyOf(k))
+      const withKeys = heapBytes()
+      for (let k = 0; k < COUNT; k++) if (isLeft(k)) keys.toggle(keyOf(k))
+      const bytesPerKey = (withKeys - heapBytes()) / (COUNT / every)
+      assert.deepEqual([...keys.from('')], [])
+      assert.ok(bytesPerKey < 200, `${bytesPerKey} bytes`)
+    })
+
+  it('stay in order while a tree of three levels grows and shrinks at random', () => {
+    const changes = fc.array(
+      fc.tuple(fc.nat(60_000), fc.nat(30_000), fc.integer({ min: 2, max: 300 }), fc.boolean()),
+      { minLength: 8, maxLength: 16 },
+    )
+    fc.assert(
+      fc.property(changes, (changes) => {
+        const map = new Set<number>()
+        const keys = new OrderedKeys<number>((key) => key)
+        for (const [first, count, every, isAdding] of changes) {
+          for (let key = first; key < first + count; key++) {
+            if (key % every === 0 || map.has(key) === isAdding) continue
+            if (!map.delete(key)) map.add(key)
+            keys.toggle(key)
+          }
+          assert.equal(
+            keys.from(first).next().value,
+            Int32Array.from(map)
+              .sort()
+              .find((key) => key >= first),
+          )
+        }
+        assert.deepEqual(Int32Array.from(keys.from(0)), Int32Array.from(map).sort())
+      }),
+      { numRuns: 20 },
+    )
   })
 
   it('are sorted in sooner if they are long', (t) => {
