@@ -24,8 +24,8 @@ export const API_LIMITS = {
   /** An access policy, encoded: twice as much as the machine accepts. */
   policyBytesMax: 384 * 1024,
   /**
-   * Received bytes that are not processed yet, and replies that are not sent yet: of all clients, and of one
-   * connection.
+   * Received bytes that are not processed yet, requests of calls in progress, and replies that are not sent yet: of all
+   * clients, and of one connection.
    */
   bufferedBytesMax: 64 * 1024 * 1024,
   bufferedBytesPerConnectionMax: 16 * 1024 * 1024,

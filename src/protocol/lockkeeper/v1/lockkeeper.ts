@@ -782,7 +782,7 @@ export interface PortStatus {
   calls: number;
   callsMax: number;
   callsPerConnectionMax: number;
-  /** Of requests that are incomplete, and of replies that clients have not read. */
+  /** Of requests that are incomplete or in progress, and of replies that clients have not read. */
   bufferedBytes: number;
   bufferedBytesMax: number;
   bufferedBytesPerConnectionMax: number;
