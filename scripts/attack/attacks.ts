@@ -45,6 +45,7 @@ import { attack as silentConnections } from './attacks/silent-connections.js'
 import { attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallEntries } from './attacks/small-entries.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
+import { attack as tinyRecords } from './attacks/tiny-records.js'
 import {
   anonymousHeaders,
   closedConnections,
@@ -119,5 +120,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'slow-refusals': slowRefusals,
   'overflowing-windows': overflowingWindows,
   'waiting-requests': waitingRequests,
+  'tiny-records': tinyRecords,
   'long-names': longNames,
 }

@@ -29,7 +29,7 @@ export class RawHttp2 {
   /** The same on a socket that is open, such as one of TLS. */
   static over(socket: Socket, windowBytes = WINDOW_BYTES_MAX): RawHttp2 {
     const raw = new RawHttp2(socket)
-    raw.write(Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), initialWindow(windowBytes))
+    raw.write(PREFACE, initialWindow(windowBytes))
     return raw
   }
 
@@ -120,6 +120,7 @@ export const FRAME = {
   windowUpdate: 8,
   continuation: 9,
 } as const
+export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 export const END_STREAM = 1
 export const END_HEADERS = 4
 const ACK = 1

@@ -6,10 +6,10 @@ import { connect, type TLSSocket } from 'node:tls'
 import { expandLabel } from '../../src/tls/record-decryptor.js'
 import { openSocket } from './raw-http2.js'
 
-/** The message KeyUpdate, and the type of its record: RFC 8446, sections 4.6.3 and 5.2. */
-const KEY_UPDATE = Buffer.from([24, 0, 0, 1, 0, 22])
+/** The message KeyUpdate, and the types of records: RFC 8446, sections 4.6.3 and 5.2. */
+const KEY_UPDATE = [24, 0, 0, 1, 0]
+const [HANDSHAKE, DATA] = [22, 23]
 const TAG_BYTES = 16
-const RECORD_HEAD = Buffer.from([23, 3, 3, 0, KEY_UPDATE.length + TAG_BYTES])
 
 /** Begins a handshake of TLS 1.3 without a certificate. `socket` is the one below TLS, and stays open when TLS ends. */
 export async function rawTls(address: string): Promise<{ socket: Socket; tls: TLSSocket }> {
@@ -25,14 +25,33 @@ export async function rawTls(address: string): Promise<{ socket: Socket; tls: TL
   return { socket, tls: tls.on('error', () => undefined) }
 }
 
-/**
- * Resolves with the socket of `rawTls` after its handshake, and with `count` records that it can send next. Each changes the
- * keys, which is work for TLS that never reaches the protocol above it.
- */
-export async function keyUpdates(
-  address: string,
-  count: number,
-): Promise<{ socket: Socket; records: Buffer }> {
+/** The socket of `rawTls` after its handshake, and records that it can send next. */
+export interface ForgedRecords {
+  readonly socket: Socket
+  /** Only for reading. */
+  readonly tls: TLSSocket
+  readonly records: Buffer
+}
+
+/** Each of the `count` records changes the keys, which is work for TLS that never reaches the protocol above it. */
+export async function keyUpdates(address: string, count: number): Promise<ForgedRecords> {
+  let { socket, tls, secret } = await withSecret(address)
+  const records = Array.from({ length: count }, () => {
+    const record = sealerOf(secret)([...KEY_UPDATE, HANDSHAKE])
+    secret = expandLabel('sha256', secret, 'traffic upd', 32)
+    return record
+  })
+  return { socket, tls, records: Buffer.concat(records) }
+}
+
+/** Each byte of `data` has a record of its own. */
+export async function tinyRecords(address: string, data: Buffer): Promise<ForgedRecords> {
+  const { socket, tls, secret } = await withSecret(address)
+  const seal = sealerOf(secret)
+  return { socket, tls, records: Buffer.concat(Array.from(data, (byte) => seal([byte, DATA]))) }
+}
+
+async function withSecret(address: string): Promise<{ socket: Socket; tls: TLSSocket; secret: Buffer }> {
   const { socket, tls } = await rawTls(address)
   let secret: Buffer = Buffer.alloc(0)
   tls.on('keylog', (line) => {
@@ -41,14 +60,21 @@ export async function keyUpdates(
   })
   // The server sends a session once it has the end of the handshake.
   await once(tls.resume(), 'session')
-  const expand = (name: string, bytes: number): Buffer => expandLabel('sha256', secret, name, bytes)
-  const records = Array.from({ length: count }, () => {
-    const cipher = createCipheriv('aes-128-gcm', expand('key', 16), expand('iv', 12))
-    secret = expand('traffic upd', 32)
-    cipher.setAAD(RECORD_HEAD)
-    return Buffer.concat([RECORD_HEAD, cipher.update(KEY_UPDATE), cipher.final(), cipher.getAuthTag()])
-  })
-  return { socket, records: Buffer.concat(records) }
+  return { socket, tls, secret }
+}
+
+/** Returns a function that encrypts the next record, from less than 240 bytes that end with their type. */
+function sealerOf(secret: Buffer): (content: number[]) => Buffer {
+  const key = expandLabel('sha256', secret, 'key', 16)
+  const iv = expandLabel('sha256', secret, 'iv', 12)
+  let sequenceNumber = 0
+  return (content) => {
+    const nonce = Buffer.from(iv)
+    nonce.writeInt32BE(iv.readInt32BE(8) ^ sequenceNumber++, 8)
+    const head = Buffer.from([DATA, 3, 3, 0, content.length + TAG_BYTES])
+    const cipher = createCipheriv('aes-128-gcm', key, nonce).setAAD(head)
+    return Buffer.concat([head, cipher.update(Buffer.from(content)), cipher.final(), cipher.getAuthTag()])
+  }
 }
 
 /** A value of DER, of less than 64 KiB. */

@@ -5,6 +5,7 @@ import type { PortConnection } from './connection.js'
 import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
 import { limitReads, stopReadingAhead } from './internals.js'
+import { joinRecords } from './join-records.js'
 import { listenAt } from './listen.js'
 import { writeInSlices } from './paced-output.js'
 
@@ -49,6 +50,7 @@ export class Acceptor {
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()
           else onOpen(connection, socket)
+          joinRecords(socket)
         },
         scheduleHeld: (connection, lane, decrypt) => connections.scheduleInput(connection, lane, decrypt),
         onFailed: (reason) => connections.countReason(reason),

@@ -6,8 +6,8 @@ import type { InputLane, ScheduleInput } from './input-queue.js'
 /** With this many reads or bytes, the socket stops reading. A read may be a single byte, or a whole record of TLS. */
 const HELD_READS_MAX = 4
 const HELD_BYTES_MAX = 16 * 1024
-/** What a read takes besides its bytes. One read of TCP can bring 180 records of TLS with one byte each, which all arrive here. */
-export const READ_OVERHEAD_BYTES = 256
+/** What a read takes besides its bytes. */
+export const READ_OVERHEAD_BYTES = 640
 /** More than can be on its way when a session is closed. The socket is closed beyond this. */
 const DISCARDED_BYTES_MAX = 256 * 1024
 

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { Socket } from 'node:net'
 import { describe, it, type TestContext } from 'node:test'
-import { keyUpdates } from '../../../scripts/attack/raw-tls.js'
+import { FRAME, frame, initialWindow, PREFACE } from '../../../scripts/attack/raw-http2.js'
+import { keyUpdates, tinyRecords } from '../../../scripts/attack/raw-tls.js'
 import { PortConnection } from '../../../src/platform/port/connection.js'
+import { READ_OVERHEAD_BYTES } from '../../../src/platform/port/paced-input.js'
 import type { TlsInput } from '../../../src/platform/port/tls-input.js'
 import { CredentialFiles } from '../../../src/tls/credential-files.js'
 import { until } from '../../api/one-node.js'
@@ -12,17 +14,21 @@ import { portsForTests } from './test-port.js'
 
 const portWith = portsForTests()
 
-/** Clients whose records have arrived while TLS was paused, as it is when HTTP does not read. `updates`: records of each, which must fit in two reads. */
-async function pausedClients(t: TestContext, count: number, updates: number) {
+async function securePort(t: TestContext, connectionsMax: number) {
   const certificates = await TestCertificates.create()
   t.after(() => rm(certificates.root, { recursive: true }))
-  const port = await portWith(
-    { connectionsMax: count, connectionsPerAddressMax: count },
+  return await portWith(
+    { connectionsMax, connectionsPerAddressMax: connectionsMax },
     {
       credentials: new CredentialFiles(await certificates.issue()),
       refusalWithoutCertificate: () => undefined,
     },
   )
+}
+
+/** Clients whose records have arrived while TLS was paused, as it is when HTTP does not read. `updates`: records of each, which must fit in two reads. */
+async function pausedClients(t: TestContext, count: number, updates: number) {
+  const port = await securePort(t, count)
   const clients = await Promise.all(Array.from({ length: count }, () => keyUpdates(port.address, updates)))
   const passed: (Buffer | null)[] = []
   const inputs: TlsInput[] = []
@@ -78,5 +84,29 @@ describe('records that arrive while TLS is paused', { timeout: 60_000 }, () => {
     await until(() => inputs[0]!.destroyed)
     assert.deepEqual(passed, [])
     assert.equal(mock.calls[0]?.arguments[1], 'end')
+  })
+})
+
+describe('records of one byte', { timeout: 60_000 }, () => {
+  it('wait as a few pieces, and arrive in order', async (t) => {
+    const port = await securePort(t, 1)
+    const pings = Array.from({ length: 100 }, (_, k) => Buffer.from(`ping ${k}`.padEnd(8)))
+    const data = [PREFACE, initialWindow(0), ...pings.map((ping) => frame(FRAME.ping, 0, 0, ping))]
+    const { socket, tls, records } = await tinyRecords(port.address, Buffer.concat(data))
+    t.after(() => socket.destroy())
+    const { input } = port.connectionOf({ socket })!
+    let received = ''
+    tls.on('data', (bytes) => (received += bytes))
+    let heldBytesMax = 0
+    const schedule = port.connections.scheduleInput.bind(port.connections)
+    port.connections.scheduleInput = (connection, lane, step) =>
+      schedule(connection, lane, () => {
+        heldBytesMax = Math.max(heldBytesMax, input!.heldBytes)
+        step()
+      })
+    socket.write(records)
+    await until(() => received.includes(String(pings.at(-1))))
+    assert.deepEqual(received.match(/ping .../g), pings.map(String))
+    assert.ok(heldBytesMax > 0 && heldBytesMax < 16 * READ_OVERHEAD_BYTES, `${heldBytesMax} bytes`)
   })
 })
