@@ -37,7 +37,7 @@ export interface ForgedRecords {
 export async function keyUpdates(address: string, count: number): Promise<ForgedRecords> {
   let { socket, tls, secret } = await withSecret(address)
   const records = Array.from({ length: count }, () => {
-    const record = sealerOf(secret)([...KEY_UPDATE, HANDSHAKE])
+    const record = encryptorOf(secret)([...KEY_UPDATE, HANDSHAKE])
     secret = expandLabel('sha256', secret, 'traffic upd', 32)
     return record
   })
@@ -47,8 +47,8 @@ export async function keyUpdates(address: string, count: number): Promise<Forged
 /** Each byte of `data` has a record of its own. */
 export async function tinyRecords(address: string, data: Buffer): Promise<ForgedRecords> {
   const { socket, tls, secret } = await withSecret(address)
-  const seal = sealerOf(secret)
-  return { socket, tls, records: Buffer.concat(Array.from(data, (byte) => seal([byte, DATA]))) }
+  const encrypt = encryptorOf(secret)
+  return { socket, tls, records: Buffer.concat(Array.from(data, (byte) => encrypt([byte, DATA]))) }
 }
 
 async function withSecret(address: string): Promise<{ socket: Socket; tls: TLSSocket; secret: Buffer }> {
@@ -64,7 +64,7 @@ async function withSecret(address: string): Promise<{ socket: Socket; tls: TLSSo
 }
 
 /** Returns a function that encrypts the next record, from less than 240 bytes that end with their type. */
-function sealerOf(secret: Buffer): (content: number[]) => Buffer {
+function encryptorOf(secret: Buffer): (content: number[]) => Buffer {
   const key = expandLabel('sha256', secret, 'key', 16)
   const iv = expandLabel('sha256', secret, 'iv', 12)
   let sequenceNumber = 0
