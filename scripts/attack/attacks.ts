@@ -42,7 +42,7 @@ import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as resumedStreams } from './attacks/resumed-streams.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
-import { attack as slowCertificates } from './attacks/slow-certificates.js'
+import { extraCertificates, attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallEntries } from './attacks/small-entries.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
 import { attack as tinyRecords } from './attacks/tiny-records.js'
@@ -121,5 +121,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'overflowing-windows': overflowingWindows,
   'waiting-requests': waitingRequests,
   'tiny-records': tinyRecords,
+  'extra-certificates': extraCertificates,
   'long-names': longNames,
 }

@@ -30,6 +30,43 @@ export const attack: Attack = {
   },
 }
 
+const HANDSHAKES = 3_200
+const AT_ONCE = 8
+
+export const extraCertificates: Attack = {
+  summary: `${HANDSHAKES} handshakes with a valid certificate, and ${CERTIFICATES} unsigned ones with long names after it`,
+  isSecure: true,
+  run: async (cluster) => {
+    const address = cluster.clientAddress((await cluster.leader()).id)
+    const secureContext = withExtraCertificates(cluster.tls!)
+    let accepted = 0
+    const shakeHands = async (): Promise<void> => {
+      for (let k = 0; k < HANDSHAKES / AT_ONCE; k++) {
+        const socket = await openSocket(address)
+        const tls = connect({ socket, secureContext, rejectUnauthorized: false, ALPNProtocols: ['h2'] })
+        tls.setTimeout(3_000, () => tls.destroy()).on('error', () => undefined)
+        // The server speaks first in HTTP/2.
+        tls.once('data', () => {
+          accepted++
+          tls.destroy()
+        })
+        await new Promise((resolve) => tls.once('close', resolve))
+      }
+    }
+    await Promise.all(Array.from({ length: AT_ONCE }, shakeHands))
+    return { accepted }
+  },
+}
+
+function withExtraCertificates(directory: string): SecureContext {
+  const { cert, key } = new CredentialFiles(directory).current()
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const attribute = der(0x31, sequence(hex('0603550403'), der(0x14, Buffer.alloc(26, 0xe9))))
+  const issuer = sequence(...Array<Buffer>(24).fill(attribute))
+  const extra = toPem(unsignedCertificate(publicKey.export({ type: 'spki', format: 'der' }), issuer))
+  return createSecureContext({ cert: `${cert}\n${extra.repeat(CERTIFICATES)}`, key, ecdhCurve: 'X25519' })
+}
+
 function withSlowKeys(directory: string): SecureContext {
   // This client only needs some key for its first certificate.
   const { cert, key } = new CredentialFiles(directory).current()

@@ -43,10 +43,10 @@ export class Acceptor {
             return false
           }),
         onHello: () => connections.work.spend(STEPS_PER_TURN_MAX),
-        onSecure: (connection, socket) => {
+        onSecure: (connection, socket, certificate) => {
           stopReadingAhead(socket)
           writeInSlices(socket, connections.writes, connection)
-          connection.identify(socket.getPeerX509Certificate())
+          connection.identify(certificate)
           // A resumed TLS session does not check this.
           if (connection.expiresMs < Date.now()) socket.destroy()
           else onOpen(connection, socket)

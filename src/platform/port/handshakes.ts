@@ -1,8 +1,8 @@
-import { constants } from 'node:crypto'
+import { constants, X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createSecureContext, createServer, type Server, type TLSSocket } from 'node:tls'
 import { checkChainLimits } from '../../tls/certificate-limits.js'
-import { checkSignatures } from '../../tls/certificate-signatures.js'
+import { checkSignatures, toPem } from '../../tls/certificate-signatures.js'
 import type { CertificatesCheck } from '../../tls/client-handshake.js'
 import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
 import type { Clock, Timer } from '../clock.js'
@@ -40,7 +40,11 @@ export interface HandshakeHandlers {
   /** Called in the first such action: if the hello is complete, TLS answers it later in this turn, which takes up to 10 ms. */
   readonly onHello: () => void
   /** The client has proven that it has a certificate of a trusted authority, or has none, if that is allowed. */
-  readonly onSecure: (connection: PortConnection, socket: TLSSocket) => void
+  readonly onSecure: (
+    connection: PortConnection,
+    socket: TLSSocket,
+    certificate: X509Certificate | undefined,
+  ) => void
   /** After the handshake: schedules the decryption of data that had to wait. */
   readonly scheduleHeld: (connection: PortConnection, lane: InputLane, decrypt: () => void) => void
   /** The connection is closed. */
@@ -157,13 +161,23 @@ export class Handshakes {
     socket.once('end', () => input.once('data', () => input.destroy()))
     this.#end(input)
     if (input.connection.isGone) return void socket.destroy()
-    if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) {
+    const certificate = clientCertificateOf(socket)
+    if (!socket.authorized && certificate !== undefined) {
       this.#handlers.onFailed(`TLS: ${socket.authorizationError}`)
       return void socket.destroy()
     }
     input.open()
-    this.#handlers.onSecure(input.connection, socket)
+    this.#handlers.onSecure(input.connection, socket, certificate)
   }
+}
+
+/**
+ * Without the rest of its chain. `getPeerX509Certificate` copies all of that, which lengthens the pause of the next full garbage collection, and
+ * Node.js 20 never frees some of the copies.
+ */
+function clientCertificateOf(socket: TLSSocket): X509Certificate | undefined {
+  const der: Buffer | undefined = socket.getPeerCertificate()?.raw
+  return der && new X509Certificate(toPem(der))
 }
 
 /** `line` is in the format of RFC 9850. */

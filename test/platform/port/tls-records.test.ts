@@ -7,6 +7,7 @@ import { after, before, describe, it } from 'node:test'
 import { type ConnectionOptions, connect as connectTls, rootCertificates, type TLSSocket } from 'node:tls'
 import { openSocket } from '../../../scripts/attack/raw-http2.js'
 import { der, hex, sequence, unsignedCertificate } from '../../../scripts/attack/raw-tls.js'
+import { PortConnection } from '../../../src/platform/port/connection.js'
 import { CHAIN_LENGTH_MAX, checkChainLimits } from '../../../src/tls/certificate-limits.js'
 import { toPem } from '../../../src/tls/certificate-signatures.js'
 import { CredentialFiles, type Credentials } from '../../../src/tls/credential-files.js'
@@ -110,6 +111,15 @@ describe('a port with TLS', { timeout: 60_000 }, () => {
       await assertRefused(port, socket, /TLS: the certificate is not signed by a valid authority/)
     })
   }
+
+  it('keeps the certificate of a client, but not the others of its chain', async (t) => {
+    const port = await start()
+    const { mock } = t.mock.method(PortConnection.prototype, 'identify')
+    await assertServed(port, await open(port, { cert: `${own.cert}\n${toPem(onCurve('P-256'))}` }))
+    const certificate = mock.calls[0]!.arguments[0]!
+    assert.deepEqual(certificate.raw, new X509Certificate(own.cert).raw)
+    assert.equal(certificate.issuerCertificate, undefined)
+  })
 
   it('closes a connection that renegotiates', async () => {
     const port = await start()
