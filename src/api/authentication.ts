@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { FairQueue } from '../collections/fair-queue.js'
+import { LIMITS } from '../machine/commands/limits.js'
 import type { Timer } from '../platform/clock.js'
 import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
 import type { WorkQueue } from '../platform/work-queue.js'
@@ -11,8 +12,8 @@ import { CALLER_LEFT, RefusalError } from './refusal.js'
 import type { ServiceContext } from './service-context.js'
 
 const BEARER = /^Bearer (.+)$/i
-/** Three parts. The last one is empty if it has no signature. */
-const JWT = /^[^.]*\.[^.]*\.[^.]*$/
+/** Three parts in base64url; the last is empty without a signature. Spaces would be ignored, and so give one token any number of spellings. */
+const JWT = /^[\w-]*\.[\w-]*\.[\w-]*$/
 /** Verified at the same time: that is done by the threads which also write to the disk. */
 const IN_PROGRESS_MAX = 2
 /** Of tokens that wait for that. */
@@ -89,6 +90,7 @@ export class Authentication {
     const principal = { ...ANONYMOUS, ...owner }
     if (principal.name === '' && this.#options.isRequired)
       throw unauthenticated('this client has no name: use a token, or a certificate with a subject')
+    checkRoles('certificate', principal.roles)
     return { principal, expiresMs: Number.POSITIVE_INFINITY }
   }
 
@@ -116,6 +118,7 @@ export class Authentication {
       throw unauthenticated('this cluster accepts no JSON web tokens: configure them as auth.jwt')
     const { name, roles, expiresMs } =
       jwt.remembered(hash) ?? (await this.#inTurn(origin, token.length, () => jwt.verify(token, hash)))
+    checkRoles('token', roles)
     return { principal: { name, roles, tokenHash: '' }, expiresMs }
   }
 
@@ -177,6 +180,12 @@ export function atExpiry(
   }
   wait()
   return () => timer.cancel()
+}
+
+/** The log would refuse them too, but reads and watches don't pass through it, and their cost grows with each role. */
+function checkRoles(credential: string, { length }: readonly string[]): void {
+  if (length > LIMITS.rolesPerUserMax)
+    throw unauthenticated(`the ${credential} has ${length} roles; the limit is ${LIMITS.rolesPerUserMax}`)
 }
 
 function unauthenticated(message: string): RefusalError {

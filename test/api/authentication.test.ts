@@ -100,6 +100,35 @@ describe('authentication', () => {
       )
   })
 
+  it('refuses a token or a certificate with more roles than a session may have', async () => {
+    const roles = Array.from({ length: 17 }, (_, k) => `role ${k}`)
+    await assertRefused(await issuer.token({ roles }), /the token has 17 roles; the limit is 16/)
+    await assert.rejects(
+      shown(undefined, { owner: { name: 'deploy', roles } }),
+      /the certificate has 17 roles/,
+    )
+    assert.equal((await shown(await issuer.token({ roles: roles.slice(1) }))).principal.roles.length, 16)
+  })
+
+  it('refuses a valid token with a space in its signature', async () => {
+    const token = await issuer.token()
+    await assertRefused(`${token.slice(0, -4)} ${token.slice(-4)}`, /unknown/)
+  })
+
+  it('does not remember a token whose name and roles take much memory', async () => {
+    const verifier = new JwtVerifier(issuer.config, logger)
+    const claims = {
+      usual: { roles: ['a'] },
+      many: { roles: Array(100).fill('a') },
+      long: { sub: 'a'.repeat(2_000) },
+    }
+    for (const [hash, each] of Object.entries(claims)) await verifier.verify(await issuer.token(each), hash)
+    assert.deepEqual(
+      Object.keys(claims).filter((hash) => verifier.remembered(hash)),
+      ['usual'],
+    )
+  })
+
   it('knows static tokens by their hash', async () => {
     const { principal } = await shown(STATIC, { owner: CERTIFICATE })
     assert.deepEqual(principal, { name: 'ci', roles: [], tokenHash: hashOf(STATIC) })

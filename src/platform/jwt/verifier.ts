@@ -19,6 +19,9 @@ const TOLERANCE_S = 10
 const HEADER_VALUES_MAX = 32
 /** Verified tokens that are remembered. */
 const REMEMBERED_MAX = 10_000
+/** Of the name and the roles of one of them. A token with more is verified each time. */
+const REMEMBERED_BYTES_MAX = 2 * 1024
+const STRING_OVERHEAD_BYTES = 32
 
 /** The claims of a valid token. */
 export interface VerifiedToken {
@@ -81,7 +84,7 @@ export class JwtVerifier {
     const keys = this.#keys
     const payload = await this.#payloadOf(token, keys)
     const verified = this.#toVerified(payload)
-    if (keys !== this.#keys) return verified
+    if (keys !== this.#keys || bytesOf(verified) > REMEMBERED_BYTES_MAX) return verified
     const [oldest] = this.#remembered.keys()
     if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.delete(oldest!)
     this.#remembered.set(hash, verified)
@@ -129,6 +132,10 @@ export class JwtVerifier {
     if (error instanceof errors.JOSEAlgNotAllowed) return 'the algorithm of the token is not accepted'
     return 'the token is not a valid JWT'
   }
+}
+
+function bytesOf({ name, roles }: VerifiedToken): number {
+  return [name, ...roles].reduce((bytes, { length }) => bytes + STRING_OVERHEAD_BYTES + 2 * length, 0)
 }
 
 async function verifyWith(keys: IssuerKeys, token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
