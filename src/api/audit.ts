@@ -1,5 +1,7 @@
 import type { AuditLog } from '../audit/audit-log.js'
 import type { ClaimId, Policy } from '../machine/commands/command.js'
+import { checkText } from '../machine/commands/fields.js'
+import { LIMITS } from '../machine/commands/limits.js'
 import type { PolicyVerb } from '../machine/commands/policy.js'
 import type { NameChange } from '../machine/name-change.js'
 import {
@@ -163,13 +165,13 @@ export class Audit {
 
   /** Otherwise it is refused in any case, although the client may not wait for the reply. */
   #mayBePerformed(
-    { client, method, details: { names }, policy }: AuditedCall,
+    { client, method, details, policy }: AuditedCall,
     kind: (typeof RECORDED)[AuditedMethod],
   ): boolean {
-    if (method === 'setAccessPolicy' && policy === undefined) return false
+    if (hasInvalidTexts(details) || (method === 'setAccessPolicy' && policy === undefined)) return false
     if (kind === 'with all' || kind === 'if refused') return true
     const { rules } = this.#context.replica.machine.access
-    return rules.check(client, kind, names.length === 0 ? [''] : names) === undefined
+    return rules.check(client, kind, details.names.length === 0 ? [''] : details.names) === undefined
   }
 
   /** A claim that is released or changed is named by its token. */
@@ -191,6 +193,13 @@ export class Audit {
 function decoded(method: AuditedMethod, response: unknown): object {
   if (Buffer.isBuffer(response)) return LockkeeperService[method].responseDeserialize(response)
   return (response as object | undefined) ?? {}
+}
+
+/** A call may end before anything has checked its request. No recorded text of a valid one is longer than a name. */
+function hasInvalidTexts(details: AuditedCall['details']): boolean {
+  if (details.names.length > LIMITS.namesPerClaimMax) return true
+  const values: unknown[] = Object.values(details).flat()
+  return values.some((value) => typeof value === 'string' && checkText('', value, 0, LIMITS.nameBytesMax))
 }
 
 function shortened(details: object): object {

@@ -130,10 +130,8 @@ export class Calls {
     caller: Caller,
     complete = (response: OperationResponses[N]) => response,
   ): Promise<Buffer> {
+    if (request.session !== undefined) await this.#updateRoles(request.session, caller)
     const command = toCommand(name, numbersOf(request, caller), request)
-    // An invalid request must not wait: if its client left meanwhile, the audit log would record its texts, however long they are.
-    if (request.session !== undefined && validateCommand(command) === undefined)
-      await this.#updateRoles(request.session, caller)
     const encode = LockkeeperService[name].responseSerialize as (response: OperationResponses[N]) => Buffer
     return await this.#respond(command, caller, (reply) => encode(complete(toResponse(name, reply))))
   }

@@ -440,13 +440,6 @@ describe('the access policy', () => {
     assert.deepEqual(node.rolesOfSession, [])
   })
 
-  it('does not make an invalid request wait for the roles of its session', async () => {
-    const node = await GuardedNode.start()
-    const invalid = { ...CALLS.acquire[0], names: [''] }
-    assert.equal(await codeOf(node.call('acquire', invalid, { ...ANN, roles: ['admin'] })), 'INVALID')
-    assert.deepEqual(node.rolesOfSession, [])
-  })
-
   it('takes roles from a session that its client has lost, also without a new connection', async () => {
     const node = await GuardedNode.start()
     const promoted = { ...ANN, roles: ['admin'] }

@@ -147,6 +147,25 @@ describe('the audit log is not flooded', () => {
     assert.ok(JSON.stringify(lines).length < 3_000)
   })
 
+  it('by requests that are too large to be performed, if they end before anything has checked that', () => {
+    const begin = audit.of(ROOT, 'host:1')
+    const long = 'x'.repeat(50_000)
+    for (let k = 0; k < 20; k++) {
+      begin('addMember', { id: 4, peerAddress: long })('CANCELLED')
+      begin('setLogLevel', { level: long })('NO_LEADER')
+      begin('suspend', { name: long })('TIMEOUT')
+      begin('acquire', { names: Array(10_000).fill('a'), steal: true })('CANCELLED')
+    }
+    assert.equal(lines.length, 30)
+    for (const line of lines) assert.ok(JSON.stringify(line).length < 2_000)
+  })
+
+  it('but has the whole of the largest valid request', () => {
+    const names = Array.from({ length: 64 }, (_, k) => `${k}`.padEnd(512, '/'))
+    audit.of(ROOT, 'host:1')('acquire', { names, steal: true })('CANCELLED')
+    assert.deepEqual(Reflect.get(lines[0]!, 'names'), names)
+  })
+
   /** The client leaves before it has a reply. */
   async function suspendAndLeave(principal: ClientIdentity, times: number): Promise<void> {
     const stream = node.frontEnd.attach({
