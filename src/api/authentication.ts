@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { FairQueue } from '../collections/fair-queue.js'
-import { LIMITS } from '../machine/commands/limits.js'
+import type { Principal } from '../machine/commands/command.js'
+import { checkPrincipalFields } from '../machine/commands/generated.js'
 import type { Timer } from '../platform/clock.js'
 import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
 import type { WorkQueue } from '../platform/work-queue.js'
@@ -12,8 +13,8 @@ import { CALLER_LEFT, RefusalError } from './refusal.js'
 import type { ServiceContext } from './service-context.js'
 
 const BEARER = /^Bearer (.+)$/i
-/** Three parts in base64url; the last is empty without a signature. Spaces would be ignored, and so give one token any number of spellings. */
-const JWT = /^[\w-]*\.[\w-]*\.[\w-]*$/
+/** Three parts. The last one is empty if it has no signature. */
+const JWT = /^[^.]*\.[^.]*\.[^.]*$/
 /** Verified at the same time: that is done by the threads which also write to the disk. */
 const IN_PROGRESS_MAX = 2
 /** Of tokens that wait for that. */
@@ -87,10 +88,9 @@ export class Authentication {
   async credentialOf(origin: CallOrigin): Promise<Credential> {
     const { owner, authorization } = origin
     if (authorization !== undefined) return await this.#credentialIn(authorization, origin)
-    const principal = { ...ANONYMOUS, ...owner }
+    const principal = owner === undefined ? ANONYMOUS : identityIn('certificate', owner)
     if (principal.name === '' && this.#options.isRequired)
       throw unauthenticated('this client has no name: use a token, or a certificate with a subject')
-    checkRoles('certificate', principal.roles)
     return { principal, expiresMs: Number.POSITIVE_INFINITY }
   }
 
@@ -116,10 +116,9 @@ export class Authentication {
     const { jwt } = this.#options
     if (jwt === undefined)
       throw unauthenticated('this cluster accepts no JSON web tokens: configure them as auth.jwt')
-    const { name, roles, expiresMs } =
+    const verified =
       jwt.remembered(hash) ?? (await this.#inTurn(origin, token.length, () => jwt.verify(token, hash)))
-    checkRoles('token', roles)
-    return { principal: { name, roles, tokenHash: '' }, expiresMs }
+    return { principal: identityIn('token', verified), expiresMs: verified.expiresMs }
   }
 
   #inTurn<T>(origin: CallOrigin, bytes: number, verify: () => Promise<T>): Promise<T> {
@@ -182,10 +181,12 @@ export function atExpiry(
   return () => timer.cancel()
 }
 
-/** The log would refuse them too, but reads and watches don't pass through it, and their cost grows with each role. */
-function checkRoles(credential: string, { length }: readonly string[]): void {
-  if (length > LIMITS.rolesPerUserMax)
-    throw unauthenticated(`the ${credential} has ${length} roles; the limit is ${LIMITS.rolesPerUserMax}`)
+/** Applies the limits of the log: reads and watches don't pass through it, and their cost grows with each role. */
+function identityIn(credential: string, { name, roles }: Principal): ClientIdentity {
+  const identity = { name, roles: [...new Set(roles)], tokenHash: '' }
+  const problem = checkPrincipalFields(identity)
+  if (problem === undefined) return identity
+  throw unauthenticated(`the ${credential} can't be used: ${problem.message}`)
 }
 
 function unauthenticated(message: string): RefusalError {

@@ -25,5 +25,5 @@ export function revocationOf(
 
 /** What the log has of it. Codecs recognize the constant for clients without a credential. */
 export function principalOf({ name, roles }: ClientIdentity): Principal {
-  return name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles: [...new Set(roles)] }
+  return name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles }
 }

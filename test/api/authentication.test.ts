@@ -100,32 +100,37 @@ describe('authentication', () => {
       )
   })
 
-  it('refuses a token or a certificate with more roles than a session may have', async () => {
+  it('refuses a token or a certificate whose name or roles a session could not have', async () => {
     const roles = Array.from({ length: 17 }, (_, k) => `role ${k}`)
-    await assertRefused(await issuer.token({ roles }), /the token has 17 roles; the limit is 16/)
+    await assertRefused(await issuer.token({ roles }), /the token can't be used: roles .*16/)
+    await assertRefused(await issuer.token({ roles: ['a'.repeat(257)] }), /roles\[0\] .*256/)
+    await assertRefused(await issuer.token({ sub: 'a'.repeat(257) }), /name .*256/)
     await assert.rejects(
       shown(undefined, { owner: { name: 'deploy', roles } }),
-      /the certificate has 17 roles/,
+      /the certificate can't be used: roles .*16/,
     )
-    assert.equal((await shown(await issuer.token({ roles: roles.slice(1) }))).principal.roles.length, 16)
+  })
+
+  it('counts a repeated role once', async () => {
+    const roles = Array.from({ length: 16 }, (_, k) => `role ${k}`)
+    const { principal } = await shown(await issuer.token({ roles: [...roles, ...roles] }))
+    assert.deepEqual(principal.roles, roles)
   })
 
   it('refuses a valid token with a space in its signature', async () => {
     const token = await issuer.token()
-    await assertRefused(`${token.slice(0, -4)} ${token.slice(-4)}`, /unknown/)
+    await assertRefused(`${token.slice(0, -4)} ${token.slice(-4)}`, /not a valid JWT/)
   })
 
-  it('does not remember a token whose name and roles take much memory', async () => {
+  it('remembers as many of the newest tokens as fit into its memory for them', async () => {
     const verifier = new JwtVerifier(issuer.config, logger)
-    const claims = {
-      usual: { roles: ['a'] },
-      many: { roles: Array(100).fill('a') },
-      long: { sub: 'a'.repeat(2_000) },
-    }
-    for (const [hash, each] of Object.entries(claims)) await verifier.verify(await issuer.token(each), hash)
+    const ofAlmostOneMiB = await issuer.token({ sub: 'a'.repeat(500_000) })
+    const hashes = Array.from({ length: 20 }, (_, k) => `${k}`)
+    // Two calls may bring the same token at once.
+    for (const hash of hashes) await Promise.all([1, 2].map(() => verifier.verify(ofAlmostOneMiB, hash)))
     assert.deepEqual(
-      Object.keys(claims).filter((hash) => verifier.remembered(hash)),
-      ['usual'],
+      hashes.filter((hash) => verifier.remembered(hash)),
+      hashes.slice(-8),
     )
   })
 

@@ -60,6 +60,15 @@ describe('certificates', () => {
     await assert.rejects(initCertificates(await config(1), certs), exists)
   })
 
+  it('are not made with more roles than nodes accept', async () => {
+    await initCertificates(await config(1), certs)
+    const roles = Array.from({ length: 17 }, (_, k) => `role ${k}`)
+    await assert.rejects(addClientCertificate('orders', certs, roles), {
+      exitCode: EXIT.usage,
+      message: /16/,
+    })
+  })
+
   it('are renewed with the same names and roles, and a new key', async () => {
     const admin = await initCertificates(await config(1), certs)
     for (const own of [admin, join(certs, 'nodes/1/peer'), join(certs, 'nodes/1/client')]) {

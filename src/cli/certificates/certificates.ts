@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import { join, resolve } from 'node:path'
 import { Option } from 'commander'
 import { hostOf } from '../../dns/names.js'
+import { checkPrincipalFields } from '../../machine/commands/generated.js'
 import { ADMIN_ROLE, NODE_ROLE } from '../../machine/commands/policy.js'
 import { isWildcard, parseAddress } from '../../platform/address.js'
 import type { ConfiguredNode } from '../../platform/config.js'
@@ -81,6 +82,9 @@ export async function addClientCertificate(
   directory: string,
   roles: readonly string[] = [],
 ): Promise<string> {
+  const problem = checkPrincipalFields({ name: client, roles: [...new Set(roles)] })
+  if (problem !== undefined)
+    throw new CliError(EXIT.usage, `nodes would refuse this certificate: ${problem.message}`)
   const { Authority } = await import('./authority.js')
   return await withoutOverwriting(async () => {
     const authority = await Authority.open(join(directory, AUTHORITY_OF.clients))

@@ -17,10 +17,12 @@ const TOLERANCE_S = 10
  * values in one table, which it rebuilds in one pause.
  */
 const HEADER_VALUES_MAX = 32
-/** Verified tokens that are remembered. */
-const REMEMBERED_MAX = 10_000
-/** Of the name and the roles of one of them. A token with more is verified each time. */
-const REMEMBERED_BYTES_MAX = 2 * 1024
+/** jose ignores spaces, so that one token would have any number of spellings, each of which would be verified and remembered. */
+const BASE64URL_PARTS = /^[\w.-]*$/
+const NOT_A_JWT = 'the token is not a valid JWT'
+/** Memory of the verified tokens that are remembered: enough for some 15,000 with a short name and a few roles. */
+const REMEMBERED_BYTES_MAX = 8 * 1024 * 1024
+const TOKEN_OVERHEAD_BYTES = 320
 const STRING_OVERHEAD_BYTES = 32
 
 /** The claims of a valid token. */
@@ -43,6 +45,7 @@ export class JwtVerifier {
   readonly #options: JWTVerifyOptions
   /** By hash, the oldest first. */
   readonly #remembered = new Map<string, VerifiedToken>()
+  #rememberedBytes = 0
   /** With which the remembered tokens were verified. */
   #keys: IssuerKeys
 
@@ -68,11 +71,14 @@ export class JwtVerifier {
   /** `hash`: of the token. Undefined if it has to be verified. */
   remembered(hash: string): VerifiedToken | undefined {
     const keys = this.#keyFile.current()
-    if (keys !== this.#keys) this.#remembered.clear()
-    this.#keys = keys
+    if (keys !== this.#keys) {
+      this.#keys = keys
+      this.#remembered.clear()
+      this.#rememberedBytes = 0
+    }
     const token = this.#remembered.get(hash)
     if (token === undefined || token.expiresMs > Date.now()) return token
-    this.#remembered.delete(hash)
+    this.#forget(hash, token)
     return undefined
   }
 
@@ -84,14 +90,26 @@ export class JwtVerifier {
     const keys = this.#keys
     const payload = await this.#payloadOf(token, keys)
     const verified = this.#toVerified(payload)
-    if (keys !== this.#keys || bytesOf(verified) > REMEMBERED_BYTES_MAX) return verified
-    const [oldest] = this.#remembered.keys()
-    if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.delete(oldest!)
-    this.#remembered.set(hash, verified)
+    if (keys === this.#keys && !this.#remembered.has(hash)) this.#remember(hash, verified)
     return verified
   }
 
+  #remember(hash: string, token: VerifiedToken): void {
+    this.#remembered.set(hash, token)
+    this.#rememberedBytes += bytesOf(token)
+    for (const oldest of this.#remembered) {
+      if (this.#rememberedBytes <= REMEMBERED_BYTES_MAX) return
+      this.#forget(...oldest)
+    }
+  }
+
+  #forget(hash: string, token: VerifiedToken): void {
+    this.#remembered.delete(hash)
+    this.#rememberedBytes -= bytesOf(token)
+  }
+
   async #payloadOf(token: string, keys: IssuerKeys): Promise<JWTPayload> {
+    if (!BASE64URL_PARTS.test(token)) throw new InvalidTokenError(NOT_A_JWT)
     const header = Buffer.from(token.split('.', 1)[0]!, 'base64url').toString('latin1')
     const values = header.split(/[,[{]/, HEADER_VALUES_MAX + 2).length - 1
     if (values > HEADER_VALUES_MAX)
@@ -130,12 +148,15 @@ export class JwtVerifier {
     if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed)
       return 'the token is not signed with a key that this cluster accepts'
     if (error instanceof errors.JOSEAlgNotAllowed) return 'the algorithm of the token is not accepted'
-    return 'the token is not a valid JWT'
+    return NOT_A_JWT
   }
 }
 
 function bytesOf({ name, roles }: VerifiedToken): number {
-  return [name, ...roles].reduce((bytes, { length }) => bytes + STRING_OVERHEAD_BYTES + 2 * length, 0)
+  return [name, ...roles].reduce(
+    (bytes, { length }) => bytes + STRING_OVERHEAD_BYTES + 2 * length,
+    TOKEN_OVERHEAD_BYTES,
+  )
 }
 
 async function verifyWith(keys: IssuerKeys, token: string, options: JWTVerifyOptions): Promise<JWTPayload> {

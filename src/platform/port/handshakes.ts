@@ -177,6 +177,7 @@ export class Handshakes {
  */
 function clientCertificateOf(socket: TLSSocket): X509Certificate | undefined {
   const der: Buffer | undefined = socket.getPeerCertificate()?.raw
+  // Given DER, Node.js would prefer any PEM that it finds within it.
   return der && new X509Certificate(toPem(der))
 }
 
