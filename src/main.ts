@@ -19,6 +19,7 @@ import { isEmpty, listenAddresses, type NodeConfig } from './platform/config.js'
 import { cpuProfile } from './platform/cpu-profile.js'
 import { credentialsOf } from './platform/credentials.js'
 import { freeBytes } from './platform/free-bytes.js'
+import { upgradeForHashFlooding } from './platform/hash-flooding.js'
 import { Heap } from './platform/heap.js'
 import { JwtVerifier } from './platform/jwt/verifier.js'
 import { type Logger, tailOf } from './platform/logger.js'
@@ -66,6 +67,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   const { nodes: _, ...own } = config
   const versions = { version, runtime: process.version }
   processPorts.logger.info({ ...versions, config: own }, 'starting')
+  warnOfHashFlooding(processPorts.logger)
   if (isEmpty(config.data)) await processPorts.admin
   await prepare(config, processPorts.logger)
   const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id })
@@ -128,6 +130,14 @@ export async function openAdminServer(config: NodeConfig, logger: Logger): Promi
     throw error
   })
   return admin
+}
+
+/** The node starts anyway: a distribution may have added the fix, and a node that stays down is the greater harm. */
+function warnOfHashFlooding(logger: Logger): void {
+  const upgradeTo = upgradeForHashFlooding(process.versions.node)
+  if (upgradeTo === undefined) return
+  const problem = 'with this release of Node.js, any client can stall the node (CVE-2026-21717)'
+  logger.warn({ runtime: process.version, upgradeTo }, `${problem}; upgrade Node.js`)
 }
 
 function observe({ parts }: Node, api: ApiServer, admin: AdminServer | undefined): void {
