@@ -19,7 +19,7 @@ import { isEmpty, listenAddresses, type NodeConfig } from './platform/config.js'
 import { cpuProfile } from './platform/cpu-profile.js'
 import { credentialsOf } from './platform/credentials.js'
 import { freeBytes } from './platform/free-bytes.js'
-import { upgradeForHashFlooding } from './platform/hash-flooding.js'
+import { releaseWithHashFix } from './platform/hash-flooding.js'
 import { Heap } from './platform/heap.js'
 import { JwtVerifier } from './platform/jwt/verifier.js'
 import { type Logger, tailOf } from './platform/logger.js'
@@ -134,7 +134,7 @@ export async function openAdminServer(config: NodeConfig, logger: Logger): Promi
 
 /** The node starts anyway: a distribution may have added the fix, and a node that stays down is the greater harm. */
 function warnOfHashFlooding(logger: Logger): void {
-  const upgradeTo = upgradeForHashFlooding(process.versions.node)
+  const upgradeTo = releaseWithHashFix(process.versions.node)
   if (upgradeTo === undefined) return
   const problem = 'with this release of Node.js, any client can stall the node (CVE-2026-21717)'
   logger.warn({ runtime: process.version, upgradeTo }, `${problem}; upgrade Node.js`)

@@ -85,7 +85,10 @@ const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
   'INTERNAL',
 ])
 
-/** Fields that are recorded unless they have their default value. No others: they may be secret, or large. */
+/**
+ * Fields that are recorded unless they have their default value. No others: they may be secret, or large. A text among them must only
+ * take effect if it would also be valid as a name: see `hasInvalidTexts`.
+ */
 const REQUEST_FIELDS = ['steal', 'token', 'note', 'forMs', 'id', 'peerAddress', 'clientAddress', 'level']
 const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen']
 
@@ -195,7 +198,7 @@ function decoded(method: AuditedMethod, response: unknown): object {
   return (response as object | undefined) ?? {}
 }
 
-/** A call may end before anything has checked its request. No recorded text of a valid one is longer than a name. */
+/** Whether there are too many names, or a text is too long or unprintable. A call may end before anything else has checked that. */
 function hasInvalidTexts(details: AuditedCall['details']): boolean {
   if (details.names.length > LIMITS.namesPerClaimMax) return true
   const values: unknown[] = Object.values(details).flat()

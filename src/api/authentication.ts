@@ -183,7 +183,7 @@ export function atExpiry(
 
 /** Applies the limits of the log: reads and watches don't pass through it, and their cost grows with each role. */
 function identityIn(credential: string, { name, roles }: Principal): ClientIdentity {
-  const identity = { name, roles: [...new Set(roles)], tokenHash: '' }
+  const identity = { name, roles, tokenHash: '' }
   const problem = checkPrincipalFields(identity)
   if (problem === undefined) return identity
   throw unauthenticated(`the ${credential} can't be used: ${problem.message}`)

@@ -10,7 +10,7 @@ const FIXED = [
  * The release to upgrade to if this version of Node.js, such as '20.19.6', hashes texts of digits without a secret. A client can then
  * fill any Map, or V8's table of strings, with colliding keys. Undefined if it has the fix.
  */
-export function upgradeForHashFlooding(version: string): string | undefined {
+export function releaseWithHashFix(version: string): string | undefined {
   const parts = version.split('.').map((part) => Number.parseInt(part, 10))
   const fixed = FIXED.find(([major]) => major >= parts[0]!)
   const difference = fixed?.map((part, k) => part - parts[k]!).find((each) => each !== 0) ?? 0

@@ -10,6 +10,7 @@ export function nodeName(clusterId: string, node: number): string {
 /** The identity of a client, as its certificate says. */
 export interface CertificateOwner {
   readonly name: string
+  /** Each once. */
   readonly roles: readonly string[]
 }
 
@@ -23,7 +24,7 @@ export function ownerOf(certificate: X509Certificate): CertificateOwner {
   const [commonName] = [subject.CN ?? []].flat()
   return {
     name: commonName ?? /:([^,]+)/.exec(certificate.subjectAltName ?? '')?.[1] ?? '',
-    roles: [subject.O ?? []].flat(),
+    roles: [...new Set([subject.O ?? []].flat())],
   }
 }
 

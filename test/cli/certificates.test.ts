@@ -53,7 +53,7 @@ describe('certificates', () => {
     await initCertificates(await config(1), certs)
     const added = await addNodeCertificates(await config(4), 4, certs)
     assert.equal(otherNodeProblem(of(join(added, 'peer')).subjectAltName, 'blue', 4), undefined)
-    const client = await addClientCertificate('orders/eu', certs, ['b', 'a'])
+    const client = await addClientCertificate('orders/eu', certs, ['b', 'a', 'b'])
     assert.deepEqual(ownerOf(of(client)), { name: 'orders/eu', roles: ['b', 'a'] })
     const exists = { exitCode: EXIT.conflict, message: /exists: choose another directory or name/ }
     await assert.rejects(addClientCertificate('orders/eu', certs), exists)

@@ -28,6 +28,7 @@ const STRING_OVERHEAD_BYTES = 32
 /** The claims of a valid token. */
 export interface VerifiedToken {
   readonly name: string
+  /** Each once. */
   readonly roles: readonly string[]
   /** As a time of the wall clock. */
   readonly expiresMs: number
@@ -130,7 +131,7 @@ export class JwtVerifier {
       throw new InvalidTokenError(`the token has no name in the claim "${nameClaim}"`)
     return {
       name,
-      roles: [roles].flat().filter((role) => typeof role === 'string'),
+      roles: [...new Set([roles].flat().filter((role) => typeof role === 'string'))],
       expiresMs: (exp! + TOLERANCE_S) * 1_000,
     }
   }
