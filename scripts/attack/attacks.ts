@@ -7,6 +7,7 @@ import { attack as crowdedWatch } from './attacks/crowded-watch.js'
 import { attack as deadlockSearches } from './attacks/deadlock-searches.js'
 import { attack as earlyCancels } from './attacks/early-cancels.js'
 import { attack as endedCalls } from './attacks/ended-calls.js'
+import { falseLearners, falseTlsLearners } from './attacks/false-learners.js'
 import { attack as flood } from './attacks/flood.js'
 import { paddedWatches, unfinishedFrames } from './attacks/full-buffers.js'
 import { attack as fullPort } from './attacks/full-port.js'
@@ -122,5 +123,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'waiting-requests': waitingRequests,
   'tiny-records': tinyRecords,
   'extra-certificates': extraCertificates,
+  'false-learners': falseLearners,
+  'false-tls-learners': falseTlsLearners,
   'long-names': longNames,
 }

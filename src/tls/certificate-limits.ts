@@ -1,5 +1,5 @@
 /**
- * Checks the size and the keys of the certificates of a client before OpenSSL reads them. OpenSSL would compute with any curve that a certificate
+ * Checks the size and the keys of the certificates of the other side before OpenSSL reads them. OpenSSL would compute with any curve that a certificate
  * defines, before it asks who has signed it: 370 ms for 400 bytes. A library that reads BER might find another key than OpenSSL does.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Checks who has signed the certificates of a client, before OpenSSL does. OpenSSL would first evaluate their extensions, whose
+ * Checks who has signed the certificates of the other side, before OpenSSL does. OpenSSL would first evaluate their extensions, whose
  * cost can be the product of two counts: 200 ms and 20 MiB for 5 KiB of distribution points, or 50 ms for name constraints.
  */
 

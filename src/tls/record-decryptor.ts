@@ -1,4 +1,5 @@
 import { createDecipheriv, createHmac, type DecipherGCM } from 'node:crypto'
+import type { TLSSocket } from 'node:tls'
 import { HandshakeError } from './wire-reader.js'
 
 export const RECORD_HEAD_BYTES = 5
@@ -54,6 +55,17 @@ export class RecordDecryptor {
       throw new HandshakeError("a record of the handshake can't be decrypted")
     }
   }
+}
+
+/** For the handshake of `sender`, if this line of the event `keylog` has its secret. The line is in the format of RFC 9850. */
+export function decryptorOf(
+  sender: 'CLIENT' | 'SERVER',
+  line: Buffer,
+  socket: TLSSocket,
+): RecordDecryptor | undefined {
+  const [label, , secret] = line.toString().trim().split(' ')
+  if (label !== `${sender}_HANDSHAKE_TRAFFIC_SECRET`) return undefined
+  return new RecordDecryptor(socket.getCipher().standardName, Buffer.from(secret!, 'hex'))
 }
 
 /** HKDF-Expand-Label of section 7.1, for at most one block of the hash. `hkdf` of Node.js can't skip the extraction. */

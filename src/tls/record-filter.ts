@@ -1,14 +1,15 @@
 import { createHash } from 'node:crypto'
+import { checkHello } from './client-hello.js'
 import {
   type CertificatesCheck,
   RECORD,
+  recordBytes,
   renegotiation,
   Tls12Handshake,
   Tls13Handshake,
-} from './client-handshake.js'
-import { checkHello } from './client-hello.js'
+} from './handshake.js'
 import { MESSAGE, MessageAssembler } from './message-assembler.js'
-import { RECORD_HEAD_BYTES, RecordDecryptor } from './record-decryptor.js'
+import { RECORD_HEAD_BYTES, type RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError } from './wire-reader.js'
 
 /** The `random` of a `ServerHello` that asks for another `ClientHello`, and its place in the record: RFC 8446, section 4.1.3. */
@@ -58,10 +59,10 @@ export class RecordFilter {
     else this.#hellos = undefined
   }
 
-  /** The client encrypts the rest of its handshake with this secret, in TLS 1.3. It can't know it earlier than the server. */
-  onSecret(suite: string, secret: Buffer): void {
+  /** The client encrypts the rest of its handshake in TLS 1.3. It can't know the secret earlier than the server. */
+  onSecret(decryptor: RecordDecryptor): void {
     this.#hellos = undefined
-    this.#handshake = new Tls13Handshake(this.#checkChain, new RecordDecryptor(suite, secret))
+    this.#handshake = new Tls13Handshake(this.#checkChain, decryptor)
   }
 
   onSecure(): void {
@@ -91,9 +92,4 @@ export class RecordFilter {
         if (type === MESSAGE.clientHello) checkHello(body)
     this.#handshake.check(record)
   }
-}
-
-/** With its head, as far as this beginning of a record shows it. */
-function recordBytes(start: Buffer): number {
-  return RECORD_HEAD_BYTES + (start.length < RECORD_HEAD_BYTES ? 0 : start.readUInt16BE(3))
 }

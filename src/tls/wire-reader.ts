@@ -1,4 +1,4 @@
-/** A client has sent something that TLS must not get. The message is for the log. */
+/** The other side has sent something that TLS must not get. The message is for the log. */
 export class HandshakeError extends Error {
   override readonly name = 'HandshakeError'
 }

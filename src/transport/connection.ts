@@ -3,8 +3,9 @@ import type { Clock, Timer } from '../platform/clock.js'
 import type { FenceReason } from '../replica/ports/identity-store.js'
 import type { PeerItem } from '../replica/ports/transport.js'
 import { encodeItems, itemBytes } from './codec.js'
+import { FrameError } from './frame-error.js'
 import { FrameSocket } from './frame-socket.js'
-import { BUFFER_BYTES_MAX, DIAL_MS, FRAME_BYTES } from './limits.js'
+import { ANSWER_BYTES_MAX, BUFFER_BYTES_MAX, DIAL_MS, FRAME_BYTES } from './limits.js'
 
 export interface Dial {
   /** It has begun to connect. */
@@ -41,7 +42,7 @@ export class Connection {
       onFrame: () => this.#welcome(),
       onEnd: (reason, fenceReason) => this.#end(reason, fenceReason),
     })
-    this.#socket.allowFrames(FRAME_BYTES)
+    this.#socket.allowFrames(ANSWER_BYTES_MAX)
     this.#deadline = clock.after(DIAL_MS, () => this.#end(`no response within ${DIAL_MS} ms`))
     this.#socket.send(hello)
   }
@@ -77,7 +78,7 @@ export class Connection {
   }
 
   #welcome(): void {
-    if (this.#welcomed) return
+    if (this.#welcomed) throw new FrameError('nothing may follow the welcome')
     this.#deadline.cancel()
     this.#welcomed = true
     this.#handlers.onWelcome()

@@ -7,6 +7,8 @@ export const BUFFER_BYTES_MAX = 16 * 1024 * 1024
 /** What fits into the buffer fits into a frame; the rest is for the frame's own few bytes. */
 export const FRAME_BYTES_MAX = BUFFER_BYTES_MAX + 1024
 export const HELLO_BYTES_MAX = 1024
+/** Of a welcome, or of the reason why a peer closes the connection. */
+export const ANSWER_BYTES_MAX = 4 * 1024
 
 /** Between two pings. */
 export const PING_MS = 2_500

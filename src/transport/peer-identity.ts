@@ -1,12 +1,12 @@
 import type { X509Certificate } from 'node:crypto'
 import { connect, Socket } from 'node:net'
-import { connect as connectTls } from 'node:tls'
 import type { NodeId } from '../../raft/index.js'
 import { connectTo } from '../dns/socket-target.js'
 import { parseAddress } from '../platform/address.js'
 import { numberOf } from '../platform/member-id.js'
 import { otherNodeProblem } from '../tls/certificate-names.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
+import { TlsDialer } from './tls-dialer.js'
 
 /** Any valid host name: peers are recognized by the node in their certificates, not by their addresses. */
 const SERVER_NAME = 'node.lockkeeper'
@@ -20,10 +20,12 @@ export const PEER_PROTOCOL = 'lockkeeper-peer'
 export class PeerIdentity {
   readonly files: CredentialFiles | undefined
   readonly #clusterId: string
+  readonly #tls: TlsDialer | undefined
 
   constructor(files: CredentialFiles | undefined, clusterId: string) {
     this.files = files
     this.#clusterId = clusterId
+    this.#tls = files && new TlsDialer(files)
   }
 
   /** With TLS, the socket fails unless the node at 'host:port' proves that it is `peer`. */
@@ -31,22 +33,18 @@ export class PeerIdentity {
     // It may come from the log, and `connect` would throw.
     if (parseAddress(address) === undefined)
       return new Socket().destroy(new Error('the address is not host:port'))
-    const { files } = this
-    if (files === undefined) return connectTo(address, connect)
-    return connectTo(address, (target) =>
-      connectTls({
-        ...target,
-        secureContext: files.current().context,
-        servername: SERVER_NAME,
-        ALPNProtocols: [PEER_PROTOCOL],
-        // The default depends on an environment variable.
-        rejectUnauthorized: true,
-        checkServerIdentity: (_, { subjectaltname }) => {
-          const problem = otherNodeProblem(subjectaltname, this.#clusterId, numberOf(peer))
-          return problem === undefined ? undefined : new Error(problem)
-        },
-      }),
-    )
+    const socket = connectTo(address, connect)
+    if (this.#tls === undefined) return socket
+    return this.#tls.secure(socket, {
+      servername: SERVER_NAME,
+      ALPNProtocols: [PEER_PROTOCOL],
+      // The default depends on an environment variable.
+      rejectUnauthorized: true,
+      checkServerIdentity: (_, { subjectaltname }) => {
+        const problem = otherNodeProblem(subjectaltname, this.#clusterId, numberOf(peer))
+        return problem === undefined ? undefined : new Error(problem)
+      },
+    })
   }
 
   /** Why a client with this certificate is not `peer`; undefined if it is. */

@@ -327,6 +327,27 @@ describe('a peer', TIMEOUT, () => {
     assert.deepEqual(station.events, ['connected 2'])
   })
 
+  const welcome = withHeader(FRAME_TYPE.data, encodeWelcome())
+  for (const [which, answer, reason] of [
+    ['with more than its welcome', Buffer.concat([welcome, welcome]), /nothing may follow the welcome/],
+    ['with a long reason', withHeader(FRAME_TYPE.close, Buffer.alloc(5_000)), /the limit is 4096 bytes/],
+  ] as const)
+    it(`that answers ${which} is disconnected`, async () => {
+      const addresses = await addressesFor(2)
+      const server = createServer((socket) =>
+        socket
+          .on('error', () => {})
+          .resume()
+          .end(answer),
+      )
+      closing.push(() => server.close())
+      await once(server.listen(portOf(addresses.get(2)!), '127.0.0.1'), 'listening')
+      const station = new Station(1, addresses)
+      await station.start()
+      await station.until(() => station.logged.some((line) => line.includes("can't connect")))
+      assert.match(station.logged.join(), reason)
+    })
+
   it('that does not respond to a ping is disconnected', async () => {
     const { clock, fire } = clockByHand()
     const addresses = await addressesFor(2)

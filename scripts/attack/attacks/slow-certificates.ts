@@ -67,15 +67,15 @@ function withExtraCertificates(directory: string): SecureContext {
   return createSecureContext({ cert: `${cert}\n${extra.repeat(CERTIFICATES)}`, key, ecdhCurve: 'X25519' })
 }
 
-function withSlowKeys(directory: string): SecureContext {
-  // This client only needs some key for its first certificate.
+export function withSlowKeys(directory: string): SecureContext {
+  // The attacker only needs some key for its first certificate.
   const { cert, key } = new CredentialFiles(directory).current()
   const slow = toPem(unsignedCertificate(slowKey()))
   return createSecureContext({ cert: `${cert}\n${slow.repeat(CERTIFICATES)}`, key })
 }
 
 /** OpenSSL 3.0 copies the name of the issuer for each CRL distribution point that is relative to it: RFC 5280, section 4.2.1.13. */
-function withSlowExtension(): SecureContext {
+export function withSlowExtension(): SecureContext {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519')
   const issuer = sequence(der(0x31, hex('300506012a0c00'.repeat(ISSUER_ATTRIBUTES))))
   const points = sequence(

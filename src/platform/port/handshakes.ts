@@ -1,10 +1,11 @@
-import { constants, X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { createSecureContext, createServer, type Server, type TLSSocket } from 'node:tls'
-import { checkChainLimits } from '../../tls/certificate-limits.js'
-import { checkSignatures, toPem } from '../../tls/certificate-signatures.js'
-import type { CertificatesCheck } from '../../tls/client-handshake.js'
-import { type CredentialFiles, type Credentials, MIN_VERSION } from '../../tls/credential-files.js'
+import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { toPem } from '../../tls/certificate-signatures.js'
+import type { CredentialFiles, Credentials } from '../../tls/credential-files.js'
+import { type CertificatesCheck, chainCheckOf } from '../../tls/handshake.js'
+import { decryptorOf } from '../../tls/record-decryptor.js'
+import { tlsOptionsOf } from '../../tls/tls-options.js'
 import type { Clock, Timer } from '../clock.js'
 import type { PortConnection } from './connection.js'
 import type { InputLane } from './input-queue.js'
@@ -18,11 +19,6 @@ const HANDSHAKE_MS = 10_000
 const HANDSHAKES_MAX = 256
 /** While others wait, clients that are silent for this long, up to twice as long, make room for them. */
 const SILENT_MS = 1_000
-/** An option of OpenSSL 3.2 that Node.js has no name for. */
-const NO_RX_CERTIFICATE_COMPRESSION = 2 ** 34
-/** For the key exchange. Some versions of OpenSSL also offer `ffdhe8192`, with which one hello takes 200 ms. */
-const GROUPS = ['X25519MLKEM768', 'X25519', 'P-256', 'P-384', 'P-521']
-let supportedGroups: string | undefined
 
 export interface HandshakesOptions {
   /** Of this node. */
@@ -102,10 +98,7 @@ export class Handshakes {
     input.once('close', () => this.#end(input))
   }
 
-  readonly #checkChain: CertificatesCheck = (chain) => {
-    checkChainLimits(chain)
-    checkSignatures(chain, this.#used.authorities)
-  }
+  readonly #checkChain: CertificatesCheck = (chain) => chainCheckOf(this.#used.authorities)(chain)
 
   #enter(input: TlsInput): void {
     if (this.#inProgress.size < HANDSHAKES_MAX) return this.#begin(input)
@@ -181,28 +174,9 @@ function clientCertificateOf(socket: TLSSocket): X509Certificate | undefined {
   return der && new X509Certificate(toPem(der))
 }
 
-/** `line` is in the format of RFC 9850. */
 function passSecret(line: Buffer, socket: TLSSocket): void {
-  const [label, , secret] = line.toString().trim().split(' ')
-  if (label !== 'CLIENT_HANDSHAKE_TRAFFIC_SECRET') return
-  const { records } = streamUnder(socket) as TlsInput
-  records.onSecret(socket.getCipher().standardName, Buffer.from(secret!, 'hex'))
-}
-
-/** Clients learn that they must neither renegotiate nor compress certificates. `RecordFilter` refuses those that do. */
-function tlsOptionsOf({ ca, cert, key }: Credentials) {
-  const secureOptions = constants.SSL_OP_NO_RENEGOTIATION + NO_RX_CERTIFICATE_COMPRESSION
-  supportedGroups ??= GROUPS.filter(isSupported).join(':')
-  return { ca, cert, key, minVersion: MIN_VERSION, secureOptions, ecdhCurve: supportedGroups } as const
-}
-
-function isSupported(group: string): boolean {
-  try {
-    createSecureContext({ ecdhCurve: group })
-    return true
-  } catch {
-    return false
-  }
+  const decryptor = decryptorOf('CLIENT', line, socket)
+  if (decryptor !== undefined) (streamUnder(socket) as TlsInput).records.onSecret(decryptor)
 }
 
 /** OpenSSL adds its own file names and numbers. */

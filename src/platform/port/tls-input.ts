@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import type { CertificatesCheck } from '../../tls/client-handshake.js'
+import type { CertificatesCheck } from '../../tls/handshake.js'
 import { RecordFilter } from '../../tls/record-filter.js'
 import { HandshakeError } from '../../tls/wire-reader.js'
 import type { PortConnection } from './connection.js'

@@ -11,7 +11,7 @@ import { PortConnection } from '../../../src/platform/port/connection.js'
 import { CHAIN_LENGTH_MAX, checkChainLimits } from '../../../src/tls/certificate-limits.js'
 import { toPem } from '../../../src/tls/certificate-signatures.js'
 import { CredentialFiles, type Credentials } from '../../../src/tls/credential-files.js'
-import { expandLabel, RECORDS_MAX } from '../../../src/tls/record-decryptor.js'
+import { expandLabel, RECORDS_MAX, RecordDecryptor } from '../../../src/tls/record-decryptor.js'
 import { RecordFilter } from '../../../src/tls/record-filter.js'
 import { until } from '../../api/one-node.js'
 import { TestCertificates } from '../../tls/certificates.js'
@@ -183,7 +183,7 @@ describe('the encrypted records of a handshake', () => {
   function check(...plaintexts: string[]): void {
     const secret = Buffer.alloc(32, 1)
     const filter = new RecordFilter(checkChainLimits)
-    filter.onSecret('TLS_AES_128_GCM_SHA256', secret)
+    filter.onSecret(new RecordDecryptor('TLS_AES_128_GCM_SHA256', secret))
     for (const [sequenceNumber, plaintext] of plaintexts.map(hex).entries()) {
       const nonce = expandLabel('sha256', secret, 'iv', 12)
       nonce[11]! ^= sequenceNumber

@@ -1,5 +1,8 @@
-/** What a client may send in the handshake of each version of TLS. All methods throw a `HandshakeError` if it sends something else. */
+/** What the other side may send in the handshake of each version of TLS. All methods throw a `HandshakeError` if it sends something else. */
 
+import type { X509Certificate } from 'node:crypto'
+import { checkChainLimits } from './certificate-limits.js'
+import { checkSignatures } from './certificate-signatures.js'
 import { MESSAGE, MessageAssembler } from './message-assembler.js'
 import { RECORD_HEAD_BYTES, type RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError, type WireReader } from './wire-reader.js'
@@ -9,10 +12,18 @@ export const RECORD = { changeCipher: 20, handshake: 22, data: 23 } as const
 /** The encrypted `Finished` of TLS 1.2, with any cipher. */
 const FINISHED_BYTES_MAX = 128
 
-/** `chain`: certificates in DER, that of the client first. @throws HandshakeError */
+/** `chain`: certificates in DER, that of the sender first. @throws HandshakeError */
 export type CertificatesCheck = (chain: readonly Buffer[]) => void
 
-/** Its messages are not encrypted, except for the last one. Also for the first `ClientHello` of any version. */
+/** Accepts the chains that OpenSSL can read quickly, and that one of `authorities` has signed. */
+export function chainCheckOf(authorities: readonly X509Certificate[]): CertificatesCheck {
+  return (chain) => {
+    checkChainLimits(chain)
+    checkSignatures(chain, authorities)
+  }
+}
+
+/** Of a client. Its messages are not encrypted, except for the last one. Also for the first `ClientHello` of any version. */
 export class Tls12Handshake {
   readonly #messages: HandshakeMessages
   #expected: 'messages' | 'finished' | 'nothing' = 'messages'
@@ -32,7 +43,7 @@ export class Tls12Handshake {
   }
 }
 
-/** Its messages are encrypted, except for the `ClientHello`. */
+/** Of a client or a server. Its messages are encrypted, except for the hello. */
 export class Tls13Handshake {
   readonly #messages: HandshakeMessages
   readonly #decryptor: RecordDecryptor | undefined
@@ -43,21 +54,31 @@ export class Tls13Handshake {
     this.#decryptor = decryptor
   }
 
+  /** The sender has sent its last message. */
+  get isFinished(): boolean {
+    return this.#messages.isFinished
+  }
+
   /** `record`: complete, with its head. */
   check(record: Buffer): void {
-    if (record[0] !== RECORD.data || this.#decryptor === undefined || this.#messages.isFinished) return
+    if (record[0] !== RECORD.data || this.#decryptor === undefined || this.isFinished) return
     const { type, content } = this.#decryptor.decrypt(record)
     if (type === RECORD.handshake) this.#messages.check(content)
   }
+}
+
+/** Of a record with its head, as far as its beginning shows it. */
+export function recordBytes(start: Buffer): number {
+  return RECORD_HEAD_BYTES + (start.length < RECORD_HEAD_BYTES ? 0 : start.readUInt16BE(3))
 }
 
 export function renegotiation(): HandshakeError {
   return new HandshakeError('renegotiation is not supported')
 }
 
-/** Checks the certificates among the messages of a client. */
+/** Checks the certificates among the messages of one side. */
 class HandshakeMessages {
-  /** The client has sent its `Finished`. */
+  /** It has sent its `Finished`. */
   isFinished = false
   #hasCertificates = false
   readonly #assembler = new MessageAssembler()
@@ -77,7 +98,7 @@ class HandshakeMessages {
   }
 
   #checkCertificates(message: WireReader): void {
-    if (this.#hasCertificates) throw new HandshakeError('the client sends its certificates twice')
+    if (this.#hasCertificates) throw new HandshakeError('the certificates are sent twice')
     this.#hasCertificates = true
     this.checkChain(this.#chainIn(message))
   }

@@ -1,0 +1,160 @@
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import {
+  type ConnectionOptions,
+  connect,
+  createSecureContext,
+  type SecureContext,
+  type TLSSocket,
+} from 'node:tls'
+import { systemClock } from '../platform/clock.js'
+import { WorkQueue } from '../platform/work-queue.js'
+import type { CredentialFiles, Credentials } from '../tls/credential-files.js'
+import {
+  type CertificatesCheck,
+  chainCheckOf,
+  RECORD,
+  recordBytes,
+  Tls13Handshake,
+} from '../tls/handshake.js'
+import { decryptorOf, type RecordDecryptor } from '../tls/record-decryptor.js'
+import { tlsOptionsOf } from '../tls/tls-options.js'
+import { HandshakeError } from '../tls/wire-reader.js'
+
+/** More than a client may send: a server also lists the authorities that it accepts. */
+const SERVER_HANDSHAKE_BYTES_MAX = 16 * 1024
+
+/**
+ * Begins TLS 1.3 as a client, with the checks that the ports of a node apply to their clients: whoever may change the members chooses
+ * the addresses that all nodes connect to.
+ */
+export class TlsDialer {
+  readonly #files: CredentialFiles
+  readonly #workQueue = new WorkQueue(systemClock)
+  #used: { readonly credentials: Credentials; readonly context: SecureContext } | undefined
+
+  constructor(files: CredentialFiles) {
+    this.#files = files
+  }
+
+  /** `socket` may still be connecting. If it fails, or the server is refused, the result emits that error. */
+  secure(socket: Socket, options: ConnectionOptions): TLSSocket {
+    const credentials = this.#files.current()
+    if (credentials !== this.#used?.credentials) {
+      const context = createSecureContext({ ...tlsOptionsOf(credentials), minVersion: 'TLSv1.3' })
+      this.#used = { credentials, context }
+    }
+    const input = new ServerInput(socket, this.#workQueue, chainCheckOf(credentials.authorities))
+    const secured = connect({ ...options, socket: input, secureContext: this.#used.context })
+    return secured.on('keylog', (line) => input.onSecret(decryptorOf('SERVER', line, secured)))
+  }
+}
+
+/** A socket as TLS sees it. During the handshake, each record is checked and passed on in a step of its own. Later data passes unchanged. */
+class ServerInput extends Duplex {
+  readonly #socket: Socket
+  readonly #workQueue: WorkQueue
+  readonly #checkChain: CertificatesCheck
+  /** Undefined until TLS has read the hello of the server. */
+  #handshake: Tls13Handshake | undefined
+  #passedBytes = 0
+  /** Received, and not passed on yet. */
+  #rest: Buffer = Buffer.alloc(0)
+
+  constructor(socket: Socket, workQueue: WorkQueue, checkChain: CertificatesCheck) {
+    super()
+    this.#socket = socket
+    this.#workQueue = workQueue
+    this.#checkChain = checkChain
+    socket.on('data', (piece: Buffer) => this.#receive(piece))
+    socket.on('end', () => this.#inOrder(() => this.push(null)))
+    socket.on('error', (error) => this.destroy(error))
+    socket.on('close', () => this.#inOrder(() => this.destroy()))
+  }
+
+  onSecret(decryptor: RecordDecryptor | undefined): void {
+    if (decryptor !== undefined) this.#handshake = new Tls13Handshake(this.#checkChain, decryptor)
+  }
+
+  override _read(): void {
+    if (this.#isDirect) this.#socket.resume()
+  }
+
+  override _write(chunk: Buffer, _: BufferEncoding, callback: (error?: Error | null) => void): void {
+    this.#socket.write(chunk, callback)
+  }
+
+  override _final(callback: (error?: Error | null) => void): void {
+    this.#socket.end(callback)
+  }
+
+  override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
+    this.#socket.destroy()
+    callback(error)
+  }
+
+  get #isChecked(): boolean {
+    return this.#handshake?.isFinished ?? false
+  }
+
+  get #isDirect(): boolean {
+    return this.#isChecked && this.#rest.length === 0
+  }
+
+  /** After the records that still wait: one of them may be an alert with the reason. */
+  #inOrder(action: () => void): void {
+    this.#workQueue.add(this, () => {
+      action()
+      return false
+    })
+  }
+
+  #receive(piece: Buffer): void {
+    if (this.#isDirect) {
+      if (!this.push(piece)) this.#socket.pause()
+      return
+    }
+    this.#rest = Buffer.concat([this.#rest, piece])
+    this.#socket.pause()
+    this.#workQueue.add(this, () => this.#step())
+  }
+
+  #step(): boolean {
+    if (this.destroyed) return false
+    try {
+      if (this.#isChecked) this.push(this.#take(this.#rest.length))
+      else if (this.#passRecord()) return true
+      this.#socket.resume()
+    } catch (error) {
+      if (!(error instanceof HandshakeError)) throw error
+      this.destroy(new Error(`TLS: ${error.message}`))
+    }
+    return false
+  }
+
+  /** Returns whether more data follows the record; false if the record is incomplete. @throws HandshakeError */
+  #passRecord(): boolean {
+    const type = this.#rest[0]!
+    if (type < RECORD.changeCipher || type > RECORD.data)
+      throw new HandshakeError('the peer does not use TLS')
+    const bytes = recordBytes(this.#rest)
+    if (this.#passedBytes + bytes > SERVER_HANDSHAKE_BYTES_MAX)
+      throw new HandshakeError(
+        `more than ${SERVER_HANDSHAKE_BYTES_MAX} bytes before the end of the handshake`,
+      )
+    if (this.#rest.length < bytes) return false
+    if (type === RECORD.data && this.#handshake === undefined)
+      throw new HandshakeError('an encrypted record comes before the hello')
+    const record = this.#take(bytes)
+    this.#handshake?.check(record)
+    this.push(record)
+    return this.#rest.length > 0
+  }
+
+  #take(bytes: number): Buffer {
+    const taken = this.#rest.subarray(0, bytes)
+    this.#rest = this.#rest.subarray(bytes)
+    this.#passedBytes += bytes
+    return taken
+  }
+}
