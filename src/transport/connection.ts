@@ -78,7 +78,7 @@ export class Connection {
   }
 
   #welcome(): void {
-    if (this.#welcomed) throw new FrameError('nothing may follow the welcome')
+    if (this.#welcomed) throw new FrameError('no data may follow the welcome')
     this.#deadline.cancel()
     this.#welcomed = true
     this.#handlers.onWelcome()

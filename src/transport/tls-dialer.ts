@@ -21,8 +21,8 @@ import { decryptorOf, type RecordDecryptor } from '../tls/record-decryptor.js'
 import { tlsOptionsOf } from '../tls/tls-options.js'
 import { HandshakeError } from '../tls/wire-reader.js'
 
-/** More than a client may send: a server also lists the authorities that it accepts. */
-const SERVER_HANDSHAKE_BYTES_MAX = 16 * 1024
+/** More than a client may send: a server also lists the authorities that it accepts, and all public ones take 16 KiB. */
+const SERVER_HANDSHAKE_BYTES_MAX = 32 * 1024
 
 /**
  * Begins TLS 1.3 as a client, with the checks that the ports of a node apply to their clients: whoever may change the members chooses
@@ -46,7 +46,10 @@ export class TlsDialer {
     }
     const input = new ServerInput(socket, this.#workQueue, chainCheckOf(credentials.authorities))
     const secured = connect({ ...options, socket: input, secureContext: this.#used.context })
-    return secured.on('keylog', (line) => input.onSecret(decryptorOf('SERVER', line, secured)))
+    return secured.on('keylog', (line) => {
+      const decryptor = decryptorOf('SERVER', line, secured)
+      if (decryptor !== undefined) input.decryptWith(decryptor)
+    })
   }
 }
 
@@ -72,8 +75,8 @@ class ServerInput extends Duplex {
     socket.on('close', () => this.#inOrder(() => this.destroy()))
   }
 
-  onSecret(decryptor: RecordDecryptor | undefined): void {
-    if (decryptor !== undefined) this.#handshake = new Tls13Handshake(this.#checkChain, decryptor)
+  decryptWith(decryptor: RecordDecryptor): void {
+    this.#handshake = new Tls13Handshake(this.#checkChain, decryptor)
   }
 
   override _read(): void {
@@ -93,12 +96,12 @@ class ServerInput extends Duplex {
     callback(error)
   }
 
-  get #isChecked(): boolean {
+  get #hasServerFinished(): boolean {
     return this.#handshake?.isFinished ?? false
   }
 
   get #isDirect(): boolean {
-    return this.#isChecked && this.#rest.length === 0
+    return this.#hasServerFinished && this.#rest.length === 0
   }
 
   /** After the records that still wait: one of them may be an alert with the reason. */
@@ -122,7 +125,7 @@ class ServerInput extends Duplex {
   #step(): boolean {
     if (this.destroyed) return false
     try {
-      if (this.#isChecked) this.push(this.#take(this.#rest.length))
+      if (this.#hasServerFinished) this.push(this.#take(this.#rest.length))
       else if (this.#passRecord()) return true
       this.#socket.resume()
     } catch (error) {
@@ -140,12 +143,13 @@ class ServerInput extends Duplex {
     const bytes = recordBytes(this.#rest)
     if (this.#passedBytes + bytes > SERVER_HANDSHAKE_BYTES_MAX)
       throw new HandshakeError(
-        `more than ${SERVER_HANDSHAKE_BYTES_MAX} bytes before the end of the handshake`,
+        `more than ${SERVER_HANDSHAKE_BYTES_MAX} bytes in the handshake; has the peer too many authorities in its ca.crt?`,
       )
     if (this.#rest.length < bytes) return false
     if (type === RECORD.data && this.#handshake === undefined)
       throw new HandshakeError('an encrypted record comes before the hello')
     const record = this.#take(bytes)
+    // Unencrypted records pass: in TLS 1.3, OpenSSL accepts nothing but a hello in them.
     this.#handshake?.check(record)
     this.push(record)
     return this.#rest.length > 0

@@ -5,7 +5,7 @@ import { rm } from 'node:fs/promises'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { after, afterEach, before, describe, it } from 'node:test'
-import { createServer as createTlsServer, type TLSSocket, type TlsOptions } from 'node:tls'
+import { createServer as createTlsServer, rootCertificates, type TLSSocket, type TlsOptions } from 'node:tls'
 import { hex, unsignedCertificate } from '../../scripts/attack/raw-tls.js'
 import { STEPS_PER_TURN_MAX } from '../../src/platform/work-queue.js'
 import { toPem } from '../../src/tls/certificate-signatures.js'
@@ -54,6 +54,7 @@ describe('a node that connects with TLS', { timeout: 30_000 }, () => {
   const servers: Readonly<Record<string, TlsOptions>> = {
     'AES-128': { ciphers: 'TLS_AES_128_GCM_SHA256' },
     ChaCha20: { ciphers: 'TLS_CHACHA20_POLY1305_SHA256' },
+    'all public authorities in ca.crt': { ca: [...rootCertificates], rejectUnauthorized: false },
     'a second hello': { ecdhCurve: 'P-384' },
   }
   for (const [which, options] of Object.entries(servers))
@@ -89,7 +90,7 @@ describe('a node that connects with TLS', { timeout: 30_000 }, () => {
     assertRefuses(echoing({ maxVersion: 'TLSv1.2' }), /protocol version/))
 
   it('refuses a long handshake, records that it could not check, and other protocols', async () => {
-    await assertRefuses(answering(hex('1603034000')), /more than 16384 bytes/)
+    await assertRefuses(answering(hex('1603038000')), /more than 32768 bytes/)
     await assertRefuses(answering(hex('170303000100')), /encrypted record comes before the hello/)
     await assertRefuses(answering(Buffer.from('HTTP/1.1 400')), /does not use TLS/)
   })

@@ -329,7 +329,7 @@ describe('a peer', TIMEOUT, () => {
 
   const welcome = withHeader(FRAME_TYPE.data, encodeWelcome())
   for (const [which, answer, reason] of [
-    ['with more than its welcome', Buffer.concat([welcome, welcome]), /nothing may follow the welcome/],
+    ['with more than its welcome', Buffer.concat([welcome, welcome]), /no data may follow the welcome/],
     ['with a long reason', withHeader(FRAME_TYPE.close, Buffer.alloc(5_000)), /the limit is 4096 bytes/],
   ] as const)
     it(`that answers ${which} is disconnected`, async () => {
