@@ -23,8 +23,8 @@ const { LocalCluster } = await importBuilt<ClusterModule>(
 )
 const { connect } = await importBuilt<ClientModule>('src/client/index.js')
 {
-  await using cluster = await LocalCluster.start()
-  await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
+  await using cluster = await LocalCluster.start({ isSecure: process.argv[3] === 'tls' })
+  await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS, tls: cluster.tls })
   process.send!('ready')
   for await (const [load] of on(process, 'message', { close: ['disconnect'] })) {
     const { figures } = await runLoad(load as LoadOptions, ownLocks([keeper]))

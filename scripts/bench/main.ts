@@ -74,7 +74,7 @@ const program = new Command('npm run bench --')
       'show the speed relative to the build in this directory, from slices of load that the two take in turn',
     )
       .argParser(parseCheckout)
-      .conflicts(['connections', 'nodes', 'held', 'secure', 'stalls', 'stages', 'peers']),
+      .conflicts(['connections', 'nodes', 'held', 'stalls', 'stages', 'peers']),
   )
   .addOption(
     new Option(

@@ -9,9 +9,12 @@ const THIS_CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url))
 const SLICE = { warmUpMs: 100, measuredMs: 400 } as const
 
 /** Compares this build with that of another checkout. Both have a cluster, and take turns, so both meet the same noise. */
-export async function measureTwoBuilds({ workers, warmUpMs, measuredMs }: LoadOptions, checkout: string) {
-  await using other = await Build.start(checkout)
-  await using own = await Build.start(THIS_CHECKOUT)
+export async function measureTwoBuilds(
+  { workers, warmUpMs, measuredMs, secure = false }: LoadOptions & { readonly secure?: boolean },
+  checkout: string,
+) {
+  await using other = await Build.start(checkout, secure)
+  await using own = await Build.start(THIS_CHECKOUT, secure)
   for (const build of [other, own]) await build.run({ workers, warmUpMs: 0, measuredMs: warmUpMs })
   const ratios: number[] = []
   while (ratios.length * SLICE.measuredMs < measuredMs) {
@@ -33,15 +36,15 @@ class Build implements AsyncDisposable {
   readonly #child: ChildProcess
   readonly #exited: Promise<unknown>
 
-  static async start(checkout: string): Promise<Build> {
-    const build = new Build(checkout)
+  static async start(checkout: string, isSecure: boolean): Promise<Build> {
+    const build = new Build(checkout, isSecure)
     await build.#nextMessage()
     return build
   }
 
-  private constructor(checkout: string) {
+  private constructor(checkout: string, isSecure: boolean) {
     this.#checkout = checkout
-    this.#child = fork(new URL('./build-load.js', import.meta.url), [checkout])
+    this.#child = fork(new URL('./build-load.js', import.meta.url), [checkout, isSecure ? 'tls' : 'plain'])
     this.#exited = once(this.#child, 'exit')
   }
 
