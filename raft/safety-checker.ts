@@ -14,6 +14,8 @@ export class SafetyChecker {
   /** By index, then by term: the entry, and the term of the entry before it. */
   readonly #entries: Map<Term, { readonly entry: Entry; readonly prevTerm: Term }>[] = []
   readonly #committed: Entry[] = []
+  /** For each of them, the term in which it was committed: that of the entry with which its leader has committed it (§3.6.2). */
+  readonly #commitTerms: Term[] = []
   readonly #committedTerms = new Set<Term>()
   /** By node: the start of its log when it was last observed. */
   readonly #starts = new Map<NodeId, LogIndex>()
@@ -27,7 +29,7 @@ export class SafetyChecker {
     for (const entry of output.write?.entries ?? []) this.#checkMatching(node, entry)
     for (const entry of output.committed) {
       this.#checkMatching(node, entry)
-      this.#checkCommitted(node, entry)
+      this.#checkCommitted(node, entry, output.committed.at(-1)!.term)
     }
     this.#checkStart(node)
     if (node.role !== 'leader') return
@@ -52,10 +54,13 @@ export class SafetyChecker {
   }
 
   /** State machine safety: no two nodes commit different entries at the same index. */
-  #checkCommitted(node: NodeView, entry: Entry): void {
+  #checkCommitted(node: NodeView, entry: Entry, commitTerm: Term): void {
     const { id } = node
     assert(entry.index <= this.#committed.length + 1, 'entries are committed without a gap', { id, entry })
-    if (entry.index > this.#committed.length) this.#committed.push(entry)
+    if (entry.index > this.#committed.length) {
+      this.#committed.push(entry)
+      this.#commitTerms.push(commitTerm)
+    }
     this.#committedTerms.add(entry.term)
     const known = this.#committed[entry.index - 1]!
     assert(isSame(known, entry), 'state machine safety', { id, known, entry })
@@ -112,7 +117,8 @@ export class SafetyChecker {
     const mayVote = isVoter(node.config, id) || node.configIndex > node.commitIndex
     assert(mayVote, 'a leader is a voter, or is being removed', { id, term, config: node.config })
     for (const entry of this.#committed) {
-      if (entry.term > term) return
+      // With late votes, a node can win its term after the leader of a later one has committed entries of earlier ones.
+      if (this.#commitTerms[entry.index - 1]! > term) return
       if (entry.index <= node.start.index) continue
       const own = node.entryAt(entry.index)
       assert(own !== undefined && isSame(own, entry), 'leader completeness', {

@@ -79,6 +79,15 @@ describe('the invariants', () => {
     assert.throws(() => observe(view(follower), entry(2, 2, 9)), /log matching/)
     assert.throws(() => observe(view({ ...follower, lastIndex: 4 }, log(4)), entry(4, 2)), /without a gap/)
   })
+
+  it('require of a leader only the entries that were committed before its term', () => {
+    const checker = new SafetyChecker()
+    const [inherited, own] = [entry(1, 1), entry(2, 3)]
+    checker.observe(view({ term: 3 }, [inherited, own]), committing(inherited, own))
+    const elected = (term: number) => checker.observe(view({ id: 2, term }, [entry(1, term)]), committing())
+    elected(2)
+    assert.throws(() => elected(4), /leader completeness.*"missing":1/)
+  })
 })
 
 describe('the safety checker (faults 14, 15)', () => {
