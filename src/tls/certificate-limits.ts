@@ -9,6 +9,9 @@ import { HandshakeError, WireReader } from './wire-reader.js'
 export const CHAIN_LENGTH_MAX = 5
 /** ASN.1 values in a chain; a public root certificate has 50 to 84. Each is an allocation in OpenSSL, and one garbage collection frees those of many chains. */
 const CHAIN_VALUES_MAX = 600
+/** Enough for all public authorities. */
+const AUTHORITIES_MAX = 256
+const AUTHORITY_VALUES_MAX = 3_000
 const RSA_BITS_MAX = 8_192
 /** The usual exponent, 65,537, takes three bytes. */
 const RSA_EXPONENT_BYTES_MAX = 5
@@ -35,19 +38,27 @@ export function checkChainLimits(chain: readonly Buffer[]): void {
     throw new HandshakeError(
       `a certificate has an unsupported key; use P-256, P-384, P-521, Ed25519, Ed448, or RSA of up to ${RSA_BITS_MAX} bits`,
     )
-  if (hasTooManyValues(chain))
+  if (hasMoreValues(chain, CHAIN_VALUES_MAX))
     throw new HandshakeError(
       `more than ${CHAIN_VALUES_MAX} values in a chain; use fewer extensions, or names with fewer attributes`,
     )
 }
 
+/** `names`: those that a server lists as its authorities, in DER. OpenSSL keeps them until the connection closes. @throws HandshakeError */
+export function checkAuthorityNames(names: readonly Buffer[]): void {
+  if (names.length > AUTHORITIES_MAX || hasMoreValues(names, AUTHORITY_VALUES_MAX))
+    throw new HandshakeError(
+      `the peer lists more than ${AUTHORITIES_MAX} authorities, or ${AUTHORITY_VALUES_MAX} values in their names; remove some from its ca.crt`,
+    )
+}
+
 /** The content of an extension is one value: OpenSSL reads it only later, see `checkSignatures`. */
-function hasTooManyValues(chain: readonly Buffer[]): boolean {
-  const readers = chain.map((certificate) => new WireReader(certificate))
+function hasMoreValues(ders: readonly Buffer[], valuesMax: number): boolean {
+  const readers = ders.map((der) => new WireReader(der))
   let values = 0
   for (const reader of readers)
     while (reader.rest.length > 0) {
-      if (++values > CHAIN_VALUES_MAX) return true
+      if (++values > valuesMax) return true
       const tag = reader.rest[0]!
       const content = next(reader, tag)
       if ((tag & TAG_BITS.constructed) !== 0) readers.push(content)

@@ -1,9 +1,10 @@
 import { HandshakeError, type WireReader } from './wire-reader.js'
 
+export const CERTIFICATE_AUTHORITIES = 47
 /** Extensions whose content is DER, by number: RFC 6066, section 8, and RFC 8446, section 4.2.4. */
 const WITH_DER: ReadonlyMap<number, string> = new Map([
   [5, 'status_request'],
-  [47, 'certificate_authorities'],
+  [CERTIFICATE_AUTHORITIES, 'certificate_authorities'],
 ])
 /** OpenSSL decodes them to up to 45 times their size, and keeps that until the connection closes. */
 const DER_BYTES_MAX = 512

@@ -1,8 +1,9 @@
 /** What the other side may send in the handshake of each version of TLS. All methods throw a `HandshakeError` if it sends something else. */
 
 import type { X509Certificate } from 'node:crypto'
-import { checkChainLimits } from './certificate-limits.js'
+import { checkAuthorityNames, checkChainLimits } from './certificate-limits.js'
 import { checkSignatures } from './certificate-signatures.js'
+import { CERTIFICATE_AUTHORITIES } from './client-hello.js'
 import { MESSAGE, MessageAssembler } from './message-assembler.js'
 import { RECORD_HEAD_BYTES, type RecordDecryptor } from './record-decryptor.js'
 import { HandshakeError, type WireReader } from './wire-reader.js'
@@ -91,6 +92,7 @@ class HandshakeMessages {
   check(content: Buffer): void {
     for (const { type, body } of this.#assembler.add(content)) {
       if (type === MESSAGE.certificate) this.#checkCertificates(body)
+      else if (type === MESSAGE.certificateRequest) checkAuthorityNames(authoritiesIn(body))
       else if (type === MESSAGE.compressedCertificate)
         throw new HandshakeError('compressed certificates are not supported')
       else if (type === MESSAGE.finished) this.isFinished = true
@@ -114,4 +116,16 @@ class HandshakeMessages {
     }
     return chain
   }
+}
+
+/** RFC 8446, sections 4.3.2 and 4.2.4. */
+function authoritiesIn(request: WireReader): Buffer[] {
+  request.vector(1)
+  const names: Buffer[] = []
+  for (const extensions = request.vector(2); extensions.rest.length > 0; ) {
+    const [type, content] = [extensions.number(2), extensions.vector(2)]
+    if (type !== CERTIFICATE_AUTHORITIES) continue
+    for (const list = content.vector(2); list.rest.length > 0; ) names.push(list.vector(2).rest)
+  }
+  return names
 }

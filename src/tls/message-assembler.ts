@@ -1,7 +1,13 @@
 import { WireReader } from './wire-reader.js'
 
 /** RFC 8446, section 4, and RFC 8879. */
-export const MESSAGE = { clientHello: 1, certificate: 11, finished: 20, compressedCertificate: 25 } as const
+export const MESSAGE = {
+  clientHello: 1,
+  certificate: 11,
+  certificateRequest: 13,
+  finished: 20,
+  compressedCertificate: 25,
+} as const
 const HEAD_BYTES = 4
 
 /** Finds the messages in the records of a handshake. A message may span records, and a record may have several messages. */

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
+import { randomBytes, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { createServer as createTlsServer, rootCertificates, type TLSSocket, type TlsOptions } from 'node:tls'
-import { hex, unsignedCertificate } from '../../scripts/attack/raw-tls.js'
+import { der, hex, sequence, unsignedCertificate } from '../../scripts/attack/raw-tls.js'
 import { STEPS_PER_TURN_MAX } from '../../src/platform/work-queue.js'
+import { checkAuthorityNames } from '../../src/tls/certificate-limits.js'
 import { toPem } from '../../src/tls/certificate-signatures.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { TlsDialer } from '../../src/transport/tls-dialer.js'
@@ -84,6 +85,16 @@ describe('a node that connects with TLS', { timeout: 30_000 }, () => {
     const key = other.certificate.publicKey.export({ type: 'spki', format: 'der' })
     const cert = `${trusted.cert}\n${toPem(unsignedCertificate(key)).repeat(5)}`
     await assertRefuses(echoing({ cert }), /more than 5 certificates/)
+  })
+
+  it('refuses a list of authorities that would take much memory', async () => {
+    const key = new X509Certificate(trusted.cert).publicKey.export({ type: 'spki', format: 'der' })
+    const ca = Array<string>(257).fill(toPem(unsignedCertificate(key)))
+    await assertRefuses(echoing({ ca }), /more than 256 authorities/)
+    const attributeOfFourValues = der(0x31, sequence(hex('0603550403'), hex('0c0161')))
+    const nameWith = (count: number): Buffer => sequence(...Array<Buffer>(count).fill(attributeOfFourValues))
+    checkAuthorityNames([nameWith(749)])
+    assert.throws(() => checkAuthorityNames([nameWith(750)]), /3000 values/)
   })
 
   it('refuses TLS 1.2, whose certificates it does not check', () =>
