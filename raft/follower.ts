@@ -58,7 +58,10 @@ export class FollowerRole implements RoleState {
     return this.#node.canCampaign && !this.#node.isDiskStalled() ? 'transfer' : 'stay'
   }
 
-  /** A peer's checkpoint replaced the log. All of it is committed, so it matches the log of any leader. */
+  /**
+   * A peer's checkpoint replaced the log. All of it is committed, so it matches the log of any leader that can still commit. One that lacks
+   * some of it is of a term before that commit: a majority has moved on, and refuses it.
+   */
   onRestored(): void {
     this.#match = this.#node.log.lastIndex
     this.#refused = undefined

@@ -180,7 +180,10 @@ export class RaftNode {
     return term > current || termLeader === NOBODY || termLeader === peer
   }
 
-  /** The leader has all that is committed here (§3.6.3), and does not take back what it sent in this term. */
+  /**
+   * The leader has all that is committed here (§3.6.3), and does not take back what it sent in this term. The exception is harmless: a
+   * checkpoint may have entries that were committed in a later term than this node knows, and an outdated leader is then reported.
+   */
   #isConflict(message: AppendEntries): boolean {
     const { log, term } = this.#state
     const match = this.#role.kind === 'follower' && message.term === term ? this.#role.match : 0

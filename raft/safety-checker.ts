@@ -14,7 +14,7 @@ export class SafetyChecker {
   /** By index, then by term: the entry, and the term of the entry before it. */
   readonly #entries: Map<Term, { readonly entry: Entry; readonly prevTerm: Term }>[] = []
   readonly #committed: Entry[] = []
-  /** For each of them, the term in which it was committed: that of the entry with which its leader has committed it (§3.6.2). */
+  /** For each of them, the earliest term in which it was committed: that of the entry with which its leader has committed it (§3.6.2). */
   readonly #commitTerms: Term[] = []
   readonly #committedTerms = new Set<Term>()
   /** By node: the start of its log when it was last observed. */
@@ -57,10 +57,11 @@ export class SafetyChecker {
   #checkCommitted(node: NodeView, entry: Entry, commitTerm: Term): void {
     const { id } = node
     assert(entry.index <= this.#committed.length + 1, 'entries are committed without a gap', { id, entry })
-    if (entry.index > this.#committed.length) {
-      this.#committed.push(entry)
-      this.#commitTerms.push(commitTerm)
-    }
+    if (entry.index > this.#committed.length) this.#committed.push(entry)
+    // With late acknowledgements, the leader of an earlier term may commit it again. A follower may know only a part of a commit.
+    const first = this.#commitTerms[entry.index - 1] ?? commitTerm
+    const isOwn = node.role === 'leader' && node.term === commitTerm
+    this.#commitTerms[entry.index - 1] = isOwn ? Math.min(first, commitTerm) : first
     this.#committedTerms.add(entry.term)
     const known = this.#committed[entry.index - 1]!
     assert(isSame(known, entry), 'state machine safety', { id, known, entry })

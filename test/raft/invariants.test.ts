@@ -85,8 +85,17 @@ describe('the invariants', () => {
     const [inherited, own] = [entry(1, 1), entry(2, 3)]
     checker.observe(view({ term: 3 }, [inherited, own]), committing(inherited, own))
     const elected = (term: number) => checker.observe(view({ id: 2, term }, [entry(1, term)]), committing())
+    checker.observe(view({ id: 3, role: 'follower', term: 1 }, [inherited]), committing(inherited))
     elected(2)
     assert.throws(() => elected(4), /leader completeness.*"missing":1/)
+  })
+
+  it('require of a leader an entry that the leader of an earlier term has committed late', () => {
+    const checker = new SafetyChecker()
+    const [inherited, own] = [entry(1, 1), entry(2, 3)]
+    checker.observe(view({ term: 3 }, [inherited, own]), committing(inherited, own))
+    checker.observe(view({ id: 3, term: 1 }, [inherited]), committing(inherited))
+    assert.throws(() => checker.observe(view({ id: 2 }, [entry(1, 2)]), committing()), /leader completeness/)
   })
 })
 
