@@ -1,6 +1,5 @@
 import type { AuditLog } from '../audit/audit-log.js'
 import type { ClaimId, Policy } from '../machine/commands/command.js'
-import { checkText } from '../machine/commands/fields.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import type { PolicyVerb } from '../machine/commands/policy.js'
 import type { NameChange } from '../machine/name-change.js'
@@ -87,7 +86,7 @@ const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
 
 /**
  * Fields that are recorded unless they have their default value. No others: they may be secret, or large. A text among them must only
- * take effect if it would also be valid as a name: see `hasInvalidTexts`.
+ * take effect if it is no longer than a name: see `isTooLarge`.
  */
 const REQUEST_FIELDS = ['steal', 'token', 'note', 'forMs', 'id', 'peerAddress', 'clientAddress', 'level']
 const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen']
@@ -171,7 +170,7 @@ export class Audit {
     { client, method, details, policy }: AuditedCall,
     kind: (typeof RECORDED)[AuditedMethod],
   ): boolean {
-    if (hasInvalidTexts(details) || (method === 'setAccessPolicy' && policy === undefined)) return false
+    if (isTooLarge(details) || (method === 'setAccessPolicy' && policy === undefined)) return false
     if (kind === 'with all' || kind === 'if refused') return true
     const { rules } = this.#context.replica.machine.access
     return rules.check(client, kind, details.names.length === 0 ? [''] : details.names) === undefined
@@ -198,11 +197,16 @@ function decoded(method: AuditedMethod, response: unknown): object {
   return (response as object | undefined) ?? {}
 }
 
-/** Whether there are too many names, or a text is too long or unprintable. A call may end before anything else has checked that. */
-function hasInvalidTexts(details: AuditedCall['details']): boolean {
-  if (details.names.length > LIMITS.namesPerClaimMax) return true
-  const values: unknown[] = Object.values(details).flat()
-  return values.some((value) => typeof value === 'string' && checkText('', value, 0, LIMITS.nameBytesMax))
+/**
+ * A call may end before anything else has checked its size. This runs for hundreds of replies in a turn, so it only looks at lengths:
+ * a search for unprintable characters takes 0.3 ms for the names of one claim.
+ */
+function isTooLarge({ names, ...fields }: AuditedCall['details']): boolean {
+  const isTooLong = (value: unknown): boolean =>
+    typeof value === 'string' && value.length > LIMITS.nameBytesMax
+  return (
+    names.length > LIMITS.namesPerClaimMax || names.some(isTooLong) || Object.values(fields).some(isTooLong)
+  )
 }
 
 function shortened(details: object): object {
