@@ -36,11 +36,17 @@ export class Tls12Handshake {
   /** `record`: complete, with its head. */
   check(record: Buffer): void {
     const [type, body] = [record[0], record.subarray(RECORD_HEAD_BYTES)]
-    if (type === RECORD.changeCipher && this.#expected === 'messages') this.#expected = 'finished'
+    if (type === RECORD.changeCipher && this.#expected === 'messages') this.#changeCipher(body)
     if (type !== RECORD.handshake) return
     if (this.#expected === 'messages') return this.#messages.check(body)
     if (this.#expected === 'nothing' || body.length > FINISHED_BYTES_MAX) throw renegotiation()
     this.#expected = 'nothing'
+  }
+
+  /** OpenSSL skips an empty record, and would read the next one as plain text, which this does not check. */
+  #changeCipher(body: Buffer): void {
+    if (body.length === 0) throw new HandshakeError('a record of the handshake is empty')
+    this.#expected = 'finished'
   }
 }
 

@@ -168,6 +168,13 @@ describe('the hello of a client', () => {
     }
   })
 
+  it('must not be followed by an empty ChangeCipherSpec, after which a certificate would pass unchecked', () => {
+    const followedBy = (changeCipher: string): void =>
+      new RecordFilter(checkChainLimits).check(Buffer.concat([record(hello('0015', 0)), hex(changeCipher)]))
+    followedBy('140303000101')
+    assert.throws(() => followedBy('1403030000'), /is empty/)
+  })
+
   it('is checked also if it is the second one, and begins before the server asks for it', () => {
     const [filter, second] = [new RecordFilter(checkChainLimits), hello('002f', 5_000)]
     filter.check(Buffer.concat([hello('0015', 0), second.subarray(0, 10)].map(record)))
