@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import { Duplex } from 'node:stream'
 import {
   type ConnectionOptions,
   connect,
@@ -8,6 +7,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import { systemClock } from '../platform/clock.js'
+import { SocketFilter } from '../platform/port/index.js'
 import { WorkQueue } from '../platform/work-queue.js'
 import type { CredentialFiles, Credentials } from '../tls/credential-files.js'
 import {
@@ -54,8 +54,7 @@ export class TlsDialer {
 }
 
 /** A socket as TLS sees it. During the handshake, each record is checked and passed on in a step of its own. Later data passes unchanged. */
-class ServerInput extends Duplex {
-  readonly #socket: Socket
+class ServerInput extends SocketFilter {
   readonly #workQueue: WorkQueue
   readonly #checkChain: CertificatesCheck
   /** Undefined until TLS has read the hello of the server. */
@@ -65,8 +64,7 @@ class ServerInput extends Duplex {
   #rest: Buffer = Buffer.alloc(0)
 
   constructor(socket: Socket, workQueue: WorkQueue, checkChain: CertificatesCheck) {
-    super()
-    this.#socket = socket
+    super(socket)
     this.#workQueue = workQueue
     this.#checkChain = checkChain
     socket.on('data', (piece: Buffer) => this.#receive(piece))
@@ -80,20 +78,7 @@ class ServerInput extends Duplex {
   }
 
   override _read(): void {
-    if (this.#isDirect) this.#socket.resume()
-  }
-
-  override _write(chunk: Buffer, _: BufferEncoding, callback: (error?: Error | null) => void): void {
-    this.#socket.write(chunk, callback)
-  }
-
-  override _final(callback: (error?: Error | null) => void): void {
-    this.#socket.end(callback)
-  }
-
-  override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
-    this.#socket.destroy()
-    callback(error)
+    if (this.#isDirect) this.source.resume()
   }
 
   get #hasServerFinished(): boolean {
@@ -114,11 +99,11 @@ class ServerInput extends Duplex {
 
   #receive(piece: Buffer): void {
     if (this.#isDirect) {
-      if (!this.push(piece)) this.#socket.pause()
+      if (!this.push(piece)) this.source.pause()
       return
     }
     this.#rest = Buffer.concat([this.#rest, piece])
-    this.#socket.pause()
+    this.source.pause()
     this.#workQueue.add(this, () => this.#step())
   }
 
@@ -127,7 +112,7 @@ class ServerInput extends Duplex {
     try {
       if (this.#hasServerFinished) this.push(this.#take(this.#rest.length))
       else if (this.#passRecord()) return true
-      this.#socket.resume()
+      this.source.resume()
     } catch (error) {
       if (!(error instanceof HandshakeError)) throw error
       this.destroy(new Error(`TLS: ${error.message}`))

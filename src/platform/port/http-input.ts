@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
-import { Duplex } from 'node:stream'
 import type { WorkQueue } from '../work-queue.js'
 import type { PortConnection } from './connection.js'
+import { SocketFilter } from './socket-filter.js'
 
 /** Some thirty of the shortest requests. */
 const PIECE_BYTES = 1_024
@@ -12,10 +12,9 @@ export const STEPS_PER_PIECE = 32
  * A connection as HTTP sees it. HTTP would otherwise handle all requests that a client has sent at once in one turn of the
  * event loop, and there may be thousands.
  */
-export class HttpInput extends Duplex {
+export class HttpInput extends SocketFilter {
   readonly connection: PortConnection
   readonly isEncrypted: boolean
-  readonly #source: Socket
   readonly #work: WorkQueue
   /** Received data is still being passed on. */
   #isBusy = false
@@ -25,11 +24,10 @@ export class HttpInput extends Duplex {
   /** `source`: the socket, or the one that decrypts it. */
   constructor(connection: PortConnection, source: Socket, work: WorkQueue) {
     // See `stopReadingAhead`. Requests get the same limit.
-    super({ readableHighWaterMark: 1 })
+    super(source, { readableHighWaterMark: 1 })
     const { socket } = connection
     this.connection = connection
     this.isEncrypted = source !== socket
-    this.#source = source
     this.#work = work
     this.on('error', () => undefined)
     source.on('error', () => undefined)
@@ -51,25 +49,18 @@ export class HttpInput extends Duplex {
 
   override _read(): void {
     this.#isRead = true
-    if (!this.#isBusy) this.#source.resume()
-  }
-
-  override _write(chunk: Buffer, _: BufferEncoding, callback: (error?: Error | null) => void): void {
-    this.#source.write(chunk, callback)
-  }
-
-  override _final(callback: (error?: Error | null) => void): void {
-    this.#source.end(callback)
+    if (!this.#isBusy) this.source.resume()
   }
 
   override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
-    this.#source.destroy()
-    this.connection.socket.destroy()
-    callback(error)
+    super._destroy(error, () => {
+      this.connection.socket.destroy()
+      callback(error)
+    })
   }
 
   #receive(bytes: Buffer): void {
-    this.#source.pause()
+    this.source.pause()
     this.#isBusy = true
     this.#isRead = false
     let done = 0
@@ -80,7 +71,7 @@ export class HttpInput extends Duplex {
       done += PIECE_BYTES
       if (done < bytes.length) return true
       this.#isBusy = false
-      if (this.#isRead) this.#source.resume()
+      if (this.#isRead) this.source.resume()
       return false
     })
   }

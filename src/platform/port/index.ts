@@ -14,3 +14,4 @@ export {
 } from './limits.js'
 export { ListenError, tryListening } from './listen.js'
 export { connectionOfCall } from './metered-call.js'
+export { SocketFilter } from './socket-filter.js'

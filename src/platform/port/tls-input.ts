@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
-import { Duplex } from 'node:stream'
 import type { CertificatesCheck } from '../../tls/handshake.js'
 import { RecordFilter } from '../../tls/record-filter.js'
 import { HandshakeError } from '../../tls/wire-reader.js'
 import type { PortConnection } from './connection.js'
 import type { ScheduleInput } from './input-queue.js'
+import { SocketFilter } from './socket-filter.js'
 
 /** Until the handshake is done. Enough for certificates with RSA keys of 4,096 bits and one intermediate authority. */
 export const HANDSHAKE_BYTES_MAX = 6 * 1024
@@ -27,12 +27,11 @@ export interface TlsInputHandlers {
  * turn. Once the handshake is done, the data passes unchanged. What can't pass at once is decrypted in steps: a client can make the data
  * of hundreds of connections wait, and then release all of it together.
  */
-export class TlsInput extends Duplex {
+export class TlsInput extends SocketFilter {
   readonly connection: PortConnection
   readonly records: RecordFilter
   /** Everything that the client has sent is handled. */
   awaitsClient = false
-  readonly #socket: Socket
   readonly #handlers: TlsInputHandlers
   #receivedBytes = 0
   #isSecure = false
@@ -43,10 +42,9 @@ export class TlsInput extends Duplex {
 
   constructor(connection: PortConnection, socket: Socket, handlers: TlsInputHandlers) {
     // See `stopReadingAhead`.
-    super({ readableHighWaterMark: 1 })
+    super(socket, { readableHighWaterMark: 1 })
     this.connection = connection
     this.records = new RecordFilter(handlers.checkChain)
-    this.#socket = socket
     this.#handlers = handlers
     this.on('error', () => undefined)
     this.on('resume', () => this.#passHeldSoon())
@@ -66,21 +64,12 @@ export class TlsInput extends Duplex {
   }
 
   override _read(): void {
-    if (this.#isSecure && this.#held === undefined) this.#socket.resume()
+    if (this.#isSecure && this.#held === undefined) this.source.resume()
   }
 
-  override _write(chunk: Buffer, _: BufferEncoding, callback: (error?: Error | null) => void): void {
+  override _write(chunk: Buffer, encoding: BufferEncoding, callback: (error?: Error | null) => void): void {
     this.records.onSent(chunk)
-    this.#socket.write(chunk, callback)
-  }
-
-  override _final(callback: (error?: Error | null) => void): void {
-    this.#socket.end(callback)
-  }
-
-  override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
-    this.#socket.destroy()
-    callback(error)
+    super._write(chunk, encoding, callback)
   }
 
   /** An unfinished handshake ends in a step of its own: freeing it takes up to 0.3 ms, and hundreds may end at once. */
@@ -104,7 +93,7 @@ export class TlsInput extends Duplex {
       const piece = this.#held!
       this.#held = undefined
       this.#pass(piece)
-      this.#socket.resume()
+      this.source.resume()
     })
   }
 
@@ -113,7 +102,7 @@ export class TlsInput extends Duplex {
     else if (this.#isReading && !this.isPaused()) this.#pass(piece)
     else {
       this.#held = piece
-      this.#socket.pause()
+      this.source.pause()
       this.#passHeldSoon()
     }
   }
@@ -124,16 +113,16 @@ export class TlsInput extends Duplex {
     const isFirst = this.#receivedBytes === 0
     const allowed = piece.subarray(0, HANDSHAKE_BYTES_MAX - this.#receivedBytes)
     this.#receivedBytes += allowed.length
-    this.#socket.pause()
+    this.source.pause()
     // A client may send a large request together with the end of its handshake.
-    if (allowed.length < piece.length) this.#socket.unshift(piece.subarray(allowed.length))
+    if (allowed.length < piece.length) this.source.unshift(piece.subarray(allowed.length))
     this.awaitsClient = false
     this.#handlers.schedule(() => {
-      if (this.#socket.destroyed) return
+      if (this.source.destroyed) return
       if (isFirst) this.#handlers.onBegun(this)
       this.#pass(allowed)
       this.awaitsClient = true
-      this.#socket.resume()
+      this.source.resume()
     })
   }
 
