@@ -25,7 +25,7 @@ import { HandshakeError } from '../tls/wire-reader.js'
 const SERVER_HANDSHAKE_BYTES_MAX = 32 * 1024
 
 /**
- * Begins TLS 1.3 as a client, with the checks that the ports of a node apply to their clients: whoever may change the members chooses
+ * Begins TLS 1.3 as a client, with the checks that the ports of a node apply to their clients: a client with the permission `members` chooses
  * the addresses that all nodes connect to.
  */
 export class TlsDialer {
