@@ -20,6 +20,8 @@ export class Fifo<Item> {
     const head = this.#head
     if (head === undefined) return undefined
     this.#head = head.next
+    // As garbage in the old generation, it would keep all later items alive.
+    head.next = undefined
     if (this.#head === undefined) this.#tail = undefined
     return head.item
   }

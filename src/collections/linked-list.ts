@@ -9,6 +9,9 @@ export interface Linked<T> {
 /**
  * A list whose items hold its links, so each can be in one list. Unlike a Set, it is never rehashed, and its first items are
  * read in constant time: a Set keeps deleted entries until it is three quarters empty, and each iteration skips them.
+ *
+ * It also keeps no garbage alive. V8 rehashes an old Set or Map into the old generation, and each discarded table there keeps its items
+ * until the next full collection.
  */
 export class LinkedList<T extends Linked<T>> {
   #first: T | undefined

@@ -31,6 +31,20 @@ describe('the holder knows first (P6, fault 51)', () => {
     assert.throws(() => lock.assertHeld(), LockLostError)
   })
 
+  it('notifies the other locks if a listener releases some', async () => {
+    const world = new World()
+    const keeper = await world.connect()
+    const locks: Lock[] = []
+    for (const [k, name] of ['a', 'b', 'c'].entries()) locks.push(await lockOn(world, keeper, name, k + 1))
+    const states: string[] = []
+    for (const lock of locks) lock.onStateChange((state) => states.push(`${lock.name} ${state}`))
+    locks[0]!.onExpiring(() => {
+      for (const lock of locks.slice(0, 2)) void lock.release()
+    })
+    await world.clock.pass(9_000)
+    assert.deepEqual(states, ['a unsure', 'a released', 'b released', 'c unsure', 'c lost'])
+  })
+
   it('stays held while renewals are acknowledged, each third of the TTL', async () => {
     const world = new World()
     const keeper = await world.connect()

@@ -33,7 +33,8 @@ const LAYERS = `
   src/node.ts           raft/index.ts src/platform/ src/replica/ src/proposals/ src/membership/ src/reserves/ src/attachments/
                         src/api/ src/metrics/ | src/storage/ src/transport/
   src/main.ts           raft/index.ts src/
-  src/client/           src/protocol/ src/tls/ src/dns/ src/platform/random.ts | src/platform/clock.ts
+  src/client/           src/protocol/ src/tls/ src/dns/ src/platform/random.ts src/collections/linked-list.ts
+                        | src/platform/clock.ts
   src/simulated/        raft/index.ts src/node.ts src/machine/ src/platform/ src/protocol/ src/replica/ports/ src/storage/
                         src/transport/ src/api/ src/client/
   src/testing/          raft/index.ts src/simulated/ src/client/ src/api/client-identity.ts src/proposals/ src/replica/

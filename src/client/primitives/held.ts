@@ -1,3 +1,4 @@
+import type { Linked } from '../../collections/linked-list.js'
 import type { Clock } from '../../platform/clock.js'
 import type {
   AcquireRequest,
@@ -123,11 +124,18 @@ export type HandleClass<H extends HeldClaim> = new (
   response: AcquireResponse,
 ) => H
 
+/** The place of a handle among those of its session. */
+export interface HandleEntry extends Linked<HandleEntry> {
+  readonly held: HeldClaim
+}
+
 /** The handle of a claim. Subclasses add what only some claims can do. */
 export class HeldClaim implements Held {
   readonly token: number
   protected readonly session: HandleSession
   protected readonly request: AcquireRequest
+  /** Not a public field, so that logging a lock does not print all the others. */
+  readonly #entry: HandleEntry = { held: this, previous: undefined, next: undefined }
   /** Set when this handle has ended, whatever happens to its session afterwards. */
   #end: { readonly state: 'lost' | 'released'; readonly error: LockkeeperError | undefined } | undefined
   #releasing: Promise<ReleaseOutcome> | undefined
@@ -232,6 +240,11 @@ export class HeldClaim implements Held {
         },
       )
     return outcome
+  }
+
+  /** For the session. */
+  get entry(): HandleEntry {
+    return this.#entry
   }
 
   /** For the session: another claim has replaced this one. */

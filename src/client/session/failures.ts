@@ -26,6 +26,8 @@ export class Failures {
   }
 
   clear(): void {
+    // Each frame of replies calls this, and clearing a Map allocates a new table, even if it is empty.
+    if (this.count === 0) return
     this.#tried.clear()
     this.sinceMs = Number.POSITIVE_INFINITY
     this.count = 0

@@ -1,6 +1,7 @@
+import { LinkedList } from '../../collections/linked-list.js'
 import { type ClaimNotice, NoticeKind } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
-import type { HeldClaim } from '../primitives/held.js'
+import type { HandleEntry, HeldClaim } from '../primitives/held.js'
 import type { LeaseState } from '../renewal/lease.js'
 
 /** Losses that are remembered: as many as there may be late replies. */
@@ -8,7 +9,7 @@ const LOSSES_MAX = 1_024
 
 /** The handles of everything that one session holds. Several may share a token. */
 export class Handles {
-  readonly #live = new Set<HeldClaim>()
+  readonly #live = new LinkedList<HandleEntry>()
   /** The note of each token that was taken by force: a repeated reply may grant what has been lost since. */
   readonly #losses = new Map<number, string>()
 
@@ -20,16 +21,16 @@ export class Handles {
   add(held: HeldClaim, replaces: number): LockLostError | undefined {
     if (replaces > 0) this.#endToken(replaces, (base) => base.replaced())
     const loss = this.#lossOf(held)
-    if (loss === undefined) this.#live.add(held)
+    if (loss === undefined) this.#live.append(held.entry)
     return loss
   }
 
-  delete(held: HeldClaim): void {
-    this.#live.delete(held)
+  delete({ entry }: HeldClaim): void {
+    if (this.#live.has(entry)) this.#live.remove(entry)
   }
 
   stateChanged(state: LeaseState): void {
-    for (const held of this.#live) held.stateChanged(state)
+    for (const held of this.#stillLive()) held.stateChanged(state)
   }
 
   onNotices(notices: readonly ClaimNotice[], onForced: (error: LockLostError) => void): void {
@@ -47,21 +48,28 @@ export class Handles {
 
   /** The session is over. */
   endAll(state: 'lost' | 'released', error: (held: HeldClaim) => LockkeeperError): void {
-    const all = [...this.#live]
-    this.#live.clear()
+    const all = [...this.#stillLive()]
+    for (const held of all) this.delete(held)
     for (const held of all) held.end(state, error(held))
   }
 
+  /** The live handles, or only those with `token`. Skips a handle that a listener has released meanwhile. */
+  *#stillLive(token?: number): Generator<HeldClaim, void> {
+    const entries: HandleEntry[] = []
+    for (let entry = this.#live.oldest; entry !== undefined; entry = entry.next)
+      if (token === undefined || entry.held.token === token) entries.push(entry)
+    for (const entry of entries) if (this.#live.has(entry)) yield entry.held
+  }
+
   #endToken(token: number, end: (held: HeldClaim) => void): void {
-    for (const held of this.#live) {
-      if (held.token !== token) continue
-      this.#live.delete(held)
+    for (const held of this.#stillLive(token)) {
+      this.delete(held)
       end(held)
     }
   }
 
   #releaseRequested(token: number, note: string): void {
-    for (const held of this.#live) if (held.token === token) held.releaseRequested(note)
+    for (const held of this.#stillLive(token)) held.releaseRequested(note)
   }
 
   #lossOf(held: HeldClaim): LockLostError | undefined {

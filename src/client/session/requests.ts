@@ -1,3 +1,4 @@
+import { type Linked, LinkedList } from '../../collections/linked-list.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type {
   NumberedReply,
@@ -41,7 +42,7 @@ export interface ReplyHandlers {
 export type OnLimit = (refusal: RefusedError | undefined) => void
 
 /** A request in progress, until all its replies have arrived. */
-export interface Pending {
+export interface Pending extends Linked<Pending> {
   readonly slot: number
   readonly seq: number
   readonly operation: Operation
@@ -94,8 +95,9 @@ export class SessionRequests {
   readonly #random: () => number
   readonly #sender: Sender
   readonly #slots = new RequestSlots()
-  /** By slot. A map keeps the order of sending, which is the order of arrival in the queues. */
-  readonly #pending = new Map<number, Pending>()
+  /** In the order of sending, which is the order of arrival in the queues. */
+  readonly #pending = new LinkedList<Pending>()
+  readonly #bySlot: (Pending | undefined)[] = []
   /** Refused with a transient error, and to be sent again soon. */
   readonly #postponed = new Set<Pending>()
   #retry: Timer | undefined
@@ -133,8 +135,11 @@ export class SessionRequests {
       isSent: false,
       isAnswered: false,
       cancel: 'none',
+      previous: undefined,
+      next: undefined,
     }
-    this.#pending.set(slot, pending)
+    this.#pending.append(pending)
+    this.#bySlot[slot] = pending
     this.#send(pending)
     if (limitMs < this.#nextLimitMs) this.#checkLimitsAt(limitMs)
     return pending
@@ -152,7 +157,7 @@ export class SessionRequests {
 
   /** Handles a reply; a repeated one has no effect. Returns the refusal if it says that the session is over. */
   onReply({ slot, seq, result }: NumberedReply): RefusedError | undefined {
-    const pending = this.#pending.get(slot)
+    const pending = this.#bySlot[slot]
     if (pending === undefined || pending.seq !== seq || result === undefined) return undefined
     if (result.$case !== 'refusal') {
       this.#retries = 0
@@ -169,16 +174,15 @@ export class SessionRequests {
   /** Another node is attached, which has received none of these. */
   resend(): void {
     this.#postponed.clear()
-    for (const pending of this.#pending.values()) this.#send(pending)
+    for (const pending of [...this.#pending]) this.#send(pending)
   }
 
   /** Ends all requests: with the error, or without one as if each had been a release that succeeded. */
   finish(error: LockkeeperError | undefined): void {
     this.#retry?.cancel()
     this.#limitsTimer?.cancel()
-    const unfinished = [...this.#pending.values()]
-    this.#pending.clear()
-    this.#postponed.clear()
+    const unfinished = [...this.#pending]
+    for (const pending of unfinished) this.#remove(pending)
     for (const { handlers } of unfinished) {
       if (error === undefined) handlers?.onResult(RELEASED)
       else handlers?.onFailed(error)
@@ -187,10 +191,9 @@ export class SessionRequests {
 
   /** Ends all requests but the releases, without cancelling them in the cluster. */
   failAllButReleases(error: LockkeeperError): void {
-    for (const pending of [...this.#pending.values()]) {
+    for (const pending of [...this.#pending]) {
       if (pending.operation.$case === 'release') continue
-      this.#pending.delete(pending.slot)
-      this.#postponed.delete(pending)
+      this.#remove(pending)
       pending.handlers?.onFailed(error)
     }
   }
@@ -231,9 +234,16 @@ export class SessionRequests {
   }
 
   #forget(pending: Pending): void {
-    this.#pending.delete(pending.slot)
-    this.#postponed.delete(pending)
+    this.#remove(pending)
     this.#slots.give(pending.slot)
+  }
+
+  /** Does nothing if the request was removed already: a handler can close the session. */
+  #remove(pending: Pending): void {
+    if (!this.#pending.has(pending)) return
+    this.#pending.remove(pending)
+    this.#bySlot[pending.slot] = undefined
+    this.#postponed.delete(pending)
   }
 
   #postpone(pending: Pending, refusal: RefusedError): void {
@@ -259,7 +269,7 @@ export class SessionRequests {
 
   #checkChainLimits(): void {
     const nowMs = this.#clock.nowMs()
-    const unfinished = [...this.#pending.values()].filter((pending) => pending.handlers !== undefined)
+    const unfinished = [...this.#pending].filter((pending) => pending.handlers !== undefined)
     for (const pending of unfinished) {
       if (pending.limitMs > nowMs) continue
       const isRefused = this.#postponed.has(pending) || nowMs - pending.sentMs <= ROUND_TRIP_MS
