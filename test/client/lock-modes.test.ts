@@ -49,6 +49,16 @@ describe('locks', () => {
     assert.deepEqual(await countsOf(bob, 'leaf'), [1, 0, 0])
   })
 
+  it('end with the keeper if a listener of the old handle closes it during an upgrade', async () => {
+    const keeper = await served.connect()
+    const mine = await keeper.lock('twig', { mode: 'shared' })
+    mine.onStateChange(() => void keeper.close())
+    const writer = await mine.upgrade()
+    assert.deepEqual([writer.state, writer.signal.aborted], ['released', true])
+    await keeper.close()
+    assert.deepEqual(await countsOf(bob, 'twig'), [0, 0, 0])
+  })
+
   it('refuse the second of two readers that upgrade, which keeps its shared lock', async () => {
     await using mine = await ann.lock('knot', { mode: 'shared' })
     const theirs = await bob.lock('knot', { mode: 'shared' })

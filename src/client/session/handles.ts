@@ -19,9 +19,10 @@ export class Handles {
    * @param replaces the token that it replaces; 0: none
    */
   add(held: HeldClaim, replaces: number): LockLostError | undefined {
-    if (replaces > 0) this.#endToken(replaces, (base) => base.replaced())
     const loss = this.#lossOf(held)
     if (loss === undefined) this.#live.append(held.entry)
+    // Afterwards: a listener of the replaced handle may end the session, which must then end the new one.
+    if (replaces > 0) this.#endToken(replaces, (base) => base.replaced())
     return loss
   }
 
