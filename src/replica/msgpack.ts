@@ -73,8 +73,12 @@ function copyOf(text: string): string {
   return text.length < SLICED_FROM ? text : ` ${text}`.slice(1)
 }
 
-function hasBomText(value: unknown): boolean {
-  return Array.isArray(value) ? value.some(hasBomText) : startsWithBom(value)
+function hasBomText(values: readonly unknown[]): boolean {
+  for (let k = 0; k < values.length; k++) {
+    const value = values[k]
+    if (Array.isArray(value) ? hasBomText(value) : startsWithBom(value)) return true
+  }
+  return false
 }
 
 function withBomTexts(value: unknown): unknown {

@@ -18,8 +18,9 @@ const BOM = 0xefbbbf
  * `bomTextType`: if given, this extension may wrap a value, and no text may begin with a byte order mark, which some decoders drop.
  */
 export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | undefined {
-  /** The number of values missing from each open array, the innermost last. */
-  const missing: number[] = []
+  /** The number of values missing from the innermost open array, and from what surrounds it, the outermost first. */
+  let missing = 1
+  const missingOutside: number[] = []
   let at = 0
   let values = 0
   do {
@@ -31,11 +32,12 @@ export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | 
     if (at + sizeBytes >= bytes.length) return CUT_OFF
     const size = sizeBytes === 0 ? SIZE[first]! : unsigned(bytes, at + 1, sizeBytes)
     at += 1 + sizeBytes
-    if (missing.length > 0) missing[missing.length - 1]!--
+    missing--
     switch (KIND[first]) {
       case ARRAY:
-        if (size > 0) missing.push(size)
-        if (missing.length > DEPTH_MAX) return `arrays more than ${DEPTH_MAX} deep`
+        if (size === 0) break
+        if (missingOutside.push(missing) > DEPTH_MAX) return `arrays more than ${DEPTH_MAX} deep`
+        missing = size
         break
       case TEXT:
       case BYTES:
@@ -47,8 +49,8 @@ export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | 
       default:
         return `a value of kind 0x${first.toString(16)}`
     }
-    while (missing.length > 0 && missing[missing.length - 1] === 0) missing.pop()
-  } while (missing.length > 0)
+    while (missing === 0 && missingOutside.length > 0) missing = missingOutside.pop()!
+  } while (missing > 0)
   return at < bytes.length ? `${bytes.length - at} extra bytes` : undefined
 }
 
