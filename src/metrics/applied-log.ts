@@ -6,7 +6,10 @@ import type { Replica } from '../replica/replica.js'
 
 /** In one line of the log. */
 const SESSIONS_MAX = 20
-/** Lines for one log entry. No budget counts them, and one request can take a name from thousands of holders. */
+/**
+ * Lines in one second of cluster time. One request can take a name from thousands of holders, and a client can repeat its requests until
+ * the lines fill the disk.
+ */
 const INTERVENTIONS_MAX = 32
 
 /** Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs the same. */
@@ -14,6 +17,8 @@ export class AppliedLog {
   readonly #logger: Logger
   readonly #replica: Pick<Replica, 'machine'>
   #last: Intervention | undefined
+  /** The second of the last intervention, and how many there were in it. */
+  #counted = { second: 0, count: 0 }
 
   constructor(logger: Logger, replica: Pick<Replica, 'machine'>) {
     this.#logger = logger
@@ -47,10 +52,16 @@ export class AppliedLog {
     this.skip()
     // A snapshot of a peer has copies of them.
     const known = all.findIndex((each) => last !== undefined && isDeepStrictEqual(each, last))
-    const added = all.slice(known + 1)
-    for (const { kind, name, token, session, note } of added.slice(0, INTERVENTIONS_MAX))
+    for (const intervention of all.slice(known + 1)) this.#logIntervention(intervention)
+  }
+
+  #logIntervention({ kind, name, token, session, note }: Intervention): void {
+    const second = Math.floor(this.#replica.machine.at / 1_000)
+    if (second !== this.#counted.second) this.#counted = { second, count: 0 }
+    const count = ++this.#counted.count
+    if (count <= INTERVENTIONS_MAX)
       this.#logger.info({ intervention: kind, name, token, session, note }, 'somebody intervened in a lock')
-    if (added.length > INTERVENTIONS_MAX)
-      this.#logger.info({ atLeast: added.length - INTERVENTIONS_MAX }, 'further interventions are not logged')
+    else if (count === INTERVENTIONS_MAX + 1)
+      this.#logger.info('further interventions in this second are not logged')
   }
 }
