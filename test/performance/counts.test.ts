@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { GCProfiler, getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { setFlagsFromString } from 'node:v8'
 import { ownLocks } from '../../scripts/bench/load.js'
 import { observe } from '../../scripts/bench/stages/marks.js'
 import { AttachedStream } from '../../src/api/attached-stream.js'
@@ -9,6 +9,7 @@ import { MemoryDisk } from '../../src/simulated/memory-disk.js'
 import { SimulatedTransport } from '../../src/simulated/simulated-transport.js'
 import { testCluster } from '../../src/testing/index.js'
 import { encodeItems } from '../../src/transport/codec.js'
+import { allocatedBytes } from '../heap-bytes.js'
 
 // The optimizing compilers remove allocations, at moments that depend on the machine.
 setFlagsFromString('--max-optimized-bytecode-size=0')
@@ -67,17 +68,6 @@ observe(SimulatedTransport.prototype, 'send', (_, item) => {
   counted.peerMessages++
   counted.peerBytes += encodeItems([item]).length
 })
-
-async function allocatedBytes(work: () => Promise<unknown>): Promise<number> {
-  const profiler = new GCProfiler()
-  profiler.start()
-  const before = getHeapStatistics().used_heap_size
-  await work()
-  let bytes = getHeapStatistics().used_heap_size - before
-  for (const { beforeGC, afterGC } of profiler.stop().statistics)
-    bytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize
-  return bytes
-}
 
 /**
  * In virtual time, so the speed of the machine has no effect. A simulated node takes only four requests in each turn, so its
