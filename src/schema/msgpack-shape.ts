@@ -18,8 +18,9 @@ const BOM = 0xefbbbf
  * `bomTextType`: if given, this extension may wrap a value, and no text may begin with a byte order mark, which some decoders drop.
  */
 export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | undefined {
-  /** The number of values missing from the innermost open array, and from what surrounds it, the outermost first. */
+  /** The number of values missing from the innermost open array; at first, the one value of the input. */
   let missing = 1
+  /** What `missing` was when each open array began, the outermost first. */
   const missingOutside: number[] = []
   let at = 0
   let values = 0
