@@ -30,7 +30,7 @@ type CertificateCheck = (certificate: X509Certificate) => string | undefined
 
 export interface CredentialOptions {
   readonly check?: CertificateCheck
-  /** Called once for each reason why newer files are not used. */
+  /** Called once for each reason why newer files are not used, if it lasts for a second. */
   readonly onInvalid?: (error: Error) => void
 }
 

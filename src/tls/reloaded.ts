@@ -10,11 +10,13 @@ export class Reloaded<T> {
   readonly #onInvalid: (error: Error) => void
   #value: T
   #readMs = performance.now()
-  #reported = ''
+  /** Why the files were invalid when they were last read. */
+  #problem: { readonly message: string; isReported: boolean } | undefined
+  #secondLook: NodeJS.Timeout | undefined
 
   /**
    * `read` returns `before` if the files are the same, and throws if they are invalid. `onInvalid` is called once for
-   * each reason why newer files are not used.
+   * each reason why newer files are not used, if it lasts for a second.
    *
    * Throws as `read` does.
    */
@@ -32,13 +34,24 @@ export class Reloaded<T> {
 
   #refresh(): void {
     this.#readMs = performance.now()
+    clearTimeout(this.#secondLook)
     try {
       this.#value = this.#read(this.#value)
-      this.#reported = ''
+      this.#problem = undefined
     } catch (error) {
       if (!(error instanceof Error)) throw error
-      if (error.message !== this.#reported) this.#onInvalid(error)
-      this.#reported = error.message
+      this.#reportIfLasting(error)
+    }
+  }
+
+  /** Files are written one after the other, so every replacement makes them invalid for a moment. */
+  #reportIfLasting(error: Error): void {
+    if (error.message !== this.#problem?.message) {
+      this.#problem = { message: error.message, isReported: false }
+      this.#secondLook = setTimeout(() => this.#refresh(), FRESH_MS).unref()
+    } else if (!this.#problem.isReported) {
+      this.#problem.isReported = true
+      this.#onInvalid(error)
     }
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { copyFile, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { after, before, describe, it, mock } from 'node:test'
+import { after, before, describe, it, mock, type TestContext } from 'node:test'
 import { boundKey } from '../../src/api/session-key.js'
 import { nodeName, otherNodeProblem, ownerOf } from '../../src/tls/certificate-names.js'
 import { CredentialFiles, CredentialsError } from '../../src/tls/credential-files.js'
@@ -49,33 +49,57 @@ describe('the files of a certificate', () => {
     assert.throws(() => new CredentialFiles(own), /more than 5 certificates in a chain.*: replace/)
   })
 
-  it('are used as soon as they are replaced, but not while they are invalid', async () => {
+  /** `later` lets a little more than a second pass, after which files are read again. */
+  async function replaceable(t: TestContext) {
     const [own, next] = [await certificates.issue(), await certificates.issue()]
     const problems: string[] = []
     let nowMs = performance.now()
-    const clock = mock.method(performance, 'now', () => nowMs)
-    /** Files are read again after a second. */
-    const later = (): void => {
-      nowMs += 1_001
+    t.mock.method(performance, 'now', () => nowMs)
+    t.mock.timers.enable({ apis: ['setTimeout'] })
+    return {
+      own,
+      problems,
+      files: new CredentialFiles(own, { onInvalid: ({ message }) => problems.push(message) }),
+      nextCert: await readFile(join(next, 'tls.crt'), 'utf8'),
+      replace: (name: string) => copyFile(join(next, name), join(own, name)),
+      later: (): void => {
+        nowMs += 1_001
+        t.mock.timers.tick(1_001)
+      },
     }
-    const files = new CredentialFiles(own, { onInvalid: ({ message }) => problems.push(message) })
+  }
+
+  it('are used as soon as they are replaced, but not while they are invalid', async (t) => {
+    const { own, problems, files, nextCert, replace, later } = await replaceable(t)
     const first = files.current()
     later()
     assert.equal(files.current(), first, 'nothing has changed')
-    await copyFile(join(next, 'tls.crt'), join(own, 'tls.crt'))
-    for (let k = 0; k < 3; k++) {
+    await replace('tls.crt')
+    for (let k = 0; k < 4; k++) {
       later()
       assert.equal(files.current(), first)
     }
     assert.equal(problems.length, 1, 'it is reported once')
-    await copyFile(join(next, 'tls.key'), join(own, 'tls.key'))
+    await replace('tls.key')
     later()
-    assert.equal(files.current().cert, await readFile(join(next, 'tls.crt'), 'utf8'))
+    assert.equal(files.current().cert, nextCert)
     await writeFile(join(own, 'ca.crt'), '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n')
     later()
-    assert.equal(files.current().cert, await readFile(join(next, 'tls.crt'), 'utf8'))
-    assert.equal(problems.length, 2)
-    clock.mock.restore()
+    assert.equal(files.current().cert, nextCert)
+    later()
+    assert.equal(problems.length, 2, 'also if no further connection is made')
+  })
+
+  it('are not reported as invalid if they are read in the middle of a replacement', async (t) => {
+    const { problems, files, nextCert, replace, later } = await replaceable(t)
+    const first = files.current()
+    later()
+    await replace('tls.key')
+    assert.equal(files.current(), first)
+    await replace('tls.crt')
+    later()
+    assert.equal(files.current().cert, nextCert)
+    assert.deepEqual(problems, [])
   })
 })
 
