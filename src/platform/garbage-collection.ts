@@ -1,5 +1,5 @@
 import { constants, PerformanceObserver } from 'node:perf_hooks'
-import { setFlagsFromString } from 'node:v8'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 /**
  * What a full collection needs to free one of these, in µs. It can do that only in its final pause, and they take too little of
@@ -11,6 +11,11 @@ const PAUSE_US = { key: 0.15, call: 0.5, connection: 20 } as const
  * during the last one, and moves what survives.
  */
 const PAUSE_US_MAX = 7_000
+/**
+ * A full collection also starts when buffers have grown by this much, or by this part of the heap if that is more: a large heap
+ * takes long to mark. V8 waits for 64 MiB.
+ */
+const BUFFER_GROWTH = { bytesMax: 16 * 1024 * 1024, heapPart: 1 / 4, checkMs: 50 } as const
 const POOL_BYTES = 2 * 1024
 
 /** A performance entry of type `gc`. The types of Node.js lack `detail`. */
@@ -20,6 +25,8 @@ interface GarbageCollection {
 
 /** Since the last collection started. */
 let pauseUs = 0
+/** The least memory that buffers have taken since the last collection ended. They are freed in the background after that. */
+let leastBufferBytes = Number.POSITIVE_INFINITY
 /** `off`: V8 alone decides when to collect. */
 let state: 'off' | 'counting' | 'collecting' = 'off'
 
@@ -45,9 +52,11 @@ export function tuneGarbageCollection(): void {
   observeFullCollections(() => {
     if (state === 'counting') pauseUs = 0
     state = 'counting'
+    leastBufferBytes = Number.POSITIVE_INFINITY
     startMarkingAt(0)
-    collectIfDue()
+    collectIfPauseIsLong()
   })
+  setInterval(collectIfBuffersHaveGrown, BUFFER_GROWTH.checkMs).unref()
 }
 
 /**
@@ -56,7 +65,7 @@ export function tuneGarbageCollection(): void {
  */
 export function countGarbage(kind: keyof typeof PAUSE_US, count = 1): void {
   pauseUs += count * PAUSE_US[kind]
-  collectIfDue()
+  collectIfPauseIsLong()
 }
 
 /** Calls `listener` soon after each full collection. Returns a function that ends this. */
@@ -69,8 +78,20 @@ export function observeFullCollections(listener: () => void): () => void {
   return () => observer.disconnect()
 }
 
-function collectIfDue(): void {
-  if (state !== 'counting' || pauseUs < PAUSE_US_MAX) return
+function collectIfPauseIsLong(): void {
+  if (pauseUs >= PAUSE_US_MAX) collect()
+}
+
+/** Messages and log entries live too long for the young generation, and take almost none of the heap. */
+function collectIfBuffersHaveGrown(): void {
+  const { external_memory: bytes, used_heap_size: heapBytes } = getHeapStatistics()
+  leastBufferBytes = Math.min(leastBufferBytes, bytes)
+  const { bytesMax, heapPart } = BUFFER_GROWTH
+  if (bytes - leastBufferBytes > Math.max(bytesMax, heapPart * heapBytes)) collect()
+}
+
+function collect(): void {
+  if (state !== 'counting') return
   state = 'collecting'
   pauseUs = 0
   startMarkingAt(1)

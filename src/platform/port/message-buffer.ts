@@ -4,6 +4,8 @@ import { copyIfSmallView } from '../small-views.js'
 const HEAD_BYTES = 5
 /** A full buffer grows by this factor. It shrinks when it is half empty. */
 const GROWTH = 1.5
+/** Room beyond the end of the next message. Flow control lets about as much follow an unread one. */
+const SPARE_BYTES_MAX = 64 * 1024
 const EMPTY: Buffer = Buffer.alloc(0)
 
 /** What precedes a message. */
@@ -40,7 +42,7 @@ export class MessageBuffer {
     const length = this.#length + piece.length
     if (this.#length === 0) this.#buffer = copyIfSmallView(piece)
     else {
-      if (length > this.#buffer.length) this.#resize(Math.ceil(GROWTH * length))
+      if (length > this.#buffer.length) this.#resize(this.#roomFor(length))
       this.#buffer.set(piece, this.#length)
     }
     this.#length = length
@@ -58,6 +60,11 @@ export class MessageBuffer {
 
   get #messageEnd(): number {
     return HEAD_BYTES + (this.#length < HEAD_BYTES ? 0 : this.#buffer.readUInt32BE(1))
+  }
+
+  /** A large message keeps its buffer until it is processed, and only its own length is counted. */
+  #roomFor(length: number): number {
+    return Math.min(Math.ceil(GROWTH * length), Math.max(length, this.#messageEnd) + SPARE_BYTES_MAX)
   }
 
   #resize(bytes: number): void {

@@ -40,6 +40,15 @@ describe('the buffer of a call', () => {
     assert.ok(mock.callCount() < 30, `it was copied ${mock.callCount()} times`)
   })
 
+  it('keeps little more memory for a large message than is counted for it', () => {
+    for (let bytes = 1_000_000; bytes < 1_500_000; bytes += 100_000) {
+      const buffer = new MessageBuffer()
+      for (const piece of piecesOf(whole(Buffer.alloc(bytes)), 16_384)) buffer.push(piece)
+      const keptBytes = buffer.shift().buffer.byteLength
+      assert.ok(keptBytes < 1.1 * bytes, `${keptBytes} bytes for ${bytes}`)
+    }
+  })
+
   it('does not keep a large message for the few bytes that follow it', async () => {
     const buffer = new MessageBuffer()
     buffer.push(Buffer.concat([whole(Buffer.alloc(100_000)), Buffer.alloc(3)]))
