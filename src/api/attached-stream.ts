@@ -60,9 +60,7 @@ const WELCOME_MS = 10_000
 const UNREAD_MS = 10_000
 /** Replaces `UNREAD_MS` while the node overflows, because the notices of thousands of streams add up. */
 const UNREAD_MS_IF_OVERFLOWING = 1_000
-/** Requests of one stream that are in the log, or on their way to it; those that wait in a queue do not count. */
-const IN_PROGRESS_MAX = 2_048
-/** Of those, renewals. They overtake the requests of all other clients, and a session needs only one at a time. */
+/** Renewals of one stream without a reply. They overtake the requests of all other clients, and a session needs only one at a time. */
 const RENEWALS_IN_PROGRESS_MAX = 8
 /** The numbers of this many permits take as much memory as the rest of a reply. */
 const SMALL_GRANT_PERMITS_MAX = 16
@@ -72,7 +70,7 @@ const CLUSTER_ID = /^[\w.-]{1,64}$/
 
 /**
  * The Attach stream of one client: a hello, then requests and their replies, each by its slot and seq, in any order. Requests are processed in
- * slices, and no faster than the replies are read: the others stay in the client's socket.
+ * slices, and no faster than the log takes them and the replies are read: the others stay in the client's socket.
  */
 export class AttachedStream implements RequestSource {
   readonly #context: ServiceContext
@@ -133,7 +131,8 @@ export class AttachedStream implements RequestSource {
   /** A frame of the client. A renewal in it does not wait for the requests before it. */
   receive(frame: Uint8Array): void {
     if (this.#isClosing) return
-    const mustWait = !this.#frames.isEmpty || this.#context.workQueue.isBehind
+    const { workQueue, proposals } = this.#context
+    const mustWait = !this.#frames.isEmpty || workQueue.isBehind || proposals.isBehind
     const renewal = this.#frames.push(frame, mustWait && this.#mayRenew())
     if (renewal !== undefined && this.#session !== undefined) this.#submit(renewal, this.#session)
     this.#readIfRoom()
@@ -199,10 +198,9 @@ export class AttachedStream implements RequestSource {
 
   /** A client that does not read its replies gets no more of them. */
   #mayProcess(): boolean {
-    const { inProgress } = this.#pending
-    return (
-      !this.#isClosing && inProgress < IN_PROGRESS_MAX && this.#mayRenew() && !this.#outgoingBuffer.isFull
-    )
+    if (this.#isClosing || !this.#mayRenew() || this.#outgoingBuffer.isFull) return false
+    // It may wait for the log only if a reply will make it continue: the backlog may be of other calls.
+    return this.#pending.inProgress === 0 || !this.#context.proposals.isBacklogged(this.#session!.id)
   }
 
   #mayRenew(): boolean {

@@ -1,6 +1,6 @@
 import { NOBODY, type NodeId, type Status } from '../../raft/index.js'
 import { FairQueue } from '../collections/fair-queue.js'
-import type { Command, CommandReply } from '../machine/commands/command.js'
+import type { Command, CommandReply, SessionId } from '../machine/commands/command.js'
 import type { Clock, Timer } from '../platform/clock.js'
 import { WorkQueue } from '../platform/work-queue.js'
 import type { AppliedEntry } from '../replica/applier.js'
@@ -31,16 +31,16 @@ export interface ProposalsParts {
 
 /** Both are measured by `weightOf`. */
 export interface ProposalLimits {
-  /** Commands that wait here and have not been sent to the leader yet. */
+  /** Commands that wait here and have not been sent to the leader yet; renewals have as much again. */
   readonly heldBytesMax: number
   /** Commands that have been sent and not yet applied; renewals have as much again, so that neither keeps the other out. */
   readonly windowBytes: number
 }
 
-/** 131,072 small commands, which take a few seconds to commit. With the garbage around them, the process grows by up to three times as much. */
-const HELD_BYTES_MAX = 64 * 1024 * 1024
+/** 65,536 small commands, which take a few seconds to commit. With the garbage around them, the process grows by up to three times as much. */
+const HELD_BYTES_MAX = 32 * 1024 * 1024
 /** The commands that wait become claims, and a small heap needs its room for those. */
-const HELD_SHARE = 1 / 8
+const HELD_SHARE = 1 / 16
 
 export const PROPOSAL_LIMITS: ProposalLimits = {
   heldBytesMax: HELD_BYTES_MAX,
@@ -54,8 +54,8 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
   return { ...PROPOSAL_LIMITS, heldBytesMax }
 }
 
-/** Of `heldBytesMax`; urgent commands, which are mostly renewals, have room of their own. One group of sessions can use half of it. */
-const URGENT_SHARE = 1 / 2
+/** Of `heldBytesMax`, for clients that can be slowed down instead of refused. More would not keep the log any busier. */
+const BACKLOG_SHARE = 1 / 8
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
 /**
@@ -126,7 +126,7 @@ export class Proposals {
       pendingBytes: 0,
       pendingBatches: 0,
     })
-    this.#urgent = queueOf(new RenewalQueue<Submitted>(heldBytesMax * URGENT_SHARE))
+    this.#urgent = queueOf(new RenewalQueue<Submitted>(heldBytesMax))
     this.#normal = queueOf(new FairQueue<Submitted>(heldBytesMax))
     this.#queues = [this.#urgent, this.#normal]
   }
@@ -134,6 +134,11 @@ export class Proposals {
   /** Of all commands without a reply, approximately. */
   get heldBytes(): number {
     return this.#queues.reduce((bytes, { waiting, pendingBytes }) => bytes + waiting.bytes + pendingBytes, 0)
+  }
+
+  /** Whether a command that is submitted now has to wait for others, unless it is a renewal. */
+  get isBehind(): boolean {
+    return !this.#normal.waiting.isEmpty
   }
 
   /** False: too much waits here, or in the lane of this session. Nothing was taken, and the request may be repeated as it is. */
@@ -147,6 +152,11 @@ export class Proposals {
       : this.#normal.waiting.push(lane, { command, listener }, bytes)
     if (isTaken) this.#flushSoon()
     return isTaken
+  }
+
+  /** Whether this session has its share of the commands that wait: further ones should stay with their client for now. `submit` may still take them. */
+  isBacklogged(session: SessionId): boolean {
+    return this.#normal.waiting.hasShareOf(session, this.#parts.limits.heldBytesMax * BACKLOG_SHARE)
   }
 
   /** Sends a command of this node itself at once, in a batch of its own. */

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import type { AttachedStream } from '../../src/api/attached-stream.js'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { Outgoing } from '../../src/api/outgoing.js'
 import { RefusalError } from '../../src/api/refusal.js'
@@ -16,6 +15,7 @@ import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { OneNode, until } from './one-node.js'
 import { PLAIN_CLAIM } from './plain.js'
 import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from './raw-stream.js'
+import { frameOf, streamByHand } from './stream-by-hand.js'
 
 /** Refused by the front end itself. Ten bytes, with a reply of about sixty. */
 const REFUSED = { slot: LIMITS.slotsPerSessionMax, seq: 1, operation: CANCEL }
@@ -84,62 +84,6 @@ describe('stored results that are large together', () => {
     assert.equal(reader.session.nodeId, nodeBefore)
   })
 })
-
-/** A stream of a client that takes a frame only when the test says so. It takes the welcome of a new session. */
-async function streamByHand(
-  node: HandDrivenNode,
-  welcomeMs = 100,
-  session = { id: 0, key: newKey() },
-  connection = {},
-) {
-  const sent: AttachResponse[] = []
-  const state: {
-    isReading: boolean
-    isCrowded: boolean
-    held: number
-    ending?: RefusalError | undefined
-    taken: () => void
-  } = {
-    isReading: true,
-    isCrowded: false,
-    held: 0,
-    taken: () => assert.fail('nothing was sent'),
-  }
-  const stream: AttachedStream = node.frontEnd.attach({
-    connection,
-    principal: ANONYMOUS,
-    get isCrowded() {
-      return state.isCrowded
-    },
-    send: (frame, onWritten) => {
-      sent.push(AttachResponse.decode(frame))
-      state.taken = onWritten
-    },
-    end: (refusal) => {
-      state.ending = refusal
-    },
-    hold: (bytes) => {
-      state.held = bytes
-    },
-    setReading: (isWanted) => {
-      state.isReading = isWanted
-    },
-  })
-  const send = (frame: AttachRequest): void => stream.receive(AttachRequest.encode(frame).finish())
-  const take = async (): Promise<void> => {
-    state.taken()
-    await node.clock.pass(1)
-  }
-  send(helloOf(session))
-  await node.clock.pass(welcomeMs)
-  if (session.id === 0) await take()
-  const answers = (): number => sent.reduce((sum, frame) => sum + frame.replies.length, 0)
-  return { stream, sent, state, send, take, answers }
-}
-
-function frameOf(requests: NumberedRequest[]): AttachRequest {
-  return { hello: undefined, requests }
-}
 
 describe('a stream whose client reads nothing', () => {
   it('buffers a limited number of bytes, of replies and of requests', async () => {

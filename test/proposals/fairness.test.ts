@@ -143,13 +143,16 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
   for (const [what, opening] of Object.entries(CROWDS))
     it(`neither delays nor refuses a renewal because of hundreds of sessions ${what}`, async () => {
       const node = await HandDrivenNode.leading({ limits: LIMITS })
-      const crowd = Array.from({ length: 200 }, (_, k) => k + 2)
-      node.submit(open(101), ...crowd.map((id) => opening(100 + id)))
-      await drain(node)
-      assert.equal(node.machine.sessions.size, 201)
+      const crowd = Array.from({ length: 400 }, (_, k) => k + 2)
+      node.submit(open(101))
+      for (const id of crowd) {
+        node.submit(opening(100 + id))
+        await node.clock.turn()
+      }
+      assert.equal(node.machine.sessions.size, 401)
       const before = logged(node).length
       const taken = crowd.filter((id) => accepts(node, keepAlive(id, 100 + id)))
-      assert(taken.length > 90 && taken.length < crowd.length, `${taken.length} were taken`)
+      assert(taken.length > 180 && taken.length < crowd.length, `${taken.length} were taken`)
       assert(accepts(node, keepAlive(1, 101)))
       await drain(node)
       const sessions = logged(node)
@@ -179,7 +182,7 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
     const node = await stalled()
     let taken = 0
     while (taken < 1_000 && accepts(node, keepAlive(1, 101))) taken++
-    assert(taken < 100, `${taken} were taken`)
+    assert(taken < 200, `${taken} were taken`)
     assert(accepts(node, keepAlive(2, 102)))
     await drain(node)
     assert.equal(node.proposals.heldBytes, 0)

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
+import { PROPOSAL_LIMITS } from '../../src/proposals/proposals.js'
 import { decodePayload, encodeCommands } from '../../src/replica/payload.js'
 import { BATCH_BYTES_MAX } from '../../src/replica/ports/proposal-batch.js'
 import { acquire } from '../machine/commands.js'
 import { HandDrivenNode, heartbeat, keepAlive, open } from '../replica/hand-driven.js'
 
 const OF_THREE = { voters: [1, 2, 3] }
+/** One session may have a hundred `bulky` claims waiting. */
+const limits = { ...PROPOSAL_LIMITS, heldBytesMax: 64 * 1024 * 1024 }
 
 /** A node 1 that follows node 2. */
 async function following(): Promise<HandDrivenNode> {
@@ -53,7 +56,7 @@ describe('proposals: from a request to its reply', () => {
   })
 
   it('weighs a command that ends a claim by the names of the claim, even if that was acquired right before', async () => {
-    const node = await HandDrivenNode.leading()
+    const node = await HandDrivenNode.leading({ limits })
     node.submit(open(7))
     await node.clock.turn()
     const slots = Array.from({ length: 80 }, (_, slot) => slot)
@@ -77,7 +80,7 @@ describe('proposals: from a request to its reply', () => {
   })
 
   it('sends 1 MiB a second while a checkpoint is overdue, but renewals at once', async () => {
-    const node = await HandDrivenNode.leading({ checkpointBytes: 4_096 })
+    const node = await HandDrivenNode.leading({ checkpointBytes: 4_096, limits })
     let endCheckpoint = (): void => undefined
     const stalled = new Promise<void>((resolve) => {
       endCheckpoint = resolve
@@ -222,7 +225,7 @@ describe('proposals: from a request to its reply', () => {
   })
 
   it('divides the commands of one turn into batches that fit an entry: one too large for a peer would stop the log', async () => {
-    const node = await HandDrivenNode.leading()
+    const node = await HandDrivenNode.leading({ limits })
     node.submit(open(7))
     await node.clock.turn()
     const claims = Array.from({ length: 100 }, (_, slot) => bulky(1, 7, slot))
