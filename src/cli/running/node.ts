@@ -4,6 +4,7 @@ import { openAdminServer, type RunningNode, startNode } from '../../main.js'
 import type { NodeConfig } from '../../platform/config.js'
 import { tuneGarbageCollection } from '../../platform/garbage-collection.js'
 import { createLogger, type Logger, type LogLevel } from '../../platform/logger.js'
+import { shortenLongTurns } from '../../platform/long-turns.js'
 import { incarnationOf } from '../../platform/member-id.js'
 import { logGrpcTo } from '../../platform/port/index.js'
 import { isIdentityLost, rejoin, repair, watchFencedOff } from '../../recovery/index.js'
@@ -24,6 +25,7 @@ const CLOSE_MS = 5_000
  */
 export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<void> {
   tuneGarbageCollection()
+  shortenLongTurns()
   const logger = createLogger(logLevel, { cluster: config.clusterId, node: config.id })
   logGrpcTo(logger)
   const stop = stopRequest(logger)

@@ -1,4 +1,5 @@
 import { FairScheduler } from '../../collections/fair-scheduler.js'
+import { budgetShare } from '../long-turns.js'
 import { TURN_BUDGET_MS } from '../work-queue.js'
 
 /**
@@ -55,7 +56,7 @@ export class InputQueue {
     afterEvents(() => {
       const tookMs = this.#nowMs() - beganMs
       lane.steps.charge(tookMs)
-      lane.leftMs -= tookMs
+      lane.leftMs -= tookMs / budgetShare()
       this.#spentMs += tookMs
       this.#runNext()
     })

@@ -1,3 +1,5 @@
+import { budgetShare } from '../long-turns.js'
+
 /** How long one turn of the event loop may read sockets, not counting the `InputQueue`. The last read may exceed it. */
 const READING_MS = 4
 /** To stop and resume a socket takes some 10 µs, and there may be thousands. */
@@ -44,7 +46,7 @@ export class ReadingTurn<Reader extends Stoppable> {
     this.#read.add(reader)
     this.active.add(reader)
     if (isFirst) {
-      this.#limitMs = this.#nowMs() + READING_MS
+      this.#limitMs = this.#nowMs() + READING_MS * budgetShare()
       return this.#endSoon()
     }
     const isLate = this.#nowMs() >= this.#limitMs
