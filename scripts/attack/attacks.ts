@@ -36,7 +36,7 @@ import { attack as pausedReads } from './attacks/paused-reads.js'
 import { attack as peerFrames } from './attacks/peer-frames.js'
 import { attack as pipelines } from './attacks/pipelines.js'
 import { attack as reentrantSearches } from './attacks/reentrant-searches.js'
-import { attack as refusedUpdates } from './attacks/refused-updates.js'
+import { crowdedUpdates, refusedUpdates } from './attacks/refused-updates.js'
 import { attack as renewalRounds } from './attacks/renewal-rounds.js'
 import { attack as renewals } from './attacks/renewals.js'
 import { attack as repeatedRefusals } from './attacks/repeated-refusals.js'
@@ -128,4 +128,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'false-tls-learners': falseTlsLearners,
   'long-names': longNames,
   'refused-updates': refusedUpdates,
+  'crowded-updates': crowdedUpdates,
 }
