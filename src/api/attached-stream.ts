@@ -11,9 +11,9 @@ import type {
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResult } from '../protocol/operations.js'
 import { type NodeBuffer, StreamBuffer } from './buffered-bytes.js'
-import type { ConnectedClient } from './caller.js'
 import { ClientFrames, type FramePart } from './client-frames.js'
 import type { ClientIdentity } from './client-identity.js'
+import type { ClientStream } from './client-stream.js'
 import { API_LIMITS } from './limits.js'
 import { malformedRefusal } from './malformed.js'
 import { type FinalReply, toClaimNotice, toCommand, toResult } from './operations.js'
@@ -26,22 +26,9 @@ import type { ServiceContext } from './service-context.js'
 import { openingOf, resumptionOf } from './session-commands.js'
 import { boundKey } from './session-key.js'
 import type { SessionStreams } from './session-streams.js'
+import { StreamPacing } from './stream-pacing.js'
 import { StreamRequests } from './stream-requests.js'
 import { submit, tooManyInProgress } from './submit.js'
-
-/** The stream to one client, whatever carries it. */
-export interface ClientStream extends Pick<ConnectedClient, 'connection' | 'principal' | 'audit'> {
-  /** Sends a frame. The next one is sent when `onWritten` has been called. */
-  send(frame: Uint8Array, onWritten: () => void): void
-  /** Nothing is sent after this. Without a refusal the stream ends with OK. */
-  end(refusal?: RefusalError): void
-  /** The streams of its connection have buffered so much together that each must keep little. */
-  readonly isCrowded: boolean
-  /** How many bytes of received frames are buffered. */
-  hold(bytes: number): void
-  /** Whether more frames of the client are wanted. At first they are. */
-  setReading(isWanted: boolean): void
-}
 
 /** Shared by all streams of a node. */
 export interface StreamParts {
@@ -85,6 +72,7 @@ export class AttachedStream implements RequestSource {
   readonly #incomingBuffer: StreamBuffer
   readonly #outgoing: Outgoing
   readonly #outgoingBuffer: StreamBuffer
+  readonly #pacing: StreamPacing
   #hasHello = false
   /** The command of the hello, until the welcome. */
   #hello: PendingRequest | undefined
@@ -115,6 +103,7 @@ export class AttachedStream implements RequestSource {
     this.#incomingBuffer = new StreamBuffer(incoming, () => client.isCrowded)
     this.#outgoingBuffer = new StreamBuffer(outgoing, () => false)
     this.#outgoing = new Outgoing(this.#outgoingBuffer, service.replica.machine.hashSeed)
+    this.#pacing = new StreamPacing(service, client.connection, () => this.#processSoon())
     this.#welcomeTimeout = queuedTimer(service, client.connection, WELCOME_MS, () =>
       this.#notWelcomedInTime(),
     )
@@ -131,10 +120,8 @@ export class AttachedStream implements RequestSource {
   /** A frame of the client. A renewal in it does not wait for the requests before it. */
   receive(frame: Uint8Array): void {
     if (this.#isClosing) return
-    const { workQueue, proposals } = this.#context
-    const mustWait = !this.#frames.isEmpty || workQueue.isBehind || proposals.isBehind
-    const renewal = this.#frames.push(frame, mustWait && this.#mayRenew())
-    if (renewal !== undefined && this.#session !== undefined) this.#submit(renewal, this.#session)
+    const renewal = this.#frames.push(frame, this.#session !== undefined && this.#mayRenew())
+    if (renewal !== undefined) this.#submit(renewal, this.#session!)
     this.#readIfRoom()
     this.#processSoon()
   }
@@ -200,7 +187,7 @@ export class AttachedStream implements RequestSource {
   #mayProcess(): boolean {
     if (this.#isClosing || !this.#mayRenew() || this.#outgoingBuffer.isFull) return false
     // It may wait for the log only if a reply will make it continue: the backlog may be of other calls.
-    return this.#pending.inProgress === 0 || !this.#context.proposals.isBacklogged(this.#session!.id)
+    return this.#pending.inProgress === 0 || !this.#pacing.mustWait(this.#session!.id)
   }
 
   #mayRenew(): boolean {
@@ -225,7 +212,8 @@ export class AttachedStream implements RequestSource {
   #readIfRoom(): void {
     this.#incomingBuffer.bytes = this.#frames.bytes
     this.#client.hold(this.#frames.bytes)
-    this.#client.setReading(!this.#incomingBuffer.isFull)
+    this.#pacing.isReading = !this.#incomingBuffer.isFull
+    this.#client.setReading(this.#pacing.isReading)
   }
 
   #processPart(part: FramePart): void {
@@ -316,7 +304,9 @@ export class AttachedStream implements RequestSource {
     const command = toCommand(operation.$case, { session, key, slot, seq }, operation.value)
     const problem = validateCommand(command)
     if (problem !== undefined) return this.#refuse(request, problem)
-    const isFull = this.#pending.size >= API_LIMITS.requestsPerStreamMax
+    const isFull =
+      this.#pending.size >= API_LIMITS.requestsPerStreamMax ||
+      (command.op !== 'keepAlive' && this.#pacing.mustRefuse(session))
     const refusal = isFull
       ? tooManyInProgress()
       : (this.#rates.refusalOf(operation.$case, this.principal) ?? submit(this.#context, command, request))
@@ -443,6 +433,7 @@ export class AttachedStream implements RequestSource {
     this.#hasStoppedReceiving = true
     this.halt()
     this.#welcomeTimeout.cancel()
+    this.#pacing.stop()
     for (const stop of this.#stopListening) stop()
     this.#frames.clear()
     this.#incomingBuffer.bytes = 0

@@ -54,12 +54,15 @@ export class ClientFrames {
     return renewal?.request
   }
 
-  /** `end` after the last part of each frame; undefined if there is no frame. */
+  /**
+   * Undefined if there is no frame. `end` follows the last part of a frame, unless that is a request: the stream may pause after
+   * a request, and should not keep the frame meanwhile.
+   */
   next(): FramePart | undefined {
     const frame = this.#frames.first
     if (frame === undefined) return undefined
     const part = partOf(frame)
-    if (part.kind === 'end') {
+    if (part.kind === 'end' || (part.kind === 'request' && frame.reader.pos === frame.reader.len)) {
       this.#frames.shift()
       this.#bytes -= frame.reader.len + FRAME_COST_BYTES
     }

@@ -1,7 +1,7 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
-import type { ClientStream } from './attached-stream.js'
 import type { BeginAudit } from './audit.js'
 import type { ClientIdentity } from './client-identity.js'
+import type { ClientStream } from './client-stream.js'
 import { readingSwitch } from './reading-switch.js'
 import { grpcStatus, type RefusalError, toRefusal } from './refusal.js'
 import { statusDetails } from './status-details.js'

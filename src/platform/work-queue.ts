@@ -58,18 +58,12 @@ export class WorkQueue {
   readonly #byOwner = new Map<unknown, OwnerWork>()
   readonly #order = new FairScheduler<OwnerWork>()
   #isScheduled = false
-  #isBehind = false
   #steps = 0
 
   /** Each turn does at least one step, even if `budgetMs` is 0. */
   constructor(clock: TurnClock, budgetMs = TURN_BUDGET_MS) {
     this.#clock = clock
     this.#budgetMs = budgetMs
-  }
-
-  /** Whether the last turn left work for the next one. */
-  get isBehind(): boolean {
-    return this.#isBehind
   }
 
   /**
@@ -142,8 +136,7 @@ export class WorkQueue {
         if (this.#steps >= STEPS_PER_TURN_MAX || nowMs >= endMs) break
       }
     } finally {
-      this.#isBehind = this.#byOwner.size > 0
-      this.#isScheduled = this.#isBehind
+      this.#isScheduled = this.#byOwner.size > 0
       if (this.#isScheduled) this.#clock.after(0, this.#run)
     }
   }

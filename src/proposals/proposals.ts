@@ -136,11 +136,6 @@ export class Proposals {
     return this.#queues.reduce((bytes, { waiting, pendingBytes }) => bytes + waiting.bytes + pendingBytes, 0)
   }
 
-  /** Whether a command that is submitted now has to wait for others, unless it is a renewal. */
-  get isBehind(): boolean {
-    return !this.#normal.waiting.isEmpty
-  }
-
   /** False: too much waits here, or in the lane of this session. Nothing was taken, and the request may be repeated as it is. */
   submit(command: Command, listener: ReplyListener): boolean {
     if (this.#stopped) return false

@@ -54,7 +54,7 @@ describe('a request with more fields than any valid one', () => {
 
 describe('the parts of a frame', () => {
   it('are not decoded if they are larger than any valid request or hello', () => {
-    assert.deepEqual(kindsIn(frameWith(names(1, REQUEST_LIMITS.bytesMax - 100))), ['request', 'end'])
+    assert.deepEqual(kindsIn(frameWith(names(1, REQUEST_LIMITS.bytesMax - 100))), ['request'])
     assert.deepEqual(kindsIn(frameWith(names(1, REQUEST_LIMITS.bytesMax + 100))), ['unreadable'])
     assert.deepEqual(kindsIn(field(1, field(2, Buffer.alloc(REQUEST_LIMITS.bytesMax, 'x')))), ['unreadable'])
   })
@@ -84,12 +84,13 @@ describe('the parts of a frame', () => {
     assert.deepEqual([found(100), found(1_000_000)], [true, false])
   })
 
-  it('are searched for a renewal if everything has to wait, even if no frame is before them', () => {
+  it('include a renewal only if it was not taken when the frame came', () => {
     const frame = field(2, Buffer.from([0x32, 0]))
-    for (const isWaiting of [false, true]) {
+    for (const isTaken of [false, true]) {
       const frames = new ClientFrames()
-      assert.equal(frames.push(frame, isWaiting) !== undefined, isWaiting)
-      assert.equal(frames.next()?.kind, isWaiting ? 'end' : 'request')
+      assert.equal(frames.push(frame, isTaken) !== undefined, isTaken)
+      assert.equal(frames.next()?.kind, isTaken ? 'end' : 'request')
+      assert.equal(frames.bytes, 0, 'the frame is dropped with its last part')
     }
   })
 })
@@ -99,7 +100,7 @@ it('a small frame that waits behind others does not keep the rest of its buffer 
   const frame = frameWith(names(1))
   const pool = Buffer.alloc(8_192, frame)
   for (const _ of [1, 2]) frames.push(pool.subarray(0, frame.length), false)
-  while (frames.next()?.kind !== 'end');
+  frames.next()
   pool.fill(0xff)
   assert.equal(frames.next()?.kind, 'request')
 })

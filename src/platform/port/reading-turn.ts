@@ -68,7 +68,7 @@ export class ReadingTurn<Reader extends Stoppable> {
   #stop(which: 'active' | 'all'): void {
     this.#stoppedGroup = which
     for (const reader of which === 'all' ? this.#all() : this.active) this.#stopOne(reader)
-    this.#limitMs = this.#nowMs() + READING_MS
+    this.#limitMs = this.#nowMs() + READING_MS * budgetShare()
   }
 
   #stopOne(reader: Reader): void {

@@ -1,0 +1,16 @@
+import type { ConnectedClient } from './caller.js'
+import type { RefusalError } from './refusal.js'
+
+/** The stream to one client, whatever carries it. */
+export interface ClientStream extends Pick<ConnectedClient, 'connection' | 'principal' | 'audit'> {
+  /** Sends a frame. The next one is sent when `onWritten` has been called. */
+  send(frame: Uint8Array, onWritten: () => void): void
+  /** Nothing is sent after this. Without a refusal the stream ends with OK. */
+  end(refusal?: RefusalError): void
+  /** The streams of its connection have buffered so much together that each must keep little. */
+  readonly isCrowded: boolean
+  /** How many bytes of received frames are buffered. */
+  hold(bytes: number): void
+  /** Whether more frames of the client are wanted. At first they are. */
+  setReading(isWanted: boolean): void
+}
