@@ -92,15 +92,15 @@ describe('streams that send more than the log takes', () => {
     stream.state.isCrowded = true
     node.diskStalled = true
     while (stream.state.isReading) {
-      stream.send(frameOf([LARGE]))
+      stream.send(frameOf([update(0, 1, 1, 'x'.repeat(1_000))]))
       await node.clock.pass(1)
     }
     await node.clock.pass(0.4 * TTL_MS)
     await stream.take()
     assert.deepEqual([stream.state.isReading, resultsOf(stream)], [false, []])
     await node.clock.pass(0.2 * TTL_MS)
+    assert.ok(stream.state.isReading && stream.state.held > 0, 'those that fit into its buffer still wait')
     await stream.take()
-    assert.ok(stream.state.isReading)
     assert.match(resultsOf(stream).join(), /^too many requests are in progress/)
     assert.ok(node.proposals.heldBytes < MIB / 4, `${node.proposals.heldBytes} bytes of commands`)
   })
