@@ -1,4 +1,5 @@
 import type { ClusterMember } from '../membership/directory.js'
+import type { QueuedWork } from '../platform/work-queue.js'
 import type { Topology } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { AttachedStream, type StreamParts } from './attached-stream.js'
 import { NodeBuffer } from './buffered-bytes.js'
@@ -12,6 +13,9 @@ import { RefusalError } from './refusal.js'
 import { RequestRates } from './request-rates.js'
 import type { ServiceContext } from './service-context.js'
 import { SessionStreams } from './session-streams.js'
+
+/** Each takes a few microseconds. */
+export const TOPOLOGIES_PER_STEP = 256
 
 /** A call in progress. */
 export interface OpenCall {
@@ -35,6 +39,8 @@ export class FrontEnd {
   readonly #streams: OpenCalls<AttachedStream>
   readonly #calls: OpenCalls<OpenCall>
   readonly #leaderOutlook: LeaderOutlook
+  /** Gives the newest topology to the streams that don't have it yet. */
+  #telling: QueuedWork | undefined
   #policyRevision = 0
   #isStopping = false
   #onDrained: () => void = () => undefined
@@ -130,7 +136,17 @@ export class FrontEnd {
     this.#leaderOutlook.onStatus()
     if (this.#streams.size === 0) return
     const frame = topologyFrame(this.#routes())
-    for (const stream of this.#streams) stream.sendTopology(frame)
+    const streams = this.#streams[Symbol.iterator]()
+    const tellSome = (): boolean => {
+      for (let k = 0; k < TOPOLOGIES_PER_STEP; k++) {
+        const { done, value: stream } = streams.next()
+        if (done) return false
+        stream.sendTopology(frame)
+      }
+      return true
+    }
+    this.#telling?.cancel()
+    if (tellSome()) this.#telling = this.context.replyQueue.add(this, tellSome)
   }
 
   /** The members or their addresses have changed. A node that is no longer a member sends its clients away. */

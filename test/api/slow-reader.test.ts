@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
+import { TOPOLOGIES_PER_STEP } from '../../src/api/front-end.js'
 import { Outgoing } from '../../src/api/outgoing.js'
 import { RefusalError } from '../../src/api/refusal.js'
 import { connect } from '../../src/client/index.js'
@@ -324,6 +325,16 @@ describe('many streams', () => {
     assert.equal(busy.at(-1)!.answers(), 0)
     for (let turns = 0; turns < 4 * busy.length; turns++) await node.clock.nextTurn()
     assert.ok(busy.every(({ answers }) => answers() > 0))
+  })
+
+  it('are not all given the topology in the turn in which it changes', async (t) => {
+    const node = await HandDrivenNode.leading()
+    for (let k = 0; k < TOPOLOGIES_PER_STEP + 10; k++) await streamByHand(node, 1)
+    const { mock } = t.mock.method(Outgoing.prototype, 'topology')
+    node.frontEnd.onStatus()
+    assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP)
+    await node.clock.pass(100)
+    assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP + 10)
   })
 
   it('get the newest topology only, in slices', async () => {
