@@ -10,6 +10,11 @@ import type { PacedInput } from './paced-input.js'
 const STATUS_BYTES_FREE = 16 * 1024
 /** With more than this written since the last acknowledged ping, the port finds out whether the client reads. */
 const UNCONFIRMED_BYTES_FREE = 64 * 1024
+/**
+ * A closed connection may leave this much in the kernel, which is enough for the reason of its end. No limit of the port counts closed
+ * connections, and the socket itself takes about as much.
+ */
+const LEFT_BEHIND_BYTES_MAX = 4 * 1024
 /** What Linux buffers for one socket at most, by default (`net.ipv4.tcp_wmem`). */
 const KERNEL_BYTES_MAX = 4 * 1024 * 1024
 const PING_BYTES = 8
@@ -139,6 +144,11 @@ export class PortConnection extends UserConnection {
   /** Whether much was written that the client may not have read. Only a ping of HTTP/2 can tell: Node.js does not show the buffer of the kernel. */
   get isUnconfirmed(): boolean {
     return this.#unconfirmedBytes > UNCONFIRMED_BYTES_FREE
+  }
+
+  /** Whether an orderly close could leave much in the kernel, for as long as the client keeps its end open. */
+  get needsReset(): boolean {
+    return this.#unconfirmedBytes > LEFT_BEHIND_BYTES_MAX
   }
 
   /** Updates `kernelBytes`, and returns the difference. A client that has acknowledged the last ping reads, and nothing is counted for it. */

@@ -180,7 +180,7 @@ export class Connections {
 
   /** Makes its close a reset if the kernel may still have much for it. Not when the port closes: the last replies should still arrive. */
   dropUnreadOnClose(connection: PortConnection): void {
-    resetOnClose(connection.socket, () => connection.isUnconfirmed && !this.#isClosed)
+    resetOnClose(connection.socket, () => connection.needsReset && !this.#isClosed)
   }
 
   close(): void {

@@ -169,12 +169,25 @@ export function setReading(socket: Socket, isReading: boolean): void {
  * no limit counts it.
  */
 export function resetOnClose(socket: Socket, isWanted: () => boolean): void {
-  const destroy = socket._destroy
+  const { _final: shutDown, _destroy: destroy } = socket
+  let isShuttingDown = false
+  let resetLater: (() => void) | undefined
+  socket._final = (onDone) => {
+    isShuttingDown = true
+    shutDown.call(socket, (error) => {
+      isShuttingDown = false
+      onDone(error)
+      resetLater?.()
+    })
+  }
   socket._destroy = (error, onClosed) => {
-    // A reset fails during a shutdown, and Node.js then never closes the descriptor.
-    const isShuttingDown = socket.writableEnded && socket.writableLength === 0 && !socket.writableFinished
-    if (!isShuttingDown && isWanted()) Object.assign(socket, { resetAndClosing: true })
-    destroy.call(socket, error, onClosed)
+    const close = (): void => destroy.call(socket, error, onClosed)
+    if (!isWanted()) return close()
+    Object.assign(socket, { resetAndClosing: true })
+    if (!isShuttingDown) return close()
+    // A reset would fail now, and Node.js would never close the descriptor. All is written, so the shutdown takes one turn.
+    setReading(socket, false)
+    resetLater = close
   }
 }
 

@@ -11,14 +11,14 @@ const REPLY_BYTES = 200_000
 const portWith = portsForTests()
 
 /** To the port it looks like a client whose replies are all in the kernel: they are written, and no ping is acknowledged. */
-async function clientWithReplies(port: TestPort, replies: number) {
+async function clientWithReplies(port: TestPort, replies: number, bytes = REPLY_BYTES) {
   const raw = await RawHttp2.open(port.address)
   const errors: unknown[] = []
   raw.socket.on('error', ({ code }: NodeJS.ErrnoException) => errors.push(code))
   raw.write(frame(FRAME.windowUpdate, 0, 0, Buffer.from([0x40, 0, 0, 0])))
   for (let k = 1; k <= replies; k++) {
-    raw.write(raw.call('/test.Port/Bytes', Buffer.from(`${REPLY_BYTES}`)))
-    await until(() => raw.receivedBytes > k * REPLY_BYTES && port.figures.calls === 0)
+    raw.write(raw.call('/test.Port/Bytes', Buffer.from(`${bytes}`)))
+    await until(() => raw.receivedBytes > k * bytes && port.figures.calls === 0)
   }
   return { raw, errors }
 }
@@ -85,6 +85,15 @@ describe('replies that the kernel has accepted', { timeout: 20_000 }, () => {
     assert.deepEqual(errors, ['ECONNRESET'])
   })
 
+  it('are dropped with a reset even if they are too few to be counted, because closed connections add up', async () => {
+    const port = await portWith()
+    const { raw } = await clientWithReplies(port, 1, 10_000)
+    const { socket } = connectionOf(port, raw)
+    raw.socket.end()
+    await until(() => socket.closed)
+    assert.ok('resetAndClosing' in socket)
+  })
+
   it('are not dropped when the node stops', async () => {
     const port = await portWith()
     const { raw, errors } = await clientWithReplies(port, 1)
@@ -125,10 +134,11 @@ describe('replies that the kernel has accepted', { timeout: 20_000 }, () => {
   })
 })
 
-it('a socket that is to be reset is closed during its shutdown, too', { timeout: 20_000 }, async () => {
+it('a socket that is to be reset is reset during its shutdown, too', { timeout: 20_000 }, async () => {
   const socket = await openSocket((await portWith()).address)
   resetOnClose(socket, () => true)
   const closed = once(socket, 'close')
   socket.end().destroy()
   await closed
+  assert.ok('resetAndClosing' in socket)
 })
