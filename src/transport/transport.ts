@@ -82,7 +82,8 @@ export class PeerTransport implements Transport {
   #listener: PeerListener | undefined
   readonly #roundTrips: RoundTrips
   #handlers: PeerHandlers | undefined
-  #removal: Timer | undefined
+  /** Of peers that are to be disconnected. Each has its own, so that later changes of the members do not postpone it. */
+  readonly #removals = new Map<NodeId, Timer>()
   #isFenced = false
 
   constructor(options: TransportOptions, levels: typeof LEVELS = LEVELS) {
@@ -130,7 +131,10 @@ export class PeerTransport implements Transport {
    */
   update(peerDirectory: PeerDirectory): void {
     this.#peerDirectory = peerDirectory
-    this.#disconnectRefused(peerDirectory, ({ fenceReason }) => fenceReason !== undefined)
+    for (const hello of [...this.#inboundPeers.values()]) {
+      const refused = refusal(hello, this.#receiver)
+      if (refused?.fenceReason !== undefined) this.#listener?.disconnect(hello.from, refused)
+    }
     // Peers that were accepted before this node knew that they are members.
     if (this.#handlers !== undefined)
       for (const hello of this.#inboundPeers.values()) void this.#remember(hello, this.#handlers)
@@ -183,7 +187,7 @@ export class PeerTransport implements Transport {
 
   async stop(): Promise<void> {
     this.#handlers = undefined
-    this.#removal?.cancel()
+    for (const removal of this.#removals.values()) removal.cancel()
     for (const link of this.#links.values()) link.stop()
     this.#links.clear()
     this.#listener?.stop()
@@ -232,29 +236,39 @@ export class PeerTransport implements Transport {
     }
   }
 
+  /** A peer that is connected gets a moment to learn that it was removed. One that is not is not dialed again. */
   #removeLater(): void {
     if (this.#handlers === undefined) return
-    this.#removal?.cancel()
-    this.#removal = this.#options.clock.after(CLOSE_NOTICE_MS, () => this.#removeOld())
-  }
-
-  #removeOld(): void {
-    // A peer that was accepted because it may become the leader may stay.
-    this.#disconnectRefused({ ...this.#peerDirectory, isLed: false }, () => true)
-    for (const [peer, link] of this.#links) {
-      if (this.#addressOf(peer) !== '') continue
-      link.stop()
-      this.#links.delete(peer)
+    for (const [peer, link] of this.#links) if (!link.connected) this.#unlinkIfUnknown(peer)
+    for (const peer of [...this.#links.keys(), ...this.#inboundPeers.keys()]) {
+      const isOld = this.#addressOf(peer) === '' || this.#refusalOf(peer) !== undefined
+      if (isOld && !this.#removals.has(peer))
+        this.#removals.set(
+          peer,
+          this.#options.clock.after(CLOSE_NOTICE_MS, () => this.#removeIfOld(peer)),
+        )
     }
   }
 
-  /** Disconnects accepted peers that would be refused now, for a reason that `which` selects. */
-  #disconnectRefused(peerDirectory: PeerDirectory, which: (refused: HelloRefusal) => boolean): void {
-    const receiver = { ...this.#receiver, peerDirectory }
-    for (const hello of [...this.#inboundPeers.values()]) {
-      const refused = refusal(hello, receiver)
-      if (refused !== undefined && which(refused)) this.#listener?.disconnect(hello.from, refused)
-    }
+  #removeIfOld(peer: NodeId): void {
+    this.#removals.delete(peer)
+    const refused = this.#refusalOf(peer)
+    if (refused !== undefined) this.#listener?.disconnect(peer, refused)
+    this.#unlinkIfUnknown(peer)
+  }
+
+  #unlinkIfUnknown(peer: NodeId): void {
+    if (this.#addressOf(peer) !== '') return
+    this.#links.get(peer)?.stop()
+    this.#links.delete(peer)
+  }
+
+  /** Why an accepted peer would be refused now. One that was accepted because it may become the leader may stay. */
+  #refusalOf(peer: NodeId): HelloRefusal | undefined {
+    const hello = this.#inboundPeers.get(peer)
+    return (
+      hello && refusal(hello, { ...this.#receiver, peerDirectory: { ...this.#peerDirectory, isLed: false } })
+    )
   }
 
   #link(peer: NodeId, address: string, handlers: PeerHandlers): PeerLink {

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer, type Socket } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
+import { portOf } from '../../src/dns/names.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { LEVELS } from '../../src/transport/generated.js'
+import { EMPTY_PEER_DIRECTORY } from '../../src/transport/hello.js'
+import { until } from '../api/one-node.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'
 
 describe('a transport whose peers change', { timeout: 20_000 }, () => {
@@ -71,6 +76,33 @@ describe('a transport whose peers change', { timeout: 20_000 }, () => {
     )
     assert.deepEqual(two.events.at(-1), 'disconnected 1')
     await one.until(() => one.transport.connected().size === 0)
+  })
+
+  it('disconnects a removed node even if the members keep changing', async (t) => {
+    const addresses = await addressesFor(2)
+    const [one, two] = [new Station(1, addresses), new Station(2, addresses)]
+    await Promise.all([one.start(), two.start()])
+    await Promise.all([one.connectedTo(2), two.connectedTo(1)])
+    const alone = { ...EMPTY_PEER_DIRECTORY, addresses: new Map([...addresses].slice(0, 1)), configIndex: 9 }
+    const changes = setInterval(() => one.transport.update(alone), 20)
+    t.after(() => clearInterval(changes))
+    await two.until(() => two.events.includes('disconnected 1'))
+    await until(() => one.transport.connected().size === 0)
+  })
+
+  it('keeps no socket for a removed node that has not answered', async (t) => {
+    const addresses = await addressesFor(2)
+    const silent = createServer().listen(portOf(addresses.get(2)!), '127.0.0.1')
+    t.after(() => silent.close())
+    await once(silent, 'listening')
+    const accepted = once(silent, 'connection')
+    const withoutTimers = { ...systemClock, after: () => ({ cancel: () => undefined }) }
+    const one = new Station(1, addresses, 'blue', withoutTimers)
+    await one.start()
+    const [socket] = (await accepted) as [Socket]
+    socket.on('error', () => undefined).resume()
+    one.transport.update({ ...EMPTY_PEER_DIRECTORY, addresses: new Map([...addresses].slice(0, 1)) })
+    await until(() => socket.closed)
   })
 
   it('connects to the new address of a member', async () => {
