@@ -121,7 +121,7 @@ export class AttachedStream implements RequestSource {
   receive(frame: Uint8Array): void {
     if (this.#isClosing) return
     const renewal = this.#frames.push(frame, this.#session !== undefined && this.#mayRenew())
-    if (renewal !== undefined) this.#submit(renewal, this.#session!)
+    if (renewal !== undefined) this.#refuseOnError(() => this.#submit(renewal, this.#session!))
     this.#readIfRoom()
     this.#processSoon()
   }
@@ -195,18 +195,25 @@ export class AttachedStream implements RequestSource {
   }
 
   #processSome(): void {
-    try {
+    this.#refuseOnError(() => {
       for (let k = 0; k < REQUESTS_PER_STEP && this.#mayProcess(); k++) {
         const part = this.#frames.next()
         if (part === undefined) break
         this.#processPart(part)
       }
-    } catch (error) {
-      this.refuse(internalRefusal(this.#context.logger, error))
-    }
+    })
     this.#readIfRoom()
     this.#processing = undefined
     this.#processSoon()
+  }
+
+  /** An unexpected error ends this stream, and not the node. */
+  #refuseOnError(action: () => void): void {
+    try {
+      action()
+    } catch (error) {
+      this.refuse(internalRefusal(this.#context.logger, error))
+    }
   }
 
   #readIfRoom(): void {
