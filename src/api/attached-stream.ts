@@ -186,7 +186,7 @@ export class AttachedStream implements RequestSource {
   /** A client that does not read its replies gets no more of them. */
   #mayProcess(): boolean {
     if (this.#isClosing || !this.#mayRenew() || this.#outgoingBuffer.isFull) return false
-    // It may wait for the log only if a reply will make it continue: the backlog may be of other calls.
+    // Only a reply wakes a paused stream. Without a request in progress none would come: other calls may have made the backlog.
     return this.#pending.inProgress === 0 || !this.#pacing.mustWait(this.#session!.id)
   }
 

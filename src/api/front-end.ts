@@ -40,7 +40,7 @@ export class FrontEnd {
   readonly #calls: OpenCalls<OpenCall>
   readonly #leaderOutlook: LeaderOutlook
   /** Gives the newest topology to the streams that don't have it yet. */
-  #telling: QueuedWork | undefined
+  #topologyUpdate: QueuedWork | undefined
   #policyRevision = 0
   #isStopping = false
   #onDrained: () => void = () => undefined
@@ -137,7 +137,7 @@ export class FrontEnd {
     if (this.#streams.size === 0) return
     const frame = topologyFrame(this.#routes())
     const streams = this.#streams[Symbol.iterator]()
-    const tellSome = (): boolean => {
+    const sendSome = (): boolean => {
       for (let k = 0; k < TOPOLOGIES_PER_STEP; k++) {
         const { done, value: stream } = streams.next()
         if (done) return false
@@ -145,8 +145,8 @@ export class FrontEnd {
       }
       return true
     }
-    this.#telling?.cancel()
-    if (tellSome()) this.#telling = this.context.replyQueue.add(this, tellSome)
+    this.#topologyUpdate?.cancel()
+    if (sendSome()) this.#topologyUpdate = this.context.replyQueue.add(this, sendSome)
   }
 
   /** The members or their addresses have changed. A node that is no longer a member sends its clients away. */

@@ -5,7 +5,7 @@ import type { ServiceContext } from './service-context.js'
 
 /** Clients renew a session when a third of its TTL has passed. With only this part left, the renewal is overdue. */
 const PART_LEFT = 1 / 2
-/** Of the TTL, between two looks at it. The cluster time stands still without a leader. */
+/** The shortest time between two checks, as a part of the TTL. Without a leader, the cluster time stands still and the check repeats. */
 const PART_BETWEEN_CHECKS = 1 / 16
 
 /**
