@@ -1,5 +1,4 @@
 import type { ClusterMember } from '../membership/directory.js'
-import type { QueuedWork } from '../platform/work-queue.js'
 import type { Topology } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { AttachedStream, type StreamParts } from './attached-stream.js'
 import { NodeBuffer } from './buffered-bytes.js'
@@ -8,14 +7,11 @@ import type { ClientStream } from './client-stream.js'
 import { LeaderOutlook } from './leader-outlook.js'
 import { API_LIMITS } from './limits.js'
 import { OpenCalls } from './open-calls.js'
-import { topologyFrame } from './outgoing.js'
 import { RefusalError } from './refusal.js'
 import { RequestRates } from './request-rates.js'
 import type { ServiceContext } from './service-context.js'
 import { SessionStreams } from './session-streams.js'
-
-/** Each takes a few microseconds. */
-export const TOPOLOGIES_PER_STEP = 256
+import { TopologyUpdates } from './topology-updates.js'
 
 /** A call in progress. */
 export interface OpenCall {
@@ -39,8 +35,7 @@ export class FrontEnd {
   readonly #streams: OpenCalls<AttachedStream>
   readonly #calls: OpenCalls<OpenCall>
   readonly #leaderOutlook: LeaderOutlook
-  /** Gives the newest topology to the streams that don't have it yet. */
-  #topologyUpdate: QueuedWork | undefined
+  readonly #topologyUpdates: TopologyUpdates
   #policyRevision = 0
   #isStopping = false
   #onDrained: () => void = () => undefined
@@ -49,6 +44,7 @@ export class FrontEnd {
     const topology = (): Topology => this.#routes()
     this.#streams = new OpenCalls(context.replyQueue)
     this.#calls = new OpenCalls(context.replyQueue)
+    this.#topologyUpdates = new TopologyUpdates(this.#streams, context.replyQueue)
     this.rates = new RequestRates(context)
     this.#streamParts = {
       service: context,
@@ -134,19 +130,7 @@ export class FrontEnd {
   /** There is another leader, or it is ready now, or there is none. */
   onStatus(): void {
     this.#leaderOutlook.onStatus()
-    if (this.#streams.size === 0) return
-    const frame = topologyFrame(this.#routes())
-    const streams = this.#streams[Symbol.iterator]()
-    const sendSome = (): boolean => {
-      for (let k = 0; k < TOPOLOGIES_PER_STEP; k++) {
-        const { done, value: stream } = streams.next()
-        if (done) return false
-        stream.sendTopology(frame)
-      }
-      return true
-    }
-    this.#topologyUpdate?.cancel()
-    if (sendSome()) this.#topologyUpdate = this.context.replyQueue.add(this, sendSome)
+    if (this.#streams.size > 0) this.#topologyUpdates.send(this.#routes())
   }
 
   /** The members or their addresses have changed. A node that is no longer a member sends its clients away. */

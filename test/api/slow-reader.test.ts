@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
-import { TOPOLOGIES_PER_STEP } from '../../src/api/front-end.js'
 import { Outgoing } from '../../src/api/outgoing.js'
 import { RefusalError } from '../../src/api/refusal.js'
+import { TOPOLOGIES_PER_STEP } from '../../src/api/topology-updates.js'
 import { connect } from '../../src/client/index.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import {
@@ -335,6 +335,22 @@ describe('many streams', () => {
     assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP)
     await node.clock.pass(100)
     assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP + 10)
+  })
+
+  it('all get a topology while it changes in every turn', async (t) => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const streams = 2 * TOPOLOGIES_PER_STEP + 10
+    for (let k = 0; k < streams; k++) await streamByHand(node, 1)
+    const { mock } = t.mock.method(Outgoing.prototype, 'topology')
+    for (let turns = 0; turns < 2 * streams; turns++) {
+      node.frontEnd.onStatus()
+      await node.clock.nextTurn()
+    }
+    assert.equal(new Set(mock.calls.map((call) => call.this)).size, streams)
+    await node.clock.pass(10_000)
+    const newest = mock.calls.at(-1)!.arguments[0]
+    const upToDate = mock.calls.filter((call) => call.arguments[0] === newest)
+    assert.equal(new Set(upToDate.map((call) => call.this)).size, streams)
   })
 
   it('get the newest topology only, in slices', async () => {
