@@ -5,6 +5,7 @@ import type { PeerItem } from '../replica/ports/transport.js'
 import { encodeItems } from '../transport/codec.js'
 import type { HelloRefusal } from '../transport/hello.js'
 import type { PeerHandlers } from '../transport/index.js'
+import type { Link } from '../transport/peer-table.js'
 import { Channel, latencyMs, type Paths, type Weather } from './paths.js'
 import type { Process } from './process.js'
 import type { Random } from './random.js'
@@ -67,7 +68,7 @@ const PING_MS_MIN = 5_000
 const PING_MS_MAX = 10_000
 
 /** The connection from one node to another: dials until it is accepted, and then carries items. */
-export class SimulatedPeerLink {
+export class SimulatedPeerLink implements Link {
   readonly #parts: PeerLinkParts
   #channel: Channel | undefined
   /** The hello that opened the channel. */
@@ -83,15 +84,14 @@ export class SimulatedPeerLink {
     this.#dial()
   }
 
-  get address(): string {
-    return this.#parts.address
-  }
-
-  get up(): boolean {
+  get connected(): boolean {
     return this.#channel !== undefined
   }
 
-  /** The peer has connected: there is no need to wait for the next attempt. */
+  adopt(address: string): boolean {
+    return address === this.#parts.address
+  }
+
   dialNow(): void {
     if (this.#retry === undefined) return
     this.#retry.cancel()
@@ -127,7 +127,7 @@ export class SimulatedPeerLink {
   }
 
   /** The sender closes it, or has ended. What is in flight still arrives. */
-  end(): void {
+  stop(): void {
     this.#ended = true
     this.#retry?.cancel()
     this.#pings?.cancel()

@@ -1,12 +1,10 @@
 import type { LogIndex, NodeId } from '../../raft/index.js'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import type { NodePorts } from '../node.js'
-import type { Timer } from '../platform/clock.js'
 import type { PeerItem } from '../replica/ports/transport.js'
 import { decodeItemsFrom } from '../transport/codec.js'
 import {
   decodeHello,
-  EMPTY_PEER_DIRECTORY,
   encodeHello,
   type Hello,
   type HelloRefusal,
@@ -15,7 +13,7 @@ import {
   rollback,
 } from '../transport/hello.js'
 import type { PeerHandlers } from '../transport/index.js'
-import { CLOSE_NOTICE_MS } from '../transport/limits.js'
+import { PeerTable } from '../transport/peer-table.js'
 import { hostOf, type PeerEndpoint, type PeerNetworkOptions, SimulatedPeerLink } from './peer-link.js'
 import type { Process } from './process.js'
 
@@ -41,22 +39,18 @@ const SAVING_DISK: HelloRefusal = { reason: 'the disk of this node is being save
 
 type NodeTransport = NodePorts['transport']
 
-/**
- * The transport of one process. It dials all members, and the nodes that it has accepted. The product
- * decides which nodes are accepted. Nodes that are no longer members are disconnected after a moment, as by `PeerTransport`.
- */
+/** The transport of one process. The product decides which nodes are dialed, accepted and disconnected. */
 export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   readonly #parts: SimulatedTransportParts
-  readonly #links = new Map<NodeId, SimulatedPeerLink>()
-  readonly #inboundPeers = new Map<NodeId, Hello>()
+  readonly #peers: PeerTable<SimulatedPeerLink>
   readonly #hellos = new Map<NodeId, Uint8Array>()
-  #peerDirectory = EMPTY_PEER_DIRECTORY
   #handlers: PeerHandlers | undefined
-  #retirement: Timer | undefined
   #isFenced = false
 
   constructor(parts: SimulatedTransportParts) {
     this.#parts = parts
+    const { self, process, disconnect } = parts
+    this.#peers = new PeerTable({ self, clusterId: CLUSTER_ID, clock: process.clock, disconnect })
   }
 
   get self(): NodeId {
@@ -68,13 +62,13 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   }
 
   get links(): ReadonlyMap<NodeId, SimulatedPeerLink> {
-    return this.#links
+    return this.#peers.links
   }
 
   async start(handlers: PeerHandlers): Promise<void> {
     this.#handlers = handlers
     this.#parts.onStarted()
-    this.#dialNew()
+    this.#peers.start((peer, address) => this.#dial(peer, address, handlers))
   }
 
   async stop(): Promise<void> {
@@ -85,29 +79,24 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   /** As if its process had ended. */
   end(): void {
     this.#handlers = undefined
-    this.#retirement?.cancel()
-    for (const link of this.#links.values()) link.end()
-    this.#links.clear()
+    this.#peers.stop()
   }
 
   update(peerDirectory: PeerDirectory): void {
-    this.#peerDirectory = peerDirectory
-    this.#disconnect(peerDirectory, ({ fenceReason }) => fenceReason !== undefined)
-    for (const { from, disk } of this.#inboundPeers.values())
+    this.#peers.update(peerDirectory)
+    for (const { from, disk } of this.#peers.inbound.values())
       if (peerDirectory.addresses.has(from)) void this.#handlers?.remember(from, disk)
-    this.#dialNew()
-    this.#retireLater()
   }
 
   fence(): void {
     if (this.#isFenced) return
     this.#isFenced = true
-    for (const link of this.#links.values()) link.broken()
+    for (const link of this.#peers.links.values()) link.broken()
   }
 
   send(to: NodeId, item: PeerItem): void {
     if (this.#isFenced) return
-    this.#links.get(to)?.send(item)
+    this.#peers.links.get(to)?.send(item)
     this.#parts.onSent(item)
   }
 
@@ -117,8 +106,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   }
 
   connected(): ReadonlySet<NodeId> {
-    if (this.#isFenced) return new Set()
-    return new Set([...this.#links].filter(([, link]) => link.up).map(([peer]) => peer))
+    return this.#isFenced ? new Set() : this.#peers.connected()
   }
 
   /** Only real networks are measured. */
@@ -127,27 +115,24 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   }
 
   levels(): ReadonlyMap<NodeId, number> {
-    return new Map([...this.#inboundPeers.values()].map(({ from, level }) => [from, level]))
+    return this.#peers.levels()
   }
 
   connecting(frame: Uint8Array): HelloRefusal | undefined {
     const hello = decodeHello(frame)
-    const refused = this.#refusal(hello, this.#peerDirectory) ?? rollback(hello, this.#peerDirectory)
+    const refused = refusal(hello, this.#peers.receiver) ?? rollback(hello, this.#peers.directory)
     if (refused !== undefined) return refused
-    const isMember = this.#peerDirectory.addresses.has(hello.from)
+    const isMember = this.#peers.directory.addresses.has(hello.from)
     // Its next hello will find the disk saved.
     if (isMember && this.#handlers?.remember(hello.from, hello.disk) !== undefined) return SAVING_DISK
     this.#parts.onAccepted(hello)
-    this.#links.get(hello.from)?.dialNow()
-    this.#inboundPeers.set(hello.from, hello)
     this.#hellos.set(hello.from, frame)
-    this.#dialNew()
-    this.#handlers?.onGreeted()
+    if (this.#peers.onGreeted(hello)) this.#handlers?.onGreeted()
     return undefined
   }
 
   left(peer: NodeId, frame: Uint8Array): void {
-    if (this.#hellos.get(peer) === frame && this.#inboundPeers.delete(peer)) this.#retireLater()
+    if (this.#hellos.get(peer) === frame) this.#peers.onGone(peer)
   }
 
   receive(from: NodeId, items: Uint8Array): void {
@@ -155,43 +140,15 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     for (const item of decodeItemsFrom(from, items)) this.#handlers?.onItem(from, item)
   }
 
-  #refusal(hello: Hello, peerDirectory: PeerDirectory): HelloRefusal | undefined {
-    return refusal(hello, { clusterId: CLUSTER_ID, self: this.#parts.self, peerDirectory })
-  }
-
-  #addressOf(peer: NodeId): string {
-    return this.#peerDirectory.addresses.get(peer) || this.#inboundPeers.get(peer)?.address || ''
-  }
-
-  #dialNew(): void {
-    const handlers = this.#handlers
-    if (handlers === undefined) return
+  #dial(to: NodeId, address: string, handlers: PeerHandlers): SimulatedPeerLink {
     const { network, self, process, endpointAt } = this.#parts
-    for (const peer of new Set([...this.#peerDirectory.addresses.keys(), ...this.#inboundPeers.keys()])) {
-      const address = this.#addressOf(peer)
-      const known = this.#links.get(peer)
-      if (peer === self || address === '' || known?.address === address) continue
-      known?.end()
-      const hello = (): Uint8Array => this.#hello(peer, handlers.lastIndex())
-      this.#links.set(
-        peer,
-        new SimulatedPeerLink({
-          network,
-          from: self,
-          to: peer,
-          address,
-          process,
-          handlers,
-          hello,
-          endpointAt,
-        }),
-      )
-    }
+    const hello = (): Uint8Array => this.#hello(to, handlers.lastIndex())
+    return new SimulatedPeerLink({ network, from: self, to, address, process, handlers, hello, endpointAt })
   }
 
   #hello(to: NodeId, lastIndex: LogIndex): Uint8Array {
     const { self, disk } = this.#parts
-    const { configIndex, foundingId } = this.#peerDirectory
+    const { configIndex, foundingId } = this.#peers.directory
     return encodeHello({
       clusterId: CLUSTER_ID,
       from: self,
@@ -203,28 +160,6 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
       lastIndex,
       foundingId,
     })
-  }
-
-  #retireLater(): void {
-    if (this.#handlers === undefined) return
-    this.#retirement?.cancel()
-    this.#retirement = this.#parts.process.clock.after(CLOSE_NOTICE_MS, () => this.#retire())
-  }
-
-  #retire(): void {
-    this.#disconnect({ ...this.#peerDirectory, isLed: false }, () => true)
-    for (const [peer, link] of this.#links) {
-      if (this.#addressOf(peer) !== '') continue
-      link.end()
-      this.#links.delete(peer)
-    }
-  }
-
-  #disconnect(peerDirectory: PeerDirectory, which: (refused: HelloRefusal) => boolean): void {
-    for (const hello of [...this.#inboundPeers.values()]) {
-      const refused = this.#refusal(hello, peerDirectory)
-      if (refused !== undefined && which(refused)) this.#parts.disconnect(hello.from)
-    }
   }
 }
 

@@ -6,6 +6,7 @@ import type { FenceReason } from '../replica/ports/identity-store.js'
 import type { PeerItem } from '../replica/ports/transport.js'
 import { Connection, type Dial } from './connection.js'
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS } from './limits.js'
+import type { Link } from './peer-table.js'
 
 export interface PeerLinkOptions {
   readonly peer: NodeId
@@ -30,7 +31,7 @@ const MOVED =
   'this peer is at the address in the configuration file, but the cluster has another: if it has moved, run "lockkeeper members update"'
 
 /** Keeps a connection to one peer, and reconnects until it is stopped. */
-export class PeerLink {
+export class PeerLink implements Link {
   readonly #options: PeerLinkOptions
   #connection: Connection | undefined
   #welcomedAt: number | undefined
@@ -49,7 +50,6 @@ export class PeerLink {
     this.#dialed = options.address
   }
 
-  /** Takes this as the address of the peer, if that needs no new connection. Returns whether it has. */
   adopt(address: string): boolean {
     if (address === this.#dialed) this.#address = address
     return address === this.#address
@@ -67,7 +67,6 @@ export class PeerLink {
     })
   }
 
-  /** The peer is known to run: connects now, and not when the backoff ends. */
   dialNow(): void {
     if (this.#connection !== undefined) return
     this.#retry?.cancel()

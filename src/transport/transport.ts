@@ -1,6 +1,6 @@
 import type { Logger } from 'pino'
 import { assert, type LogIndex, type NodeId } from '../../raft/index.js'
-import type { Clock, Timer } from '../platform/clock.js'
+import type { Clock } from '../platform/clock.js'
 import { numberOf } from '../platform/member-id.js'
 import type { ConnectionFigures } from '../platform/port/index.js'
 import type { FenceReason } from '../replica/ports/identity-store.js'
@@ -8,19 +8,11 @@ import type { IntactParts } from '../replica/ports/node-disk.js'
 import type { PeerItem, Transport } from '../replica/ports/transport.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
 import { LEVELS } from './generated.js'
-import {
-  EMPTY_PEER_DIRECTORY,
-  encodeHello,
-  type Hello,
-  type HelloRefusal,
-  type PeerDirectory,
-  type Receiver,
-  refusal,
-} from './hello.js'
-import { CLOSE_NOTICE_MS, INBOUND_PEERS_MAX } from './limits.js'
+import { encodeHello, type Hello, type PeerDirectory } from './hello.js'
 import { PeerIdentity } from './peer-identity.js'
 import { PeerLink } from './peer-link.js'
 import { PeerListener } from './peer-listener.js'
+import { PeerTable } from './peer-table.js'
 import { RecoveryServer } from './recovery-server.js'
 import { RoundTrips } from './round-trips.js'
 
@@ -68,28 +60,29 @@ export interface PeerHandlers {
 
 /**
  * The connections to peers. Every node connects to every other, and sends items on the connection that it has
- * opened itself. `update` sets the members, before `start` and whenever they change. If this node accepts a peer that
- * is not a member as far as it knows, it connects to the address in the peer's hello, as long as the peer is connected.
+ * opened itself. `update` sets the members, before `start` and whenever they change.
  */
 export class PeerTransport implements Transport {
   readonly #options: TransportOptions
   readonly #identity: PeerIdentity
   readonly #levels: typeof LEVELS
-  readonly #links = new Map<NodeId, PeerLink>()
-  /** The hello of each peer that is connected to this node. */
-  readonly #inboundPeers = new Map<NodeId, Hello>()
-  #peerDirectory = EMPTY_PEER_DIRECTORY
+  readonly #peers: PeerTable<PeerLink>
   #listener: PeerListener | undefined
   readonly #roundTrips: RoundTrips
   #handlers: PeerHandlers | undefined
-  /** Of peers that are to be disconnected. Each has its own, so that later changes of the members do not postpone it. */
-  readonly #removals = new Map<NodeId, Timer>()
   #isFenced = false
 
   constructor(options: TransportOptions, levels: typeof LEVELS = LEVELS) {
     this.#options = options
     this.#identity = new PeerIdentity(options.credentials, options.clusterId)
     this.#levels = levels
+    const { self, clusterId, clock } = options
+    this.#peers = new PeerTable({
+      self,
+      clusterId,
+      clock,
+      disconnect: (peer, refused) => this.#listener?.disconnect(peer, refused),
+    })
     this.#roundTrips = new RoundTrips(options.roundTripMsMax, options.logger)
   }
 
@@ -101,11 +94,11 @@ export class PeerTransport implements Transport {
     this.#listener = new PeerListener({
       connectionsMax,
       identity,
-      receiver: () => this.#receiver,
+      receiver: () => this.#peers.receiver,
       recovery: new RecoveryServer({
         self,
         clusterId,
-        peerDirectory: () => this.#peerDirectory,
+        peerDirectory: () => this.#peers.directory,
         identity,
         parts,
         logger,
@@ -122,24 +115,15 @@ export class PeerTransport implements Transport {
     })
     await this.#listener.listen(listen)
     this.#handlers = handlers
-    this.#dialNew()
+    this.#peers.start((peer, address) => this.#dial(peer, address, handlers))
   }
 
-  /**
-   * To be called when the members, their addresses or their disks have changed. A node that is no longer a member is
-   * disconnected after a moment; one that is on the wrong disk at once.
-   */
+  /** To be called when the members, their addresses or their disks have changed. */
   update(peerDirectory: PeerDirectory): void {
-    this.#peerDirectory = peerDirectory
-    for (const hello of [...this.#inboundPeers.values()]) {
-      const refused = refusal(hello, this.#receiver)
-      if (refused?.fenceReason !== undefined) this.#listener?.disconnect(hello.from, refused)
-    }
+    this.#peers.update(peerDirectory)
     // Peers that were accepted before this node knew that they are members.
     if (this.#handlers !== undefined)
-      for (const hello of this.#inboundPeers.values()) void this.#remember(hello, this.#handlers)
-    this.#dialNew()
-    this.#removeLater()
+      for (const hello of this.#peers.inbound.values()) void this.#remember(hello, this.#handlers)
   }
 
   /**
@@ -149,14 +133,14 @@ export class PeerTransport implements Transport {
   fence(): void {
     if (this.#isFenced) return
     this.#isFenced = true
-    for (const link of this.#links.values()) link.redial()
+    for (const link of this.#peers.links.values()) link.redial()
   }
 
   /** Drops also what is above the cluster's feature level: a peer that does not know it would end the connection. */
   send(to: NodeId, item: PeerItem): void {
     const { kind } = item.kind === 'raft' ? item.message : item
-    if (this.#isFenced || this.#levels[kind] > this.#peerDirectory.level) return
-    this.#links.get(to)?.send(item)
+    if (this.#isFenced || this.#levels[kind] > this.#peers.directory.level) return
+    this.#peers.links.get(to)?.send(item)
   }
 
   closeInbound(peer: NodeId, reason: string): void {
@@ -164,10 +148,7 @@ export class PeerTransport implements Transport {
   }
 
   connected(): ReadonlySet<NodeId> {
-    const connected = new Set<NodeId>()
-    if (this.#isFenced) return connected
-    for (const [peer, link] of this.#links) if (link.connected) connected.add(peer)
-    return connected
+    return this.#isFenced ? new Set() : this.#peers.connected()
   }
 
   /** Of the peer port; undefined before it listens. */
@@ -182,96 +163,29 @@ export class PeerTransport implements Transport {
 
   /** The highest feature level that each connected peer knows. */
   levels(): ReadonlyMap<NodeId, number> {
-    return new Map([...this.#inboundPeers.values()].map(({ from, level }) => [from, level]))
+    return this.#peers.levels()
   }
 
   async stop(): Promise<void> {
     this.#handlers = undefined
-    for (const removal of this.#removals.values()) removal.cancel()
-    for (const link of this.#links.values()) link.stop()
-    this.#links.clear()
+    this.#peers.stop()
     this.#listener?.stop()
   }
 
-  get #receiver(): Receiver {
-    const { self, clusterId } = this.#options
-    return { clusterId, self, peerDirectory: this.#peerDirectory }
-  }
-
   #remember({ from, disk }: Hello, { remember }: PeerHandlers): Promise<void> | undefined {
-    return this.#peerDirectory.addresses.has(from) ? remember(from, disk) : undefined
+    return this.#peers.directory.addresses.has(from) ? remember(from, disk) : undefined
   }
 
   #greeted(hello: Hello): void {
-    // The peer has restarted, and gets no response before this node has connected to it.
-    this.#links.get(hello.from)?.dialNow()
-    if (this.#inboundPeers.size >= INBOUND_PEERS_MAX) return
-    this.#inboundPeers.set(hello.from, hello)
-    this.#dialNew()
-    this.#handlers?.onGreeted()
+    if (this.#peers.onGreeted(hello)) this.#handlers?.onGreeted()
   }
 
   #gone(peer: NodeId): void {
-    this.#inboundPeers.delete(peer)
     this.#roundTrips.forget(peer)
-    this.#removeLater()
+    this.#peers.onGone(peer)
   }
 
-  /** The address in the cluster's state comes before that in the peer's hello. */
-  #addressOf(peer: NodeId): string {
-    return this.#peerDirectory.addresses.get(peer) || this.#inboundPeers.get(peer)?.address || ''
-  }
-
-  #dialNew(): void {
-    const handlers = this.#handlers
-    if (handlers === undefined) return
-    for (const peer of new Set([...this.#peerDirectory.addresses.keys(), ...this.#inboundPeers.keys()])) {
-      const address = this.#addressOf(peer)
-      const known = this.#links.get(peer)
-      if (peer === this.#options.self || address === '' || known?.adopt(address)) continue
-      known?.stop()
-      const link = this.#link(peer, address, handlers)
-      this.#links.set(peer, link)
-      link.dial()
-    }
-  }
-
-  /** A peer that is connected gets a moment to learn that it was removed. One that is not is not dialed again. */
-  #removeLater(): void {
-    if (this.#handlers === undefined) return
-    for (const [peer, link] of this.#links) if (!link.connected) this.#unlinkIfUnknown(peer)
-    for (const peer of [...this.#links.keys(), ...this.#inboundPeers.keys()]) {
-      const isOld = this.#addressOf(peer) === '' || this.#refusalOf(peer) !== undefined
-      if (isOld && !this.#removals.has(peer))
-        this.#removals.set(
-          peer,
-          this.#options.clock.after(CLOSE_NOTICE_MS, () => this.#removeIfOld(peer)),
-        )
-    }
-  }
-
-  #removeIfOld(peer: NodeId): void {
-    this.#removals.delete(peer)
-    const refused = this.#refusalOf(peer)
-    if (refused !== undefined) this.#listener?.disconnect(peer, refused)
-    this.#unlinkIfUnknown(peer)
-  }
-
-  #unlinkIfUnknown(peer: NodeId): void {
-    if (this.#addressOf(peer) !== '') return
-    this.#links.get(peer)?.stop()
-    this.#links.delete(peer)
-  }
-
-  /** Why an accepted peer would be refused now. One that was accepted because it may become the leader may stay. */
-  #refusalOf(peer: NodeId): HelloRefusal | undefined {
-    const hello = this.#inboundPeers.get(peer)
-    return (
-      hello && refusal(hello, { ...this.#receiver, peerDirectory: { ...this.#peerDirectory, isLed: false } })
-    )
-  }
-
-  #link(peer: NodeId, address: string, handlers: PeerHandlers): PeerLink {
+  #dial(peer: NodeId, address: string, handlers: PeerHandlers): PeerLink {
     const { self, clusterId, address: ownAddress, level, disk, clock, random, logger } = this.#options
     const { onConnected, onDisconnected, onFencedOff } = handlers
     const hello = () =>
@@ -280,14 +194,14 @@ export class PeerTransport implements Transport {
         from: self,
         to: peer,
         address: ownAddress,
-        configIndex: this.#peerDirectory.configIndex,
+        configIndex: this.#peers.directory.configIndex,
         level,
         disk,
         lastIndex: handlers.lastIndex(),
-        foundingId: this.#peerDirectory.foundingId,
+        foundingId: this.#peers.directory.foundingId,
       })
     const dial = (at: string) => ({ hello: hello(), socket: this.#identity.connect(at, peer) })
-    return new PeerLink({
+    const link = new PeerLink({
       peer,
       address,
       configured: this.#options.nodes?.find(({ id }) => id === numberOf(peer))?.peer,
@@ -299,5 +213,7 @@ export class PeerTransport implements Transport {
       onDisconnected,
       onFencedOff,
     })
+    link.dial()
+    return link
   }
 }
