@@ -16,7 +16,7 @@ const TTL_MS = 60_000
 const REQUESTS_PER_FRAME = 2_000
 const UNTIL_MS_MAX = 60_000
 const HEAD_BYTES = 5
-const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' }
+export const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' }
 /** So that a loop of calls over a closed connection does not spin. */
 const CLOSED_PAUSE_MS = 100
 

@@ -44,6 +44,7 @@ import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as resumedStreams } from './attacks/resumed-streams.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
+import { attack as slowBackups } from './attacks/slow-backups.js'
 import { extraCertificates, attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallEntries } from './attacks/small-entries.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
@@ -129,4 +130,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'long-names': longNames,
   'refused-updates': refusedUpdates,
   'crowded-updates': crowdedUpdates,
+  'slow-backups': slowBackups,
 }

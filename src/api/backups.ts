@@ -8,6 +8,9 @@ import { API_LIMITS } from './limits.js'
 import { CALLER_LEFT, RefusalError } from './refusal.js'
 import type { StateReads } from './state-reads.js'
 
+/** Resolves when the part has been written to the client. */
+type PutPart = (part: BackupResponse) => Promise<void>
+
 /** Sends backups, a part at a time, each when the one before has been written to the client. */
 export class Backups {
   readonly #frontEnd: FrontEnd
@@ -20,11 +23,7 @@ export class Backups {
   }
 
   /** Resolves when `put` has written the last part. Rejects with a `RefusalError`. */
-  readonly backup = async (
-    _: BackupRequest,
-    caller: Caller,
-    put: (part: BackupResponse) => Promise<void>,
-  ): Promise<void> => {
+  readonly backup = async (_: BackupRequest, caller: Caller, put: PutPart): Promise<void> => {
     if (this.#inProgress >= API_LIMITS.backupsMax) {
       throw new RefusalError(
         'BUSY',
@@ -40,7 +39,7 @@ export class Backups {
     }
   }
 
-  async #sendConfirmed(caller: Caller, put: (part: BackupResponse) => Promise<void>): Promise<void> {
+  async #sendConfirmed(caller: Caller, put: PutPart): Promise<void> {
     let abort!: (refusal: RefusalError) => void
     const aborted = new Promise<never>((_, reject) => {
       abort = reject
@@ -51,7 +50,8 @@ export class Backups {
     try {
       const backup = await this.#unlessUnreadable(this.#frontEnd.context.replica.openBackup())
       try {
-        await this.#sendFile(backup, (part) => Promise.race([aborted, this.#inTime(put(part))]))
+        const inTime = this.#withDeadlines(put)
+        await this.#sendFile(backup, (part) => Promise.race([aborted, inTime(part)]))
       } finally {
         await backup.source.close()
       }
@@ -60,10 +60,7 @@ export class Backups {
     }
   }
 
-  async #sendFile(
-    { source, at, nextToken }: Backup,
-    put: (part: BackupResponse) => Promise<void>,
-  ): Promise<void> {
+  async #sendFile({ source, at, nextToken }: Backup, put: PutPart): Promise<void> {
     const { clusterId, version } = this.#frontEnd.context
     const { index, term } = source.start
     const takenAt = new Date().toISOString()
@@ -89,19 +86,26 @@ export class Backups {
   }
 
   /** A client that reads too slowly is cut off: until the end of the backup, what is replaced stays on disk. */
-  #inTime(written: Promise<void>): Promise<void> {
+  #withDeadlines(put: PutPart): PutPart {
     const { clock } = this.#frontEnd.context
-    const limitMs = API_LIMITS.backupPartMsMax
-    return new Promise((resolve, reject) => {
-      const timeout = clock.after(limitMs, () =>
-        reject(
-          new RefusalError(
-            'BUSY',
-            `the client left a part of the backup unread for ${limitMs} ms; read faster`,
-          ),
-        ),
-      )
-      written.then(resolve, reject).finally(() => timeout.cancel())
-    })
+    const { backupBytesPerSecondMin, backupLagMsMax } = API_LIMITS
+    let lagMs = 0
+    return (part) =>
+      new Promise<void>((resolve, reject) => {
+        const dueMs = clock.nowMs() - lagMs + (1_000 * part.data.length) / backupBytesPerSecondMin
+        const timeout = clock.after(dueMs + backupLagMsMax - clock.nowMs(), () => reject(tooSlow()))
+        put(part)
+          .then(() => {
+            lagMs = Math.max(0, clock.nowMs() - dueMs)
+            resolve()
+          }, reject)
+          .finally(() => timeout.cancel())
+      })
   }
+}
+
+function tooSlow(): RefusalError {
+  const { backupBytesPerSecondMin, backupLagMsMax } = API_LIMITS
+  const lag = `${backupLagMsMax} ms behind a rate of ${backupBytesPerSecondMin} bytes a second`
+  return new RefusalError('BUSY', `the client has fallen ${lag}; read the backup faster`)
 }

@@ -45,8 +45,9 @@ export const API_LIMITS = {
   policyCallsMax: 2,
   /** Backups in progress of one node: each keeps what is replaced meanwhile on disk. */
   backupsMax: 4,
-  /** How long a client may take over one part of a backup. */
-  backupPartMsMax: 30_000,
+  /** How fast a client must read a backup, and how far it may fall behind that. */
+  backupBytesPerSecondMin: 256 * 1024,
+  backupLagMsMax: 30_000,
   /** One page of a listing, encoded. To convert it to JSON takes up to some 15 ms. */
   pageBytesMax: 256 * 1024,
 } as const

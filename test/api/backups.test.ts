@@ -5,9 +5,10 @@ import { Backups } from '../../src/api/backups.js'
 import { API_LIMITS } from '../../src/api/limits.js'
 import { RefusalError } from '../../src/api/refusal.js'
 import { StateReads } from '../../src/api/state-reads.js'
+import type { Command } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { BackupResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { HandDrivenNode } from '../replica/hand-driven.js'
+import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { anonymousCaller } from './anonymous-caller.js'
 import { CallError, OneNode, until } from './one-node.js'
 import { PLAIN_CLAIM } from './plain.js'
@@ -84,14 +85,48 @@ async function acquireOne(node: OneNode): Promise<{ token: number }> {
   return node.call('acquire', { ...PLAIN_CLAIM, session, slot: 0, seq: 1, names: ['a'], waitMs: 0 })
 }
 
-describe('a client that stops reading in the middle of a backup', () => {
-  it('is cut off after 30 seconds, and the backup is closed', async () => {
+describe('a slow reader of a backup', () => {
+  async function backupsOf(sessions = 0) {
     const node = await HandDrivenNode.leading()
-    const { clock } = node
-    const frontEnd = node.frontEnd
-    const reads = new StateReads(frontEnd)
-    const backups = new Backups(frontEnd, reads)
-    const caller = anonymousCaller(node.replica, 'test')
+    for (let k = 1; k <= sessions; k++) node.submit({ ...open(k, 600_000), label: LABEL } as Command)
+    await node.clock.pass(1_000)
+    const backups = new Backups(node.frontEnd, new StateReads(node.frontEnd))
+    return { clock: node.clock, backups, caller: anonymousCaller(node.replica, 'test') }
+  }
+
+  /** How the backup ends if the client takes this long for each part, and after how many. */
+  async function readWith(partMs: (part: BackupResponse) => number): Promise<[string, number]> {
+    const { clock, backups, caller } = await backupsOf(SESSIONS)
+    let parts = 0
+    const take = (part: BackupResponse): Promise<void> =>
+      new Promise((resolve) => {
+        parts++
+        clock.after(partMs(part), resolve)
+      })
+    let end: string | undefined
+    backups.backup({}, caller, take).then(
+      () => (end = 'OK'),
+      ({ code }: RefusalError) => (end = code),
+    )
+    for (let seconds = 0; seconds < 300 && end === undefined; seconds++) await clock.pass(1_000)
+    return [String(end), parts]
+  }
+
+  it('is cut off although it takes each part within 30 seconds', async () => {
+    assert.deepEqual(await readWith(() => 20_000), ['BUSY', 2])
+  })
+
+  it('gets all of it at the lowest rate, also after a pause', async () => {
+    const msPerByte = 1_000 / API_LIMITS.backupBytesPerSecondMin
+    const [end, parts] = await readWith(({ offset, data }) =>
+      offset === 0 ? 29_000 : data.length * msPerByte,
+    )
+    assert.equal(end, 'OK')
+    assert.ok(parts > 4, `${parts} parts`)
+  })
+
+  it('is cut off 30 seconds after it has stopped reading', async () => {
+    const { clock, backups, caller } = await backupsOf()
     const taken: BackupResponse[] = []
     const take = async (part: BackupResponse): Promise<void> => {
       taken.push(part)
@@ -103,10 +138,10 @@ describe('a client that stops reading in the middle of a backup', () => {
     })
     await clock.pass(1_000)
     assert.deepEqual([taken.length, end], [2, undefined])
-    await clock.pass(API_LIMITS.backupPartMsMax)
+    await clock.pass(API_LIMITS.backupLagMsMax)
     await sent
     assert.ok(end instanceof RefusalError)
     assert.deepEqual([end.code, taken.length], ['BUSY', 2])
-    assert.match(end.message, /unread for 30000 ms; read faster/)
+    assert.match(end.message, /30000 ms behind .*; read the backup faster/)
   })
 })

@@ -102,7 +102,7 @@ export class LevelSnapshotSource implements SnapshotSource {
     const builder = new ChunkBuilder()
     let after: string | undefined
     for (;;) {
-      if (this.#rows.length === 0) this.#rows = await iterator.nextv(ROWS_PER_READ)
+      if (this.#rows.length === 0) this.#rows = await nextRows(iterator)
       const taken = fill(builder, this.#rows)
       if (isFirstTime)
         for (const [, checksummed] of this.#rows.slice(0, taken))
@@ -121,6 +121,22 @@ export class LevelSnapshotSource implements SnapshotSource {
     this.#position = sequence + 1
     return builder.finish(this.start, sequence)
   }
+}
+
+/** Of all snapshots in this process, as the thread pool is. */
+let lastRead: Promise<unknown> = Promise.resolve()
+
+/**
+ * One read at a time. LevelDB skips any number of deleted rows in one, which can take seconds. Four such reads would occupy all
+ * threads of the pool, and the leader would step down because its log is not written.
+ */
+function nextRows(iterator: RowIterator): Promise<[string, Buffer][]> {
+  const rows = lastRead.then(() => iterator.nextv(ROWS_PER_READ))
+  lastRead = rows.then(
+    () => undefined,
+    () => undefined,
+  )
+  return rows
 }
 
 /** Returns how many of the rows went into the chunk. Throws a `DamagedRecordsError` rather than add a damaged one. */
