@@ -51,7 +51,9 @@ const UNREAD_MS_IF_OVERFLOWING = 1_000
 const RENEWALS_IN_PROGRESS_MAX = 8
 /** The numbers of this many permits take as much memory as the rest of a reply. */
 const SMALL_GRANT_PERMITS_MAX = 16
-const REQUESTS_PER_STEP = 4
+/** One step takes requests until they have this many bytes. Each counts as at least a sixteenth of that. */
+const STEP_BYTES = 1_024
+const REQUEST_BYTES_MIN = STEP_BYTES / 16
 const LEAVES_PER_STEP = 64
 const CLUSTER_ID = /^[\w.-]{1,64}$/
 
@@ -196,10 +198,11 @@ export class AttachedStream implements RequestSource {
 
   #processSome(): void {
     this.#refuseOnError(() => {
-      for (let k = 0; k < REQUESTS_PER_STEP && this.#mayProcess(); k++) {
+      for (let bytes = 0; bytes < STEP_BYTES && this.#mayProcess(); ) {
         const part = this.#frames.next()
         if (part === undefined) break
         this.#processPart(part)
+        bytes += part.kind === 'request' ? Math.max(REQUEST_BYTES_MIN, part.bytes) : STEP_BYTES / 4
       }
     })
     this.#readIfRoom()

@@ -7,7 +7,7 @@ import { RequestReader } from './request-reader.js'
 /** One field of a frame. `unreadable`: the bytes that follow are not a message. */
 export type FramePart =
   | { readonly kind: 'hello'; readonly hello: ClientHello }
-  | { readonly kind: 'request'; readonly request: NumberedRequest }
+  | { readonly kind: 'request'; readonly request: NumberedRequest; readonly bytes: number }
   | { readonly kind: 'end' }
   | { readonly kind: 'unreadable' }
 
@@ -99,7 +99,7 @@ function lastRenewalAt(bytes: Uint8Array): number | undefined {
   for (let fields = 0; reader.pos < reader.len && fields < SEARCHED_FIELDS_MAX; fields++) {
     const tag = reader.uint32()
     const at = reader.pos
-    reader.skip(tag & 7)
+    reader.pass(tag & 7)
     const isRenewal = bytes[reader.pos - 2] === RENEWAL_END[0] && bytes[reader.pos - 1] === RENEWAL_END[1]
     if (tag === REQUESTS_TAG && isRenewal) last = at
   }
@@ -107,14 +107,15 @@ function lastRenewalAt(bytes: Uint8Array): number | undefined {
 }
 
 function partOf({ reader, renewalAt }: Frame): FramePart {
+  const start = reader.pos
   try {
     for (let unknown = 0; reader.pos < reader.len; unknown++) {
       if (unknown > UNKNOWN_FIELDS_MAX) return UNREADABLE
       const tag = reader.uint32()
       if (tag === HELLO_TAG) return { kind: 'hello', hello: messageIn(reader, ClientHello) }
       if (tag === REQUESTS_TAG && reader.pos !== renewalAt)
-        return { kind: 'request', request: messageIn(reader, NumberedRequest) }
-      reader.skip(tag & 7)
+        return { kind: 'request', request: messageIn(reader, NumberedRequest), bytes: reader.pos - start }
+      reader.pass(tag & 7)
     }
     return END
   } catch {

@@ -42,6 +42,14 @@ export class RequestReader extends BinaryReader {
     return super.skip(wireType)
   }
 
+  /** As `skip`, without the view of the skipped bytes, which takes most of its time. */
+  pass(wireType: WireType): void {
+    if (wireType !== WireType.LengthDelimited) return void this.skip(wireType)
+    const bytes = this.uint32()
+    this.pos += bytes
+    if (this.pos > this.len) throw new RangeError('a field that is longer than its message')
+  }
+
   #countedUint32(): number {
     if (--this.#readsLeft < 0) throw new RangeError('too many fields')
     return readUint32.call(this)

@@ -51,7 +51,7 @@ export function isUrgent(command: Command): boolean {
  * for each name after the first, since each takes as long as a small command. Names count as in `workOf`.
  */
 export function weightOf(command: Command, machine: ReadonlyMachine): number {
-  const work = workOfCommand(command, machine) ?? UNKNOWN_CLAIM_WORK
+  const work = endsBatch(command, machine) ? UNKNOWN_CLAIM_WORK : workOfCommand(command, machine)
   return COMMAND_BYTES + textBytesOf(command) + NAME_BYTES * Math.max(0, work - 1)
 }
 
@@ -59,8 +59,23 @@ export function weightOf(command: Command, machine: ReadonlyMachine): number {
  * Whether the command may take longer than a full batch, whatever its weight. It may be about a claim that this node does not
  * know yet, and a client can make a node fall behind.
  */
-export function endsBatch(command: Command, machine: ReadonlyMachine): boolean {
-  return workOfCommand(command, machine) === undefined
+export function endsBatch(command: Command, { claims, sessions }: ReadonlyMachine): boolean {
+  switch (command.op) {
+    case 'release':
+    case 'downgrade':
+    case 'update':
+    case 'forceRelease':
+      return command.token >= claims.nextToken
+    case 'cancel':
+      return (sessions.get(command.session)?.slots.get(command.slot)?.seq ?? -1) < command.seq
+    default:
+      return false
+  }
+}
+
+/** Whether it must be weighed again when it is sent: by then, this node may know its claim, or its names may be taken. */
+export function mayGainWeight(command: Command, machine: ReadonlyMachine): boolean {
+  return command.op === 'acquire' ? canSearch(command) : endsBatch(command, machine)
 }
 
 function textBytesOf(command: Command): number {
@@ -98,8 +113,8 @@ function bytesOfPrincipal({ name, roles }: Principal): number {
   return roles.reduce((bytes, role) => bytes + bytesOf(role), bytesOf(name))
 }
 
-/** The work for the claim that the command makes or ends, in names; undefined if this node may not know the claim yet. */
-function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number | undefined {
+/** The work for the claim that the command makes or ends, in names. This node must know the claim: see `endsBatch`. */
+function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number {
   switch (command.op) {
     case 'acquire':
       return workOfClaim(command) + (maySearch(command, claims) ? SEARCH_WORK : 0)
@@ -107,14 +122,11 @@ function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine):
     case 'downgrade':
     case 'update':
     case 'forceRelease': {
-      if (command.token >= claims.nextToken) return undefined
       const setsCooldown = command.op === 'release' && command.cooldownMs > 0
       return workOfClaim(claims.withToken(command.token)) * (setsCooldown ? 2 : 1)
     }
     case 'cancel': {
-      const slot = sessions.get(command.session)?.slots.get(command.slot)
-      if (slot === undefined || slot.seq < command.seq) return undefined
-      const { reply } = slot
+      const { reply } = sessions.get(command.session)!.slots.get(command.slot)!
       return reply.kind === 'queued' || reply.kind === 'granted' ? workOfClaim(claims.get(reply.claim)) : 0
     }
     default:
@@ -123,9 +135,13 @@ function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine):
 }
 
 /** A claim on free names waits for nobody. If they are taken before it is applied, the `SendWindow` notices the time. */
-function maySearch({ names, options }: Acquire, { queues }: ReadonlyMachine['claims']): boolean {
-  if (options.owner === '' && options.priority === 0) return false
-  return options.reentrant || names.some((name) => queues.get(name) !== undefined)
+function maySearch(command: Acquire, { queues }: ReadonlyMachine['claims']): boolean {
+  if (!canSearch(command)) return false
+  return command.options.reentrant || command.names.some((name) => queues.get(name) !== undefined)
+}
+
+function canSearch({ options }: Acquire): boolean {
+  return options.owner !== '' || options.priority !== 0
 }
 
 function workOfClaim(claim: Parameters<typeof workOf>[0] | undefined): number {

@@ -8,7 +8,7 @@ import { encodeCommands } from '../replica/payload.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../replica/ports/proposal-batch.js'
 import type { Transport } from '../replica/ports/transport.js'
 import type { Replica } from '../replica/replica.js'
-import { endsBatch, groupOf, isUrgent, laneOf, weightOf } from './lanes.js'
+import { endsBatch, groupOf, isUrgent, laneOf, mayGainWeight, weightOf } from './lanes.js'
 import { RenewalQueue } from './renewal-queue.js'
 import { SendWindow } from './send-window.js'
 
@@ -71,6 +71,7 @@ const REPEAT_MS = 1_000
 interface Submitted {
   readonly command: Command
   readonly listener: ReplyListener
+  readonly mayGainWeight: boolean
 }
 
 /** The commands of one kind: those that wait to be sent, and how much is in flight. */
@@ -142,9 +143,10 @@ export class Proposals {
     const { machine } = this.#parts.replica
     const lane = laneOf(command, machine)
     const bytes = weightOf(command, machine)
+    const submitted = { command, listener, mayGainWeight: mayGainWeight(command, machine) }
     const isTaken = isUrgent(command)
-      ? this.#urgent.waiting.push(groupOf(lane, machine), lane, { command, listener }, bytes)
-      : this.#normal.waiting.push(lane, { command, listener }, bytes)
+      ? this.#urgent.waiting.push(groupOf(lane, machine), lane, submitted, bytes)
+      : this.#normal.waiting.push(lane, submitted, bytes)
     if (isTaken) this.#flushSoon()
     return isTaken
   }
@@ -253,13 +255,12 @@ export class Proposals {
     for (let looked = 0; looked < BATCH_COMMANDS_MAX && bytes < roomBytes; looked++) {
       const taken = queue.waiting.take()
       if (taken === undefined) break
-      const { command, listener } = taken.item
+      const { command, listener, mayGainWeight } = taken.item
       if (listener.isGone && isDroppable(command)) continue
       commands.push(command)
       listeners.push(listener)
-      // Weighed again: a release counts the names of its claim, which this node may not have known when the release was queued.
-      bytes += weightOf(command, machine)
-      if (endsBatch(command, machine)) break
+      bytes += mayGainWeight ? weightOf(command, machine) : taken.bytes
+      if (mayGainWeight && endsBatch(command, machine)) break
     }
     if (commands.length === 0) return 0
     const batch = this.#batchOf(commands)
