@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AdminServer } from '../../admin/admin-server.js'
 import { openAdminServer, type RunningNode, startNode } from '../../main.js'
+import { optimiseSooner } from '../../platform/compiler.js'
 import type { NodeConfig } from '../../platform/config.js'
 import { tuneGarbageCollection } from '../../platform/garbage-collection.js'
 import { createLogger, type Logger, type LogLevel } from '../../platform/logger.js'
@@ -25,6 +26,7 @@ const CLOSE_MS = 5_000
  */
 export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<void> {
   tuneGarbageCollection()
+  optimiseSooner()
   shortenLongTurns()
   const logger = createLogger(logLevel, { cluster: config.clusterId, node: config.id })
   logGrpcTo(logger)
