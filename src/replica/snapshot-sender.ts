@@ -83,6 +83,8 @@ export class SnapshotSender {
 
   async #sendChunk(peer: NodeId, sending: Sending, sequence: number): Promise<void> {
     const { source } = sending
+    // The peer has responded. The read may wait for those of backups.
+    sending.timer?.cancel()
     sending.isReading = true
     try {
       const { data } = await source.chunk(sequence)

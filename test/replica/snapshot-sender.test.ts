@@ -12,6 +12,7 @@ import {
 } from '../../src/replica/ports/snapshot.js'
 import type { Transport } from '../../src/replica/ports/transport.js'
 import { SnapshotSender } from '../../src/replica/snapshot-sender.js'
+import { FakeClock } from '../fake-clock.js'
 
 const START = { index: 7, term: 2, config: NO_MEMBERS }
 const CLOCK: Clock = {
@@ -59,5 +60,30 @@ describe('a snapshot that cannot be sent', () => {
       assert.deepEqual(await outcome({ open: error }), { ended: 1, failed: [error] })
       assert.deepEqual(await outcome({ chunk: error }), { ended: 1, failed: [error] })
     }
+  })
+})
+
+describe('a snapshot whose chunk takes long to read', () => {
+  it('goes on, and ends only when the peer does not respond to the chunk', async () => {
+    const clock = new FakeClock()
+    const chunk = { sequence: 0, isLast: false, data: new Uint8Array(1) }
+    const source: SnapshotSource = {
+      start: START,
+      chunk: () => new Promise((resolve) => clock.after(20_000, () => resolve(chunk))),
+      close: async () => undefined,
+    }
+    const events: string[] = []
+    const sender = new SnapshotSender(
+      { openSnapshot: async () => source } as unknown as RecordStore,
+      { send: (_, { kind }) => void events.push(kind) } as Transport,
+      clock,
+      { onEnded: () => events.push('ended'), onFailed: (error) => assert.ifError(error) },
+    )
+    await sender.send(2)
+    sender.onWanted(2, START.index, 0)
+    await clock.pass(20_500)
+    assert.deepEqual(events, ['snapshot_offer', 'snapshot_chunk'])
+    await clock.pass(10_000)
+    assert.equal(events.at(-1), 'ended')
   })
 })
