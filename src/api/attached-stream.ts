@@ -54,6 +54,8 @@ const SMALL_GRANT_PERMITS_MAX = 16
 /** One step takes requests until they have this many bytes. Each counts as at least a sixteenth of that. */
 const STEP_BYTES = 1_024
 const REQUEST_BYTES_MIN = STEP_BYTES / 16
+/** A hello, or the end of a frame, which may follow a thousand unknown fields. */
+const OTHER_PART_BYTES = STEP_BYTES / 4
 const LEAVES_PER_STEP = 64
 const CLUSTER_ID = /^[\w.-]{1,64}$/
 
@@ -202,7 +204,7 @@ export class AttachedStream implements RequestSource {
         const part = this.#frames.next()
         if (part === undefined) break
         this.#processPart(part)
-        bytes += part.kind === 'request' ? Math.max(REQUEST_BYTES_MIN, part.bytes) : STEP_BYTES / 4
+        bytes += part.kind === 'request' ? Math.max(REQUEST_BYTES_MIN, part.bytes) : OTHER_PART_BYTES
       }
     })
     this.#readIfRoom()

@@ -8,7 +8,7 @@ const COMMAND_BYTES = 512
 const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */
 const POLICY_FACTOR = 8
-/** In names. Far less than the largest claim, or one cancel of an acquire that never arrived would fill the window. See `endsBatch`. */
+/** In names. Far less than the largest claim, or one cancel of an acquire that never arrived would fill the window. See `isClaimUnknown`. */
 const UNKNOWN_CLAIM_WORK = 16
 /** In names: the shortest searches for a deadlock and for a claim to hold again, which are made even if the budget of the entry is spent. */
 const SEARCH_WORK = 3
@@ -51,15 +51,15 @@ export function isUrgent(command: Command): boolean {
  * for each name after the first, since each takes as long as a small command. Names count as in `workOf`.
  */
 export function weightOf(command: Command, machine: ReadonlyMachine): number {
-  const work = endsBatch(command, machine) ? UNKNOWN_CLAIM_WORK : workOfCommand(command, machine)
+  const work = isClaimUnknown(command, machine) ? UNKNOWN_CLAIM_WORK : workOfCommand(command, machine)
   return COMMAND_BYTES + textBytesOf(command) + NAME_BYTES * Math.max(0, work - 1)
 }
 
 /**
- * Whether the command may take longer than a full batch, whatever its weight. It may be about a claim that this node does not
- * know yet, and a client can make a node fall behind.
+ * Whether the command may be about a claim that this node does not know yet: a client can make a node fall behind. It may then take
+ * longer than a full batch, whatever its weight, and so ends its batch.
  */
-export function endsBatch(command: Command, { claims, sessions }: ReadonlyMachine): boolean {
+export function isClaimUnknown(command: Command, { claims, sessions }: ReadonlyMachine): boolean {
   switch (command.op) {
     case 'release':
     case 'downgrade':
@@ -75,7 +75,7 @@ export function endsBatch(command: Command, { claims, sessions }: ReadonlyMachin
 
 /** Whether it must be weighed again when it is sent: by then, this node may know its claim, or its names may be taken. */
 export function mayGainWeight(command: Command, machine: ReadonlyMachine): boolean {
-  return command.op === 'acquire' ? canSearch(command) : endsBatch(command, machine)
+  return command.op === 'acquire' ? canSearch(command) : isClaimUnknown(command, machine)
 }
 
 function textBytesOf(command: Command): number {
@@ -113,7 +113,7 @@ function bytesOfPrincipal({ name, roles }: Principal): number {
   return roles.reduce((bytes, role) => bytes + bytesOf(role), bytesOf(name))
 }
 
-/** The work for the claim that the command makes or ends, in names. This node must know the claim: see `endsBatch`. */
+/** The work for the claim that the command makes or ends, in names. This node must know the claim: see `isClaimUnknown`. */
 function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine): number {
   switch (command.op) {
     case 'acquire':

@@ -8,7 +8,7 @@ import { encodeCommands } from '../replica/payload.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../replica/ports/proposal-batch.js'
 import type { Transport } from '../replica/ports/transport.js'
 import type { Replica } from '../replica/replica.js'
-import { endsBatch, groupOf, isUrgent, laneOf, mayGainWeight, weightOf } from './lanes.js'
+import { groupOf, isClaimUnknown, isUrgent, laneOf, mayGainWeight, weightOf } from './lanes.js'
 import { RenewalQueue } from './renewal-queue.js'
 import { SendWindow } from './send-window.js'
 
@@ -71,7 +71,7 @@ const REPEAT_MS = 1_000
 interface Submitted {
   readonly command: Command
   readonly listener: ReplyListener
-  readonly mayGainWeight: boolean
+  readonly isWeightFinal: boolean
 }
 
 /** The commands of one kind: those that wait to be sent, and how much is in flight. */
@@ -143,7 +143,7 @@ export class Proposals {
     const { machine } = this.#parts.replica
     const lane = laneOf(command, machine)
     const bytes = weightOf(command, machine)
-    const submitted = { command, listener, mayGainWeight: mayGainWeight(command, machine) }
+    const submitted = { command, listener, isWeightFinal: !mayGainWeight(command, machine) }
     const isTaken = isUrgent(command)
       ? this.#urgent.waiting.push(groupOf(lane, machine), lane, submitted, bytes)
       : this.#normal.waiting.push(lane, submitted, bytes)
@@ -255,12 +255,12 @@ export class Proposals {
     for (let looked = 0; looked < BATCH_COMMANDS_MAX && bytes < roomBytes; looked++) {
       const taken = queue.waiting.take()
       if (taken === undefined) break
-      const { command, listener, mayGainWeight } = taken.item
+      const { command, listener, isWeightFinal } = taken.item
       if (listener.isGone && isDroppable(command)) continue
       commands.push(command)
       listeners.push(listener)
-      bytes += mayGainWeight ? weightOf(command, machine) : taken.bytes
-      if (mayGainWeight && endsBatch(command, machine)) break
+      bytes += isWeightFinal ? taken.bytes : weightOf(command, machine)
+      if (!isWeightFinal && isClaimUnknown(command, machine)) break
     }
     if (commands.length === 0) return 0
     const batch = this.#batchOf(commands)

@@ -5,7 +5,7 @@ import type { PeerItem } from '../replica/ports/transport.js'
 import { encodeItems } from '../transport/codec.js'
 import type { HelloRefusal } from '../transport/hello.js'
 import type { PeerHandlers } from '../transport/index.js'
-import type { Link } from '../transport/peer-table.js'
+import type { OutboundLink } from '../transport/peer-table.js'
 import { Channel, latencyMs, type Paths, type Weather } from './paths.js'
 import type { Process } from './process.js'
 import type { Random } from './random.js'
@@ -68,7 +68,7 @@ const PING_MS_MIN = 5_000
 const PING_MS_MAX = 10_000
 
 /** The connection from one node to another: dials until it is accepted, and then carries items. */
-export class SimulatedPeerLink implements Link {
+export class SimulatedPeerLink implements OutboundLink {
   readonly #parts: PeerLinkParts
   #channel: Channel | undefined
   /** The hello that opened the channel. */

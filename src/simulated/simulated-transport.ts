@@ -39,7 +39,7 @@ const SAVING_DISK: HelloRefusal = { reason: 'the disk of this node is being save
 
 type NodeTransport = NodePorts['transport']
 
-/** The transport of one process. The product decides which nodes are dialed, accepted and disconnected. */
+/** The transport of one process. As in `PeerTransport`, a `PeerTable` decides which nodes are dialed and disconnected. */
 export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   readonly #parts: SimulatedTransportParts
   readonly #peers: PeerTable<SimulatedPeerLink>

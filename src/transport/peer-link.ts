@@ -6,7 +6,7 @@ import type { FenceReason } from '../replica/ports/identity-store.js'
 import type { PeerItem } from '../replica/ports/transport.js'
 import { Connection, type Dial } from './connection.js'
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS } from './limits.js'
-import type { Link } from './peer-table.js'
+import type { OutboundLink } from './peer-table.js'
 
 export interface PeerLinkOptions {
   readonly peer: NodeId
@@ -31,7 +31,7 @@ const MOVED =
   'this peer is at the address in the configuration file, but the cluster has another: if it has moved, run "lockkeeper members update"'
 
 /** Keeps a connection to one peer, and reconnects until it is stopped. */
-export class PeerLink implements Link {
+export class PeerLink implements OutboundLink {
   readonly #options: PeerLinkOptions
   #connection: Connection | undefined
   #welcomedAt: number | undefined

@@ -10,8 +10,8 @@ import {
 } from './hello.js'
 import { CLOSE_NOTICE_MS, INBOUND_PEERS_MAX } from './limits.js'
 
-/** The connection that a node opens to one peer, again and again until it is stopped. */
-export interface Link {
+/** The connection that a node opens to one peer, and reopens until it is stopped. */
+export interface OutboundLink {
   readonly connected: boolean
   /** Takes this as the address of the peer, if that needs no new connection. Returns whether it has. */
   adopt(address: string): boolean
@@ -32,7 +32,7 @@ export interface PeerTableOptions {
  * Which peers a node is connected to, for the real transport and the simulated one. It has a link to every member. If it has accepted a peer that
  * is not a member as far as it knows, it has a link to the address in the peer's hello, as long as the peer is connected.
  */
-export class PeerTable<L extends Link> {
+export class PeerTable<L extends OutboundLink> {
   readonly #options: PeerTableOptions
   readonly #links = new Map<NodeId, L>()
   readonly #inbound = new Map<NodeId, Hello>()

@@ -65,6 +65,11 @@ describe('the parts of a frame', () => {
     assert.deepEqual(kindsIn(unknown(1_000_000)), ['unreadable'])
   })
 
+  it('are not skipped if they are longer than their frame', () => {
+    const unknown = field(15, Buffer.alloc(10))
+    assert.deepEqual([kindsIn(unknown), kindsIn(unknown.subarray(0, -1))], [['end'], ['unreadable']])
+  })
+
   it('are not skipped if they are groups or endless numbers, which may fill the frame', () => {
     const group = (tag: number): Buffer => Buffer.from([tag, 0x78, 1, tag + 1])
     const number = (bytes: number): Buffer => Buffer.from([0x78, ...Array(bytes - 1).fill(0x80), 1])

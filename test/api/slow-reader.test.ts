@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { update } from '../../scripts/attack/attached.js'
 import { ANONYMOUS } from '../../src/api/client-identity.js'
 import { Outgoing } from '../../src/api/outgoing.js'
 import { RefusalError } from '../../src/api/refusal.js'
@@ -308,6 +309,22 @@ describe('a stream with many renewals', () => {
       assert.equal(answers(), 200)
       const entries = node.replica.status.commitIndex - before
       assert.ok(entries >= 200 / 8, `in ${entries} entries`)
+    })
+})
+
+describe('one step of a stream', () => {
+  const large = update(LIMITS.slotsPerSessionMax, 1, 1, 'x'.repeat(2_000))
+  for (const [count, request] of [
+    [16, REFUSED],
+    [1, large],
+  ] as const)
+    it(`takes ${count} of the ${request === large ? 'large' : 'small'} requests`, async (t) => {
+      const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+      const { send } = await streamByHand(node)
+      const { mock } = t.mock.method(Outgoing.prototype, 'reply')
+      send(frameOf(Array<NumberedRequest>(100).fill(request)))
+      for (let turns = 0; turns < 10 && mock.callCount() === 0; turns++) await node.clock.nextTurn()
+      assert.equal(mock.callCount(), count)
     })
 })
 

@@ -70,7 +70,7 @@ observe(SimulatedTransport.prototype, 'send', (_, item) => {
 })
 
 /**
- * In virtual time, so the speed of the machine has no effect. A simulated node takes only four requests in each turn, so its
+ * In virtual time, so the speed of the machine has no effect. A simulated node takes only sixteen requests in each turn, so its
  * batches are smaller than those of a server.
  */
 describe('the cost of a cycle', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
 import { COMMAND } from '../../src/machine/commands/definitions.js'
-import { endsBatch, isUrgent, weightOf } from '../../src/proposals/lanes.js'
+import { isClaimUnknown, isUrgent, mayGainWeight, weightOf } from '../../src/proposals/lanes.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
@@ -32,7 +32,9 @@ describe('the weight of a command', () => {
     for (const searching of [options({ owner: 'p' }), options({ priority: 1 })]) {
       assert.ok(weightOf(acquire(1, { options: searching }), held) > 3 * plain)
       assert.ok(weightOf(acquire(1, { options: searching }), free) < 2 * plain)
+      assert.equal(mayGainWeight(acquire(1, { options: searching }), free), true)
     }
+    assert.equal(mayGainWeight(acquire(1), free), false)
     assert.ok(weightOf(acquire(1, { options: options({ owner: 'p', reentrant: true }) }), free) > 3 * plain)
   })
 
@@ -41,9 +43,9 @@ describe('the weight of a command', () => {
     machine.do(acquire(1))
     const known = [release(1, 1), cancel(1)]
     const unknown = [release(1, 2), cancel(1, { slot: 9 }), cancel(1, { seq: 2 }), cancel(2)]
-    for (const command of known) assert.equal(endsBatch(command, machine), false)
+    for (const command of known) assert.equal(isClaimUnknown(command, machine), false)
     for (const command of unknown) {
-      assert.equal(endsBatch(command, machine), true)
+      assert.equal(isClaimUnknown(command, machine), true)
       assert.equal(weightOf(command, machine), 16 * weightOf(known[0]!, machine))
     }
   })

@@ -42,15 +42,23 @@ it('the log is written while many snapshots are in a read that does not end', as
     closeSync(writer)
     await Promise.all([database.close(), log.close()])
   }
-  assert.equal(ended, READERS, 'a read that fails lets the next one begin')
+  assert.ok((await reads).every(({ status }) => status === 'rejected'))
+  const healthy = await storeWithRecord(directory, 2)
+  const { isLast } = await (await healthy.openSnapshot()).chunk(0)
+  await healthy.close()
+  assert.equal(isLast, false, 'reads go on after some have failed')
 })
+
+async function storeWithRecord(directory: string, generation: number): Promise<LevelRecordStore> {
+  const store = await LevelRecordStore.open(directory, generation)
+  await store.load(() => undefined)
+  await writeCheckpoint(store, startAt(1, 1), [put('key', 'value')])
+  return store
+}
 
 /** The table of the records is replaced by a pipe: to open it blocks a thread until the pipe has a writer. */
 async function recordsBehindPipe(directory: string): Promise<{ database: Database; pipe: string }> {
-  const store = await LevelRecordStore.open(directory, 1)
-  await store.load(() => undefined)
-  await writeCheckpoint(store, startAt(1, 1), [put('key', 'value')])
-  await store.close()
+  await (await storeWithRecord(directory, 1)).close()
 
   // Tables of level 0 would be opened by the main thread.
   const compacted = await openRecords(directory, 1)
