@@ -1,4 +1,5 @@
 import type { Attack } from './attack.js'
+import { cancelledBackups, slowBackups } from './attacks/backups.js'
 import { attack as bursts } from './attacks/bursts.js'
 import { busyStreams, renewingStreams } from './attacks/busy-streams.js'
 import { attack as callChurn } from './attacks/call-churn.js'
@@ -44,7 +45,6 @@ import { attack as restarts } from './attacks/restarts.js'
 import { attack as restingWaits } from './attacks/resting-waits.js'
 import { attack as resumedStreams } from './attacks/resumed-streams.js'
 import { attack as silentConnections } from './attacks/silent-connections.js'
-import { attack as slowBackups } from './attacks/slow-backups.js'
 import { extraCertificates, attack as slowCertificates } from './attacks/slow-certificates.js'
 import { attack as smallEntries } from './attacks/small-entries.js'
 import { attack as smallFrames } from './attacks/small-frames.js'
@@ -131,4 +131,5 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'refused-updates': refusedUpdates,
   'crowded-updates': crowdedUpdates,
   'slow-backups': slowBackups,
+  'cancelled-backups': cancelledBackups,
 }

@@ -16,6 +16,7 @@ export class Backups {
   readonly #frontEnd: FrontEnd
   readonly #reads: StateReads
   #inProgress = 0
+  #nextStartMs = Number.NEGATIVE_INFINITY
 
   constructor(frontEnd: FrontEnd, reads: StateReads) {
     this.#frontEnd = frontEnd
@@ -32,11 +33,20 @@ export class Backups {
     }
     this.#inProgress++
     try {
+      await this.#untilStart()
       await this.#reads.confirm(caller)
       await this.#sendConfirmed(caller, put)
     } finally {
       this.#inProgress--
     }
+  }
+
+  async #untilStart(): Promise<void> {
+    const { clock } = this.#frontEnd.context
+    const nowMs = clock.nowMs()
+    const startMs = Math.max(nowMs, this.#nextStartMs)
+    this.#nextStartMs = startMs + API_LIMITS.backupIntervalMsMin
+    if (startMs > nowMs) await new Promise<void>((resolve) => clock.after(startMs - nowMs, resolve))
   }
 
   async #sendConfirmed(caller: Caller, put: PutPart): Promise<void> {

@@ -45,6 +45,8 @@ export const API_LIMITS = {
   policyCallsMax: 2,
   /** Backups in progress of one node: each keeps what is replaced meanwhile on disk. */
   backupsMax: 4,
+  /** Between the starts of two backups: each forces a checkpoint. */
+  backupIntervalMsMin: 100,
   /** How fast a client must read a backup, and how far it may fall behind that. */
   backupBytesPerSecondMin: 256 * 1024,
   backupLagMsMax: 30_000,

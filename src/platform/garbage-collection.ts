@@ -27,6 +27,8 @@ interface GarbageCollection {
 let pauseUs = 0
 /** The least memory that buffers have taken since the last collection ended. They are freed in the background after that. */
 let leastBufferBytes = Number.POSITIVE_INFINITY
+/** Since the last collection ended. */
+let nativeGarbageBytes = 0
 /** `off`: V8 alone decides when to collect. */
 let state: 'off' | 'counting' | 'collecting' = 'off'
 
@@ -53,6 +55,7 @@ export function tuneGarbageCollection(): void {
     if (state === 'counting') pauseUs = 0
     state = 'counting'
     leastBufferBytes = Number.POSITIVE_INFINITY
+    nativeGarbageBytes = 0
     startMarkingAt(0)
     collectIfPauseIsLong()
   })
@@ -66,6 +69,11 @@ export function tuneGarbageCollection(): void {
 export function countGarbage(kind: keyof typeof PAUSE_US, count = 1): void {
   pauseUs += count * PAUSE_US[kind]
   collectIfPauseIsLong()
+}
+
+/** A native object keeps this much until a full collection frees it, and V8 does not know that. It counts like a buffer. */
+export function countNativeGarbage(bytes: number): void {
+  nativeGarbageBytes += bytes
 }
 
 /** Calls `listener` soon after each full collection. Returns a function that ends this. */
@@ -87,7 +95,7 @@ function collectIfBuffersHaveGrown(): void {
   const { external_memory: bytes, used_heap_size: heapBytes } = getHeapStatistics()
   leastBufferBytes = Math.min(leastBufferBytes, bytes)
   const { bytesMax, heapPart } = BUFFER_GROWTH
-  if (bytes - leastBufferBytes > Math.max(bytesMax, heapPart * heapBytes)) collect()
+  if (bytes - leastBufferBytes + nativeGarbageBytes > Math.max(bytesMax, heapPart * heapBytes)) collect()
 }
 
 function collect(): void {

@@ -13,8 +13,9 @@ import { anonymousCaller } from './anonymous-caller.js'
 import { CallError, OneNode, until } from './one-node.js'
 import { PLAIN_CLAIM } from './plain.js'
 
-/** Enough for a backup that is larger than what a connection buffers. */
 const SESSIONS = 12_000
+/** With their data, a backup is much larger than the 16 parts that a paused client of gRPC still takes. */
+const LARGE_LOCKS = 600
 const AT_ONCE = 500
 const LABEL = 'x'.repeat(LIMITS.labelBytesMax)
 
@@ -28,6 +29,10 @@ describe('a backup', { timeout: 120_000 }, () => {
       const open = () => node.call('openSession', { ttlMs: 600_000, label: LABEL, key: 0 })
       await Promise.all(Array.from({ length: AT_ONCE }, open))
     }
+    const session = await node.call('openSession', { ttlMs: 600_000, label: '', key: 0 })
+    const large = { ...PLAIN_CLAIM, session: session.session, seq: 1, waitMs: 0, data: 'x'.repeat(16_000) }
+    for (let slot = 0; slot < LARGE_LOCKS; slot++)
+      await node.call('acquire', { ...large, slot, names: [`large/${slot}`] })
   })
   after(() => node.stop())
 
@@ -85,15 +90,29 @@ async function acquireOne(node: OneNode): Promise<{ token: number }> {
   return node.call('acquire', { ...PLAIN_CLAIM, session, slot: 0, seq: 1, names: ['a'], waitMs: 0 })
 }
 
-describe('a slow reader of a backup', () => {
-  async function backupsOf(sessions = 0) {
-    const node = await HandDrivenNode.leading()
-    for (let k = 1; k <= sessions; k++) node.submit({ ...open(k, 600_000), label: LABEL } as Command)
-    await node.clock.pass(1_000)
-    const backups = new Backups(node.frontEnd, new StateReads(node.frontEnd))
-    return { clock: node.clock, backups, caller: anonymousCaller(node.replica, 'test') }
-  }
+async function backupsOf(sessions = 0) {
+  const node = await HandDrivenNode.leading()
+  for (let k = 1; k <= sessions; k++) node.submit({ ...open(k, 600_000), label: LABEL } as Command)
+  await node.clock.pass(1_000)
+  const backups = new Backups(node.frontEnd, new StateReads(node.frontEnd))
+  return { clock: node.clock, backups, caller: anonymousCaller(node.replica, 'test') }
+}
 
+describe('backups that are requested together', () => {
+  it('start 100 ms after each other', async () => {
+    const { clock, backups, caller } = await backupsOf()
+    let ended = 0
+    for (let k = 0; k < 3; k++) void backups.backup({}, caller, async () => undefined).then(() => ended++)
+    const counts: number[] = []
+    for (const ms of [90, 100, 100]) {
+      await clock.pass(ms)
+      counts.push(ended)
+    }
+    assert.deepEqual(counts, [1, 2, 3])
+  })
+})
+
+describe('a slow reader of a backup', () => {
   /** How the backup ends if the client takes this long for each part, and after how many. */
   async function readWith(partMs: (part: BackupResponse) => number): Promise<[string, number]> {
     const { clock, backups, caller } = await backupsOf(SESSIONS)

@@ -18,7 +18,7 @@ const LAYERS = `
   src/replica/          raft/index.ts src/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
                         src/platform/data-error.ts | src/platform/clock.ts
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts src/platform/data-error.ts
-                        | src/platform/clock.ts
+                        src/platform/garbage-collection.ts | src/platform/clock.ts
   src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
   src/proposals/        raft/index.ts src/collections/ src/replica/ src/platform/work-queue.ts
                         src/machine/commands/limits.ts src/machine/budget.ts | src/machine/ src/platform/clock.ts

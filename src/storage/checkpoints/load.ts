@@ -2,6 +2,7 @@ import type { StateRecord } from '../../replica/ports/state-record.js'
 import { checksumOf } from '../leveldb/checksum.js'
 import type { Database } from '../leveldb/database.js'
 import { failedRead } from '../leveldb/errors.js'
+import { readRows } from '../leveldb/read-rows.js'
 import { Checksums } from './checksums.js'
 import {
   CHECKPOINT_KEY,
@@ -55,11 +56,7 @@ async function readAll(
   take: (records: readonly StateRecord[]) => void,
 ): Promise<Checksums> {
   const checksums = new Checksums()
-  const iterator = database.iterator({
-    ...RECORD_ROWS,
-    highWaterMarkBytes: READ_AHEAD_BYTES,
-    fillCache: false,
-  })
+  const iterator = readRows(database, RECORD_ROWS, READ_AHEAD_BYTES)
   try {
     for (;;) {
       const rows = await iterator.nextv(ROWS_PER_READ)

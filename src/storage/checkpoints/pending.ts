@@ -1,5 +1,6 @@
 import type { Database, DatabaseBatch } from '../leveldb/database.js'
 import { failedDisk, failedRead } from '../leveldb/errors.js'
+import { readRows } from '../leveldb/read-rows.js'
 import { takeBatch, writeBatch } from '../leveldb/reused-batches.js'
 import {
   CHECKPOINT_KEY,
@@ -74,7 +75,7 @@ export async function settlePending(
   checkpoint: Checkpoint | undefined,
 ): Promise<Checkpoint | undefined> {
   const isComplete = checkpoint?.hasPending === true
-  const iterator = pendingRows(database)
+  const iterator = readRows(database, PENDING_ROWS, PART_BYTES)
   try {
     for (;;) {
       const rows = await nextRows(iterator)
@@ -90,11 +91,7 @@ export async function settlePending(
   return settled
 }
 
-function pendingRows(database: Database) {
-  return database.iterator({ ...PENDING_ROWS, highWaterMarkBytes: PART_BYTES, fillCache: false })
-}
-
-async function nextRows(iterator: ReturnType<typeof pendingRows>): Promise<[string, Buffer][]> {
+async function nextRows(iterator: ReturnType<typeof readRows>): Promise<[string, Buffer][]> {
   try {
     return await iterator.nextv(PART_ROWS)
   } catch (error) {

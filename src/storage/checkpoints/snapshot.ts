@@ -8,6 +8,7 @@ import {
 import { checksumOf } from '../leveldb/checksum.js'
 import type { Database } from '../leveldb/database.js'
 import { codeOf, failedRead } from '../leveldb/errors.js'
+import { readRows } from '../leveldb/read-rows.js'
 import { CHUNK_BYTES_MAX, ChunkBuilder, lastChunk } from './chunks.js'
 import {
   CHECKPOINT_KEY,
@@ -152,7 +153,7 @@ function fill(builder: ChunkBuilder, rows: readonly [string, Buffer][]): number 
 
 function rowsAfter(database: Database, snapshot: LevelSnapshot, after: string) {
   const { lt } = RECORD_ROWS
-  return database.iterator({ gt: after, lt, snapshot, highWaterMarkBytes: CHUNK_BYTES_MAX, fillCache: false })
+  return readRows(database, { gt: after, lt, snapshot }, CHUNK_BYTES_MAX)
 }
 
 /** What LevelDB says of a database that has been closed. */

@@ -2,6 +2,7 @@ import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 import type { LogPosition } from '../../replica/ports/log-store.js'
 import type { Database } from '../leveldb/database.js'
 import { failedRead } from '../leveldb/errors.js'
+import { readRows } from '../leveldb/read-rows.js'
 import { damaged, decodeEntry, LOG_PREFIX, type LoggedEntry, logKey } from './format.js'
 
 /** About how many bytes of entries `IntactParts.logUpTo` gives at a time. */
@@ -25,13 +26,7 @@ export function before({ entry, previousTerm }: LoggedEntry): LogPosition {
 
 /** As `IntactParts.logUpTo`, of a log that is intact. Rejects with a `DamagedLogError` or a `FailedDiskError`. */
 export async function checksummedUpTo(database: Database, last: LogPosition): Promise<Buffer[]> {
-  const iterator = database.iterator({
-    gt: LOG_PREFIX,
-    lte: logKey(last.index),
-    reverse: true,
-    highWaterMarkBytes: PART_BYTES,
-    fillCache: false,
-  })
+  const iterator = readRows(database, { gt: LOG_PREFIX, lte: logKey(last.index), reverse: true }, PART_BYTES)
   try {
     const entries: Buffer[] = []
     let at = last

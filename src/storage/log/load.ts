@@ -2,6 +2,7 @@ import type { Entry, HardState, LogIndex, Term } from '../../../raft/index.js'
 import type { RecoveredLog } from '../../replica/ports/log-store.js'
 import type { Database } from '../leveldb/database.js'
 import { failedRead } from '../leveldb/errors.js'
+import { readRows } from '../leveldb/read-rows.js'
 import {
   damaged,
   decodeBase,
@@ -30,7 +31,7 @@ export interface LoadedLog extends RecoveredLog {
  */
 export async function loadLog(database: Database): Promise<LoadedLog> {
   const reader = new LogReader()
-  const iterator = database.iterator({ highWaterMarkBytes: READ_AHEAD_BYTES, fillCache: false })
+  const iterator = readRows(database, {}, READ_AHEAD_BYTES)
   try {
     for (;;) {
       const rows = await iterator.nextv(ROWS_PER_READ)

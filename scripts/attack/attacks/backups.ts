@@ -19,20 +19,24 @@ const COOLDOWN_MS = 1_000
 const BALLAST = { locks: 200, data: 'x'.repeat(16_000) }
 const SLOW_READ = { bytes: 300_000, everyMs: 15_000 }
 const BURSTS = 2
+const WIDE_CLAIMS = 3_000
+const WIDE_SLOTS_FROM = CLAIMS_PER_ROUND + BALLAST.locks
+const CANCELLING_MS = 25_000
+/** A node closes a connection that resets many more. */
+const CALLS_PER_CONNECTION = 100
 const WINDOW_BYTES = 2 ** 28
 
-/** LevelDB keeps deleted rows while a snapshot is open, and a read skips all of them at once. */
-export const attack: Attack = {
+/**
+ * LevelDB keeps deleted rows while a snapshot is open, and a read skips all of them at once. A node has two defences, and this does not
+ * tell them apart: it cuts off the slow backup, and reads one snapshot at a time.
+ */
+export const slowBackups: Attack = {
   summary: 'a slow backup keeps the records of ended cooldowns on disk, and then four backups read them',
   run: async (cluster) => {
     const address = cluster.clientAddress((await cluster.leader()).id)
     const client = http2To(address)
     const owner = await AttackStream.open(client)
-    const { locks, data } = BALLAST
-    owner.send(
-      Array.from({ length: locks }, (_, k) => acquire(CLAIMS_PER_ROUND + k, 1, [`ballast/${k}`], { data })),
-    )
-    await owner.until(() => owner.answered === locks)
+    await addBallast(owner)
     const stopReading = readSlowly(address)
     const cooldowns = await churn(owner, address)
     stopReading()
@@ -41,6 +45,69 @@ export const attack: Attack = {
     client.destroy()
     return { cooldowns, slowestBurstMs }
   },
+}
+
+/** Each leaves an iterator of LevelDB with its last rows. A large state and short-lived garbage make full collections rare. */
+export const cancelledBackups: Attack = {
+  summary: `next to ${WIDE_CLAIMS * NAMES_PER_CLAIM} names, backups are cancelled after their first chunk`,
+  prepare: async (cluster) => {
+    const client = http2To(cluster.clientAddress((await cluster.leader()).id))
+    const owner = await AttackStream.open(client)
+    await addBallast(owner)
+    const namesOf = (k: number): string[] =>
+      Array.from({ length: NAMES_PER_CLAIM }, (_, j) => `wide/${k}/${j}`)
+    owner.send(Array.from({ length: WIDE_CLAIMS }, (_, k) => acquire(WIDE_SLOTS_FROM + k, 1, namesOf(k))))
+    await owner.until(() => owner.answered === BALLAST.locks + WIDE_CLAIMS)
+    client.destroy()
+  },
+  run: async (cluster) => {
+    const address = cluster.clientAddress((await cluster.leader()).id)
+    const endMs = performance.now() + CANCELLING_MS
+    let backups = 0
+    const cancelSome = async (): Promise<void> => {
+      const client = http2To(address)
+      for (let k = 0; k < CALLS_PER_CONNECTION && !client.destroyed && performance.now() < endMs; k++)
+        if (await cancelAfterFirstChunk(backup(client))) backups++
+      client.destroy()
+    }
+    const cancelAll = async (): Promise<void> => {
+      while (performance.now() < endMs) await cancelSome()
+    }
+    await Promise.all([
+      beRefused(address, endMs),
+      ...Array.from({ length: API_LIMITS.backupsMax }, cancelAll),
+    ])
+    return { backups }
+  },
+}
+
+async function addBallast(owner: AttackStream): Promise<void> {
+  const { locks, data } = BALLAST
+  owner.send(
+    Array.from({ length: locks }, (_, k) => acquire(CLAIMS_PER_ROUND + k, 1, [`ballast/${k}`], { data })),
+  )
+  await owner.until(() => owner.answered === locks)
+}
+
+/** Resolves with whether the backup had begun. */
+function cancelAfterFirstChunk(call: ClientHttp2Stream): Promise<boolean> {
+  let parts = 0
+  call.on('data', () => {
+    if (++parts === 2) call.close(constants.NGHTTP2_CANCEL)
+  })
+  return new Promise((resolve) => call.on('close', () => resolve(parts > 0)))
+}
+
+async function beRefused(address: string, endMs: number): Promise<void> {
+  const client = http2To(address)
+  const stream = await AttackStream.open(client)
+  const invalid = Array.from({ length: CLAIMS_PER_ROUND }, (_, slot) => acquire(slot, 1, []))
+  while (performance.now() < endMs && !stream.isEnded) {
+    const answered = stream.answered + invalid.length
+    stream.send(invalid)
+    await stream.until(() => stream.answered >= answered)
+  }
+  client.destroy()
 }
 
 /** Returns how to stop. */
