@@ -99,7 +99,7 @@ function lastRenewalAt(bytes: Uint8Array): number | undefined {
   for (let fields = 0; reader.pos < reader.len && fields < SEARCHED_FIELDS_MAX; fields++) {
     const tag = reader.uint32()
     const at = reader.pos
-    reader.pass(tag & 7)
+    reader.skipField(tag & 7)
     const isRenewal = bytes[reader.pos - 2] === RENEWAL_END[0] && bytes[reader.pos - 1] === RENEWAL_END[1]
     if (tag === REQUESTS_TAG && isRenewal) last = at
   }
@@ -115,7 +115,7 @@ function partOf({ reader, renewalAt }: Frame): FramePart {
       if (tag === HELLO_TAG) return { kind: 'hello', hello: messageIn(reader, ClientHello) }
       if (tag === REQUESTS_TAG && reader.pos !== renewalAt)
         return { kind: 'request', request: messageIn(reader, NumberedRequest), bytes: reader.pos - start }
-      reader.pass(tag & 7)
+      reader.skipField(tag & 7)
     }
     return END
   } catch {

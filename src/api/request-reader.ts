@@ -42,8 +42,8 @@ export class RequestReader extends BinaryReader {
     return super.skip(wireType)
   }
 
-  /** As `skip`, without the view of the skipped bytes, which takes most of its time. */
-  pass(wireType: WireType): void {
+  /** As `skip`, but returns nothing: to make the view of the skipped bytes takes most of its time. */
+  skipField(wireType: WireType): void {
     if (wireType !== WireType.LengthDelimited) return void this.skip(wireType)
     const bytes = this.uint32()
     this.pos += bytes

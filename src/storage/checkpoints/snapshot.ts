@@ -124,7 +124,7 @@ export class LevelSnapshotSource implements SnapshotSource {
   }
 }
 
-/** Of all snapshots in this process, as the thread pool is. */
+/** Shared by all snapshots, because a process has one thread pool. */
 let lastRead: Promise<unknown> = Promise.resolve()
 
 /**
