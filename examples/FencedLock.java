@@ -12,7 +12,7 @@ import java.util.Map;
 
 /**
  * An exclusive lock with a session of its own, over JSON and HTTP. It needs Java 11 and Jackson, and follows the rules for clients in
- * docs/guarantees.md. It notices neither a forced release nor a suspended machine: the fencing token covers both.
+ * docs/use/other-languages.md. It notices neither a forced release nor a suspended machine: the fencing token covers both.
  */
 public final class FencedLock implements AutoCloseable {
   private static final ObjectMapper JSON = new ObjectMapper();

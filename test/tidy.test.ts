@@ -36,13 +36,13 @@ describe('tidy', () => {
 
   it('links in Markdown lead somewhere', () => none(brokenLinks(files)))
 
-  it('each feature that the README compares links to its test', () => {
-    const [table] = /^\|(?:.*\n\|)*.*/m.exec(readText('README.md').split('## How it compares')[1]!)!
+  it('each feature in the comparison links to its test', () => {
+    const [table] = /^\|(?:.*\n\|)*.*/m.exec(readText('docs/reference/comparison.md'))!
     const rows = table.split('\n').slice(2)
-    const untested = rows.filter((row) => !row.split('|')[2]!.includes('](test/'))
+    const untested = rows.filter((row) => !row.split('|')[2]!.includes('](../../test/'))
     none(
       untested.map(
-        (row) => `README.md has "${row.split('|')[1]!.trim()}"; link to its test in the second column`,
+        (row) => `comparison.md has "${row.split('|')[1]!.trim()}"; link to its test in the second column`,
       ),
     )
   })

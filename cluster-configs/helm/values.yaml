@@ -1,11 +1,11 @@
 # helm install lockkeeper cluster-configs/helm --set clusterId=orders-eu --set tls.secret=lockkeeper-tls
 #
-# docs/kubernetes.md explains how to make the certificates.
+# docs/operate/kubernetes.md explains how to make the certificates.
 
 # A name that no other cluster has or had. Never change it.
 clusterId: ""
 
-# 3 or 5. To change it later, see "Members" in docs/operating.md.
+# 3 or 5. To change it later, see "Members" in docs/operate/routine-work.md.
 nodes: 3
 
 image:

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. docs/runbook.md says for each of them what it means and what to do.
+# Alerts for Prometheus. docs/operate/troubleshooting.md says for each of them what it means and what to do.
 
 groups:
   - name: lockkeeper
@@ -10,7 +10,7 @@ groups:
           severity: critical
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no leader: locks can be neither acquired nor released."
-          runbook: docs/runbook.md#lockkeepernoleader
+          runbook: docs/operate/troubleshooting.md#lockkeepernoleader
       - alert: LockkeeperNoMajority
         # With several clusters, give their targets the label "cluster".
         expr: sum by (cluster) (up{job="lockkeeper"}) <= count by (cluster) (up{job="lockkeeper"}) / 2
@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: "Only {{ $value }} nodes reply, too few for a majority: locks can be neither acquired nor released."
-          runbook: docs/runbook.md#lockkeepernomajority
+          runbook: docs/operate/troubleshooting.md#lockkeepernomajority
       - alert: LockkeeperNodeDown
         expr: up{job="lockkeeper"} == 0
         for: 1m
@@ -27,7 +27,7 @@ groups:
           severity: warning
         annotations:
           summary: "The node at {{ $labels.instance }} does not reply. A cluster of three survives the loss of one."
-          runbook: docs/runbook.md#lockkeepernodedown
+          runbook: docs/operate/troubleshooting.md#lockkeepernodedown
       - alert: LockkeeperRefusesNewLocks
         expr: max by (cluster) (lockkeeper_refuses_new_locks) == 1
         for: 1m
@@ -35,7 +35,7 @@ groups:
           severity: critical
         annotations:
           summary: "Cluster {{ $labels.cluster }} refuses new sessions and locks, because too many nodes have too little disk space or memory."
-          runbook: docs/runbook.md#lockkeeperrefusesnewlocks
+          runbook: docs/operate/troubleshooting.md#lockkeeperrefusesnewlocks
       - alert: LockkeeperLowDisk
         expr: lockkeeper_free_bytes{resource="disk"} < 2 * lockkeeper_reserve_bytes
         for: 5m
@@ -43,7 +43,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk of node {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B left."
-          runbook: docs/runbook.md#lockkeeperlowdisk
+          runbook: docs/operate/troubleshooting.md#lockkeeperlowdisk
       - alert: LockkeeperLowMemory
         expr: lockkeeper_free_bytes{resource="memory"} < 1.2 * lockkeeper_reserve_bytes
         for: 5m
@@ -51,7 +51,7 @@ groups:
           severity: warning
         annotations:
           summary: "The heap of node {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B left."
-          runbook: docs/runbook.md#lockkeeperlowmemory
+          runbook: docs/operate/troubleshooting.md#lockkeeperlowmemory
       - alert: LockkeeperDiskStalls
         expr: |
           lockkeeper_log_write_in_progress_seconds > 1
@@ -62,14 +62,14 @@ groups:
           severity: warning
         annotations:
           summary: "Writes to the log of node {{ $labels.node }} of cluster {{ $labels.cluster }} take {{ $value | humanizeDuration }}."
-          runbook: docs/runbook.md#lockkeeperdiskstalls
+          runbook: docs/operate/troubleshooting.md#lockkeeperdiskstalls
       - alert: LockkeeperLeaderChanges
         expr: max by (cluster) (increase(lockkeeper_leader_changes_total[10m])) > 3
         labels:
           severity: warning
         annotations:
           summary: "Cluster {{ $labels.cluster }} had {{ $value | humanize }} new leaders in ten minutes."
-          runbook: docs/runbook.md#lockkeeperleaderchanges
+          runbook: docs/operate/troubleshooting.md#lockkeeperleaderchanges
       - alert: LockkeeperPeerDisconnected
         expr: lockkeeper_peer_connected == 0
         for: 5m
@@ -77,7 +77,7 @@ groups:
           severity: warning
         annotations:
           summary: "Nodes {{ $labels.node }} and {{ $labels.peer }} of cluster {{ $labels.cluster }} are not connected."
-          runbook: docs/runbook.md#lockkeeperpeerdisconnected
+          runbook: docs/operate/troubleshooting.md#lockkeeperpeerdisconnected
       - alert: LockkeeperFencedOff
         expr: lockkeeper_fenced_off == 1
         for: 10m
@@ -85,7 +85,7 @@ groups:
           severity: critical
         annotations:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} may have lost data, and has not rejoined."
-          runbook: docs/runbook.md#lockkeeperfencedoff
+          runbook: docs/operate/troubleshooting.md#lockkeeperfencedoff
       - alert: LockkeeperBehind
         expr: lockkeeper_commit_index - lockkeeper_applied_index > 10000
         for: 5m
@@ -93,7 +93,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} is {{ $value }} log entries behind."
-          runbook: docs/runbook.md#lockkeeperbehind
+          runbook: docs/operate/troubleshooting.md#lockkeeperbehind
       - alert: LockkeeperCertificateExpires
         expr: 0 < lockkeeper_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h
@@ -101,7 +101,7 @@ groups:
           severity: warning
         annotations:
           summary: "A certificate of node {{ $labels.node }} of cluster {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}."
-          runbook: docs/runbook.md#lockkeepercertificateexpires
+          runbook: docs/operate/troubleshooting.md#lockkeepercertificateexpires
       - alert: LockkeeperEventLoopBlocked
         expr: nodejs_eventloop_lag_p99_seconds{job="lockkeeper"} > 0.2
         for: 5m
@@ -109,18 +109,18 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} reacts {{ $value | humanizeDuration }} late."
-          runbook: docs/runbook.md#lockkeepereventloopblocked
+          runbook: docs/operate/troubleshooting.md#lockkeepereventloopblocked
       - alert: LockkeeperLocksLost
         expr: sum by (cluster, prefix) (max by (cluster, prefix, reason) (increase(lockkeeper_lock_ended_total{state="held",reason="expired"}[15m]))) > 0
         labels:
           severity: info
         annotations:
           summary: "Holders of {{ $value | humanize }} locks of cluster {{ $labels.cluster }} did not renew their sessions in time."
-          runbook: docs/runbook.md#lockkeeperlockslost
+          runbook: docs/operate/troubleshooting.md#lockkeeperlockslost
       - alert: LockkeeperLongWait
         expr: max by (cluster) (lockkeeper_longest_wait_seconds) > 600
         labels:
           severity: info
         annotations:
           summary: "A request of cluster {{ $labels.cluster }} has waited for {{ $value | humanizeDuration }}."
-          runbook: docs/runbook.md#lockkeeperlongwait
+          runbook: docs/operate/troubleshooting.md#lockkeeperlongwait

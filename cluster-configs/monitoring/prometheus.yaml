@@ -2,7 +2,7 @@
 #
 #   prometheus --config.file cluster-configs/monitoring/prometheus.yaml --storage.tsdb.path ./data/prometheus
 #
-# The nodes listen for it at `admin` in their configuration. docs/metrics.md shows the settings for TLS.
+# The nodes listen for it at `admin` in their configuration. docs/operate/metrics.md shows the settings for TLS.
 
 global:
   scrape_interval: 15s

@@ -33,7 +33,7 @@ export function generated(): readonly GeneratedFile[] {
     { path: 'src/machine/commands/generated.ts', text: commands() },
     { path: 'src/machine/records/generated.ts', text: records() },
     { path: 'src/transport/generated.ts', text: peerMessages() },
-    { path: 'docs/limits.md', text: limitsPage() },
+    { path: 'docs/reference/limits.md', text: limitsPage() },
   ]
 }
 

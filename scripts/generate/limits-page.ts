@@ -43,7 +43,7 @@ A deadlock beyond that is not found, and ends with a wait limit.
 
 ## Requests
 
-The names are those of [lockkeeper.proto](../src/protocol/lockkeeper/v1/lockkeeper.proto), in camel case. Texts are
+The names are those of [lockkeeper.proto](../../src/protocol/lockkeeper/v1/lockkeeper.proto), in camel case. Texts are
 counted in bytes of UTF-8. Only data and results may have control characters.
 
 ${table(['request', 'field', 'limit'], fields)}

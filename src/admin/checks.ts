@@ -39,7 +39,7 @@ export function checksOf({ replica, reserves, fencedOff }: CheckedParts): readon
       name: resource,
       problem:
         freeBytes < reserveBytes
-          ? `${freeBytes} bytes are free, and ${reserveBytes} are the reserve: see "Something is wrong" in docs/operating.md`
+          ? `${freeBytes} bytes are free, and ${reserveBytes} are the reserve: see "Something is wrong" in docs/operate/troubleshooting.md`
           : undefined,
     })),
   ]

@@ -1,7 +1,7 @@
 /**
  * The requests of sessions, each performed exactly once (P5). If the newest request of a slot is repeated, it gets the
  * stored reply; an older one is refused; a newer one is performed. The replies of all requests that become the newest
- * of their slot are stored. The other replies depend only on slot and seq, or never change: see docs/guarantees.md.
+ * of their slot are stored. The other replies depend only on slot and seq, or never change: see docs/reference/guarantees.md.
  */
 
 import { type ClaimLifecycle, upgradeOf } from './claim-lifecycle.js'

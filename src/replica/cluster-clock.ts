@@ -1,5 +1,5 @@
 /**
- * The cluster time, as this leader counts it: see P7 in docs/guarantees.md. It continues from the last `at` in the log, and counts only the
+ * The cluster time, as this leader counts it: see P7 in docs/reference/guarantees.md. It continues from the last `at` in the log, and counts only the
  * time in which the event loop of this leader was running. After a stall it advances by at most one turn, so that renewals that waited in the
  * sockets are read before anything expires (fault 39). It is never faster than the monotonic clock, so a holder can compute its own deadline
  * (P6).

@@ -7,9 +7,9 @@ import { Served } from './served.js'
 const SECTION = /^### (.*)\n((?:(?!#).*\n)*)/gm
 const BLOCK = /^```js\n([\s\S]*?)^```$/gm
 
-describe('the JavaScript of docs/clients.md', () => {
+describe('the JavaScript of docs/use/typescript.md', () => {
   const served = new Served()
-  for (const [, title, text] of readFileSync('docs/clients.md', 'utf8').matchAll(SECTION)) {
+  for (const [, title, text] of readFileSync('docs/use/typescript.md', 'utf8').matchAll(SECTION)) {
     const blocks = [...text!.matchAll(BLOCK)].map(([, code]) => code)
     if (blocks.length === 0) continue
     it(`runs as shown in "${title}"`, async () => {

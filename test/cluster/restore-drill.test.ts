@@ -9,7 +9,9 @@ import { readText } from '../tidy/files.js'
 import { Cli, MAIN } from './cli.js'
 import { type Ended, Program } from './program.js'
 
-const [, DRILL = ''] = /### Practise a restore.*?```bash\n(.*?)```/s.exec(readText('docs/operating.md'))!
+const [, DRILL = ''] = /### Practise a restore.*?```bash\n(.*?)```/s.exec(
+  readText('docs/operate/routine-work.md'),
+)!
 
 test('the restore drill of the docs passes with a scheduled backup, and fails with a damaged one', {
   timeout: 240_000,

@@ -6,7 +6,7 @@ import { agree } from './agreement.js'
 import { eventually } from './eventually.js'
 import { UnaryError, UnarySession } from './unary-session.js'
 
-/** The smallest that docs/operating.md recommends. */
+/** The smallest that docs/operate/install.md recommends. */
 const HEAP_MIB = 160
 const SMALL_HEAP = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` }
 const TTL_MS = 60_000

@@ -7,19 +7,19 @@ import { LockkeeperClient, type SessionCredentials } from '../../src/protocol/lo
 import { PLAIN_CLAIM, PLAIN_RELEASE } from '../api/plain.js'
 import { ask, type Call, UnaryError } from './unary-session.js'
 
-const README = new URL('../../../README.md', import.meta.url)
+const PAGE = new URL('../../../docs/use/other-languages.md', import.meta.url)
 const WORKERS = 8
 const KILLS = 4
 const CYCLES_PER_KILL = 200
 const DEADLINE_MS = 10_000
 
-/** The service config that the README recommends to users of other languages. */
+/** The service config that the manual recommends to users of other languages. */
 function serviceConfig(): string {
-  const [, json] = /```json\n(\{[\s\S]*?\n\})\n```/.exec(readFileSync(README, 'utf8'))!
+  const [, json] = /```json\n(\{[\s\S]*?\n\})\n```/.exec(readFileSync(PAGE, 'utf8'))!
   return json!
 }
 
-test('a standard gRPC client with the service config of the README repeats its calls while nodes are killed', {
+test('a standard gRPC client with the service config of the manual repeats its calls while nodes are killed', {
   timeout: 90_000,
 }, async (t) => {
   await using cluster = await LocalCluster.start()

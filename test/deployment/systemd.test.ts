@@ -36,7 +36,7 @@ for name in default sysinit basic; do printf '[Unit]\\nDefaultDependencies=no\\n
 pivot_root . tmp && umount -l /tmp && mount --make-rshared /
 exec env -i container=test SYSTEMD_UNIT_PATH=/etc/systemd/system SYSTEMD_GENERATOR_PATH=/none ${SYSTEMD}`
 
-/** "Setting up" of docs/operating.md, and a watchdog that is quicker. */
+/** "Setting up" of docs/operate/install.md, and a watchdog that is quicker. */
 const SET_UP = `
 sed 's|\\./data/secure|/var/lib/lockkeeper|; s|\\./certs|/etc/certs|' /opt/cluster-configs/secure.yaml >/etc/lockkeeper.yaml
 lockkeeper certs init --config /etc/lockkeeper.yaml --directory /etc/certs

@@ -8,7 +8,7 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const BLOCK = /^```console\n([\s\S]*?)^```$/gm
 const PROMPT = '$ '
 
-/** A command of docs/which-lock.md, and the output that the page shows. */
+/** A command of docs/use/which-lock.md, and the output that the page shows. */
 export interface Shown {
   readonly command: string
   readonly lines: readonly string[]
@@ -16,7 +16,7 @@ export interface Shown {
 
 /** Everything that the page shows, in order. */
 export function shown(): Shown[] {
-  const page = readFileSync(join(ROOT, 'docs/which-lock.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs/use/which-lock.md'), 'utf8')
   return [...page.matchAll(BLOCK)].flatMap(([, block]) => {
     const commands: { command: string; lines: string[] }[] = []
     for (const line of block!.trimEnd().split('\n')) {
@@ -34,7 +34,7 @@ export class Example extends Program {
   /** @param insteadOf replacements for values that the page can't know: addresses, directories */
   constructor(command: string, env: NodeJS.ProcessEnv, insteadOf: Readonly<Record<string, string>> = {}) {
     const found = shown().find((it) => it.command === command)
-    assert.ok(found !== undefined, `docs/which-lock.md does not show: ${command}`)
+    assert.ok(found !== undefined, `docs/use/which-lock.md does not show: ${command}`)
     const [program, ...args] = command.split(' ').map((word) => insteadOf[word] ?? word)
     super(program === 'node' ? process.execPath : program!, args, { env, cwd: ROOT })
     this.#lines = found.lines.map(toPattern)

@@ -6,14 +6,14 @@ import { PageProject } from '../page-project.js'
 import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS, NO_S3 } from './database-server.js'
 import { SQL_LIBRARIES } from './sql-libraries.js'
 
-const PAGE = readFileSync(new URL('../../../docs/fencing.md', import.meta.url), 'utf8')
+const PAGE = readFileSync(new URL('../../../docs/use/fencing.md', import.meta.url), 'utf8')
 const BLOCKS = [...PAGE.matchAll(/^ *```(?!mermaid)\w+\n(.*?)^ *```$/gms)].map(([, code]) => code!)
 const unused = new Set(BLOCKS)
 
 /** The one block of the page that has this text. */
 function block(text: string): string {
   const found = BLOCKS.filter((code) => code.includes(text))
-  assert.equal(found.length, 1, `docs/fencing.md must have one block with: ${text}`)
+  assert.equal(found.length, 1, `docs/use/fencing.md must have one block with: ${text}`)
   unused.delete(found[0]!)
   return found[0]!
 }
@@ -156,9 +156,9 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
   },
 }
 
-it('every block of code in docs/fencing.md is part of a test', () => assert.deepEqual([...unused], []))
+it('every block of code in docs/use/fencing.md is part of a test', () => assert.deepEqual([...unused], []))
 
-describe('docs/fencing.md', { skip: NO_POSTGRES }, () => {
+describe('docs/use/fencing.md', { skip: NO_POSTGRES }, () => {
   const served = new Served()
   let postgres: DatabaseServer
   let project: PageProject

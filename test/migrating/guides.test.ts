@@ -59,8 +59,8 @@ function commandOf(file: string): string[] {
   return [file.endsWith('.sh') ? 'sh' : process.execPath, file]
 }
 
-describe('docs/migrating.md', () => {
-  const project = new PageProject('docs/migrating.md')
+describe('docs/use/migrating.md', () => {
+  const project = new PageProject('docs/use/migrating.md')
   const node = new DevNode()
   let lockkeeper: NodeJS.ProcessEnv
   before(async () => {

@@ -9,7 +9,7 @@ import { NO_PROMETHEUS } from './prometheus.js'
 
 const ALERTS = readFileSync('cluster-configs/monitoring/alerts.yaml', 'utf8')
 const DASHBOARD = readFileSync('cluster-configs/monitoring/dashboard.json', 'utf8')
-const METRICS = readFileSync('docs/metrics.md', 'utf8')
+const METRICS = readFileSync('docs/operate/metrics.md', 'utf8')
 
 /** The names of our metrics, without what Prometheus adds to those of a histogram. */
 function namesIn(text: string): Set<string> {
@@ -44,14 +44,14 @@ describe('alerts, dashboard and docs', { timeout: 60_000 }, () => {
     const { groups } = parse(ALERTS) as {
       groups: { rules: { alert: string; annotations: { runbook: string } }[] }[]
     }
-    const headings = readFileSync('docs/runbook.md', 'utf8').match(/^## .*$/gm)!
+    const headings = readFileSync('docs/operate/troubleshooting.md', 'utf8').match(/^### Lockkeeper.*$/gm)!
     const rules = groups.flatMap((group) => group.rules)
     assert.deepEqual(
-      rules.map(({ alert }) => `## ${alert}`),
+      rules.map(({ alert }) => `### ${alert}`),
       headings,
     )
     for (const { alert, annotations } of rules)
-      assert.equal(annotations.runbook, `docs/runbook.md#${alert.toLowerCase()}`)
+      assert.equal(annotations.runbook, `docs/operate/troubleshooting.md#${alert.toLowerCase()}`)
   })
 
   it('fire each alert when it should, and none in a healthy cluster', { skip: NO_PROMETHEUS }, () => {

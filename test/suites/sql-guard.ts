@@ -165,7 +165,7 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
   if (isSqlite) return
 
   it('repeats a transaction after a deadlock, and commits no statement that was queued behind it', async () => {
-    // pg deprecates queued statements. For Prisma, see docs/fencing.md.
+    // pg deprecates queued statements. For Prisma, see docs/use/fencing.md.
     const mayQueue = url().startsWith('mysql') && name !== 'Prisma'
     const pauses = [new PausePoint(), new PausePoint()]
     let id = 2

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { PageProject } from '../page-project.js'
 
-const PAGES = ['docs/testing.md', 'docs/nestjs.md']
+const PAGES = ['docs/use/testing.md', 'docs/use/nestjs.md']
 const IMPORT = "import { test } from 'node:test'"
 const TIMEOUT = '--testTimeout=120000'
 const compilerOptions = {

@@ -14,7 +14,7 @@ Examples:
   lockkeeper audit verify /var/log/lockkeeper/1
 
 A node writes an audit log if its configuration has "audit": see
-docs/security.md.
+docs/operate/security.md.
 
 ${exitCodes({})}`
 

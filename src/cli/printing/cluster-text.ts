@@ -103,7 +103,7 @@ function remedyFor(rows: readonly NodeRow[]): string {
   if ((rows.length - fenced) * 2 <= rows.length)
     return (
       'Too few intact nodes are left for a majority. If the disks of the fenced-off nodes still exist, start these nodes with them. ' +
-      'If not, stop all nodes and restore the newest backup: see "A majority is lost" in docs/operating.md.'
+      'If not, stop all nodes and restore the newest backup: see "A majority is lost" in docs/operate/disasters.md.'
     )
   return down.length > 0
     ? `Start ${down.join(' and ')}. With a majority of intact nodes, the fenced-off nodes rejoin by themselves.`

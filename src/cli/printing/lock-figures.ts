@@ -1,4 +1,4 @@
-/** The four figures that say most about locks, as docs/metrics.md defines them, computed from what `/metrics` shows of one node. */
+/** The four figures that say most about locks, as docs/operate/metrics.md defines them, computed from what `/metrics` shows of one node. */
 export interface LockReading {
   /** When they were read, in s since 1970. */
   readonly atS: number

@@ -1,8 +1,8 @@
 /**
- * Every command of the log, defined once. `npm run generate` writes `generated.ts` and the tables of `docs/limits.md`
+ * Every command of the log, defined once. `npm run generate` writes `generated.ts` and the tables of `docs/reference/limits.md`
  * from it.
  *
- * To add an option or a command, follow "How to change it" in `docs/architecture.md`. After the first release, what is
+ * To add an option or a command, follow "How to change it" in `docs/internals/architecture.md`. After the first release, what is
  * new belongs to the next feature level: a new command says `since`, a new field goes into `later`. A union must not
  * get another variant then, since nothing would refuse that below its level: add a field instead.
  */

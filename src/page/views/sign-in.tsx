@@ -20,7 +20,7 @@ export function SignIn({ problem, onToken }: SignInProps) {
         </label>
         <button type="submit">Sign in</button>
       </form>
-      <p class="note">Or import a certificate for clients into your browser: see docs/security.md.</p>
+      <p class="note">Or import a certificate for clients into your browser: see docs/operate/security.md.</p>
     </main>
   )
 }

@@ -750,7 +750,7 @@ export interface GetStatusResponse {
   featureLevel: number;
   /**
    * Why this node neither votes nor leads; empty if it does. It may have lost what it had acknowledged, and rejoins by itself when
-   * the others have a leader: see "A node is lost" in docs/operating.md.
+   * the others have a leader: see "A node is lost" in docs/operate/disasters.md.
    */
   fenceReason: string;
   reserves: ResourceReserve[];
@@ -766,7 +766,7 @@ export interface GetStatusResponse {
   shortage: string;
 }
 
-/** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operating.md. */
+/** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
 export interface ResourceReserve {
   resource: ResourceKind;
   freeBytes: number;
