@@ -1,4 +1,5 @@
 import type { RefusalCode } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { type Outcome, type OutcomeReport, REPORTS_OUTCOME, withOutcome } from './outcome.js'
 
 /** The codes of the contract (`RefusalCode` in lockkeeper.proto). */
 export type RefusalName = Exclude<keyof typeof RefusalCode, 'UNSPECIFIED'>
@@ -12,10 +13,17 @@ export type ErrorCode =
   | 'SESSION_LOST'
   | 'CLOSED'
 
-/** Every error that this client throws. `code` is for programs, `message` says what to do next. */
-export class LockkeeperError extends Error {
+/** Every error that this client throws. `code` is for programs, `outcome` says whether the work was done, `message` what to do next. */
+export class LockkeeperError extends Error implements OutcomeReport {
   override readonly name: string = 'LockkeeperError'
   readonly code: ErrorCode
+  readonly outcome: Outcome = 'notDone'
+  declare readonly innerOutcome?: Outcome
+  declare readonly result?: unknown
+
+  static {
+    Object.defineProperty(LockkeeperError.prototype, REPORTS_OUTCOME, { value: true })
+  }
 
   constructor(code: ErrorCode, message: string) {
     super(message)
@@ -112,6 +120,12 @@ export class LockLostError extends LockkeeperError {
     return new LockLostError(message, claim.token, reason, note)
   }
 
+  /** For a wrapper whose work has returned `result`. */
+  static afterWork(claim: NamesAndToken, reason: string, result: unknown): LockLostError {
+    const message = `${lockText(claim)} was lost: ${reason}. The work is done: do not repeat it`
+    return withOutcome(new LockLostError(message, claim.token, reason), 'done', result)
+  }
+
   /** For a handle that is used after its release. */
   static released(claim: NamesAndToken): LockLostError {
     const message = `this program has released ${lockText(claim)}; acquire it again before you continue`
@@ -122,6 +136,7 @@ export class LockLostError extends LockkeeperError {
 /** A scheduled run took longer than `atMost`. Another host may run now. */
 export class ScheduleOverrunError extends LockkeeperError {
   override readonly name = 'ScheduleOverrunError'
+  override readonly outcome: Outcome = 'unknown'
 
   constructor(name: string, atMostMs: number) {
     super(

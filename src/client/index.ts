@@ -38,6 +38,7 @@ export type { AcquireEvent, Keeper, SessionInfo } from './keeper.js'
 export { type Liveness, liveness } from './liveness.js'
 export { assertHeld, type CurrentLock, currentLock, runInLockContext } from './lock-context.js'
 export type { ConnectOptions } from './options.js'
+export { type Outcome, type OutcomeReport, outcomeOf } from './outcome.js'
 export type {
   BackgroundRenewerOwner,
   BackgroundRenewerThread,

@@ -2,6 +2,7 @@ import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/loc
 import { LockLostError, LockTimeoutError, RefusedError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { runInLockContext } from '../lock-context.js'
+import { thrownByWork, withOutcome } from '../outcome.js'
 import type { ClientContext } from '../session/context.js'
 import { UNNUMBERED } from '../session/requests.js'
 import { acquire, heldOf } from './acquire.js'
@@ -142,12 +143,15 @@ export async function runAndRelease<T>(
     result = await runInLockContext(lock, work)
   } catch (error) {
     await Promise.all([releaseQuietly(lock), onReleasing?.()])
-    throw error
+    throw thrownByWork(error)
   }
   // The work may have released the lock itself. Closing the keeper releases it, too, but aborts the signal.
   const wasTaken = lock.state === 'released' && lock.signal.aborted
   const releasing = lock.release()
   onReleasing?.()
-  if ((await releasing) === 'released' && !wasTaken) return result
-  throw LockLostError.of(lock, 'before its release was confirmed, though the work had ended')
+  const release = await releasing.catch((error: unknown) => {
+    throw withOutcome(error, 'done', result)
+  })
+  if (release === 'released' && !wasTaken) return result
+  throw LockLostError.afterWork(lock, 'before its release was confirmed, though the work had ended', result)
 }

@@ -21,6 +21,7 @@ import {
   UnreachableError,
 } from '../errors.js'
 import type { ConnectSettings } from '../options.js'
+import { withOutcome } from '../outcome.js'
 import type { Ports, Problem } from '../ports.js'
 import type {
   AcquireHandlers,
@@ -198,7 +199,10 @@ export class ClientSession implements HandleSession {
       if (this.#end !== undefined) throw this.#end
       assertFits(operation)
       const onResult = ({ value }: OperationResponse): void => resolve('count' in value ? value.count : 0)
-      this.#requests.submit(operation, { onResult, onFailed: reject })
+      // Only a final refusal proves that the cluster has not performed it.
+      const onFailed = (error: LockkeeperError): void =>
+        reject(error instanceof RefusedError && !isTransient(error) ? error : withOutcome(error, 'unknown'))
+      this.#requests.submit(operation, { onResult, onFailed })
     })
   }
 
