@@ -14,11 +14,6 @@ import type { InterventionHandler } from './intervention-handler.js'
 import type { NameAttributes } from './name-attributes.js'
 import type { Session, Sessions } from './sessions.js'
 
-/** To remove this many slots takes as long as the work for one name. */
-const SLOTS_PER_NAME = 8
-/** Each kind of work that ends something gets at least this part of the budget that they share. */
-const SHARE_MIN = 1 / 4
-
 export interface BacklogParts {
   readonly expiries: Deadlines
   readonly deadlines: Deadlines
@@ -67,7 +62,7 @@ export class Backlog {
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
     let left = workMax
     for (const part of [this.#expireSessions, this.#endDeadlines, this.#removeEndedSessions]) {
-      const share = Math.max(left, Math.ceil(workMax * SHARE_MIN))
+      const share = Math.max(left, Math.ceil(workMax * LIMITS.workShareMin))
       budget.refill(share)
       part.call(this)
       left -= share - budget.left
@@ -142,7 +137,7 @@ export class Backlog {
     while (!budget.isSpent && !session.isGone) {
       const { oldest } = session.claims
       if (oldest !== undefined) lifecycle.expire(oldest)
-      else budget.spend(Math.max(1, sessions.forgetSome(session) / SLOTS_PER_NAME))
+      else budget.spend(Math.max(1, sessions.forgetSome(session) / LIMITS.slotsPerWork))
     }
   }
 }

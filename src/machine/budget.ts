@@ -1,29 +1,21 @@
 import type { Acquire } from './commands/command.js'
-
-/** To take this many permits takes as long as the work for one name. */
-const PERMITS_PER_NAME = 16
-/** The same for looking at names. */
-const EXAMINED_PER_NAME = 4
-/** A long name counts once more for each this many characters, which are hashed and compared. */
-const CHARACTERS_PER_NAME = 64
-/** To look up one role of a client, and to check one name against it. Cache hits don't lower it: every node must spend the same. */
-const WORK_PER_ROLE = { lookup: 1 / 4, name: 1 / 16 } as const
+import { LIMITS } from './commands/limits.js'
 
 /** The work of adding or removing a claim on this name, or an attribute of it. */
 export function workOfName(name: string): number {
-  return 1 + Math.floor(name.length / CHARACTERS_PER_NAME)
+  return 1 + Math.floor(name.length / LIMITS.charactersPerWork)
 }
 
 /** The work of removing or granting a claim. It is twice as much if its names may get a cooldown. A long owner counts as a long name does. */
 export function workOf({ names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>): number {
   let work = workOfNames(names) + workOfName(options.owner) - 1
-  if (options.minHoldMs + options.lockDelayMs > 0) work *= 2
-  return work + (mode.kind === 'permits' ? mode.permits / PERMITS_PER_NAME : 0)
+  if (options.minHoldMs + options.lockDelayMs > 0) work *= LIMITS.cooldownWorkFactor
+  return work + (mode.kind === 'permits' ? mode.permits / LIMITS.permitsPerWork : 0)
 }
 
 /** The work of finding that a claim can't be granted yet. */
 export function examinationOf({ names }: { readonly names: readonly string[] }): number {
-  return workOfNames(names) / EXAMINED_PER_NAME
+  return workOfNames(names) / LIMITS.examinedPerWork
 }
 
 /** The work of checking the permission for a claim: each role is looked up, and asked for each name. */
@@ -31,7 +23,7 @@ export function permissionWorkOf(
   { names }: { readonly names: readonly string[] },
   roleCount: number,
 ): number {
-  return roleCount * (WORK_PER_ROLE.lookup + names.length * WORK_PER_ROLE.name)
+  return roleCount * (LIMITS.roleLookupWork + names.length * LIMITS.roleCheckWork)
 }
 
 export function workOfNames(names: readonly string[]): number {

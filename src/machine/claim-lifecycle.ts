@@ -27,13 +27,6 @@ import type { Claim, LinkedClaims, NameAttribute } from './queues.js'
 import type { StoredResultRecord } from './records/generated.js'
 import { isOver, type Session, type Sessions } from './sessions.js'
 
-/** Claims of one session. */
-const RECHECKED_AT_ONCE_MAX = 100
-/** To look at the first waiter of a short name, in units of the budget. */
-const RECHECK_WORK = 1 / 16
-/** Of a claim in the grant queue that no longer waits. */
-const SKIPPING_WORK = 1 / 16
-
 export class ClaimLifecycle {
   readonly sessions: Sessions
   readonly claims: Claims
@@ -48,6 +41,8 @@ export class ClaimLifecycle {
    * of names up to this one have been; undefined: all.
    */
   recheckedUpTo: string | undefined
+  /** The feature level of the cluster. It may rise between two commands of an entry, and only `Machine` raises it. */
+  level = 1
   #at = 0
 
   constructor(
@@ -114,7 +109,7 @@ export class ClaimLifecycle {
     const { grantQueue } = this.claims
     while (!this.budget.isSpent && !grantQueue.isEmpty) {
       const claim = grantQueue.take()
-      if (claim === undefined) this.budget.spend(SKIPPING_WORK)
+      if (claim === undefined) this.budget.spend(LIMITS.skippingWork)
       else this.#examine(claim)
     }
   }
@@ -134,7 +129,7 @@ export class ClaimLifecycle {
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
-    let left = RECHECKED_AT_ONCE_MAX
+    let left: number = LIMITS.recheckedAtOnceMax
     for (const claim of claims) {
       if (left-- === 0) return
       if (claim.token === undefined) this.claims.grantQueue.add(claim)
@@ -148,7 +143,7 @@ export class ClaimLifecycle {
     for (const name of queues.names.from(this.recheckedUpTo)) {
       if (name === this.recheckedUpTo) continue
       if (this.budget.isSpent) return
-      this.budget.spend(RECHECK_WORK * workOfName(name))
+      this.budget.spend(LIMITS.recheckWork * workOfName(name))
       this.claims.reconsider(queues.get(name)!)
       this.recheckedUpTo = name
     }

@@ -14,7 +14,6 @@ import { claimsAt } from './tasks.js'
 
 /** The length of the message is limited because it is stored as the reply of the request. */
 const STEPS_NAMED = 4
-const NAMES_PER_LOOK = 4
 
 /** `DEADLOCK`, with the cycle in the message, if this claim, which has just entered its queues, closes one. */
 export function findDeadlock(claim: Claim, lifecycle: ClaimLifecycle): Refused | undefined {
@@ -192,7 +191,7 @@ class Search {
 
 /** The cost of looking at all its names, in claims. */
 export function looksAt({ names }: Claim): number {
-  return Math.ceil(names.length / NAMES_PER_LOOK)
+  return Math.ceil(names.length / LIMITS.namesPerLook)
 }
 
 function isWhole(path: Path): path is readonly WaitForEdge[] {

@@ -83,7 +83,6 @@ export class Machine {
   readonly #interventionHandler: InterventionHandler
   readonly #requests: Requests
   readonly #backlog: Backlog
-  #level = 1
   #digest = new Digest(0)
 
   /**
@@ -148,7 +147,7 @@ export class Machine {
 
   /** The feature level of the cluster. */
   get level(): number {
-    return this.#level
+    return this.#lifecycle.level
   }
 
   /** Counts the changes of members and disks, and the founding: what a node needs first when it restarts. */
@@ -234,7 +233,7 @@ export class Machine {
    */
   restoredCluster(takenAtMs: number): Machine {
     const restored = new Machine()
-    restored.#level = this.level
+    restored.#lifecycle.level = this.level
     restored.#lifecycle.advanceTo(this.at)
     restored.#digest = new Digest(this.digest)
     restored.access.adopt(this.access)
@@ -412,7 +411,7 @@ export class Machine {
   /** The level never falls. */
   #raise(level: number): void {
     if (level > this.levelMax) throw new FeatureLevelError(level, this.levelMax)
-    this.#level = Math.max(this.#level, level)
+    this.#lifecycle.level = Math.max(this.#lifecycle.level, level)
   }
 }
 

@@ -73,8 +73,7 @@ export interface RequestSlot extends Bookkeeping {
 /** Stored instead of a result, which may be large. A repeated request looks for the result again. */
 const FOUND: StoredResultReply = Object.freeze({ kind: 'storedResult', token: 0, data: '' })
 
-/** Clients use the lowest slots first. With a message of its own in each slot, a session could take 100 MiB. */
-const SLOTS_WITH_MESSAGES = 1_024
+/** Stored in high slots instead of a refusal with its own message. Clients use the lowest slots first. */
 const WITHOUT_REASON = new Map(
   REFUSAL_CODES.map((code) => [
     code,
@@ -354,7 +353,9 @@ export function isOver({ ended, expiry }: Session, at: number): boolean {
 
 function toStored(reply: CommandReply, slot: number): CommandReply {
   if (reply.kind === 'storedResult') return FOUND
-  return reply.kind === 'refused' && slot >= SLOTS_WITH_MESSAGES ? WITHOUT_REASON.get(reply.code)! : reply
+  return reply.kind === 'refused' && slot >= LIMITS.slotsWithMessagesMax
+    ? WITHOUT_REASON.get(reply.code)!
+    : reply
 }
 
 function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord): RequestSlot {

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../raft/index.js'
+import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { Machine } from '../../src/machine/machine.js'
 import { encodeChange } from '../../src/replica/record-codec.js'
 import type { MemoryDisk } from '../../src/simulated/memory-disk.js'
@@ -7,8 +8,8 @@ import { writeCheckpoint } from './checkpoint.js'
 const FOUNDING_ID = 7
 
 /**
- * Puts node `self` on an empty disk, as if it had been founded with these voters long ago: the founding id and all disks
- * are known, so its leader has nothing to put into the log by itself. The log begins with entry 1 all the same,
+ * Puts node `self` on an empty disk, as if it had been founded with these voters long ago: the feature level, the founding id and
+ * all disks are known, so its leader has nothing to put into the log by itself. The log begins with entry 1 all the same,
  * and sessions, claims and tokens are numbered from 1. Node n is on disk n.
  */
 export async function foundOn(disk: MemoryDisk, self: NodeId, voters: readonly NodeId[]): Promise<void> {
@@ -16,6 +17,7 @@ export async function foundOn(disk: MemoryDisk, self: NodeId, voters: readonly N
   machine.apply({
     at: 0,
     commands: [
+      { op: 'raiseFeatureLevel', level: FEATURE_LEVEL },
       { op: 'foundCluster', foundingId: FOUNDING_ID, wallMs: 1 },
       ...voters.map((node) => ({ op: 'registerDisk' as const, node, disk: node })),
     ],

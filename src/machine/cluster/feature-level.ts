@@ -5,8 +5,8 @@
  * `src/replica/payload.ts`.
  */
 
-/** The highest level that this version knows. */
-export const FEATURE_LEVEL = 1
+/** The highest level that this version knows. The numbers of each level are in `LIMITS_BY_LEVEL`. */
+export const FEATURE_LEVEL = 2
 
 /** The cluster is on a level that this version does not know: this node would apply the log differently. */
 export class FeatureLevelError extends Error {

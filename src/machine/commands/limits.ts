@@ -2,10 +2,12 @@
  * Everything that can grow in the state machine, and how far. Names end in their unit. The front end checks what a
  * request alone can exceed, the machine what depends on its state; both refuse with `LIMIT` and the number.
  *
- * Nodes of different versions apply the same log and must reach the same state. So these limits may only change with
- * the feature level (see `feature-level.ts`): otherwise some nodes would refuse what others perform.
+ * Every number that decides the result of applying a log is here, under the feature level that introduced it: the work
+ * budgets and their weights decide in which entry a claim is granted, and so its token. Nodes of different versions
+ * apply the same log, so a released number never changes. A later level adds a key of its own, which the machine reads
+ * only from that level on: see `ClaimLifecycle.level`.
  */
-export const LIMITS = {
+const LEVEL_1 = {
   /** Bytes of a name in UTF-8. */
   nameBytesMax: 512,
   /** Bytes of a label in UTF-8. */
@@ -78,8 +80,42 @@ export const LIMITS = {
   nodeIdMax: 65_535,
   /** Bytes of 'host:port'. */
   addressBytesMax: 300,
+  /** Slots whose refusals are stored with their messages. With a message in each slot, a session could take 100 MiB. */
+  slotsWithMessagesMax: 1_024,
+  /** Claims of a session whose permissions are checked when its client connects again. */
+  recheckedAtOnceMax: 100,
 
-  // Each node makes its own views, so their limits may change at any time.
+  // The weights of work. Parts of a unit are sixteenths, which are exact.
+  /** Taking this many permits is one unit of work. */
+  permitsPerWork: 16,
+  /** Finding that a claim on this many names can't be granted yet is one unit. */
+  examinedPerWork: 4,
+  /** A long name counts once more for each this many characters, which are hashed and compared. */
+  charactersPerWork: 64,
+  /** Removing this many slots is one unit. */
+  slotsPerWork: 8,
+  /** A claim is this many times the work if its names may get a cooldown. */
+  cooldownWorkFactor: 2,
+  /** The work of looking up one role of a client. Cache hits don't lower it: every node must spend the same. */
+  roleLookupWork: 1 / 4,
+  /** The work of checking one name against one role. */
+  roleCheckWork: 1 / 16,
+  /** The work of looking at the first waiter of a short name after a change of the access policy. */
+  recheckWork: 1 / 16,
+  /** The work of skipping a claim in the grant queue that no longer waits. */
+  skippingWork: 1 / 16,
+  /** In a search, a claim counts once for each this many names. */
+  namesPerLook: 4,
+  /** Each kind of work that ends something gets at least this part of `workMax`. */
+  workShareMin: 1 / 4,
+} as const
+
+const LEVEL_2 = {} as const
+
+export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2 } as const
+
+/** Each node makes its own views, so their limits may change at any time. */
+const OF_VIEWS = {
   /** Names in one page of a listing. */
   pageMax: 1_000,
   /** Sessions that are over and therefore left out of one page. */
@@ -89,3 +125,5 @@ export const LIMITS = {
   /** Claims shown of one list. Their full count is always shown. */
   claimsShownMax: 100,
 } as const
+
+export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...OF_VIEWS } as const

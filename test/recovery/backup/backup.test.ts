@@ -4,7 +4,6 @@ import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import type { Command } from '../../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../../src/machine/commands/generated.js'
 import { Machine } from '../../../src/machine/machine.js'
@@ -129,7 +128,7 @@ describe('a backup', () => {
       assert.equal(successor.sessions.size + successor.claims.size, 0)
       assert.equal(successor.at, 1_000)
       assert.ok(report.nextToken > machine.claims.nextToken)
-      assert.equal(successor.level, FEATURE_LEVEL)
+      assert.equal(successor.level, machine.level)
       const { id, earliestMs } = successor.founding
       assert.deepEqual([id, earliestMs], [0, Date.parse(TAKEN_AT) + 1])
       assert.equal(successor.digest, first?.machine.digest)
