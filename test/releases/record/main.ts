@@ -1,0 +1,24 @@
+/**
+ * Records what this build promises to all later ones, in `test/releases/recorded/<version>/`. Run it once for each
+ * release, after the version is set: `node dist/test/releases/record/main.js`. It never replaces a file.
+ */
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { brotliCompressSync } from 'node:zlib'
+import { version } from '../../../src/platform/version.js'
+import { asRecorded, RECORDED } from '../recordings.js'
+import { recordLogs } from './logs.js'
+
+const compressed = (value: object): Buffer => brotliCompressSync(JSON.stringify(asRecorded(value)))
+
+const FILES: Readonly<Record<string, () => Promise<Buffer | string>>> = {
+  'logs.json.br': async () => compressed(recordLogs()),
+}
+
+mkdirSync(join(RECORDED, version), { recursive: true })
+for (const [name, record] of Object.entries(FILES)) {
+  const path = join(RECORDED, version, name)
+  const exists = existsSync(path)
+  if (!exists) writeFileSync(path, await record())
+  console.log(`${exists ? 'kept' : 'wrote'} ${path}`)
+}
