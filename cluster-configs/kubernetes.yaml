@@ -174,7 +174,7 @@ spec:
               app.kubernetes.io/instance: lockkeeper
       containers:
         - name: node
-          image: lockkeeper:0.1.0
+          image: lockkeeper:0.2.0
           imagePullPolicy: IfNotPresent
           args: [serve]
           env:

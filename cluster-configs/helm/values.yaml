@@ -10,7 +10,7 @@ nodes: 3
 
 image:
   repository: lockkeeper
-  tag: 0.1.0
+  tag: 0.2.0
   pullPolicy: IfNotPresent
 
 tls:

@@ -7,6 +7,7 @@ ignoreStraySignals()
 const { complete } = await import('./commands/completion.js')
 const { reportError } = await import('./errors.js')
 const { createProgram } = await import('./program.js')
+const { completeVersion } = await import('./version.js')
 
 function exitWithoutOutput(error: NodeJS.ErrnoException): never {
   // The reader has seen enough, as in `lockkeeper locks | head`. Not 0: the work may be unfinished.
@@ -25,6 +26,7 @@ try {
   else await program.parseAsync(args, { from: 'user' })
 } catch (error) {
   process.exitCode = reportError(error)
+  await completeVersion(error)
 }
 // What a slow reader has not taken yet would be lost, and a write that has failed is reported only in the next turn.
 if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve))

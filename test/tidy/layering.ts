@@ -42,6 +42,7 @@ const LAYERS = `
   src/recovery/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/
                         src/membership/ src/client/
   src/cli/              src/machine/commands/ src/tls/ src/audit/ src/client/ src/platform/ src/recovery/ src/main.ts
+                        src/machine/records/records.ts
                         src/machine/cluster/feature-level.ts src/dns/names.ts src/admin/page-files.ts | src/admin/
   src/page/             src/protocol/ src/client/reading/info.ts src/cli/printing/ src/cli/sale/sale-limits.ts
                         | src/admin/ src/cli/sale/
