@@ -228,8 +228,8 @@ export class Machine {
 
   /**
    * The initial state of a cluster that is restored from a backup of this machine. `takenAtMs`: the wall-clock time of
-   * the backup. It has no sessions and no claims, and the same access policy and cluster time. It grants nothing before
-   * `foundCluster`, which brings a first token greater than all that were granted since the backup.
+   * the backup. It has what `AFTER_RESTORE` keeps, and the same cluster time, so each deadline is as far away as it was.
+   * It grants nothing before `foundCluster`, which brings a first token greater than all that were granted since the backup.
    */
   restoredCluster(takenAtMs: number): Machine {
     const restored = new Machine()
@@ -237,11 +237,17 @@ export class Machine {
     restored.#lifecycle.advanceTo(this.at)
     restored.#digest = new Digest(this.digest)
     restored.access.adopt(this.access)
+    for (const intervention of this.interventions.all) restored.interventions.add(intervention)
+    for (const attribute of finish(sortedById([...this.nameAttributes.values()])))
+      restored.nameAttributes.set(attribute)
     const { nextId: nextClaim, nextToken } = this.claims
+    restored.claims.nextId = nextClaim
     const counters = [this.sessions.nextId, nextClaim, nextToken, this.revision, this.founding.awaitedAfter]
     const newest = Math.max(...counters, firstTokenAt(takenAtMs))
     restored.founding.awaitedAfter = newest
     restored.#digest.number(newest)
+    // Nodes that were restored by versions that keep different records must not take their states for equal.
+    if (restored.dirtyRecords.size > 0) restored.#digest.number(restored.dirtyRecords.size)
     return restored
   }
 

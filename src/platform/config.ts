@@ -106,11 +106,12 @@ export function loadCluster(file: string): z.infer<typeof clusterSchema> & { rea
 }
 
 /**
- * Whether the directory has no entries. Also true if it does not exist or can't be read: opening it reports the reason.
+ * Whether the directory has no entries but the `lost+found` of a new file system. Also true if it does not exist or can't
+ * be read: opening it reports the reason.
  */
 export function isEmpty(directory: string): boolean {
   try {
-    return readdirSync(directory).length === 0
+    return readdirSync(directory).every((name) => name === 'lost+found')
   } catch {
     return true
   }

@@ -1,21 +1,24 @@
 import { type Command, Option } from 'commander'
-import type { ReadBackup } from '../../recovery/backup/read.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { duration, wholeNumber } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
+import type { SavedBackup } from '../running/backup-file.js'
 import { onEndSignal } from '../running/signals.js'
 
 const HELP = `
 Examples:
   lockkeeper backup /var/backups/lockkeeper
   lockkeeper backup nightly --json | jq -r .checksum
+  lockkeeper backup - | gzip >nightly.gz
   lockkeeper backup --every 1h --keep 24 /var/backups/lockkeeper
   lockkeeper backup --data /var/lib/lockkeeper survivor
 
 The backup has the state of the whole cluster at the time of the request or
 later. It is written to FILE.partial, read again and verified, and then renamed
 to FILE: an earlier backup in FILE is replaced only by a complete one.
+A link is followed. A pipe, a device and "-" (stdout) receive the backup as it
+arrives: discard it unless the exit code is 0.
 
 With --data, it has only what that stopped node had received. Use this when a
 majority is lost for good, and continue with "lockkeeper restore".
@@ -42,7 +45,7 @@ export function addBackup(program: Command): void {
     .command('backup')
     .summary('save the state of the cluster to a file')
     .description('Saves the state of the cluster to a file, while the cluster serves requests.')
-    .argument('<file>', 'the file to write; with --every, the directory for the files')
+    .argument('<file>', 'the file to write, or "-"; with --every, the directory for the files')
     .option(
       '--every <duration>',
       'save one again and again, until interrupted',
@@ -61,8 +64,11 @@ export function addBackup(program: Command): void {
     .action(async (file: string, { json = false, every, keep, data }: BackupFlags, self: Command) => {
       const { saveBackup, saveDiskBackup } = await import('../running/backup-file.js')
       const { saveRegularly } = await import('../running/backup-schedule.js')
-      const report = (written: string, backup: ReadBackup): void =>
-        print(json ? JSON.stringify(backupJson(written, backup)) : backupText(written, backup))
+      const report = (written: string, backup: SavedBackup): void => {
+        const text = json ? JSON.stringify(backupJson(written, backup)) : backupText(written, backup)
+        if (backup.isOnStdout) process.stderr.write(`${text}\n`)
+        else print(text)
+      }
       if (data !== undefined) {
         const backup = await saveDiskBackup(data, file)
         report(file, backup)
@@ -77,26 +83,26 @@ export function addBackup(program: Command): void {
     })
 }
 
-function lossWarning({ header: { index, term } }: ReadBackup): string {
+function lossWarning({ header: { index, term } }: SavedBackup): string {
   return `warning: no majority has confirmed this backup.
   - Changes after log entry ${index} (term ${term}) are lost, even if they were
     acknowledged, and the last ones before it may never have been committed.
     Revoked roles, users and tokens may be valid again: check "lockkeeper auth".
-  - A restore drops all sessions, locks, suspensions, cooldowns and stored
-    results: work that "once" has done may run again.
+  - A restore drops all sessions and locks. Work that "once" has done after
+    that entry may run again.
   - Fencing tokens keep increasing, if the old cluster never runs again.
 If several nodes are left, use the backup with the highest term, then entry.`
 }
 
-function backupJson(file: string, { header, bytes, checksum }: ReadBackup): object {
+function backupJson(file: string, { header, bytes, checksum }: SavedBackup): object {
   const { clusterId: cluster, index, term, nextToken, takenAt } = header
   return { file, cluster, index, term, nextToken, takenAt, bytes, checksum }
 }
 
-function backupText(file: string, { header, bytes, checksum }: ReadBackup): string {
+function backupText(file: string, { header, bytes, checksum }: SavedBackup): string {
   const { clusterId, index, term, nextToken } = header
   return [
-    `Saved cluster ${clusterId} to ${file}: ${bytes} bytes, up to log entry ${index} (term ${term}), next token ${nextToken}.`,
+    `Saved cluster ${clusterId} to ${file === '-' ? 'stdout' : file}: ${bytes} bytes, up to log entry ${index} (term ${term}), next token ${nextToken}.`,
     `SHA-256: ${checksum}`,
   ].join('\n')
 }

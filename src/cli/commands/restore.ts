@@ -1,18 +1,26 @@
+import { createReadStream } from 'node:fs'
 import { access, constants, stat } from 'node:fs/promises'
 import type { Command } from 'commander'
+import type { Kept } from '../../recovery/backup/restore.js'
 import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { nodeNumber } from '../parsers.js'
+import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
 
 const HELP = `
 Examples:
   lockkeeper restore nightly --config new.yaml --node 1   on each machine
   lockkeeper serve --config new.yaml --node 1             when all are restored
+  gunzip <nightly.gz | lockkeeper restore - --config new.yaml --node 1
 
 Restore every node from the same file before you start any of them. The new
-cluster has no sessions, and all locks are free. It must have a new cluster.id.
+cluster must have a new cluster.id. It has no sessions and no holders. It keeps
+the access policy, stored results, suspensions and cooldowns of the backup.
+
+The data directory must be empty, or that of a stopped node that has only
+waited with --join.
 
 Make sure that the old cluster is gone, or cannot reach the resources that its
 locks protect. The new fencing tokens are derived from the wall clock, and are
@@ -36,31 +44,68 @@ export function addRestore(program: Command): void {
     .command('restore')
     .summary('create a node of a new cluster from a backup')
     .description('Creates the data directory of one node of a new cluster from a backup.')
-    .argument('<file>', 'the backup')
+    .argument('<file>', 'the backup, or "-" for stdin')
     .requiredOption('--config <file>', 'configuration file of the new cluster')
     .requiredOption('--node <id>', 'number of this node in the configuration', nodeNumber)
     .addHelpText('after', HELP)
     .action(async (file: string, options: RestoreFlags) => {
-      await assertReadable(file)
       const { loadNodeConfig } = await import('../../platform/config.js')
       const { restoreBackup } = await import('../../recovery/backup/restore.js')
-      const { id, clusterId, data, nodes } = loadNodeConfig(options.config, options.node)
+      await assertReadable(file)
+      const { id, clusterId, data, nodes, tls, audit, jwt } = loadNodeConfig(options.config, options.node)
       const voters = nodes.map((node) => node.id)
-      const target = { clusterId, nodeId: id, voters, directory: data, nowMs: Date.now() }
-      const { from, takenAt, index, nextToken } = await restoreBackup(file, target)
+      const expected = [file, options.config, tls, audit?.directory, jwt?.keys].filter(
+        (path) => path !== undefined,
+      )
+      const target = { clusterId, nodeId: id, voters, directory: data, expected, nowMs: Date.now() }
+      const source = { name: file === '-' ? 'stdin' : file, parts: partsOf(file) }
+      const { from, takenAt, index, nextToken, kept } = await restoreBackup(source, target)
       print(`Restored node ${id} of cluster ${clusterId} in ${data}.`)
       print(
         `State: cluster ${from} at ${takenAt}, up to log entry ${index}. Next token: at least ${nextToken}.`,
       )
+      print(keptText(kept))
+      if (kept.hasAccessControl && tls === undefined) printError(WITHOUT_TLS)
     })
 }
 
+const WITHOUT_TLS =
+  'warning: access control is on, and this node has no "tls" in its configuration, so it will refuse clients that identify themselves by a certificate. Set it before you start the node'
+
+function keptText(kept: Kept): string {
+  const policy = [
+    formatCount(kept.roles, 'role'),
+    formatCount(kept.users, 'user'),
+    formatCount(kept.tokens, 'token'),
+  ]
+  const names = [
+    formatCount(kept.storedResults, 'stored result'),
+    formatCount(kept.suspensions, 'suspension'),
+    formatCount(kept.cooldowns, 'cooldown'),
+    formatCount(kept.interventions, 'intervention'),
+  ]
+  const state = kept.hasAccessControl ? 'on' : 'off'
+  return `Kept: ${names.join(', ')}.\nAccess control is ${state}: ${policy.join(', ')}.`
+}
+
 async function assertReadable(file: string): Promise<void> {
+  if (file === '-' && process.stdin.isTTY)
+    throw new CliError(EXIT.usage, 'stdin is a terminal: redirect it from a backup, or give a file')
+  if (file === '-') return
+  await access(file, constants.R_OK).catch(cannotRead)
+  if ((await stat(file)).isDirectory()) cannotRead(new Error(`${file} is a directory`))
+}
+
+async function* partsOf(file: string): AsyncGenerator<Uint8Array> {
   try {
-    await access(file, constants.R_OK)
-    if ((await stat(file)).isDirectory()) throw new Error(`${file} is a directory`)
+    // Programs often pass a socket as stdin, which cannot be opened by its path.
+    yield* file === '-' || file === '/dev/stdin' ? process.stdin : createReadStream(file)
   } catch (error) {
-    const message = `cannot read the backup (${messageOf(error)}): check its path and permissions`
-    throw new CliError(EXIT.noInput, message, { cause: error })
+    cannotRead(error)
   }
+}
+
+function cannotRead(cause: unknown): never {
+  const message = `cannot read the backup (${messageOf(cause)}): check its path and permissions`
+  throw new CliError(EXIT.noInput, message, { cause })
 }

@@ -1,11 +1,11 @@
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ReadBackup } from '../../recovery/backup/read.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { printError } from '../printing/print.js'
-import { isSystemError, saveBackup } from './backup-file.js'
+import { type SavedBackup, saveBackup } from './backup-file.js'
+import { isSystemError } from './backup-target.js'
 
 export interface BackupSchedule {
   readonly addresses: readonly string[]
@@ -24,9 +24,10 @@ const RETRY_MS = 60_000
 /** Saves a backup regularly until `signal` is aborted, and deletes the oldest ones. Failures are printed, and do not end it. */
 export async function saveRegularly(
   { addresses, directory, everyMs, keep }: BackupSchedule,
-  onSaved: (file: string, backup: ReadBackup) => void,
+  onSaved: (file: string, backup: SavedBackup) => void,
   signal: AbortSignal,
 ): Promise<void> {
+  if (directory === '-') throw new CliError(EXIT.usage, '--every needs a directory, not stdout')
   await mkdir(directory, { recursive: true }).catch((error: Error) => {
     throw new CliError(EXIT.fatal, `cannot use ${directory} as a directory for backups: ${error.message}`)
   })

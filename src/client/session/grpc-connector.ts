@@ -122,11 +122,14 @@ export class GrpcConnector implements Connector {
   async *backup(address: string): AsyncGenerator<BackupResponse, void, undefined> {
     const call = this.#begin(address, (client) => client.backup({}, this.#callOptions))
     const silent = new UnreachableError(`no part of the backup came within ${BACKUP_PART_MS_MAX} ms`)
-    const timeout = setTimeout(() => call.destroy(silent), BACKUP_PART_MS_MAX)
+    const awaitPart = (): NodeJS.Timeout => setTimeout(() => call.destroy(silent), BACKUP_PART_MS_MAX)
+    let timeout = awaitPart()
     try {
       for await (const part of this.#parts<BackupResponse>(call)) {
+        // The time that a slow reader takes is not the node's.
+        clearTimeout(timeout)
         yield part
-        timeout.refresh()
+        timeout = awaitPart()
       }
     } finally {
       clearTimeout(timeout)

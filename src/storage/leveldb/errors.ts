@@ -83,9 +83,9 @@ export async function inDirectory<T>(directory: string, work: () => Promise<T>):
   }
 }
 
-export function notEmpty(directory: string): UnusableDirectoryError {
+export function notEmpty(directory: string, found: string): UnusableDirectoryError {
   const remedy = 'give the new node a directory of its own, or move away what is in this one'
-  return new UnusableDirectoryError(directory, 'it is not empty', remedy)
+  return new UnusableDirectoryError(directory, `${found}, so it is not empty`, remedy)
 }
 
 /** What the operating system or LevelDB says. */

@@ -6,7 +6,7 @@ import { LOG_DATABASE } from '../log/index.js'
 import { quarantine } from './quarantine.js'
 
 /** In the data directory: a disk that is being built. */
-const UNFINISHED = 'unfinished'
+export const UNFINISHED = 'unfinished'
 /** In the data directory: a complete disk, which takes the place of what is there. */
 const REPLACEMENT = 'replacement'
 

@@ -1,25 +1,78 @@
-import { readdir } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
+import { join, resolve, sep } from 'node:path'
 import { type LogStart, NOBODY } from '../../../raft/index.js'
 import type { StateRecordChange } from '../../replica/ports/state-record.js'
-import { LevelRecordStore } from '../checkpoints/index.js'
+import { isRecordsName, LevelRecordStore } from '../checkpoints/index.js'
 import { inDirectory, notEmpty } from '../leveldb/errors.js'
 import { makeDirectory } from '../leveldb/files.js'
-import { type Identity, openLevelLog } from '../log/index.js'
-import { replaceNodeDisk } from './replace.js'
+import {
+  type Identity,
+  LOG_DATABASE,
+  openLevelLog,
+  ownerOf,
+  WRITE_COUNTER,
+  WriteCounter,
+} from '../log/index.js'
+import { IDENTITY_FILE } from './identity-file.js'
+import { openNodeDisk } from './level-node-disk.js'
+import { QUARANTINE } from './quarantine.js'
+import { replaceNodeDisk, UNFINISHED } from './replace.js'
+
+/** At the root of a new file system. */
+const LOST_AND_FOUND = 'lost+found'
 
 /**
  * Makes the disk of a new node whose cluster begins with a checkpoint: the records as of `start`, and an empty log after it.
- * `directory` must be missing or empty: otherwise rejects with an `UnusableDirectoryError`, and nothing is written.
+ * `directory` must be missing, or have nothing to lose: the disk of a stopped node that has never received anything is
+ * replaced. `expected`: paths that may lie in the directory, and stay. Otherwise rejects with an `UnusableDirectoryError`
+ * or a `LockedDirectoryError`, and nothing is written.
  */
 export async function seedNodeDisk(
   directory: string,
   identity: Identity,
   start: LogStart,
   records: readonly StateRecordChange[],
+  expected: readonly string[] = [],
 ): Promise<void> {
-  await inDirectory(directory, () => makeDirectory(directory))
-  if ((await inDirectory(directory, () => readdir(directory))).length > 0) throw notEmpty(directory)
-  await replaceNodeDisk(directory, (unfinished) => write(unfinished, identity, start, records))
+  await inDirectory(directory, async () => {
+    await makeDirectory(directory)
+    await assertUnused(directory, expected)
+    // It may name the cluster that the node has waited for.
+    await rm(join(directory, IDENTITY_FILE), { force: true })
+    await replaceNodeDisk(directory, (unfinished) => write(unfinished, identity, start, records))
+    await rm(join(directory, QUARANTINE), { recursive: true, force: true })
+  })
+}
+
+async function assertUnused(directory: string, expected: readonly string[]): Promise<void> {
+  const isExpected = (name: string): boolean =>
+    expected.some((path) => (resolve(path) + sep).startsWith(resolve(directory, name) + sep))
+  const names = await readdir(directory)
+  const other = names.filter((name) => name !== LOST_AND_FOUND && !isOfNewDisk(name) && !isExpected(name))
+  if (other.length > 0) throw notEmpty(directory, `it has '${other[0]}'`)
+  if (await hasData(directory, names)) throw notEmpty(directory, 'it has the data of a node')
+}
+
+/** What a node writes at its first start, and what an interrupted restore leaves. */
+function isOfNewDisk(name: string): boolean {
+  const finished = name.replace(/\.unfinished$/, '')
+  return [LOG_DATABASE, WRITE_COUNTER, IDENTITY_FILE, UNFINISHED].includes(finished) || isRecordsName(name)
+}
+
+async function hasData(directory: string, names: readonly string[]): Promise<boolean> {
+  // The counter comes first, because opening a database rewrites its files. It may lag behind the log.
+  const counter = await WriteCounter.open(directory)
+  await counter?.close()
+  if (counter !== undefined && counter.acknowledged > 0) return true
+  const owner = await ownerOf(directory)
+  if (owner === undefined) return names.some(isRecordsName)
+  const disk = await openNodeDisk(directory, owner)
+  try {
+    const { entries, checkpoint } = await disk.load(() => {})
+    return entries.length > 0 || (checkpoint?.index ?? 0) > 0
+  } finally {
+    await disk.close()
+  }
 }
 
 async function write(

@@ -3,6 +3,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { after, before, describe, it } from 'node:test'
 import type { Command } from '../../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../../src/machine/commands/generated.js'
@@ -11,14 +12,13 @@ import { DamagedBackupError } from '../../../src/recovery/backup/format.js'
 import { readBackup } from '../../../src/recovery/backup/read.js'
 import { type RestoreTarget, restoreBackup } from '../../../src/recovery/backup/restore.js'
 import { SameClusterError } from '../../../src/recovery/backup/same-cluster-error.js'
-import { backupFile } from '../../../src/recovery/backup/write.js'
-import { encodeChange, MachineRestorer } from '../../../src/replica/record-codec.js'
+import { MachineRestorer } from '../../../src/replica/record-codec.js'
 import { UnusableDirectoryError } from '../../../src/storage/leveldb/errors.js'
-import { openNodeDisk } from '../../../src/storage/node-disk/index.js'
+import { WriteCounter } from '../../../src/storage/log/index.js'
+import { IdentityFile, openNodeDisk } from '../../../src/storage/node-disk/index.js'
 import { acquire } from '../../machine/commands.js'
-import { writeCheckpoint } from '../../suites/checkpoint.js'
+import { writeBackup } from './write-backup.js'
 
-const START = { index: 41, term: 3, config: { voters: [1], outgoing: [], learners: [] } }
 const SESSIONS = 40
 const TAKEN_AT = '2026-01-01T00:00:00.000Z'
 const NOW_MS = Date.parse(TAKEN_AT) + 60_000
@@ -53,34 +53,9 @@ describe('a backup', () => {
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
     file = join(directory, 'backup')
-    await writeBackup(file)
+    await writeBackup(machine, file, TAKEN_AT)
   })
   after(() => rm(directory, { recursive: true, force: true }))
-
-  /** Of a real disk that holds `machine`. */
-  async function writeBackup(path: string): Promise<void> {
-    const disk = await openNodeDisk(join(directory, 'old'), { clusterId: 'old', nodeId: 1 })
-    await disk.load(() => {})
-    const changes = [encodeChange(machine.beginCheckpoint())]
-    for (
-      let more = machine.dirtyRecords.take(1_000);
-      more.length > 0;
-      more = machine.dirtyRecords.take(1_000)
-    ) {
-      changes.push(...more.map(encodeChange))
-    }
-    await writeCheckpoint(disk.records, START, changes)
-    const source = await disk.records.openSnapshot()
-    const { at, claims } = machine
-    const header = { clusterId: 'old', index: START.index, term: START.term, nextToken: claims.nextToken, at }
-    const parts: Buffer[] = []
-    for await (const part of backupFile({ ...header, takenAt: TAKEN_AT, version: '0' }, source)) {
-      parts.push(part)
-    }
-    await source.close()
-    await disk.close()
-    await writeFile(path, Buffer.concat(parts))
-  }
 
   function target(nodeId: number, change: Partial<RestoreTarget> = {}): RestoreTarget {
     const clusterId = 'new'
@@ -159,6 +134,57 @@ describe('a backup', () => {
     await rm(join(place(5), 'something'))
     await restoreBackup(file, target(5))
     await assert.rejects(restoreBackup(file, target(5)), UnusableDirectoryError, 'nor over a restored node')
+  })
+
+  it('is read from a stream, however its bytes are divided', async () => {
+    const content = await readFile(file)
+    const { header, checksum } = await readBackup(file)
+    for (const size of [1, 31, 32, 33, 4_096]) {
+      const parts = []
+      for (let at = 0; at < content.length; at += size) parts.push(content.subarray(at, at + size))
+      const read = await readBackup({ name: 'pipe', parts: Readable.from(parts) })
+      assert.deepEqual([read.header, read.checksum, read.bytes], [header, checksum, content.length])
+    }
+  })
+
+  it('is not called damaged if its source fails', async () => {
+    const failure = new Error('connection reset')
+    async function* parts(): AsyncGenerator<Buffer> {
+      yield (await readFile(file)).subarray(0, 1_000)
+      throw failure
+    }
+    await assert.rejects(readBackup({ name: 'pipe', parts: parts() }), failure)
+  })
+
+  it('is restored next to lost+found, the remnant of an interrupted restore, and expected files', async () => {
+    for (const name of ['lost+found', 'unfinished/db', 'audit/8'])
+      await mkdir(join(place(8), name), { recursive: true })
+    await assert.rejects(
+      restoreBackup(file, target(8, { expected: [join(place(8), 'audit-2')] })),
+      /it has 'audit'/,
+    )
+    await restoreBackup(file, target(8, { expected: [join(place(8), 'audit/8')] }))
+    assert.equal((await load(8)).checkpoint?.index, 41)
+    const names = await readdir(place(8))
+    assert.ok(names.includes('lost+found') && names.includes('audit'))
+  })
+
+  it('replaces the disk of a stopped node that has received nothing, and forgets the cluster it waited for', async () => {
+    const waiting = await openNodeDisk(place(9), { clusterId: 'old', nodeId: 9 })
+    const identity = await IdentityFile.open(place(9), waiting.identity.disk)
+    await identity.save({ ...identity.facts, foundingId: 77 })
+    await assert.rejects(restoreBackup(file, target(9)), { name: 'LockedDirectoryError' })
+    await waiting.close()
+    await restoreBackup(file, target(9))
+    assert.equal((await load(9)).checkpoint?.index, 41)
+    assert.equal((await IdentityFile.open(place(9), 1)).facts.foundingId, 0)
+    assert.ok(!(await readdir(place(9))).includes('quarantine'))
+  })
+
+  it('does not replace a disk with data whose write counter is behind', async () => {
+    await restoreBackup(file, target(10))
+    await (await WriteCounter.create(place(10))).close()
+    await assert.rejects(restoreBackup(file, target(10)), /it has the data of a node/)
   })
 
   it('makes a disk that is reported as damaged, and not taken for a new one, if its database is missing', async () => {

@@ -1,0 +1,25 @@
+import type { MachineRecord } from './generated.js'
+
+/**
+ * What becomes of each kind of record when a backup is restored. Everything is kept unless it belongs to a session or
+ * describes the nodes of the old cluster. `Machine.restoredCluster` copies what is kept.
+ */
+export const AFTER_RESTORE: Readonly<Record<MachineRecord['kind'], 'kept' | 'dropped' | 'derived'>> = {
+  summary: 'derived',
+  access: 'kept',
+  storedResult: 'kept',
+  suspension: 'kept',
+  cooldown: 'kept',
+  interventions: 'kept',
+  session: 'dropped',
+  slot: 'dropped',
+  claim: 'dropped',
+  waiterGroup: 'dropped',
+  members: 'dropped',
+  disks: 'dropped',
+}
+
+/** False for an unknown kind, so that its record is read, and refused. */
+export function isDroppedByRestore(key: string): boolean {
+  return AFTER_RESTORE[key.split('/', 1)[0] as MachineRecord['kind']] === 'dropped'
+}

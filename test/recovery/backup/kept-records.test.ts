@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
+import type { Command } from '../../../src/machine/commands/command.js'
+import { checkMachine } from '../../../src/machine/inspection/invariants.js'
+import { Machine } from '../../../src/machine/machine.js'
+import { RECORD } from '../../../src/machine/records/definitions.js'
+import { AFTER_RESTORE } from '../../../src/machine/records/kept-records.js'
+import { type Restored, restoreBackup } from '../../../src/recovery/backup/restore.js'
+import type { StateRecord, StateRecordChange } from '../../../src/replica/ports/state-record.js'
+import { MachineRestorer } from '../../../src/replica/record-codec.js'
+import { openNodeDisk } from '../../../src/storage/node-disk/index.js'
+import { acquire, open, options, outcome, release, SHARED } from '../../machine/commands.js'
+import { writeBackup } from './write-backup.js'
+
+const TAKEN_AT = '2026-01-01T00:00:00.000Z'
+const NOW_MS = Date.parse(TAKEN_AT) + 60_000
+const ADMIN = { name: 'ann', roles: ['admin'] }
+const ONCE = options({ fingerprint: 'order 1' })
+const QUOTA = { sessions: 0, names: 9, waiters: 0, watches: 0, requestsPerSecond: 0 }
+const POLICY = {
+  isEnabled: true,
+  roles: [
+    { name: 'pay', rules: [{ effect: 'allow', verb: 'acquire', prefix: 'orders/' } as const], quota: QUOTA },
+  ],
+  users: [{ name: 'billing', roles: ['pay'] }],
+  tokens: [{ hash: 'a'.repeat(64), user: 'billing' }],
+}
+const WAITERS = 20
+
+const openAsAdmin = (key: number) => ({ ...open(key), principal: ADMIN }) as Command
+
+/** Has a record of every kind. A kind that is added to the machine must be added here, and to `AFTER_RESTORE`. */
+function machineWithEverything(): Machine {
+  // Its small budget leaves waiters for the next entry.
+  const machine = new Machine(2)
+  const perform = (...commands: Command[]) => {
+    for (const reply of machine.apply({ at: 1_000, commands }).replies)
+      assert.notEqual(reply.kind, 'refused', JSON.stringify(reply))
+  }
+  perform(
+    { op: 'raiseFeatureLevel', level: FEATURE_LEVEL },
+    { op: 'setMemberAddresses', node: 1, peer: 'a:1', client: 'a:2' },
+    { op: 'registerDisk', node: 1, disk: 5 },
+    { op: 'setAccessPolicy', ifRevision: 0, policy: POLICY, by: ADMIN },
+    openAsAdmin(101),
+  )
+  perform(acquire(1, { names: ['done'], options: ONCE }))
+  perform(release(1, 1, { result: { result: 'receipt', resultTtlMs: 5_000 } }))
+  perform(acquire(1, { names: ['cooling'], seq: 2 }))
+  perform(release(1, 2, { seq: 2, cooldownMs: 5_000 }))
+  perform({
+    op: 'suspend',
+    session: 1,
+    key: 101,
+    slot: 2,
+    seq: 1,
+    name: 'closed',
+    note: 'audit',
+    forMs: undefined,
+  })
+  perform(acquire(1, { names: ['held'], seq: 3 }))
+  for (let id = 2; id < 2 + WAITERS; id++)
+    perform(openAsAdmin(100 + id), acquire(id, { names: ['held'], mode: SHARED }))
+  for (let id = 2; id < 2 + WAITERS; id++)
+    machine.claims.grantQueue.add(machine.sessions.get(id)!.claims.oldest!)
+  return machine
+}
+
+describe('a restore', () => {
+  let directory: string
+  let saved: readonly StateRecordChange[]
+  let report: Restored
+  const restored: StateRecord[] = []
+
+  before(async () => {
+    directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
+    const [file, data] = [join(directory, 'backup'), join(directory, 'data')]
+    saved = await writeBackup(machineWithEverything(), file, TAKEN_AT)
+    const identity = { clusterId: 'new', nodeId: 1 }
+    report = await restoreBackup(file, { ...identity, voters: [1], directory: data, nowMs: NOW_MS })
+    const disk = await openNodeDisk(data, identity)
+    await disk.load((records) => restored.push(...records))
+    await disk.close()
+  })
+  after(() => rm(directory, { recursive: true, force: true }))
+
+  for (const kind of Object.keys(RECORD.variants) as (keyof typeof AFTER_RESTORE)[]) {
+    it(`has decided what becomes of records of the kind ${kind}, and does so`, () => {
+      const ofKind = (records: readonly StateRecordChange[]) =>
+        new Map(
+          records
+            .filter(({ key }) => key.split('/')[0] === kind)
+            .map(({ key, value }) => [key, Buffer.from(value!).toString('hex')]),
+        )
+      const [before, after] = [ofKind(saved), ofKind(restored)]
+      assert.ok(before.size > 0, 'add such a record to machineWithEverything()')
+      if (AFTER_RESTORE[kind] === 'kept') assert.deepEqual(after, before)
+      else if (AFTER_RESTORE[kind] === 'dropped') assert.equal(after.size, 0)
+      else assert.deepEqual([kind, after.size], ['summary', 1], 'say in AFTER_RESTORE whether it is kept')
+    })
+  }
+
+  it('reports what it has kept', () => {
+    assert.deepEqual(report.kept, {
+      hasAccessControl: true,
+      roles: 1,
+      users: 1,
+      tokens: 1,
+      storedResults: 1,
+      suspensions: 1,
+      cooldowns: 1,
+      interventions: 1,
+    })
+  })
+
+  it('gives a cluster in which the policy, results, cooldowns and suspensions apply until they end', () => {
+    const restorer = new MachineRestorer()
+    restorer.take(restored)
+    const machine = restorer.finish()
+    checkMachine(machine)
+    const perform = (command: Command, at = machine.at) => {
+      const [reply] = machine.apply({ at, commands: [command] }).replies
+      checkMachine(machine)
+      return reply!
+    }
+    perform({ op: 'foundCluster', foundingId: 3, wallMs: NOW_MS })
+    assert.equal(outcome(perform(open(7))), 'PERMISSION_DENIED')
+    const { session } = perform(openAsAdmin(8)) as { session: number }
+    let seq = 0
+    const attempts = (at: number) =>
+      ['done', 'cooling', 'closed'].map((name) => {
+        const once = name === 'done' ? { options: ONCE } : {}
+        const { kind } = perform(
+          acquire(session, { key: 8, seq: ++seq, names: [name], waitMs: 0, ...once }),
+          at,
+        )
+        return kind
+      })
+    assert.deepEqual(attempts(5_999), ['storedResult', 'refused', 'refused'])
+    assert.deepEqual(attempts(6_000), ['granted', 'granted', 'refused'])
+    assert.equal(perform(acquire(session, { key: 8, seq: ++seq, names: ['held'] })).kind, 'granted')
+  })
+})
