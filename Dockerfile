@@ -11,11 +11,13 @@
 ARG BASE=node:26-slim
 
 FROM $BASE AS all-modules
-COPY package.json package-lock.json /
+COPY .npmrc package.json package-lock.json /
+COPY test/dependencies /test/dependencies
 RUN npm ci --ignore-scripts --no-audit --no-fund
 
 FROM $BASE AS runtime-modules
-COPY package.json package-lock.json /
+COPY .npmrc package.json package-lock.json /
+COPY test/dependencies /test/dependencies
 RUN npm ci --ignore-scripts --no-audit --no-fund --omit=dev
 
 FROM $BASE AS build
@@ -23,7 +25,6 @@ WORKDIR /app
 COPY package.json tsconfig.base.json tsconfig.json ./
 COPY raft ./raft
 COPY src ./src
-COPY scripts/page ./scripts/page
 RUN --mount=type=bind,from=all-modules,source=/node_modules,target=/app/node_modules npm run build
 
 FROM $BASE

@@ -22,7 +22,10 @@ export const SHORTCUTS: readonly Ban[] = [
     'the path exists on one machine only: make it relative',
   ],
   [/(?<![\w.~-])\/tmp\/(?!lockkeeper)[\w.-]+/, 'the path exists on one machine only: use os.tmpdir()'],
-  [/"resolved": "(?!https:\/\/registry\.npmjs\.org\/)/, 'install from the public registry'],
+  [
+    /"resolved": "(?!https:\/\/registry\.npmjs\.org\/|test\/dependencies\/)/,
+    'install from the public registry',
+  ],
 ]
 
 /** Terms that have a standard name, and idioms that have a plain one. `fooBar` and `FOO_BAR` are read as two words. */
