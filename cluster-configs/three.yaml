@@ -23,7 +23,7 @@ nodes:
     client: 127.0.0.1:7101
     # Optional: where this node listens, if that is not where others reach it: in a container, or behind NAT.
     # listen: { peer: 0.0.0.0:7201, client: 0.0.0.0:7101 }
-    # host:port for operators: a web page, health and metrics. See docs/operate/routine-work.md.
+    # host:port for operators: a web page, health and metrics. See docs/operate/metrics.md.
     admin: 127.0.0.1:7301
     # The node's own directory, made if it is missing. A relative path is taken from the directory in which
     # `lockkeeper serve` is started, so that nothing lands next to a packaged file. Start it elsewhere and the node looks
@@ -79,7 +79,7 @@ nodes:
 #     nameClaim: sub                      # has the name of the client
 #     rolesClaim: roles                   # has its roles, if there is such a claim
 #
-# Optional. Records who has intervened, and who was refused. See docs/operate/security.md.
+# Optional. Records who has intervened, and who was refused. See docs/operate/audit.md.
 #
 # audit:
 #   directory: /var/log/lockkeeper   # each node writes to a directory in it, named after its number

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { generatedPages } from '../scripts/pages/pages.js'
 import { SHORTCUTS, WORDING } from './tidy/banned.js'
 import { asWords, bannedText, repeatedTypes, untestedFaults } from './tidy/checks.js'
 import { files, readText, sources } from './tidy/files.js'
 import { forbiddenImports } from './tidy/layering.js'
 import { brokenLinks } from './tidy/links.js'
+import { datedPages, longPages, missingPages } from './tidy/manual.js'
 
 /**
  * Style is a test: each of these reads the whole repository, and says what to do instead. `npm run verify` runs
@@ -35,6 +37,17 @@ describe('tidy', () => {
   })
 
   it('links in Markdown lead somewhere', () => none(brokenLinks(files)))
+
+  it('the pages and sections that the code refers to exist', () => none(missingPages(files)))
+
+  it('pages have no dates', () => none(datedPages(files)))
+
+  it('pages are short', () => none(longPages(files)))
+
+  it('the generated pages are current', () => {
+    const outdated = generatedPages().filter(({ path, text }) => readText(path) !== text)
+    none(outdated.map(({ path }) => `${path} is out of date; run: npm run generate`))
+  })
 
   it('each feature in the comparison links to its test', () => {
     const [table] = /^\|(?:.*\n\|)*.*/m.exec(readText('docs/reference/comparison.md'))!

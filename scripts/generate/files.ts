@@ -18,7 +18,6 @@ import { codeOf } from './code.js'
 import { hashesOf } from './hashing.js'
 import { importsOf } from './imports.js'
 import { levelsOf, refuseNestedAdditions, sizesOf } from './levels.js'
-import { limitsPage } from './limits-page.js'
 import { type Elsewhere, isUnion, typesIn } from './model.js'
 
 export interface GeneratedFile {
@@ -27,13 +26,12 @@ export interface GeneratedFile {
   readonly text: string
 }
 
-/** All that is generated, as it should be. */
+/** The generated code, as it should be. */
 export function generated(): readonly GeneratedFile[] {
   return [
     { path: 'src/machine/commands/generated.ts', text: commands() },
     { path: 'src/machine/records/generated.ts', text: records() },
     { path: 'src/transport/generated.ts', text: peerMessages() },
-    { path: 'docs/reference/limits.md', text: limitsPage() },
   ]
 }
 

@@ -1,9 +1,8 @@
 import { COMMAND } from '../../src/machine/commands/definitions.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { Kind, Shape, Variant } from '../../src/schema/kinds.js'
+import { type Cells, count, table } from './markdown.js'
 import { ownFields } from './model.js'
-
-type Cells = readonly string[]
 
 /** What the cluster as a whole has room for. */
 const TOTALS: readonly (readonly [what: string, max: number])[] = [
@@ -28,12 +27,15 @@ export function limitsPage(): string {
   const { deadlockSearchMax, deadlockDepthMax, deadlockLooksPerEntryMax, deadlockSearchMin } = LIMITS
   return `# Limits
 
-Written by \`npm run generate\` from \`src/machine/commands/definitions.ts\`. What is beyond a limit is refused with
+\`npm run generate\` writes this page from \`src/machine/commands/definitions.ts\`. A request beyond a limit is refused with
 \`INVALID\` or \`LIMIT\`, and the message says which limit it is.
 
 ## The cluster
 
 ${table(['what', 'at most'], totals)}
+
+These are the numbers at which the state machine refuses more, not what a cluster can sustain. On two cores, one cluster has been
+[measured](performance.md#capacity) with 20,000 live sessions, and with a million locks. [Overload](overload.md) has the limits of a node.
 
 ## The search for deadlocks
 
@@ -88,14 +90,4 @@ function limitOf(kind: Kind): string | undefined {
     default:
       return undefined
   }
-}
-
-function count(value: number): string {
-  return value.toLocaleString('en')
-}
-
-function table(head: Cells, rows: readonly Cells[]): string {
-  const widths = head.map((_, k) => Math.max(...[head, ...rows].map((row) => row[k]!.length)))
-  const line = (cells: Cells): string => `| ${cells.map((cell, k) => cell.padEnd(widths[k]!)).join(' | ')} |`
-  return [line(head), line(widths.map((width) => '-'.repeat(width))), ...rows.map(line)].join('\n')
 }

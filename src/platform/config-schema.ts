@@ -64,19 +64,39 @@ const listenAddress = z
   .refine((text) => parseAddress(text) !== undefined, LISTEN)
   .optional()
 
-const listen = section({ peer: listenAddress, client: listenAddress }, 'peer and client, or one of them')
+const listen = section(
+  {
+    peer: listenAddress.describe(
+      'Where the node listens for other nodes, if not at `peer`: in a container, or behind NAT.',
+    ),
+    client: listenAddress.describe('Where the node listens for clients, if not at `client`.'),
+  },
+  'peer and client, or one of them',
+)
 
 const node = section(
   {
-    id: between(1, NUMBERS - 1, NODE_ID),
-    peer: address('10.0.0.1:7201'),
-    client: address('10.0.0.1:7101'),
-    data: z.string(DATA).min(1, DATA),
+    id: between(1, NUMBERS - 1, NODE_ID).describe(
+      'The number of the node. A machine that replaces it gets a new number.',
+    ),
+    peer: address('10.0.0.1:7201').describe(
+      'The host:port at which other nodes reach it. Keep it inside your network.',
+    ),
+    client: address('10.0.0.1:7101').describe('The host:port at which clients reach it.'),
+    data: z
+      .string(DATA)
+      .min(1, DATA)
+      .describe('The directory that only this node uses. It is made if it is missing.'),
     admin: z
       .string(ADMIN)
       .refine((text) => parseAddress(text) !== undefined, ADMIN)
-      .optional(),
-    tls: z.string(TLS).min(1, TLS).optional(),
+      .optional()
+      .describe('The host:port of the web page, health, metrics and JSON over HTTP.'),
+    tls: z
+      .string(TLS)
+      .min(1, TLS)
+      .optional()
+      .describe('The directory with its certificates. Either all nodes have one, or none.'),
     listen: listen.optional(),
   },
   'id, peer, client and data of a node, and admin, tls and listen if it has them',
@@ -87,9 +107,21 @@ export const DEFAULT_TIMING = { tickMs: 10, heartbeatTicks: 6, electionTicks: 60
 
 const timing = section(
   {
-    tickMs: between(1, 100, TICK_MS).default(DEFAULT_TIMING.tickMs),
-    heartbeatTicks: z.int(TICKS).min(1, TICKS).default(DEFAULT_TIMING.heartbeatTicks),
-    electionTicks: z.int(TICKS).min(1, TICKS).default(DEFAULT_TIMING.electionTicks),
+    tickMs: between(1, 100, TICK_MS)
+      .default(DEFAULT_TIMING.tickMs)
+      .describe('The length of a tick, in milliseconds. Raise it across regions.'),
+    heartbeatTicks: z
+      .int(TICKS)
+      .min(1, TICKS)
+      .default(DEFAULT_TIMING.heartbeatTicks)
+      .describe('The ticks between two heartbeats of the leader.'),
+    electionTicks: z
+      .int(TICKS)
+      .min(1, TICKS)
+      .default(DEFAULT_TIMING.electionTicks)
+      .describe(
+        'An election begins after one to two times this many ticks of silence. It must exceed twice `heartbeatTicks`.',
+      ),
   },
   'any of tickMs, heartbeatTicks, electionTicks, or leave it out',
 )
@@ -99,7 +131,11 @@ export const DEFAULT_STORAGE = { checkpointMiB: 2 } as const
 
 const storage = section(
   {
-    checkpointMiB: between(1, 16, CHECKPOINT_MIB).default(DEFAULT_STORAGE.checkpointMiB),
+    checkpointMiB: between(1, 16, CHECKPOINT_MIB)
+      .default(DEFAULT_STORAGE.checkpointMiB)
+      .describe(
+        'The growth of the log between two checkpoints. Less means quicker restarts and more writing.',
+      ),
   },
   'checkpointMiB, or leave it out',
 )
@@ -109,8 +145,15 @@ export const DEFAULT_CLIENTS = { connectionsMax: 2_048, mayProfile: false } as c
 
 const clients = section(
   {
-    connectionsMax: between(16, 16_384, CONNECTIONS_MAX).default(DEFAULT_CLIENTS.connectionsMax),
-    mayProfile: z.boolean(expect('true or false (false is the default)')).default(DEFAULT_CLIENTS.mayProfile),
+    connectionsMax: between(16, 16_384, CONNECTIONS_MAX)
+      .default(DEFAULT_CLIENTS.connectionsMax)
+      .describe('The connections of clients that a node accepts.'),
+    mayProfile: z
+      .boolean(expect('true or false (false is the default)'))
+      .default(DEFAULT_CLIENTS.mayProfile)
+      .describe(
+        'Whether administrators may take CPU profiles. Each pauses the node, which can cause an election.',
+      ),
   },
   'any of connectionsMax, mayProfile, or leave it out',
 )
@@ -119,11 +162,21 @@ const text = (form: string) => z.string(expect(form)).min(1, expect(form))
 
 const jwt = section(
   {
-    issuer: text('the claim "iss" of the tokens, for example https://login.example.com'),
-    audience: text('the claim "aud" of the tokens that are meant for this cluster, for example lockkeeper'),
-    keys: text('the file with the public keys of the issuer, as a JWKS or in PEM'),
-    nameClaim: text('the claim with the name of the client ("sub" is the default)').default('sub'),
-    rolesClaim: text('the claim with its roles ("roles" is the default)').default('roles'),
+    issuer: text('the claim "iss" of the tokens, for example https://login.example.com').describe(
+      'The claim `iss` of the JSON web tokens that clients may show.',
+    ),
+    audience: text(
+      'the claim "aud" of the tokens that are meant for this cluster, for example lockkeeper',
+    ).describe('Their claim `aud`, or one of its values.'),
+    keys: text('the file with the public keys of the issuer, as a JWKS or in PEM').describe(
+      'The file with the public keys of the issuer, as a JWKS or in PEM. It can be replaced at any time.',
+    ),
+    nameClaim: text('the claim with the name of the client ("sub" is the default)')
+      .default('sub')
+      .describe('The claim with the name of the client.'),
+    rolesClaim: text('the claim with its roles ("roles" is the default)')
+      .default('roles')
+      .describe('The claim with its roles.'),
   },
   'issuer, audience and keys',
 )
@@ -133,15 +186,25 @@ const MAX_FILES = expect('a whole number of files, 2 or more (10 is the default)
 
 const audit = section(
   {
-    directory: text('the directory for the audit logs, for example /var/log/lockkeeper').optional(),
+    directory: text('the directory for the audit logs, for example /var/log/lockkeeper')
+      .optional()
+      .describe(
+        'Turns the audit log on. Each node writes to a directory in this one, named after its number.',
+      ),
     operations: z
       .enum(['interventions', 'all'], expect('interventions (the default) or all'))
-      .default('interventions'),
+      .default('interventions')
+      .describe('With `all`, it also records locks, releases and losses.'),
     maxFileBytes: z
       .int(MAX_FILE_BYTES)
       .min(64 * 1024, MAX_FILE_BYTES)
-      .default(64 * 1024 * 1024),
-    maxFiles: z.int(MAX_FILES).min(2, MAX_FILES).default(10),
+      .default(64 * 1024 * 1024)
+      .describe('The size of one file.'),
+    maxFiles: z
+      .int(MAX_FILES)
+      .min(2, MAX_FILES)
+      .default(10)
+      .describe('The number of files that a node keeps.'),
   },
   'directory, and any of operations, maxFileBytes, maxFiles',
 )
@@ -153,7 +216,8 @@ const metrics = section(
     prefixes: z
       .array(z.string(PREFIXES).min(1, PREFIXES).max(64, PREFIXES), PREFIXES)
       .max(20, PREFIXES)
-      .default([]),
+      .default([])
+      .describe('Names that begin with one of these have metrics of their own.'),
   },
   'prefixes, or leave it out',
 )
@@ -164,7 +228,14 @@ type File = z.infer<typeof file>
 const file = section(
   {
     cluster: section(
-      { id: z.string(CLUSTER_ID).regex(/^[\w.-]{1,64}$/, CLUSTER_ID) },
+      {
+        id: z
+          .string(CLUSTER_ID)
+          .regex(/^[\w.-]{1,64}$/, CLUSTER_ID)
+          .describe(
+            'The name of the cluster: 1 to 64 letters, digits, `.`, `_` or `-`. Never change it, and never give it to a second cluster.',
+          ),
+      },
       'a section with the key id',
     ),
     nodes: z.array(node, expect('a list with an entry for each node')),

@@ -5,6 +5,7 @@ import { asWords, bannedText, repeatedTypes, untestedFaults } from './checks.js'
 import type { TextFile } from './files.js'
 import { forbiddenImports } from './layering.js'
 import { brokenLinks } from './links.js'
+import { datedPages, longPages, missingPages } from './manual.js'
 
 /** A check that has gone blind passes always. Here each one has to find what is planted for it, and nothing else. */
 
@@ -58,6 +59,35 @@ describe('the checks find', () => {
     })
     const found = bannedText(files.map(asWords), WORDING)
     assert.deepEqual(places(found), ['docs/a.md:3', 'src/heir.ts:1', 'src/heir.ts:1', 'src/heir.ts:1'])
+  })
+
+  it('dates in the prose of pages, but not in code or in the number of a CVE', () => {
+    const files = plant({
+      'docs/a.md':
+        'Decided (2026-12-24).\n```\n2026-12-24\n```\n`2026-01-01` CVE-2026-21717\nSince 29 December.',
+      'README.md': 'A node may 5 times fail, since 2020.\nMeasured in March 2026, and on Dec 3, 2026.',
+      'src/a.ts': '2026-12-24',
+    })
+    assert.deepEqual(places(datedPages(files)), ['docs/a.md:1', 'docs/a.md:6', 'README.md:2', 'README.md:2'])
+  })
+
+  it('pages that are too long', () => {
+    const files = plant({
+      'README.md': 'word '.repeat(901),
+      'docs/a.md': 'word '.repeat(3_500),
+      'docs/b.md': 'word '.repeat(3_501),
+    })
+    assert.deepEqual(places(longPages(files)), ['README.md', 'docs/b.md'])
+  })
+
+  it('references in code to pages and sections that are gone', () => {
+    const files = plant({
+      'docs/a.md': '# Back up',
+      'src/a.ts': 'see "Back up" in docs/a.md, and docs/a.md',
+      'src/b.ts': 'see "Restore" in docs/a.md',
+      'src/c.ts': 'see docs/c.md',
+    })
+    assert.deepEqual(places(missingPages(files)), ['src/b.ts', 'src/c.ts'])
   })
 
   it('types of the product that are declared again', () => {

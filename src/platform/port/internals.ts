@@ -6,7 +6,7 @@ import type { Server } from '@grpc/grpc-js'
 import { READ_BYTES_MAX } from './limits.js'
 
 /**
- * The only file that depends on undocumented internals, of @grpc/grpc-js and of Node.js.
+ * Reads and sets private fields of @grpc/grpc-js and of Node.js. Other files of the port rely on their undocumented behaviour too.
  * The tests in `test/platform/port` fail if a later version changes them.
  */
 
