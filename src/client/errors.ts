@@ -12,6 +12,7 @@ export type ErrorCode =
   | 'LOCK_LOST'
   | 'SESSION_LOST'
   | 'CLOSED'
+  | 'NO_RESULT'
 
 /** Every error that this client throws. `code` is for programs, `outcome` says whether the work was done, `message` what to do next. */
 export class LockkeeperError extends Error implements OutcomeReport {

@@ -93,6 +93,7 @@ export class Keeper implements AsyncDisposable {
   readonly #eventListeners = new Set<(event: KeeperEvent) => void>()
   readonly #acquireListeners = new Set<(event: AcquireEvent) => void>()
   readonly #closed = new AbortController()
+  readonly #beforeClose = new AbortController()
   #session: ClientSession
   #closing: Promise<void> | undefined
 
@@ -107,13 +108,15 @@ export class Keeper implements AsyncDisposable {
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, address)
     this.#watcher = new Watcher(ports, this.#route, connectTimeoutMs, address, this.#closed.signal)
     // Each watch, schedule, retry and handoff listens to it.
-    setMaxListeners(0, this.#closed.signal)
+    setMaxListeners(0, this.#closed.signal, this.#beforeClose.signal)
     this.#context = {
       clock: ports.clock,
       wallMs: ports.wallMs,
       closed: this.#closed.signal,
+      closing: this.#beforeClose.signal,
       random: ports.random,
       connectTimeoutMs,
+      ttlMs: settings.ttlMs,
       acquire: (Handle, request, waiting) => {
         request.traceParent = settings.traceParent?.() ?? ''
         const attempt = () => acquire(this.#currentSession(), Handle, request, waiting)
@@ -341,6 +344,7 @@ export class Keeper implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.#reader.close()
+    this.#beforeClose.abort()
     const closed = new KeeperClosedError()
     const closing = this.#session.close(closed)
     // Afterwards, so that waits end with the session instead of being cancelled one by one.

@@ -35,7 +35,7 @@ export interface TestCluster extends AsyncDisposable {
   advanceUntil<T>(promise: PromiseLike<T>, limit?: Duration): Promise<T>
   /**
    * Keeps the renewals of the holder from the cluster until its session has expired, which takes up to its TTL of virtual time. The holder
-   * loses all its claims, and the next waiters are granted theirs.
+   * loses all its claims, and the next waiters are granted theirs: for work that is done once, this also lets its lock delay pass.
    */
   expire(claim: Pick<Held, 'token'>): Promise<void>
   /**

@@ -90,6 +90,15 @@ export class TestNodes {
     return [...this.#running.values()].some(({ node }) => node.parts.replica.machine.claims.withToken(token))
   }
 
+  /** The lock delay of the claim with this token, if it is for work that is done once; otherwise 0. */
+  onceDelayMs(token: number): number {
+    for (const { node } of this.#running.values()) {
+      const options = node.parts.replica.machine.claims.withToken(token)?.options
+      if (options?.fingerprint !== undefined) return options.lockDelayMs
+    }
+    return 0
+  }
+
   createProcess(host: string): Process {
     return new Process(this.time.world, host, this.random.fork(), { clockRate: 1, busyness: 0 })
   }

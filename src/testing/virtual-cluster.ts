@@ -99,9 +99,11 @@ class VirtualCluster implements TestCluster {
         `token ${token} is not held; give a claim that has not been released or lost`,
       )
     const { ttlMs } = this.#holders.get(token)!.session
+    const delayMs = this.#nodes.onceDelayMs(token)
     const wasCutOff = host.isCutOff
     host.cutOff()
     await this.#time.until('the session to expire', ttlMs + LIMIT_MS, () => !this.#nodes.isGranted(token))
+    await this.#time.pass(delayMs)
     if (!wasCutOff) host.reconnect()
     await this.#time.pass(RECOVERY_MS)
   }

@@ -30,7 +30,7 @@ describe('a cron schedule', () => {
         host.readings++
         return host.wallMs
       }
-      host.keeper = await connectWith({ ...processPorts({}), wallMs }, served.address)
+      host.keeper = await connectWith({ ...processPorts({}), wallMs }, served.address, { ttlMs: 3_000 })
       host.keeper.schedule(name, { ...NIGHTLY, ...options }, work)
       return host
     }

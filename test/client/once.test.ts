@@ -138,21 +138,18 @@ describe('once()', () => {
     await assert.rejects(bob.lock('print'), conflict)
   })
 
-  it('refuses a result that is too large, and stores nothing', async () => {
-    const large = ann.once('large', () => 'x'.repeat(20_000), MINUTE)
-    await assert.rejects(large, { name: 'RefusedError', code: 'LIMIT' })
-    assert.deepEqual(await countsOf(bob, 'large'), [0, 0, 0])
-    const huge = ann.once('large', () => 'x'.repeat(5_000_000), MINUTE)
-    await assert.rejects(huge, { name: 'RefusedError', code: 'LIMIT' })
-    assert.equal(await bob.once('large', () => 'small', MINUTE), 'small')
-  })
-
-  it('fails if the result can’t be JSON, and stores nothing', async () => {
-    await assert.rejects(
-      ann.once('big', () => 1n, MINUTE),
-      TypeError,
-    )
-    assert.deepEqual(await countsOf(bob, 'big'), [0, 0, 0])
+  it('says that the work is done if its result is too large or not JSON, and does not run it again', async () => {
+    const limit = { name: 'RefusedError', code: 'LIMIT' }
+    const cases = { large: ['x'.repeat(20_000), limit], big: [1n, { name: 'TypeError' }] } as const
+    for (const [key, [result, error]] of Object.entries(cases)) {
+      await assert.rejects(
+        ann.once(key, () => result, MINUTE),
+        { ...error, outcome: 'done', result },
+      )
+      assert.deepEqual(await countsOf(bob, key), [0, 0, 0])
+      const again = bob.once(key, () => assert.fail('done before'), MINUTE)
+      await assert.rejects(again, { name: 'NoResultError', code: 'NO_RESULT', outcome: 'done' })
+    }
   })
 
   it('stops waiting at the limit, or with the signal', async () => {

@@ -1,6 +1,8 @@
+import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import { type Held, RefusedError } from '../../client/index.js'
+import { type Held, LockLostError, NoResultError, RefusedError } from '../../client/index.js'
+import { toJson } from '../../client/primitives/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type HoldFlags, labelOption, ttlOption, waitOption } from '../options.js'
@@ -25,13 +27,14 @@ its stored output (stdout, up to 15 KiB) without running it. So do later
 callers, until the time of --keep has passed.
 
 If the command fails, its exit code is returned, nothing is stored, and the next
-caller runs it again. If the caller that runs it is lost, the next one takes
-over with a greater LOCKKEEPER_TOKEN. The environment of the command is the same
-as with "lockkeeper lock".
+caller runs it again. If it succeeds during an outage, this waits up to a minute
+to record that. If the caller that runs it is lost, the next one waits for one
+more --ttl, and takes over with a greater LOCKKEEPER_TOKEN. The environment of
+the command is the same as with "lockkeeper lock".
 
 ${exitCodesOfRunning({
   0: 'the command succeeded, now or earlier',
-  73: 'the key is in use for a different command, or a limit is reached',
+  73: 'the key has a different command or an unknown outcome, or a limit is reached',
   75: 'timed out',
 })}`
 
@@ -39,6 +42,7 @@ interface OnceFlags extends HoldFlags {
   readonly wait?: number
   readonly keep: number
   readonly fingerprint?: string
+  readonly atMostOnce?: boolean
 }
 
 export function addOnce(program: Command): void {
@@ -61,6 +65,7 @@ export function addOnce(program: Command): void {
       'refuse the key for work with another fingerprint (default: the command)',
       validLabel,
     )
+    .option('--at-most-once', 'do not take over from a caller that was lost while it ran the command')
     .addOption(waitOption())
     .addOption(ttlOption())
     .addOption(labelOption())
@@ -75,8 +80,10 @@ export function addOnce(program: Command): void {
 
 /** What is stored of a command that succeeded. */
 interface StoredOutput {
-  /** '' if it is too long to be stored. */
+  /** '' if it is too long to be stored, or is in `base64`. */
   readonly output: string
+  /** Output that is not UTF-8, or that JSON would inflate beyond the limit. */
+  readonly base64?: string
   readonly isCut: boolean
 }
 
@@ -90,7 +97,7 @@ async function runOnce(
   session: CliSession,
   key: string,
   command: readonly string[],
-  { keep, fingerprint = digestOf(command), label = command[0]! }: OnceFlags,
+  { keep, fingerprint = digestOf(command), label = command[0]!, atMostOnce = false }: OnceFlags,
 ): Promise<number> {
   let hasRun = false
   const work = (held: Held): Promise<StoredOutput> => {
@@ -99,15 +106,21 @@ async function runOnce(
   }
   try {
     const result = await acquire(session, [key], (waiting) =>
-      session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label }),
+      session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, atMostOnce }),
     )
-    if (!hasRun) process.stdout.write(result.output)
-    if (result.isCut) printError(`"${key}" has succeeded; its output was too long to be stored`)
+    if (!hasRun) process.stdout.write(outputOf(result))
+    if (result?.isCut) printError(`"${key}" has succeeded; its output was too long to be stored`)
     return 0
   } catch (error) {
     if (error instanceof CommandFailed) return error.exitCode
     if (error instanceof RefusedError && error.code === 'CONFLICT') throw differentCommand(key)
-    throw error
+    if (error instanceof NoResultError && error.outcome === 'unknown')
+      throw new CliError(EXIT.conflict, error.message)
+    // Any other exit code would make a script repeat the command.
+    if (!(error instanceof NoResultError || error instanceof LockLostError) || error.outcome !== 'done')
+      throw error
+    printError(error.message)
+    return 0
   }
 }
 
@@ -124,9 +137,21 @@ async function resultOf(held: Held, command: readonly string[], session: CliSess
     await session.keeper.close()
     throw new CommandFailed(code)
   }
-  const output = Buffer.concat(chunks).toString()
-  const isCut = Buffer.byteLength(JSON.stringify(output)) > OUTPUT_BYTES_MAX
-  return { output: isCut ? '' : output, isCut }
+  return toStored(Buffer.concat(chunks))
+}
+
+function toStored(bytes: Buffer): StoredOutput {
+  const output = bytes.toString()
+  const fits = (text: string): boolean => Buffer.byteLength(toJson(text)) <= OUTPUT_BYTES_MAX
+  if (isUtf8(bytes) && fits(output)) return { output, isCut: false }
+  const base64 = bytes.toString('base64')
+  return fits(base64) ? { output: '', base64, isCut: false } : { output: '', isCut: true }
+}
+
+/** A program may have stored any JSON under the same key and fingerprint. That is printed as it is. */
+function outputOf(result: Partial<StoredOutput> | null | undefined): string | Buffer {
+  if (typeof result?.output !== 'string') return result === undefined ? '' : `${JSON.stringify(result)}\n`
+  return result.base64 === undefined ? result.output : Buffer.from(result.base64, 'base64')
 }
 
 function differentCommand(key: string): CliError {

@@ -1,30 +1,46 @@
+import { LockLostError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { runInLockContext } from '../lock-context.js'
 import { assertFunction, toKeptMs, toTimerMs } from '../options.js'
-import { type Held, releaseQuietly } from '../primitives/held.js'
+import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../outcome.js'
+import { callSafely, type Held, releaseQuietly } from '../primitives/held.js'
 import type { Jsonified } from '../primitives/jsonified.js'
 import type { Lock } from '../primitives/lock.js'
-import type { OnceOptions } from '../primitives/once.js'
+import { ONCE_OPTIONS, type OnceOptions } from '../primitives/once.js'
 
 export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'> {
   /** The same for all deliveries of a message, and unique in the cluster: `invoices/31`. */
   readonly key: (message: Message) => string
+  /** Gets the error of a message that was handled, but whose result could not be stored. `console.error` by default. */
+  readonly onError?: (error: unknown) => void
 }
 
 /**
  * Wraps the handler of a queue that delivers at least once, such as a processor of BullMQ. A duplicate waits for the first delivery and gets
- * its result; if that fails, the duplicate is handled. Rejects as `keeper.once()` does: do not acknowledge the message then.
+ * its result; if that fails, the duplicate is handled.
+ *
+ * Resolves whenever the message has been handled, so that it is acknowledged; with `undefined` if the result cannot be stored. Otherwise
+ * it rejects as `keeper.once()` does: do not acknowledge the message then.
  */
 export function consumeOnce<Message, T>(
   keeper: Pick<Keeper, 'once'>,
   options: ConsumeOptions<Message>,
   handler: (message: Message, claim: Held) => T | Promise<T>,
 ): (message: Message) => Promise<Jsonified<T>> {
-  assertKnown(options, { key: true, ttl: true, label: true, waitMs: true, signal: true })
+  assertKnown(options, { ...ONCE_OPTIONS, key: true, onError: true })
   assertFunction('key', options.key, "(message) => 'invoices/' + message.id")
-  const { key, ...rest } = { ...options, ttl: toKeptMs('ttl', options.ttl) }
-  return async (message) => await keeper.once(key(message), (claim) => handler(message, claim), rest)
+  const { key, onError = console.error, ...rest } = { ...options, ttl: toKeptMs('ttl', options.ttl) }
+  return async (message) => {
+    try {
+      return await keeper.once(key(message), (claim) => handler(message, claim), rest)
+    } catch (error) {
+      if (outcomeOf(error) !== 'done') throw error
+      callSafely(() => onError(error))
+      // Only a lost claim leaves a result that could have been stored.
+      return (error instanceof LockLostError ? error.result : undefined) as Jsonified<T>
+    }
+  }
 }
 
 /** What is used of a `Job` of BullMQ. */
@@ -41,8 +57,10 @@ export interface BullmqOptions<Job> {
 
 /**
  * A processor for a `Worker` of BullMQ that runs each job under a lock. If the lock is taken, the job is delayed: it does not occupy the
- * worker or use up an attempt, and later jobs may pass it. A job that completes is not failed because its lock was lost: that would run it
- * again. Write through a guard.
+ * worker or use up an attempt, and later jobs may pass it. Write through a guard.
+ *
+ * BullMQ repeats a job that fails. So a job that completes is not failed because its lock was lost, or because its result is not JSON. And
+ * if the handler throws an error that says that a step may have taken effect, the job fails for good.
  */
 export function bullmqProcessor<Job extends BullmqJob, T>(
   keeper: Pick<Keeper, 'lock'>,
@@ -62,9 +80,27 @@ export function bullmqProcessor<Job extends BullmqJob, T>(
       })
     }
     try {
-      return await runInLockContext(lock, () => handler(job, lock, signal))
+      return storable(await runInLockContext(lock, () => handler(job, lock, signal)))
+    } catch (error) {
+      throw mayHaveTakenEffect(error) ? unrecoverable(error) : thrownByWork(error)
     } finally {
       await releaseQuietly(lock)
     }
   }
+}
+
+/** BullMQ stores the result as JSON, and cannot complete the job if that throws. */
+function storable<T>(result: T): T {
+  try {
+    JSON.stringify(result)
+    return result
+  } catch {
+    return undefined as T
+  }
+}
+
+/** BullMQ recognizes its UnrecoverableError by name, and makes no further attempt. */
+function unrecoverable(cause: unknown): Error {
+  const error = new Error(`the job may have taken effect, so it is not repeated: ${cause}`, { cause })
+  return withOutcome(Object.assign(error, { name: 'UnrecoverableError' }), 'unknown')
 }

@@ -1,14 +1,17 @@
-import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Duration } from '../durations.js'
-import { LockLostError, RefusedError } from '../errors.js'
+import { LockLostError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { runInLockContext } from '../lock-context.js'
-import { toKeptMs } from '../options.js'
+import { assertFunction, toKeptMs } from '../options.js'
+import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../outcome.js'
 import type { ClientContext } from '../session/context.js'
-import type { AcquireOutcome } from './acquire.js'
+import { heldOf } from './acquire.js'
 import { toAcquireRequest } from './claim-options.js'
 import { type Held, HeldClaim, releaseQuietly } from './held.js'
 import type { Jsonified } from './jsonified.js'
+import { storeResult, takeTurn } from './once-claim.js'
+import { decodeResult, encodeResult, MARKERS, NoResultError } from './stored-result.js'
 import type { WaitOptions } from './wait-options.js'
 
 export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
@@ -21,19 +24,44 @@ export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
   readonly fingerprint?: string
   /** Shown to operators: what the key is needed for. */
   readonly label?: string
+  /**
+   * If the caller that runs the work is lost, nobody takes over for this long, in ms: time for a host that has finished to reconnect and
+   * say so. By default the TTL of the session.
+   */
+  readonly lockDelayMs?: number
+  /**
+   * If the caller that runs the work is lost or closed, nobody takes over at all. Until it reports its result or `ttl` has passed, others
+   * get a `NoResultError` whose outcome is `unknown`. This takes one more round trip.
+   */
+  readonly atMostOnce?: boolean
 }
+
+export const ONCE_OPTIONS = {
+  ttl: true,
+  label: true,
+  waitMs: true,
+  signal: true,
+  lockDelayMs: true,
+  atMostOnce: true,
+} as const
+
+/** How long a caller waits for its result to be stored, in ms. The keeper keeps trying afterwards. */
+const STORE_WAIT_MS = 60_000
 
 /**
  * Idempotent execution: runs `work` unless it has been done. The first caller runs it; callers that come meanwhile wait for the result,
  * and later ones get it until `ttl` has passed. The result is stored as JSON, at most 16 KiB. Every caller gets it as it was stored, the
  * first one too: a `Date` is a string for all of them.
  *
- * If `work` fails, its caller gets the error, and the next in the queue runs it. If the caller that runs it is lost, the next takes over
- * with a greater token: send it along with every write. So `work` may run several times, but not while its result is stored.
+ * Work that returns is done. If its result cannot be stored, a marker is, and later callers get a `NoResultError`. Work that throws is
+ * run again by the next caller, unless the error says that a step may have taken effect. If the caller that runs it is lost, the next takes
+ * over with a greater token: see `lockDelayMs` and `atMostOnce`.
  *
- * Rejects with what `work` throws; with a `LockLostError` if the claim was lost before the result was stored; with a `RefusedError`
- * `LIMIT` if the result is too large (the work was done, but nothing is stored: the next caller runs it again); with a
- * `LockTimeoutError` after `waitMs`; otherwise as `keeper.lock()` does.
+ * Rejects with an error whose `outcome` is
+ * - `notDone`: as `keeper.lock()` does, and with a `RefusedError` `LIMIT` if the cluster has no room to record the work;
+ * - `done`: if the result is not JSON or too large, or with a `LockLostError` if the claim was lost during the work or nothing was stored
+ *   in time. These carry the `result`;
+ * - `unknown`: with what `work` throws.
  */
 export async function once<T>(
   context: ClientContext,
@@ -41,50 +69,95 @@ export async function once<T>(
   work: (claim: Held) => T | Promise<T>,
   options: OnceOptions,
 ): Promise<Jsonified<T>> {
-  assertKnown(options, { ttl: true, fingerprint: true, label: true, waitMs: true, signal: true })
+  assertKnown(options, { ...ONCE_OPTIONS, fingerprint: true })
+  assertFunction('work', work, 'async (claim) => …')
   // The cluster would refuse it only when the work has been done.
-  const resultTtlMs = toKeptMs('ttl', options.ttl)
-  const request = toAcquireRequest(key, options, {
-    mode: ClaimMode.ONCE,
-    fingerprint: options.fingerprint ?? '',
-  })
-  const outcome = await acquireOnce(context, request, options)
-  if (outcome.kind === 'storedResult') return fromData<T>(outcome.result.data)
-  if (outcome.kind === 'unavailable')
-    throw new RefusedError('INTERNAL', 'refused as unavailable, although it was to wait')
-  const { held } = outcome
+  const ttlMs = toKeptMs('ttl', options.ttl)
+  const { fingerprint = '', lockDelayMs = context.ttlMs, signal } = options
+  const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
+  const turn = await takeTurn(context, request, options)
+  if (turn.stored !== undefined) return decodeResult<T>(key, turn.stored.data)
+  const { held } = turn
+  const unmark = options.atMostOnce ? await markRunning(context, held, ttlMs) : undefined
+  const store = (data: string): Promise<boolean> =>
+    waitForStore(context, storeResult(context, request, held, data, ttlMs).finally(unmark), held, signal)
+
+  let result: T
   try {
-    const result = toData(await runInLockContext(held, work))
-    // A keeper that was closed meanwhile has released the claim without the result.
-    if (!held.signal.aborted && (await held.releaseWith({ result, resultTtlMs })) === 'released')
-      return fromData<T>(result)
+    result = await runInLockContext(held, work)
   } catch (error) {
-    await releaseQuietly(held)
+    if (mayHaveTakenEffect(error)) await store(MARKERS.unknown)
+    else {
+      unmark?.()
+      await releaseQuietly(held)
+    }
+    throw thrownByWork(error)
+  }
+
+  let data: string
+  try {
+    data = encodeResult(result)
+  } catch (error) {
+    await store(MARKERS.done)
+    throw withOutcome(error, 'done', result)
+  }
+  const wasLost = held.state === 'lost'
+  const isStored = await store(data)
+  const value = decodeResult<T>(key, data)
+  if (isStored && !wasLost) return value
+  const reason = isStored
+    ? 'before the work had ended'
+    : 'before the result was stored, though the work had ended'
+  throw LockLostError.afterWork(held, reason, value)
+}
+
+/**
+ * Holds the lock `KEY#running` during the work. A holder that is lost leaves it in cooldown for `ttlMs`, which tells the next holder of the
+ * key that the work was started. The key itself stays free, so the lost holder can still store its result.
+ *
+ * Resolves with a function that releases the lock. If it rejects, the key is released.
+ */
+async function markRunning(context: ClientContext, held: HeldClaim, ttlMs: number): Promise<() => void> {
+  const options = { ifAvailable: true }
+  let running: HeldClaim | null = null
+  try {
+    const request = toAcquireRequest(`${held.name}#running`, options, { lockDelayMs: ttlMs })
+    running = heldOf(await context.acquire(HeldClaim, request, options))
+    if (running === null) throw new NoResultError(held.name, 'unknown')
+    held.assertHeld()
+  } catch (error) {
+    await Promise.all([releaseQuietly(running), releaseQuietly(held)])
     throw error
   }
-  throw LockLostError.of(held, 'before the result was stored, though the work had ended')
-}
-
-async function acquireOnce(
-  context: ClientContext,
-  request: AcquireRequest,
-  options: OnceOptions,
-): Promise<AcquireOutcome<HeldClaim>> {
-  for (;;) {
-    try {
-      return await context.acquire(HeldClaim, request, options)
-    } catch (error) {
-      // There was a stored result, the reply got lost, and the result's TTL passed before the request was repeated.
-      if (!(error instanceof RefusedError) || error.code !== 'STALE_REQUEST') throw error
-    }
+  // A session that is closed leaves no lock delay.
+  const onClosing = (): void => void running.releaseWith({ cooldownMs: ttlMs })
+  context.closing.addEventListener('abort', onClosing)
+  return () => {
+    context.closing.removeEventListener('abort', onClosing)
+    void releaseQuietly(running)
   }
 }
 
-/** The cluster takes U+FFFD for broken text; JSON has another way to write it. `undefined` is not JSON, and becomes ''. */
-function toData(result: unknown): string {
-  return JSON.stringify(result)?.replaceAll('\ufffd', '\\ufffd') ?? ''
-}
-
-function fromData<T>(data: string): Jsonified<T> {
-  return (data === '' ? undefined : JSON.parse(data)) as Jsonified<T>
+/** Resolves as `storing` does, or with false when the caller has waited long enough. `signal` ends the wait only once the claim is lost. */
+function waitForStore(
+  { clock }: ClientContext,
+  storing: Promise<boolean>,
+  held: Held,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  return new Promise((resolve) => {
+    const signals = signal === undefined ? [] : [signal, held.signal]
+    const finish = (isStored: boolean): void => {
+      timer.cancel()
+      for (const each of signals) each.removeEventListener('abort', onAbort)
+      resolve(isStored)
+    }
+    const onAbort = (): void => {
+      if (signal?.aborted && held.signal.aborted) finish(false)
+    }
+    const timer = clock.after(STORE_WAIT_MS, () => finish(false))
+    for (const each of signals) each.addEventListener('abort', onAbort)
+    onAbort()
+    void storing.then(finish)
+  })
 }

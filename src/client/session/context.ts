@@ -16,7 +16,11 @@ export interface ClientContext {
   readonly wallMs: () => number
   /** Aborted, with a `KeeperClosedError`, when the keeper is closed. */
   readonly closed: AbortSignal
+  /** Aborted just before that, while releases can still be sent. */
+  readonly closing: AbortSignal
   readonly connectTimeoutMs: number
+  /** Of the keeper's sessions. */
+  readonly ttlMs: number
   /** At least 0, less than 1. */
   readonly random: () => number
   /** In the keeper's session, or a new one if that is lost. @throws KeeperClosedError */
