@@ -146,7 +146,13 @@ function observe({ parts }: Node, api: ApiServer, admin: AdminServer | undefined
   addProcessMetrics(registry, () => api.portsStatus)
   admin?.observe({
     registry,
-    checks: () => checksOf({ replica, reserves, fencedOff: () => fencing.reason }),
+    checks: () =>
+      checksOf({
+        replica,
+        reserves,
+        fencedOff: () => fencing.reason,
+        certificateExpiresMs: api.portsStatus.certificateExpiresMs,
+      }),
     api,
     connectCalls: new ConnectCalls(api, frontEnd.context),
   })
@@ -202,7 +208,7 @@ function auditOf({ audit }: NodeConfig, logger: Logger): ApiServerParts['audit']
 
 /** 0 without TLS. */
 function expiryOf(credentials: CredentialFiles | undefined): number {
-  return credentials === undefined ? 0 : Date.parse(credentials.current().certificate.validTo)
+  return credentials === undefined ? 0 : credentials.current().chain.expiresMs
 }
 
 async function openPorts(

@@ -95,7 +95,7 @@ groups:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} is {{ $value }} log entries behind."
           runbook: docs/operate/troubleshooting.md#lockkeeperbehind
       - alert: LockkeeperCertificateExpires
-        expr: 0 < lockkeeper_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: (lockkeeper_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         for: 1h
         labels:
           severity: warning

@@ -175,8 +175,10 @@ function text(status: number, body: string): HttpResponse {
 function readiness(checks: readonly Check[], isVerbose: boolean): HttpResponse {
   const isReady = checks.every(({ problem }) => problem === undefined)
   if (isReady && !isVerbose) return text(200, 'ok\n')
-  const lines = checks.map(({ name, problem }) =>
-    problem === undefined ? `[+]${name} ok` : `[-]${name} failed: ${problem}`,
+  const lines = checks.map(({ name, problem, note }) =>
+    problem === undefined
+      ? `[+]${name} ok${note === undefined ? '' : ` ${note}`}`
+      : `[-]${name} failed: ${problem}`,
   )
   const summary = `readyz check ${isReady ? 'passed' : 'failed'}`
   return text(isReady ? 200 : 503, `${[...lines, summary].join('\n')}\n`)

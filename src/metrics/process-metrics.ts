@@ -9,7 +9,7 @@ export interface ProcessFigures {
   readonly clientPort: PortFigures | undefined
   readonly peerPort: PortFigures | undefined
   readonly descriptorsMax: number
-  /** When the first certificate of this node expires, in ms since 1970; 0 without TLS. */
+  /** When the first certificate in the chains of this node expires, authorities included, in ms since 1970; 0 without TLS. */
   readonly certificateExpiresMs: number
 }
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { trustProblem, usageProblem } from '../tls/certificate-chain.js'
 import { otherNodeProblem } from '../tls/certificate-names.js'
 import { CredentialFiles } from '../tls/credential-files.js'
 import type { NodeConfig } from './config.js'
@@ -15,8 +16,12 @@ export function credentialsOf(
 ): CredentialFiles | undefined {
   if (tls === undefined) return undefined
   return new CredentialFiles(join(tls, whom), {
-    check: ({ subjectAltName }) =>
-      whom === 'peer' ? otherNodeProblem(subjectAltName, clusterId, id) : undefined,
+    check: ({ subjectAltName }, chain) =>
+      (whom === 'peer'
+        ? (otherNodeProblem(subjectAltName, clusterId, id) ?? usageProblem(chain, 'client'))
+        : undefined) ??
+      usageProblem(chain, 'server') ??
+      trustProblem(chain),
     onInvalid: ({ message }) =>
       logger.error({ reason: message }, 'new certificates are not used; the ones before them stay in use'),
   })

@@ -1,6 +1,8 @@
 import type { X509Certificate } from 'node:crypto'
 
 const URI = 'URI:'
+/** Characters: RFC 5280, appendix A.1. */
+export const COMMON_NAME_MAX = 64
 
 /** Of a node on the port for peers: a URI among the subject's alternative names. */
 export function nodeName(clusterId: string, node: number): string {

@@ -2,6 +2,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createSecureContext, type SecureContext } from 'node:tls'
+import { type CertificateChain, chainOf, chainProblem, usageProblem } from './certificate-chain.js'
 import { checkChainLimits } from './certificate-limits.js'
 import { Reloaded } from './reloaded.js'
 
@@ -10,6 +11,8 @@ export const CREDENTIAL_FILES = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key' 
 
 /** With TLS 1.3, all clients of the last ten years can connect; 1.2 is for older ones. */
 export const MIN_VERSION = 'TLSv1.2'
+/** Between the replacements of `tls.key` and `tls.crt`, by a process that is not interrupted. */
+const REPLACEMENT_MS = 200
 const PEM_BEGIN = '-----BEGIN CERTIFICATE-----'
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
@@ -19,14 +22,17 @@ export interface Credentials {
   readonly cert: string
   readonly key: string
   readonly certificate: X509Certificate
+  readonly chain: CertificateChain
   /** Those in `ca`. */
   readonly authorities: readonly X509Certificate[]
   /** Made of the three. */
   readonly context: SecureContext
+  /** The files as they were read. */
+  readonly texts: string
 }
 
 /** Returns why the certificate is not the one that belongs here, or undefined. */
-type CertificateCheck = (certificate: X509Certificate) => string | undefined
+type CertificateCheck = (certificate: X509Certificate, chain: CertificateChain) => string | undefined
 
 export interface CredentialOptions {
   readonly check?: CertificateCheck
@@ -50,7 +56,11 @@ export class CredentialFiles {
   /** Throws a `CredentialsError`. */
   constructor(directory: string, { check, onInvalid = () => undefined }: CredentialOptions = {}) {
     this.directory = resolve(directory)
-    this.#files = new Reloaded((before) => read(this.directory, check, before), onInvalid)
+    this.#files = new Reloaded(
+      (before) =>
+        before === undefined ? readFirst(this.directory, check) : read(this.directory, check, before),
+      onInvalid,
+    )
   }
 
   /** The same object until the files change. */
@@ -62,12 +72,13 @@ export class CredentialFiles {
 /** What a client needs to connect. */
 export interface ClientCredentials {
   /** The same object until the files change. */
-  current(): Pick<Credentials, 'context'>
+  current(): Pick<Credentials, 'context'> & Partial<Pick<Credentials, 'chain'>>
 }
 
 /** If the directory has no certificate, the client shows none: it has a token. Throws a `CredentialsError`. */
 export function clientCredentials(directory: string): ClientCredentials {
-  if (existsSync(join(directory, CREDENTIAL_FILES.cert))) return new CredentialFiles(directory)
+  if (existsSync(join(directory, CREDENTIAL_FILES.cert)))
+    return new CredentialFiles(directory, { check: (_, chain) => usageProblem(chain, 'client') })
   const path = resolve(directory, CREDENTIAL_FILES.ca)
   return new Reloaded(
     (before: { ca: string; context: SecureContext } | undefined) => {
@@ -75,50 +86,71 @@ export function clientCredentials(directory: string): ClientCredentials {
       if (ca === before?.ca) return before
       return attempt(directory, () => ({
         ca,
-        context: createSecureContext({ ca: authoritiesIn(ca).map(String), minVersion: MIN_VERSION }),
+        context: createSecureContext({
+          ca: pemOf(certificatesIn(ca, CREDENTIAL_FILES.ca)),
+          minVersion: MIN_VERSION,
+        }),
       }))
     },
     () => undefined,
   )
 }
 
-/** Returns `before` if the files are the same. */
-function read(
-  directory: string,
-  check: CertificateCheck = () => undefined,
-  before?: Credentials,
-): Credentials {
-  const [ca, cert, key] = [CREDENTIAL_FILES.ca, CREDENTIAL_FILES.cert, CREDENTIAL_FILES.key].map((name) =>
-    readText(join(directory, name)),
-  ) as [string, string, string]
-  if (before?.ca === ca && before.cert === cert && before.key === key) return before
-  const authorities = attempt(directory, () => authoritiesIn(ca))
-  const certificate = attempt(directory, () => {
-    const parsed = new X509Certificate(cert)
-    if (!parsed.checkPrivateKey(createPrivateKey(key))) throw new Error('tls.key does not belong to tls.crt')
-    if (Date.parse(parsed.validFrom) > Date.now())
-      throw new Error(`tls.crt is valid from ${parsed.validFrom} on`)
-    if (Date.parse(parsed.validTo) < Date.now()) throw new Error(`tls.crt expired on ${parsed.validTo}`)
-    // Nodes would close the connection, and only their logs would say why.
-    checkChainLimits((cert.match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem).raw))
-    const problem = check(parsed)
-    if (problem !== undefined) throw new Error(problem)
-    return parsed
-  })
-  const context = attempt(directory, () => createSecureContext({ ca, cert, key, minVersion: MIN_VERSION }))
-  return { ca, cert, key, certificate, authorities, context }
+/** There are no earlier files to go on with if these are being replaced, so a key that does not fit gets a second look. */
+function readFirst(directory: string, check: CertificateCheck | undefined): Credentials {
+  try {
+    return read(directory, check)
+  } catch (error) {
+    if (!((error as Error).cause instanceof OtherKeyError)) throw error
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, REPLACEMENT_MS)
+    return read(directory, check)
+  }
 }
 
-/** Node.js ignores what is not a certificate. Without any, nobody would be trusted. */
-function authoritiesIn(ca: string): X509Certificate[] {
+class OtherKeyError extends Error {}
+
+/** Returns `before` if the files are the same. */
+function read(directory: string, check: CertificateCheck | undefined, before?: Credentials): Credentials {
+  const [caText, certText, key] = [CREDENTIAL_FILES.ca, CREDENTIAL_FILES.cert, CREDENTIAL_FILES.key].map(
+    (name) => readText(join(directory, name)),
+  ) as [string, string, string]
+  const texts = [caText, certText, key].join('\0')
+  if (before?.texts === texts) return before
+  return attempt(directory, () => {
+    const authorities = certificatesIn(caText, CREDENTIAL_FILES.ca)
+    const sent = certificatesIn(certText, CREDENTIAL_FILES.cert)
+    const certificate = sent[0]!
+    if (!certificate.checkPrivateKey(createPrivateKey(key)))
+      throw new OtherKeyError('tls.key does not belong to tls.crt')
+    // Nodes would close the connection, and only their logs would say why.
+    checkChainLimits(sent.map(({ raw }) => raw))
+    const chain = chainOf(sent, authorities)
+    const problem = chainProblem(chain, authorities) ?? check?.(certificate, chain)
+    if (problem !== undefined) throw new Error(problem)
+    const [ca, cert] = [pemOf(authorities), pemOf(sent)]
+    const context = createSecureContext({ ca, cert, key, minVersion: MIN_VERSION })
+    return { ca, cert, key, certificate, chain, authorities, context, texts }
+  })
+}
+
+/**
+ * At least one. They may follow each other without a newline, as `cat` leaves them; OpenSSL would silently read none of
+ * those, so it is given `pemOf` them. `file`: for messages.
+ */
+export function certificatesIn(text: string, file: string): X509Certificate[] {
   // OpenSSL would accept what these sign, but `checkSignatures` would not.
-  if (ca.includes('-----BEGIN TRUSTED CERTIFICATE-----'))
-    throw new Error('ca.crt has a TRUSTED CERTIFICATE; convert it with "openssl x509"')
-  const authorities = ca.match(PEM_CERTIFICATE) ?? []
-  if (authorities.length === 0) throw new Error('ca.crt has no certificate')
-  if (authorities.length < ca.split(PEM_BEGIN).length - 1)
-    throw new Error('a certificate in ca.crt is incomplete')
-  return authorities.map((pem) => new X509Certificate(pem))
+  if (text.includes('-----BEGIN TRUSTED CERTIFICATE-----'))
+    throw new Error(`${file} has a TRUSTED CERTIFICATE; convert it with "openssl x509"`)
+  const found = text.match(PEM_CERTIFICATE) ?? []
+  if (found.length < text.split(PEM_BEGIN).length - 1)
+    throw new Error(`a certificate in ${file} is incomplete`)
+  if (found.length === 0) throw new Error(`${file} has no certificate`)
+  return found.map((pem) => new X509Certificate(pem))
+}
+
+/** Each ends with a newline. */
+export function pemOf(certificates: readonly X509Certificate[]): string {
+  return certificates.join('')
 }
 
 function readText(path: string): string {

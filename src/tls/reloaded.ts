@@ -1,5 +1,5 @@
 /** Files are read again at most this often. */
-const FRESH_MS = 1_000
+export const FRESH_MS = 1_000
 
 /**
  * A value that is made of files, which can be replaced at any time. Files that are invalid are not used, and the value

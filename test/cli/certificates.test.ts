@@ -1,8 +1,14 @@
+import 'reflect-metadata'
 import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
+import {
+  AuthorityKeyIdentifierExtension,
+  SubjectKeyIdentifierExtension,
+  X509Certificate,
+} from '@peculiar/x509'
 import {
   addClientCertificate,
   addNodeCertificates,
@@ -47,6 +53,19 @@ describe('certificates', () => {
       assert.equal((await stat(join(certs, `nodes/${id}/peer/tls.key`))).mode & 0o777, 0o600)
     }
     assert.equal((await stat(certs)).mode & 0o777, 0o700)
+  })
+
+  it('have the key identifiers that RFC 5280 demands, and files that can be joined', async () => {
+    const admin = await initCertificates(await config(1), certs)
+    for (const own of [admin, join(certs, 'nodes/1/peer'), join(certs, 'nodes/1/client')]) {
+      const texts = await Promise.all(['ca.crt', 'tls.crt'].map((name) => readFile(join(own, name), 'utf8')))
+      assert.ok(texts.every((text) => text.endsWith('-----\n')))
+      const [authority, leaf] = texts.map((text) => new X509Certificate(text))
+      const { keyId } = authority.getExtension(SubjectKeyIdentifierExtension)
+      assert.match(keyId, /^[0-9a-f]{40}$/)
+      assert.equal(leaf.getExtension(AuthorityKeyIdentifierExtension).keyId, keyId)
+      assert.match(leaf.getExtension(SubjectKeyIdentifierExtension).keyId, /^[0-9a-f]{40}$/)
+    }
   })
 
   it('are made later for other nodes and clients', async () => {

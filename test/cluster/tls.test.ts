@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { appendFile, copyFile, readFile, rm, writeFile } from 'node:fs/promises'
+import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
 import { rawPeer } from '../../scripts/attack/raw-peer.js'
@@ -17,16 +16,14 @@ import {
   type OpenSessionRequest,
   type OpenSessionResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { nodeName } from '../../src/tls/certificate-names.js'
 import { CredentialFiles } from '../../src/tls/credential-files.js'
 import { encodeHello, type Hello } from '../../src/transport/hello.js'
 import { PeerIdentity } from '../../src/transport/index.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
+import { runCli } from './cli.js'
 import { assertNothingLost, Load } from './load.js'
 
 const ELSEWHERE = { address: '', configIndex: 0, level: 1, disk: 1, lastIndex: 0, foundingId: 0 }
-/** Files are read again after a second. */
-const FRESH_MS = 1_500
 
 test('with TLS, a cluster serves only clients with a certificate for clients, and nodes only hear the node that a certificate names', {
   timeout: 120_000,
@@ -109,35 +106,22 @@ test('authorities and certificates are replaced under load without a failed requ
   process.env.LOCKKEEPER_TLS = tls
   try {
     await using load = await Load.start(cluster)
-    const [peers, clients] = await Promise.all(
-      ['peers', 'clients'].map((name) => Authority.create(join(directory, `new-${name}`), `new ${name}`)),
-    )
-    const all: [string, Authority, string][] = [[tls, clients!, 'new-clients']]
-    for (const { id } of cluster.nodes) {
-      all.push([join(directory, `certs/nodes/${id}/peer`), peers!, 'new-peers'])
-      all.push([join(directory, `certs/nodes/${id}/client`), clients!, 'new-clients'])
+    for (const step of ['trust', 'issue', 'retire']) {
+      const { code, stderr } = await runCli([
+        'certs',
+        'rotate',
+        step,
+        '--directory',
+        join(directory, 'certs'),
+      ])
+      assert.equal(code, 0, stderr)
+      for (const address of cluster.clientAddresses) {
+        // Another spelling of the directory, so that this shares neither files nor connections with the load.
+        await using keeper = await connect(address, { tls: `${tls}/../../${step}/../clients/admin` })
+        await keeper.withLock(step, () => {})
+      }
+      await load.progress()
     }
-    for (const [own, , authority] of all)
-      await appendFile(join(own, 'ca.crt'), await readFile(join(directory, authority, 'ca.crt')))
-    await sleep(FRESH_MS)
-    await load.progress()
-    for (const [own, authority] of all) {
-      const [, node] = /nodes\/(\d)/.exec(own) ?? []
-      const value = nodeName('local', Number(node ?? 0))
-      const names = [
-        { type: 'ip', value: '127.0.0.1' },
-        { type: 'url', value },
-      ] as const
-      const next = `${own}-next`
-      // Clients keep their names, because sessions belong to these.
-      await authority.issue(next, { name: 'admin', names: [...names], isServer: true })
-      for (const name of ['tls.key', 'tls.crt']) await copyFile(join(next, name), join(own, name))
-      await rm(next, { recursive: true })
-    }
-    await sleep(FRESH_MS)
-    for (const [own, , authority] of all)
-      await writeFile(join(own, 'ca.crt'), await readFile(join(directory, authority, 'ca.crt')))
-    await load.progress()
     // Every connection is made again, with the new certificates only.
     for (const node of cluster.nodes) {
       await node.stop()

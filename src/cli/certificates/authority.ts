@@ -1,21 +1,27 @@
 import 'reflect-metadata'
-import { createPrivateKey, type KeyObject, webcrypto } from 'node:crypto'
-import { chown, mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises'
+import { createPrivateKey, type KeyObject, X509Certificate as NodeCertificate, webcrypto } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
+  AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
   ExtendedKeyUsage,
   ExtendedKeyUsageExtension,
   type Extension,
   type JsonGeneralNames,
-  type JsonName,
   KeyUsageFlags,
   KeyUsagesExtension,
+  Name,
   SubjectAlternativeNameExtension,
+  SubjectKeyIdentifierExtension,
   X509Certificate,
   X509CertificateGenerator,
 } from '@peculiar/x509'
-import { CREDENTIAL_FILES } from '../../tls/credential-files.js'
+import { COMMON_NAME_MAX } from '../../tls/certificate-names.js'
+import { CREDENTIAL_FILES, pemOf } from '../../tls/credential-files.js'
+import { CliError, EXIT } from '../exit-codes.js'
+import { readCertificates, replaceFiles } from './credential-directory.js'
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 const DAY_MS = 24 * 60 * 60 * 1_000
@@ -26,6 +32,7 @@ const CERTIFICATE_DAYS = 365
 const EARLY_MS = 60 * 60 * 1_000
 const CERTIFICATE = 'ca.crt'
 const KEY = 'ca.key'
+const KEY_ID_DIGITS = 12
 
 export type Names = JsonGeneralNames
 
@@ -42,45 +49,70 @@ export interface Owner {
 
 /** A certificate authority whose certificate and key are in a directory of its own. */
 export class Authority {
-  readonly #certificate: X509Certificate
+  readonly certificate: NodeCertificate
+  readonly #parsed: X509Certificate
   readonly #key: webcrypto.CryptoKey
+  /** Itself, and the other one while one replaces the other. */
+  readonly #trusted: readonly NodeCertificate[]
 
-  private constructor(certificate: X509Certificate, key: webcrypto.CryptoKey) {
-    this.#certificate = certificate
+  private constructor(
+    certificate: NodeCertificate,
+    key: webcrypto.CryptoKey,
+    others: readonly NodeCertificate[] = [],
+  ) {
+    this.certificate = certificate
+    this.#parsed = new X509Certificate(certificate.toString())
     this.#key = key
+    this.#trusted = [certificate, ...others]
   }
 
   /** Rejects if there is one in this directory. */
   static async create(directory: string, name: string): Promise<Authority> {
     const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
-    const certificate = await X509CertificateGenerator.createSelfSigned({
-      // Never the name of an owner: then its certificate would seem to be signed by itself.
-      name: [{ O: ['Lockkeeper authority'] }, { CN: [name] }],
+    const identifier = await SubjectKeyIdentifierExtension.create(keys.publicKey)
+    const made = await X509CertificateGenerator.createSelfSigned({
+      // Never the name of an owner: then its certificate would seem to be signed by itself. Nor that of another
+      // authority: a certificate without key identifiers finds its issuer by the name alone.
+      name: nameOf([
+        ['O', 'Lockkeeper authority'],
+        ['OU', identifier.keyId.slice(0, KEY_ID_DIGITS)],
+        ['CN', name.slice(-COMMON_NAME_MAX)],
+      ]),
       keys,
       signingAlgorithm: ALGORITHM,
       ...validFor(AUTHORITY_DAYS),
       extensions: [
         new BasicConstraintsExtension(true, 0, true),
         new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
+        identifier,
       ],
     })
-    await writeNew(directory, {
-      [CERTIFICATE]: certificate.toString('pem'),
-      [KEY]: await pemOf(keys.privateKey),
-    })
+    const certificate = new NodeCertificate(made.toString('pem'))
+    await writeNew(directory, { [CERTIFICATE]: pemOf([certificate]), [KEY]: await keyPemOf(keys.privateKey) })
     return new Authority(certificate, keys.privateKey)
   }
 
+  /** `rotation.ts` explains the directories next to it. */
   static async open(directory: string): Promise<Authority> {
-    const certificate = new X509Certificate(await readFile(join(directory, CERTIFICATE), 'utf8'))
     const key = createPrivateKey(await readFile(join(directory, KEY), 'utf8'))
-    return new Authority(certificate, await signingKey(key))
+    const [certificate, ...others] = [directory, `${directory}.next`, `${directory}.previous`]
+      .filter(existsSync)
+      .map((each) => readCertificates(each, CERTIFICATE)[0]!)
+    return new Authority(certificate!, await signingKey(key), others)
   }
 
-  /** Writes a new certificate, its key and the authority to `directory`. Rejects if it has some. */
+  get name(): string {
+    return this.#parsed.subjectName.getField('CN')[0] ?? 'Lockkeeper'
+  }
+
+  hasIssued(certificate: NodeCertificate): boolean {
+    return certificate.verify(this.certificate.publicKey)
+  }
+
+  /** Writes a new certificate, its key and the authorities to `directory`. Rejects if it has some. */
   async issue(directory: string, { name, roles = [], names, isServer }: Owner): Promise<void> {
     const files = await this.#certificateFor(
-      [...roles.map((role) => ({ O: [role] })), { CN: [name] }],
+      nameOf([...roles.map((role) => ['O', role] as const), ['CN', name]]),
       [
         ...(names.length > 0 ? [new SubjectAlternativeNameExtension(names)] : []),
         new ExtendedKeyUsageExtension([
@@ -89,40 +121,33 @@ export class Authority {
         ]),
       ],
     )
-    await writeNew(directory, { [CREDENTIAL_FILES.ca]: this.#certificate.toString('pem'), ...files })
+    await writeNew(directory, { [CREDENTIAL_FILES.ca]: pemOf(this.#trusted), ...files })
   }
 
-  /** Replaces a certificate of this authority. Resolves with false, and changes nothing, if it is of another one. */
-  async renew(directory: string): Promise<boolean> {
-    const old = new X509Certificate(await readFile(join(directory, CREDENTIAL_FILES.cert), 'utf8'))
-    if (!(await old.verify({ publicKey: this.#certificate, signatureOnly: true }))) return false
-    const files = await this.#certificateFor(
-      old.subjectName.toJSON(),
-      old.extensions.filter(
-        (each) =>
-          each instanceof SubjectAlternativeNameExtension || each instanceof ExtendedKeyUsageExtension,
-      ),
+  /** Replaces the certificate and the key in `directory` by ones of this authority, with the same names and roles. */
+  async reissue(directory: string): Promise<void> {
+    const old = new X509Certificate(readCertificates(directory, CREDENTIAL_FILES.cert)[0]!.toString())
+    const extensions = old.extensions.filter(
+      (each) => each instanceof SubjectAlternativeNameExtension || each instanceof ExtendedKeyUsageExtension,
     )
-    // A process that reads them in between continues with the old ones.
-    for (const [name, text] of Object.entries(files)) {
-      const next = join(directory, `${name}.next`)
-      const current = join(directory, name)
-      const { uid, gid } = await stat(current)
-      await writeFile(next, text, { mode: 0o600 })
-      await chown(next, uid, gid)
-      await rename(next, current)
-    }
-    return true
+    replaceFiles(directory, await this.#certificateFor(old.subjectName, extensions))
   }
 
-  async #certificateFor(
-    subject: JsonName,
-    extensions: readonly Extension[],
-  ): Promise<Record<string, string>> {
+  /** The key comes first: if a replacement is interrupted, the certificate shows that it has to be repeated. */
+  async #certificateFor(subject: Name, extensions: readonly Extension[]): Promise<Record<string, string>> {
+    const issuer = this.#parsed
+    if (issuer.notAfter.getTime() < Date.now())
+      throw new CliError(
+        EXIT.noInput,
+        `the authority "${this.name}" expired on ${this.certificate.validTo}: replace it with "lockkeeper certs rotate"`,
+      )
     const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+    const { keyId } =
+      issuer.getExtension(SubjectKeyIdentifierExtension) ??
+      (await SubjectKeyIdentifierExtension.create(issuer.publicKey))
     const certificate = await X509CertificateGenerator.create({
       subject,
-      issuer: this.#certificate.subject,
+      issuer: issuer.subjectName,
       publicKey: keys.publicKey,
       signingKey: this.#key,
       signingAlgorithm: ALGORITHM,
@@ -130,14 +155,21 @@ export class Authority {
       extensions: [
         new BasicConstraintsExtension(false),
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
+        await SubjectKeyIdentifierExtension.create(keys.publicKey),
+        new AuthorityKeyIdentifierExtension(keyId),
         ...extensions,
       ],
     })
     return {
-      [CREDENTIAL_FILES.cert]: certificate.toString('pem'),
-      [CREDENTIAL_FILES.key]: await pemOf(keys.privateKey),
+      [CREDENTIAL_FILES.key]: await keyPemOf(keys.privateKey),
+      [CREDENTIAL_FILES.cert]: `${certificate.toString('pem')}\n`,
     }
   }
+}
+
+/** In a plain string, the library would interpret quotes, backslashes and a leading `#`. */
+function nameOf(attributes: readonly (readonly [type: string, value: string])[]): Name {
+  return new Name(attributes.map(([type, utf8String]) => ({ [type]: [{ utf8String }] })))
 }
 
 function validFor(days: number) {
@@ -152,7 +184,7 @@ async function writeNew(directory: string, files: Readonly<Record<string, string
     await writeFile(join(directory, name), text, { mode: 0o600, flag: 'wx' })
 }
 
-async function pemOf(key: webcrypto.CryptoKey): Promise<string> {
+async function keyPemOf(key: webcrypto.CryptoKey): Promise<string> {
   const der = Buffer.from(await webcrypto.subtle.exportKey('pkcs8', key))
   return createPrivateKey({ key: der, format: 'der', type: 'pkcs8' })
     .export({ format: 'pem', type: 'pkcs8' })

@@ -6,13 +6,15 @@ import { checkPrincipalFields } from '../../machine/commands/generated.js'
 import { ADMIN_ROLE, NODE_ROLE } from '../../machine/commands/policy.js'
 import { isWildcard, parseAddress } from '../../platform/address.js'
 import type { ConfiguredNode } from '../../platform/config.js'
-import { nodeName } from '../../tls/certificate-names.js'
+import { COMMON_NAME_MAX, nodeName } from '../../tls/certificate-names.js'
+import { CREDENTIAL_FILES } from '../../tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { hostName, repeated } from '../parsers.js'
 import type { Authority, Names } from './authority.js'
+import { readCertificates } from './credential-directory.js'
 
 /** Subdirectories of the directory that has everything but the certificates of nodes. */
-const AUTHORITY_OF = { nodes: 'authority-of-nodes', clients: 'authority-of-clients' } as const
+export const AUTHORITY_OF = { nodes: 'authority-of-nodes', clients: 'authority-of-clients' } as const
 /** The first client. */
 const ADMIN = 'admin'
 
@@ -100,7 +102,7 @@ async function issueToNode(
   hosts: readonly string[],
 ): Promise<string> {
   const own = join(directory, 'nodes', `${id}`)
-  const name = `node ${id} of ${clusterId}`
+  const name = `node ${id} of ${clusterId}`.slice(0, COMMON_NAME_MAX)
   const node = { type: 'url', value: nodeName(clusterId, id) } as const
   await authorities.nodes.issue(join(own, 'peer'), { name, names: [node], isServer: true })
   // For clients and operators, which know the node by its address.
@@ -116,8 +118,11 @@ async function issueToNode(
 export async function renewCertificate(own: string, directory: string): Promise<void> {
   const { Authority } = await import('./authority.js')
   await withoutOverwriting(async () => {
-    for (const authority of Object.values(AUTHORITY_OF))
-      if (await (await Authority.open(join(directory, authority))).renew(own)) return
+    const [certificate] = readCertificates(own, CREDENTIAL_FILES.cert)
+    for (const name of Object.values(AUTHORITY_OF)) {
+      const authority = await Authority.open(join(directory, name))
+      if (authority.hasIssued(certificate!)) return await authority.reissue(own)
+    }
     throw new CliError(EXIT.noInput, `the certificate in ${own} is not of an authority in ${directory}`)
   })
 }
@@ -139,7 +144,7 @@ function hostNames(addresses: readonly string[], hosts: readonly string[]): Name
   return all.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }))
 }
 
-async function withoutOverwriting<T>(make: () => Promise<T>): Promise<T> {
+export async function withoutOverwriting<T>(make: () => Promise<T>): Promise<T> {
   try {
     return await make()
   } catch (error) {
@@ -153,6 +158,11 @@ async function withoutOverwriting<T>(make: () => Promise<T>): Promise<T> {
       throw new CliError(
         EXIT.noInput,
         `there is no ${path}: run "lockkeeper certs init" first, or check the directories`,
+      )
+    if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS')
+      throw new CliError(
+        EXIT.fatal,
+        `${(error as Error).message}: run this as the owner of the files, where they can be written`,
       )
     throw error
   }

@@ -1,23 +1,34 @@
-import { X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import type { X509Certificate } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
+import {
+  type CertificateChain,
+  chainOf,
+  chainProblem,
+  oneLine,
+  trustProblem,
+} from '../../tls/certificate-chain.js'
 import { ownerOf } from '../../tls/certificate-names.js'
 import { CREDENTIAL_FILES } from '../../tls/credential-files.js'
-import { CliError, EXIT } from '../exit-codes.js'
+import { readCertificates } from '../certificates/credential-directory.js'
 import { exitCodes } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 
 const HELP = `
 Examples:
   lockkeeper certs show certs/nodes/*/* certs/clients/*
 
+EXPIRES is the earliest date in the chain, which may be that of an authority.
+
 ${exitCodes({ 0: 'shown', 66: 'a directory has no certificate' })}`
 
 interface ShownCertificate {
   readonly directory: string
   readonly certificate: X509Certificate
+  readonly chain: CertificateChain
+  readonly problem: string | undefined
 }
 
 const COLUMNS: readonly Column<ShownCertificate>[] = [
@@ -25,7 +36,7 @@ const COLUMNS: readonly Column<ShownCertificate>[] = [
   { title: 'OWNER', cell: ({ certificate }) => ownerOf(certificate).name },
   { title: 'ROLES', cell: ({ certificate }) => ownerOf(certificate).roles.join(', ') },
   { title: 'AUTHORITY', cell: ({ certificate }) => oneLine(certificate.issuer) },
-  { title: 'EXPIRES', cell: ({ certificate }) => new Date(certificate.validTo).toISOString().slice(0, 10) },
+  { title: 'EXPIRES', cell: ({ chain }) => new Date(chain.expiresMs).toISOString().slice(0, 10) },
 ]
 
 export function addCertsShow(certs: Command): void {
@@ -35,21 +46,25 @@ export function addCertsShow(certs: Command): void {
     .description('Shows the owners of certificates, and when these expire.')
     .argument('<directories...>', 'each with ca.crt, tls.crt and tls.key')
     .addHelpText('after', HELP)
-    .action((directories: string[]) => print(renderTable(COLUMNS, directories.map(shown))))
+    .action((directories: string[]) => {
+      const rows = directories.map(shown)
+      print(renderTable(COLUMNS, rows))
+      for (const { directory, problem } of rows)
+        if (problem !== undefined) printError(`warning: in ${directory}, ${problem}`)
+    })
 }
 
 function shown(directory: string): ShownCertificate {
-  const path = join(directory, CREDENTIAL_FILES.cert)
-  try {
-    return { directory, certificate: new X509Certificate(readFileSync(path)) }
-  } catch (error) {
-    throw new CliError(
-      EXIT.noInput,
-      `${path} does not have a certificate (${(error as Error).message}): check the directory`,
-    )
-  }
+  const { ca, cert } = CREDENTIAL_FILES
+  const sent = readCertificates(directory, cert)
+  const authorities = existsSync(join(directory, ca)) ? readCertificates(directory, ca) : []
+  const chain = chainOf(sent, authorities)
+  const problem = chainProblem(chain, authorities) ?? trustProblem(chain) ?? earlyEnd(chain)
+  return { directory, certificate: sent[0]!, chain, problem }
 }
 
-function oneLine(name: string): string {
-  return name.replaceAll('\n', ', ')
+function earlyEnd({ certificates, expiresMs }: CertificateChain): string | undefined {
+  const first = certificates.find(({ validTo }) => Date.parse(validTo) === expiresMs)!
+  if (first === certificates[0]) return undefined
+  return `the authority "${oneLine(first.subject)}" expires before the certificate: replace the authority`
 }

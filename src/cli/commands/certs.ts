@@ -4,6 +4,7 @@ import { addCertsClient } from './certs-client.js'
 import { addCertsInit } from './certs-init.js'
 import { addCertsNode } from './certs-node.js'
 import { addCertsRenew } from './certs-renew.js'
+import { addCertsRotate } from './certs-rotate.js'
 import { addCertsShow } from './certs-show.js'
 
 const HELP = `
@@ -27,5 +28,6 @@ export function addCerts(program: Command): void {
   addCertsNode(certs)
   addCertsClient(certs)
   addCertsRenew(certs)
+  addCertsRotate(certs)
   addCertsShow(certs)
 }

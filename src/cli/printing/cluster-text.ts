@@ -53,9 +53,12 @@ function certificateWarning({ id, address, status }: NodeRow): string[] {
       : [`Node ${node} has no TLS: anyone who can connect to ${address} can read and change everything.`]
   }
   const days = Math.floor((status.certificateExpiresMs - Date.now()) / DAY_MS)
-  return days < WARNING_DAYS
-    ? [`The certificate of node ${node} expires in ${formatCount(days, 'day')}.`]
-    : []
+  if (days >= WARNING_DAYS) return []
+  const when = days < 0 ? 'has expired' : `expires in ${formatCount(days, 'day')}`
+  return [
+    `The certificate of node ${node} ${when}.`,
+    '  "lockkeeper certs show" says whether that is because of its authority.',
+  ]
 }
 
 /** Whether the cluster works; if not, what to do. */

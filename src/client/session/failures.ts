@@ -17,9 +17,13 @@ export class Failures {
 
   /** Throws the error again if it is not one that another attempt may avoid. */
   add(address: string, error: unknown, nowMs: number): void {
-    const attempts = (this.#tried.get(address)?.attempts ?? 0) + 1
+    const before = this.#tried.get(address)
+    const attempts = (before?.attempts ?? 0) + 1
     const { message, code } = toTransient(error)
-    this.#tried.set(address, { address, attempts, problem: message, code })
+    // The last attempt gets only the time that is left, and its timeout must not hide the cause.
+    const hidesCause =
+      before?.problem.includes('certificate') && /no reply within|DEADLINE_EXCEEDED/.test(message)
+    this.#tried.set(address, { address, attempts, problem: hidesCause ? before!.problem : message, code })
     this.sinceMs = Math.min(this.sinceMs, nowMs)
     this.count++
     this.last = address

@@ -2,7 +2,6 @@ import {
   type CallOptions,
   type ClientDuplexStream,
   type ClientReadableStream,
-  type Metadata,
   type ServiceError,
   type StatusObject,
   status,
@@ -20,6 +19,7 @@ import type { ClientCredentials } from '../../tls/credential-files.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Connector, LeaderCalls, Link, LinkHandlers, Problem, Reads } from '../ports.js'
 import { type Channels, processChannels, type SharedChannel } from './channels.js'
+import { explained } from './connection-problems.js'
 import { toRefusalName } from './refusals.js'
 import { TokenSource, tokenOfEnvironment } from './token-source.js'
 
@@ -76,7 +76,9 @@ export class GrpcConnector implements Connector {
     const link: GrpcLink = this.#begin(
       address,
       (client) =>
-        new GrpcLink(client.attach(this.#callOptions), handlers, (problem) => this.#end(link, problem)),
+        new GrpcLink(client.attach(this.#callOptions), handlers, this.#credentials, (problem) =>
+          this.#end(link, problem),
+        ),
     )
     return link
   }
@@ -91,7 +93,7 @@ export class GrpcConnector implements Connector {
     return new Promise((resolve, reject) => {
       const options = { ...this.#callOptions, deadline: Date.now() + timeoutMs }
       const done = (error: ServiceError | null, response?: UnaryCalls[M]['response']): void => {
-        const problem = error === null ? undefined : toProblem(error)
+        const problem = error === null ? undefined : toProblem(error, this.#credentials)
         this.#end(call, problem)
         if (problem === undefined && response !== undefined) resolve(response)
         else reject(problem ?? new UnreachableError('the node sent no response'))
@@ -141,7 +143,7 @@ export class GrpcConnector implements Connector {
     try {
       for await (const part of call as AsyncIterable<Part>) yield part
     } catch (error) {
-      throw error instanceof UnreachableError ? error : toProblem(error as ServiceError)
+      throw error instanceof UnreachableError ? error : toProblem(error as ServiceError, this.#credentials)
     } finally {
       call.cancel()
       this.#end(call)
@@ -180,6 +182,7 @@ class GrpcLink implements Link, Cancellable {
   constructor(
     stream: ClientDuplexStream<AttachRequest, AttachResponse>,
     handlers: LinkHandlers,
+    credentials: ClientCredentials | undefined,
     onEnd: (problem?: Problem) => void,
   ) {
     this.#stream = stream
@@ -190,7 +193,7 @@ class GrpcLink implements Link, Cancellable {
     // The status always comes, after an error too, and has everything that the error has.
     stream.on('error', () => undefined)
     stream.on('status', (status: StatusObject) => {
-      const problem = toProblem(status)
+      const problem = toProblem(status, credentials)
       if (this.#end(problem)) handlers.onClosed(problem)
     })
   }
@@ -215,18 +218,14 @@ class GrpcLink implements Link, Cancellable {
   }
 }
 
-function toProblem({
-  code,
-  details,
-  metadata,
-}: {
-  code: number
-  details: string
-  metadata: Metadata
-}): Problem {
+function toProblem(
+  { code, details, metadata }: StatusObject,
+  credentials: ClientCredentials | undefined,
+): Problem {
   const refusal = toRefusalName(metadata.get('lockkeeper-code')[0]?.toString())
   if (refusal !== undefined) return new RefusedError(refusal, details)
   if (code === status.OK) return new UnreachableError('the node ended the stream')
+  const text = explained(details.replace(EMPTY_NOTE, ''), credentials)
   const hint = code === status.UNIMPLEMENTED ? NOT_FOR_CLIENTS : ''
-  return new UnreachableError(`${status[code] ?? code}: ${details.replace(EMPTY_NOTE, '')}${hint}`)
+  return new UnreachableError(`${status[code] ?? code}: ${text}${hint}`)
 }

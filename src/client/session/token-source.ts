@@ -11,6 +11,12 @@ import type { BearerToken } from '../options.js'
 
 /** As RFC 6750 defines it. gRPC would show an invalid one in its error. */
 const VALID = /^[\w.~+/-]+=*$/
+/** All headers of a call together may have 8 KiB. A node ends the connection, which other sessions share, if they have much more. */
+const HEADERS_BYTES_MAX = 8 * 1024
+const HEADERS_REFUSED = /^the headers of \d+ bytes/
+const SHORTER_TOKEN = 'let its issuer leave out claims, such as groups'
+
+class OversizedTokenError extends Error {}
 
 /** The token that the environment names; empty if there is none. */
 export function tokenOfEnvironment(): BearerToken {
@@ -35,13 +41,16 @@ export class TokenSource {
     const isFixed = typeof this.#token === 'string'
     let isFinal = isFixed
     /** Why no token could be sent. gRPC would call it a failure of a plugin. */
-    let failure: string | undefined
+    let failure: StatusObject | undefined
     const credentials = CallCredentials.createFromMetadataGenerator((_, callback) => {
       isFinal ||= this.#isRefused
       this.#metadata().then(
         (metadata) => callback(null, metadata),
         (error: Error) => {
-          failure = `there is no token (${error.message})`
+          failure =
+            error instanceof OversizedTokenError
+              ? limit(error.message)
+              : unavailable(`there is no token (${error.message})`)
           callback(error)
         },
       )
@@ -55,7 +64,9 @@ export class TokenSource {
             pass(received)
           },
           onReceiveStatus: (ended, pass) => {
-            if (failure !== undefined) return pass(unavailable(failure))
+            if (failure !== undefined) return pass(failure)
+            if (HEADERS_REFUSED.test(ended.details))
+              return pass(limit(`the token is too large: ${ended.details}`))
             if (ended.code !== status.UNAUTHENTICATED || isFinal) return pass(ended)
             this.#isRefused = true
             pass(unavailable(ended.details))
@@ -67,10 +78,20 @@ export class TokenSource {
   async #metadata(): Promise<Metadata> {
     const token = (typeof this.#token === 'string' ? this.#token : await this.#token()).trim()
     if (!VALID.test(token)) throw new Error('the token is empty, or has invalid characters')
+    if (token.length > HEADERS_BYTES_MAX)
+      throw new OversizedTokenError(
+        `the token is too large: it has ${token.length} bytes, and the limit for all headers is ${HEADERS_BYTES_MAX} bytes`,
+      )
     const metadata = new Metadata()
     metadata.set('authorization', `Bearer ${token}`)
     return metadata
   }
+}
+
+function limit(problem: string): StatusObject {
+  const metadata = new Metadata()
+  metadata.set('lockkeeper-code', 'LIMIT')
+  return { code: status.RESOURCE_EXHAUSTED, details: `${problem}; ${SHORTER_TOKEN}`, metadata }
 }
 
 /** Without the metadata, which has the code of the refusal. */

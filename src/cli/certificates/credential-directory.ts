@@ -1,0 +1,40 @@
+/** Reads and replaces the files in the directory of a node or a client, while processes use them. */
+import type { X509Certificate } from 'node:crypto'
+import {
+  chmodSync,
+  chownSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { certificatesIn } from '../../tls/credential-files.js'
+import { CliError, EXIT } from '../exit-codes.js'
+
+/** Throws a `CliError`. */
+export function readCertificates(directory: string, name: string): X509Certificate[] {
+  const path = join(directory, name)
+  try {
+    return certificatesIn(readFileSync(path, 'utf8'), name)
+  } catch (error) {
+    throw new CliError(
+      EXIT.noInput,
+      `${path} does not have a certificate (${(error as Error).message}): check the directory`,
+    )
+  }
+}
+
+/** Each file is replaced at once, keeps its owner and its mode, and may be a link. They follow each other without a pause. */
+export function replaceFiles(directory: string, files: Readonly<Record<string, string>>): void {
+  const paths = Object.entries(files).map(([name, text]) => {
+    const path = realpathSync(join(directory, name))
+    const { uid, gid, mode } = statSync(path)
+    writeFileSync(`${path}.next`, text, { mode: 0o600, flush: true })
+    chownSync(`${path}.next`, uid, gid)
+    chmodSync(`${path}.next`, mode)
+    return path
+  })
+  for (const path of paths) renameSync(`${path}.next`, path)
+}

@@ -1,0 +1,98 @@
+/** The chain of a process's own certificate, checked when it is loaded: a handshake that fails does not say why. */
+import type { X509Certificate } from 'node:crypto'
+
+/** Object identifiers of the extended key usages. */
+const USAGES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const
+
+export interface CertificateChain {
+  /** The own certificate, and then each issuer, as far as they are known. */
+  readonly certificates: readonly X509Certificate[]
+  /** Whether it ends with a root in `ca.crt`. */
+  readonly isComplete: boolean
+  /** When the first of them expires, as a time of the wall clock. */
+  readonly expiresMs: number
+}
+
+/** `sent`: those in `tls.crt`. Of several chains, as with a renewed or cross-signed authority, the one that lasts longest. */
+export function chainOf(
+  sent: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): CertificateChain {
+  const candidates = [...authorities, ...sent.slice(1)]
+  const chainsFrom = (path: readonly X509Certificate[]): CertificateChain[] => {
+    const last = path.at(-1)!
+    const isRoot = last.subject === last.issuer && last.verify(last.publicKey)
+    const issuers = isRoot ? [] : candidates.filter((each) => !path.includes(each) && isIssuer(each, last))
+    if (issuers.length > 0) return issuers.flatMap((issuer) => chainsFrom([...path, issuer]))
+    const isComplete = isRoot && authorities.some(({ raw }) => raw.equals(last.raw))
+    const expiresMs = Math.min(...path.map(({ validTo }) => Date.parse(validTo)))
+    return [{ certificates: path, isComplete, expiresMs }]
+  }
+  const rank = ({ isComplete, certificates }: CertificateChain): number =>
+    2 * Number(isComplete) + Number(certificates.every((each) => dateProblem(each) === undefined))
+  return chainsFrom([sent[0]!]).sort((a, b) => rank(b) - rank(a) || b.expiresMs - a.expiresMs)[0]!
+}
+
+function isIssuer(issuer: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
+}
+
+/**
+ * Why the other side would refuse the chain, and what to do. Only the own certificate counts if the chain is incomplete:
+ * the other side may know other authorities.
+ */
+export function chainProblem(
+  { certificates, isComplete }: CertificateChain,
+  authorities: readonly X509Certificate[],
+): string | undefined {
+  const [own, ...issuers] = certificates
+  const ownProblem = dateProblem(own!)
+  if (ownProblem !== undefined)
+    return `tls.crt ${ownProblem}; check the clock, or renew it, as "lockkeeper certs renew" does`
+  if (!isComplete) return undefined
+  for (const [k, issuer] of issuers.entries()) {
+    const name = `the authority "${oneLine(issuer.subject)}"`
+    const problem = dateProblem(issuer)
+    if (problem !== undefined)
+      return `${name} ${problem}; check the clock, or replace it, as "lockkeeper certs rotate" does`
+    if (!issuer.ca && k < issuers.length - 1) return `${name} may not issue certificates; it needs CA:TRUE`
+    if (isShadowed(certificates[k]!, authorities))
+      return `ca.crt has two of ${name}, and no key identifier tells them apart; remove the newer one, and use "lockkeeper certs rotate"`
+  }
+  return undefined
+}
+
+/** OpenSSL takes the first valid authority whose name and key identifier fit, and tries no other if the signature does not. */
+function isShadowed(certificate: X509Certificate, authorities: readonly X509Certificate[]): boolean {
+  const first = authorities.find((each) => certificate.checkIssued(each) && dateProblem(each) === undefined)
+  return first !== undefined && !certificate.verify(first.publicKey)
+}
+
+/** Why those with the same `ca.crt` would refuse it. */
+export function trustProblem({ certificates, isComplete }: CertificateChain): string | undefined {
+  if (isComplete) return undefined
+  const issuer = oneLine(certificates.at(-1)!.issuer)
+  return `tls.crt does not lead to a root in ca.crt: its authority "${issuer}" is not there, or has another key; add the root to ca.crt, and intermediate authorities to tls.crt`
+}
+
+/** A certificate without extended key usages may be used for everything. */
+export function usageProblem(
+  { certificates }: CertificateChain,
+  usage: keyof typeof USAGES,
+): string | undefined {
+  const limited = certificates.find(
+    ({ keyUsage }) => keyUsage !== undefined && !keyUsage.includes(USAGES[usage]),
+  )
+  if (limited === undefined) return undefined
+  return `"${oneLine(limited.subject)}" is not valid for a ${usage}; issue it with the extended key usage ${usage}Auth`
+}
+
+function dateProblem({ validFrom, validTo }: X509Certificate): string | undefined {
+  if (Date.parse(validFrom) > Date.now()) return `is valid from ${validFrom} on`
+  return Date.parse(validTo) < Date.now() ? `expired on ${validTo}` : undefined
+}
+
+/** Of a subject or an issuer. Node.js has undefined for an empty one. */
+export function oneLine(name = ''): string {
+  return name.replaceAll('\n', ', ')
+}
