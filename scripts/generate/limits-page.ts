@@ -10,10 +10,14 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
   ['claims, held and waiting', LIMITS.claimsMax],
   ['claims of one session', LIMITS.claimsPerSessionMax],
   ['claims on one name', LIMITS.claimsPerNameMax],
-  ['cooldowns, suspensions and stored results, together', LIMITS.nameAttributesMax],
+  ['cooldowns and suspensions, together (at feature level 1, with stored results)', LIMITS.nameAttributesMax],
   [
-    'bytes of data and stored results, together (two for each character unless the text is Latin-1)',
+    'bytes of the data of claims (two for each character unless the text is Latin-1; at feature level 1, with stored results)',
     LIMITS.dataHeapBytesMax,
+  ],
+  [
+    `bytes of stored results, each at least ${LIMITS.resultBytesMin}, unless \`lockkeeper results --set-quota\` sets another quota`,
+    LIMITS.resultQuotaBytesDefault,
   ],
   ['nodes', LIMITS.membersMax],
 ]

@@ -65,6 +65,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   getAccessPolicy: 'if refused',
   setAccessPolicy: 'admin',
   endSession: 'admin',
+  setResultQuota: 'admin',
   getDiagnostics: 'admin',
   setLogLevel: 'admin',
   checkAccess: 'if refused',
@@ -88,7 +89,17 @@ const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
  * Fields that are recorded unless they have their default value. No others: they may be secret, or large. A text among them must only
  * take effect if it is no longer than a name: see `isTooLarge`.
  */
-const REQUEST_FIELDS = ['steal', 'token', 'note', 'forMs', 'id', 'peerAddress', 'clientAddress', 'level']
+const REQUEST_FIELDS = [
+  'steal',
+  'token',
+  'note',
+  'forMs',
+  'id',
+  'peerAddress',
+  'clientAddress',
+  'level',
+  'quotaBytes',
+]
 const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen']
 
 /** Characters. Nothing has checked how long the texts of a refused request are. */

@@ -8,6 +8,7 @@ import {
   type OpenSessionRequest,
   type SessionCredentials,
   type SetAccessPolicyRequest,
+  type SetResultQuotaRequest,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Caller } from './caller.js'
 import { principalOf } from './client-identity.js'
@@ -44,6 +45,7 @@ type Handlers = {
 } & {
   readonly openSession: (request: OpenSessionRequest, caller: Caller) => Promise<Buffer>
   readonly endSession: (request: EndSessionRequest, caller: Caller) => Promise<Buffer>
+  readonly setResultQuota: (request: SetResultQuotaRequest, caller: Caller) => Promise<Buffer>
   readonly setAccessPolicy: (request: SetAccessPolicyRequest, caller: Caller) => Promise<Buffer>
 }
 
@@ -71,6 +73,7 @@ export class Calls {
       openSession: (request, caller) => this.#openSession(request, caller),
       keepAlive: (request, caller) => this.#keepAlive(request, caller),
       endSession: (request, caller) => this.#endSession(request, caller),
+      setResultQuota: (request, caller) => this.#setResultQuota(request, caller),
       setAccessPolicy: (request, caller) => this.#setAccessPolicy(request, caller),
     }
   }
@@ -96,6 +99,15 @@ export class Calls {
         return LockkeeperService.endSession.responseSerialize({ wasOpen: reply.count > 0 })
       },
     )
+  }
+
+  async #setResultQuota({ quotaBytes }: SetResultQuotaRequest, caller: Caller): Promise<Buffer> {
+    await this.#reads.confirm(caller)
+    const command: Command = { op: 'setResultQuota', quotaBytes, by: principalOf(caller.principal) }
+    return await this.#respond(command, caller, (reply) => {
+      if (reply.kind !== 'accepted') throw refusalIn(reply)
+      return LockkeeperService.setResultQuota.responseSerialize({})
+    })
   }
 
   /** This node's state is at least as new as the call: see `PolicyRequests`. */

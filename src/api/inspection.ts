@@ -138,6 +138,7 @@ export class Inspection {
     permission.check()
     const { clusterId, nodeId, replica, reserves, version, fencedOff } = this.#frontEnd.context
     const { role, term, commitIndex, config } = replica.status
+    const { count, usedBytes, quotaBytes } = replica.machine.resultQuota
     return {
       clusterId,
       nodeId,
@@ -149,6 +150,7 @@ export class Inspection {
       appliedIndex: replica.appliedIndex,
       sessionCount: replica.machine.sessions.openCount,
       nameCount: replica.machine.claims.queues.size,
+      results: { count, usedBytes, quotaBytes },
       featureLevel: replica.machine.level,
       fenceReason: fencedOff(),
       shortage: reserves.shortage ?? '',

@@ -43,6 +43,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   setAccessPolicy: () => ['admin', ''],
   // Not `force`, which can be denied for some of the names that the session holds.
   endSession: () => ['admin', ''],
+  setResultQuota: () => ['admin', ''],
   getDiagnostics: () => ['admin', ''],
   setLogLevel: () => ['admin', ''],
   checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),

@@ -20,6 +20,7 @@ import { addMembers } from './commands/members.js'
 import { addOnce } from './commands/once.js'
 import { addRequestRelease } from './commands/request-release.js'
 import { addRestore } from './commands/restore.js'
+import { addResults } from './commands/results.js'
 import { addResume } from './commands/resume.js'
 import { addRole } from './commands/role.js'
 import { addSale } from './commands/sale.js'
@@ -46,7 +47,15 @@ const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>
   'Run commands under a lock:': [addLock, addElect, addOnce, addGroup],
   'Inspect locks and nodes:': [addTop, addLocks, addShow, addWhy, addWatch, addSessions, addStatus, addDebug],
   'Intervene in locks:': [addRequestRelease, addForceRelease, addEndSession, addSuspend, addResume],
-  'Administer the cluster:': [addMembers, addTransfer, addBackup, addRestore, addVerify, addAudit],
+  'Administer the cluster:': [
+    addMembers,
+    addTransfer,
+    addResults,
+    addBackup,
+    addRestore,
+    addVerify,
+    addAudit,
+  ],
   'Control access:': [addCerts, addAuth, addRole, addUser, addToken, addCan],
   'Help:': [addHelp, addCompletion],
 }

@@ -34,6 +34,8 @@ import type {
   SetAccessPolicyResponse,
   SetLogLevelRequest,
   SetLogLevelResponse,
+  SetResultQuotaRequest,
+  SetResultQuotaResponse,
   TransferLeadershipRequest,
   TransferLeadershipResponse,
   UpdateMemberRequest,
@@ -121,6 +123,7 @@ export interface Reads {
   getAccessPolicy: { request: GetAccessPolicyRequest; response: GetAccessPolicyResponse }
   setAccessPolicy: { request: SetAccessPolicyRequest; response: SetAccessPolicyResponse }
   endSession: { request: EndSessionRequest; response: EndSessionResponse }
+  setResultQuota: { request: SetResultQuotaRequest; response: SetResultQuotaResponse }
   getDiagnostics: { request: GetDiagnosticsRequest; response: GetDiagnosticsResponse }
   setLogLevel: { request: SetLogLevelRequest; response: SetLogLevelResponse }
   checkAccess: { request: CheckAccessRequest; response: CheckAccessResponse }

@@ -25,12 +25,14 @@ import type { NameAttributes } from './name-attributes.js'
 import type { EndReason } from './name-change.js'
 import type { Claim, LinkedClaims, NameAttribute } from './queues.js'
 import type { StoredResultRecord } from './records/generated.js'
+import { ResultQuota } from './result-quota.js'
 import { isOver, type Session, type Sessions } from './sessions.js'
 
 export class ClaimLifecycle {
   readonly sessions: Sessions
   readonly claims: Claims
   readonly nameAttributes: NameAttributes
+  readonly resultQuota: ResultQuota
   readonly access: AccessControl
   readonly entryEvents: EntryEvents
   readonly budget: Budget
@@ -56,6 +58,7 @@ export class ClaimLifecycle {
     this.sessions = sessions
     this.claims = claims
     this.nameAttributes = nameAttributes
+    this.resultQuota = new ResultQuota(claims, nameAttributes)
     this.access = access
     this.entryEvents = entryEvents
     this.budget = budget
@@ -74,7 +77,8 @@ export class ClaimLifecycle {
 
   /** `LIMIT` if the cluster has no room for this much more data. */
   checkData(data: string): Refused | undefined {
-    const bytes = this.claims.dataHeapBytes + this.nameAttributes.dataHeapBytes + heapBytesOf(data)
+    const resultBytes = this.level >= 2 ? 0 : this.nameAttributes.dataHeapBytes
+    const bytes = this.claims.dataHeapBytes + resultBytes + heapBytesOf(data)
     if (bytes <= LIMITS.dataHeapBytesMax) return undefined
     return refusals.limitReached('bytes of data in the cluster', LIMITS.dataHeapBytesMax)
   }
@@ -304,7 +308,7 @@ export class ClaimLifecycle {
       untilAt: this.at + resultTtlMs,
       token: token!,
       fingerprint: options.fingerprint!,
-      data: result,
+      data: this.level >= 2 ? this.resultQuota.fit(result) : result,
       user: this.#userOf(claim),
     })
     this.claims.reconsider(queue)
@@ -322,7 +326,9 @@ export class ClaimLifecycle {
 
   /** `LIMIT` if one more attribute of a name would be one too many. */
   checkAttributes(): Refused | undefined {
-    return this.nameAttributes.size < LIMITS.nameAttributesMax ? undefined : refusals.TOO_MANY_NAME_ATTRIBUTES
+    const { size, resultCount } = this.nameAttributes
+    const count = this.level >= 2 ? size - resultCount : size
+    return count < LIMITS.nameAttributesMax ? undefined : refusals.TOO_MANY_NAME_ATTRIBUTES
   }
 
   #granted(claim: Claim, waitedMs: number): void {

@@ -49,6 +49,7 @@ export class Claims {
   readonly #byToken = new IdMap<Claim>()
   #dataHeapBytes = 0
   #heldBytes = 0
+  #onceCount = 0
 
   /** `groupMax`: see `GrantQueue`. */
   constructor(
@@ -70,6 +71,11 @@ export class Claims {
   /** The data of all claims: see `heapBytesOf`. */
   get dataHeapBytes(): number {
     return this.#dataHeapBytes
+  }
+
+  /** Claims for work that is done once, held and waiting. */
+  get onceCount(): number {
+    return this.#onceCount
   }
 
   /** Estimated memory of claims and names: see `BYTES`. */
@@ -215,6 +221,7 @@ export class Claims {
     this.#byId.delete(claim.id)
     this.#dataHeapBytes -= claim.dataHeapBytes
     this.#heldBytes -= claimBytes(claim)
+    if (claim.options.fingerprint !== undefined) this.#onceCount--
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
     for (const place of claim.places) {
       if (claim.mode.kind === 'permits' && claim.token !== undefined) this.#returnPermits(place.queue, claim)
@@ -230,6 +237,7 @@ export class Claims {
     this.#byId.add(claim.id, claim)
     this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += claimBytes(claim)
+    if (claim.options.fingerprint !== undefined) this.#onceCount++
   }
 
   #hold(claim: Claim, token: Token): void {

@@ -6,6 +6,7 @@
 
 import type { CommandReply, Notice, Principal } from './commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS } from './commands/generated.js'
+import { LIMITS } from './commands/limits.js'
 import { wordsMax } from './permit-numbers.js'
 import type { Claim, NameAttribute } from './queues.js'
 
@@ -129,4 +130,9 @@ export function textBytes(text: string): number {
 /** What V8 needs for this text: one character beyond Latin-1 makes all of them take two bytes. */
 export function heapBytesOf(data: string): number {
   return data !== '' && BEYOND_LATIN_1.test(data) ? textBytes(data) : data.length
+}
+
+/** What a stored result of this size counts as in the quota of results. */
+export function quotaBytesOf(dataHeapBytes: number): number {
+  return Math.max(LIMITS.resultBytesMin, dataHeapBytes)
 }

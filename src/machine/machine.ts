@@ -29,6 +29,7 @@ import type {
   Request,
   SessionId,
   SetAccessPolicy,
+  SetResultQuota,
 } from './commands/command.js'
 import { checkRequestIdFields } from './commands/generated.js'
 import { LIMITS } from './commands/limits.js'
@@ -47,6 +48,7 @@ import { DirtyRecords, type RecordChange } from './records/dirty-records.js'
 import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
 import { Requests } from './requests.js'
+import type { ResultQuota } from './result-quota.js'
 import { isOver, Sessions } from './sessions.js'
 import { finish, forEach, type Steps, sortedById } from './steps.js'
 
@@ -150,6 +152,10 @@ export class Machine {
     return this.#lifecycle.level
   }
 
+  get resultQuota(): ResultQuota {
+    return this.#lifecycle.resultQuota
+  }
+
   /** Counts the changes of members and disks, and the founding: what a node needs first when it restarts. */
   get membersRevision(): number {
     return this.members.revision + this.disks.revision + (this.founding.id === 0 ? 0 : 1)
@@ -210,6 +216,7 @@ export class Machine {
       ...claims.grantQueue.summary,
       evictions: this.#interventionHandler.evictions,
       recheckedUpTo: this.#lifecycle.recheckedUpTo,
+      resultQuotaBytes: this.resultQuota.setting,
     }
   }
 
@@ -237,6 +244,7 @@ export class Machine {
     restored.#lifecycle.advanceTo(this.at)
     restored.#digest = new Digest(this.digest)
     restored.access.adopt(this.access)
+    restored.resultQuota.setting = this.resultQuota.setting
     for (const intervention of this.interventions.all) restored.interventions.add(intervention)
     for (const attribute of finish(sortedById([...this.nameAttributes.values()])))
       restored.nameAttributes.set(attribute)
@@ -321,6 +329,7 @@ export class Machine {
     yield* this.claims.grantQueue.restore(summary, records.waiterGroups)
     this.#interventionHandler.restore(summary.evictions)
     this.#lifecycle.recheckedUpTo = summary.recheckedUpTo
+    this.resultQuota.setting = summary.resultQuotaBytes
   }
 
   #digestStep(replies: readonly CommandReply[], events: readonly MachineEvent[]): void {
@@ -346,6 +355,7 @@ export class Machine {
     if (command.op === 'registerDisk') return this.disks.register(command)
     if (command.op === 'setAccessPolicy') return this.#setAccessPolicy(command)
     if (command.op === 'endSession') return this.#endSession(command)
+    if (command.op === 'setResultQuota') return this.#setResultQuota(command)
     if (command.op === 'raiseFeatureLevel') {
       this.#raise(command.level)
       return ACCEPTED
@@ -385,6 +395,14 @@ export class Machine {
     if (session === undefined || isOver(session, this.at)) return { kind: 'done', count: 0 }
     this.#backlog.end(session, 'expired')
     return { kind: 'done', count: 1 }
+  }
+
+  #setResultQuota({ quotaBytes, by }: SetResultQuota): CommandReply {
+    if (this.level < 2) return refusals.UNSUPPORTED
+    const denied = this.access.rules.check(by, 'admin', [''])
+    if (denied !== undefined) return denied
+    this.resultQuota.setting = quotaBytes
+    return ACCEPTED
   }
 
   #openSession(command: OpenSession): CommandReply {

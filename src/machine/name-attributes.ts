@@ -3,7 +3,7 @@
 import { IdMap } from '../collections/id-map.js'
 import type { UserUsages } from './access/user-usage.js'
 import type { Deadline, Deadlines } from './deadlines.js'
-import { heapBytesOf, nameAttributeBytes } from './held-bytes.js'
+import { heapBytesOf, nameAttributeBytes, quotaBytesOf } from './held-bytes.js'
 import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
 
@@ -15,6 +15,8 @@ export class NameAttributes {
   readonly #byId = new IdMap<NameAttribute>()
   #dataHeapBytes = 0
   #heldBytes = 0
+  #resultCount = 0
+  #resultQuotaBytes = 0
 
   constructor(
     deadlines: Deadlines,
@@ -35,6 +37,15 @@ export class NameAttributes {
   /** The data of all stored results: see `heapBytesOf`. */
   get dataHeapBytes(): number {
     return this.#dataHeapBytes
+  }
+
+  get resultCount(): number {
+    return this.#resultCount
+  }
+
+  /** See `quotaBytesOf`. */
+  get resultQuotaBytes(): number {
+    return this.#resultQuotaBytes
   }
 
   /** Estimated memory: see `BYTES`. */
@@ -94,7 +105,10 @@ export class NameAttributes {
   #count(attribute: NameAttribute, sign: 1 | -1): void {
     this.#heldBytes += sign * nameAttributeBytes(attribute)
     if (attribute.kind !== 'suspension') this.#usages.countAttribute(attribute.user, sign)
-    if (attribute.kind === 'storedResult') this.#dataHeapBytes += sign * attribute.dataHeapBytes
+    if (attribute.kind !== 'storedResult') return
+    this.#dataHeapBytes += sign * attribute.dataHeapBytes
+    this.#resultCount += sign
+    this.#resultQuotaBytes += sign * quotaBytesOf(attribute.dataHeapBytes)
   }
 }
 

@@ -178,6 +178,7 @@ export class Requests {
     return (
       this.#checkRoom(session, command) ??
       this.#findStoredResult(command) ??
+      this.#checkResultRoom(command) ??
       (options.upgradeToken > 0 ? this.#checkUpgrade(session, command) : undefined) ??
       (options.reentrant ? this.#reenter(session, command) : undefined) ??
       this.#checkQuota(session, command) ??
@@ -205,6 +206,11 @@ export class Requests {
       max,
       'release some, or wait until its cooldowns and stored results end',
     )
+  }
+
+  #checkResultRoom({ options }: Acquire): Refused | undefined {
+    const { level, resultQuota } = this.#lifecycle
+    return level >= 2 && options.fingerprint !== undefined ? resultQuota.checkRoom() : undefined
   }
 
   #findStoredResult({ names, mode, options }: Acquire): CommandReply | undefined {
@@ -278,13 +284,13 @@ export class Requests {
       this.#lifecycle.claims.setHoldCount(claim, claim.holdCount - 1)
       return RELEASED
     }
-    if (result !== undefined) {
-      if (claim.options.fingerprint === undefined) return refusals.NO_RESULT_HERE
-      const tooMuch = this.#lifecycle.checkData(result.result)
-      if (tooMuch !== undefined) return tooMuch
-    }
+    if (result !== undefined && claim.options.fingerprint === undefined) return refusals.NO_RESULT_HERE
+    // From level 2 on, the claim has reserved room for its result: see `ResultQuota`.
+    const needsRoom = result !== undefined && this.#lifecycle.level < 2
+    const tooMuch = needsRoom ? this.#lifecycle.checkData(result.result) : undefined
+    if (tooMuch !== undefined) return tooMuch
     if (cooldownMs > 0 && claim.mode.kind === 'member') return refusals.NO_COOLDOWN_HERE
-    const leavesMore = result !== undefined || cooldownMs > 0
+    const leavesMore = needsRoom || cooldownMs > 0
     const tooMany = leavesMore ? this.#lifecycle.checkAttributes() : undefined
     if (tooMany !== undefined) return tooMany
     if (successor > 0 && !this.#promote(successor, claim)) return refusals.NOT_A_SUCCESSOR

@@ -71,6 +71,21 @@ function stateMetrics({ replica }: ObservedParts): readonly MetricSpec[] {
       read: () => replica.machine.sessions.openCount,
     },
     {
+      name: 'lockkeeper_stored_results',
+      help: 'Stored results of work that is done once.',
+      read: () => replica.machine.resultQuota.count,
+    },
+    {
+      name: 'lockkeeper_stored_results_bytes',
+      help: 'How much of their quota the stored results and their reservations use.',
+      read: () => replica.machine.resultQuota.usedBytes,
+    },
+    {
+      name: 'lockkeeper_stored_results_quota_bytes',
+      help: 'The quota of stored results. When it is used up, work that is done once is refused.',
+      read: () => replica.machine.resultQuota.quotaBytes,
+    },
+    {
       name: 'lockkeeper_names',
       help: 'Names that are in use.',
       read: () => replica.machine.claims.queues.size,

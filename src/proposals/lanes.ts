@@ -98,6 +98,7 @@ function textBytesOf(command: Command): number {
     case 'setAccessPolicy':
       return POLICY_FACTOR * bytesOf(JSON.stringify(command.policy)) + bytesOfPrincipal(command.by)
     case 'endSession':
+    case 'setResultQuota':
       return bytesOfPrincipal(command.by)
     case 'forceRelease':
     case 'requestRelease':

@@ -67,6 +67,7 @@ const CALLS: { readonly [M in AnyMethod]: readonly [request: RequestTo<M>, verb:
   getAccessPolicy: [{}, 'admin'],
   setAccessPolicy: [{ policy: POLICY, ifRevision: 1 }, 'admin'],
   endSession: [{ id: 2 }, 'admin'],
+  setResultQuota: [{ quotaBytes: 1_000_000 }, 'admin'],
   getDiagnostics: [{ nodeId: 0, profileMs: 0 }, 'admin'],
   setLogLevel: [{ nodeId: 0, level: 'silent' }, 'admin'],
   checkAccess: [{ user: 'ben', roles: [], verb: AccessVerb.READ, resource: '' }, 'admin'],

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Acquire, Release } from '../../src/machine/commands/command.js'
+import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { acquire, cancel, granted, machineWith, options, outcome, release, SHARED } from './commands.js'
 
@@ -112,5 +113,66 @@ describe('work that is done once', () => {
     assert.equal(outcome(machine.do({ ...done(1, count + 2, 'y'), slot: 20_004 })), 'LIMIT')
     machine.pass(1_500)
     assert.equal(outcome(machine.do({ ...update, seq: 2 })), 'done')
+  })
+})
+
+describe('the quota of stored results', () => {
+  const quota = (quotaBytes: number) => ({ op: 'setResultQuota', quotaBytes, by: DEFAULT_PRINCIPAL }) as const
+  const key = (slot: number) => ({ names: [`k${slot}`], slot })
+  const stored = (token: number, data: string) => ({ kind: 'storedResult', token, data })
+
+  function machineWithQuota(quotaBytes: number) {
+    const machine = machineWith(2)
+    machine.do({ op: 'raiseFeatureLevel', level: 2 })
+    assert.equal(outcome(machine.do(quota(quotaBytes))), 'accepted')
+    return machine
+  }
+
+  it('cannot be set at level 1', () => {
+    assert.equal(outcome(machineWith(1).do(quota(1_000))), 'UNSUPPORTED')
+  })
+
+  it('refuses work before it starts, but neither a replay nor a claim with data', () => {
+    const machine = machineWithQuota(128)
+    machine.do(once(1, key(1)))
+    machine.do(once(1, key(2)))
+    assert.equal(outcome(machine.do(once(1, key(3)))), 'LIMIT')
+    machine.do({ ...done(1, 1), slot: 4 })
+    assert.deepEqual(machine.do(once(2, key(1))), stored(1, 'result'))
+    assert.equal(outcome(machine.do(acquire(2, { slot: 2, names: ['leader'], data: 'y' }))), 'granted')
+    assert.equal(outcome(machine.do(once(1, key(5)))), 'LIMIT')
+    machine.do({ ...release(1, 2), slot: 6 })
+    assert.equal(outcome(machine.do(once(1, key(7)))), 'granted')
+  })
+
+  it('stores a marker for a result that does not fit, and keeps reservations when it is lowered', () => {
+    const machine = machineWithQuota(300)
+    for (const slot of [1, 2, 3]) machine.do(once(1, key(slot)))
+    assert.equal(outcome(machine.do({ ...done(1, 1, 'x'.repeat(173)), slot: 4 })), 'released')
+    machine.do({ ...done(1, 2, 'x'.repeat(172)), slot: 5 })
+    machine.do(quota(1))
+    machine.do({ ...done(1, 3, 'x'.repeat(64)), slot: 6 })
+    assert.deepEqual(
+      [1, 2, 3].map((slot) => machine.do(once(2, key(slot)))),
+      [stored(1, '(done)'), stored(2, 'x'.repeat(172)), stored(3, 'x'.repeat(64))],
+    )
+    assert.deepEqual([machine.resultQuota.count, machine.resultQuota.usedBytes], [3, 300])
+  })
+
+  it('does not take the room for the data of claims', () => {
+    const machine = machineWithQuota(2 * LIMITS.dataHeapBytesMax)
+    const data = 'x'.repeat(LIMITS.dataBytesMax)
+    const slots = Array.from({ length: LIMITS.dataHeapBytesMax / data.length + 1 }, (_, slot) => slot)
+    machine.apply({ at: 1_000, commands: slots.map((slot) => once(1, key(slot))) })
+    machine.apply({
+      at: 1_000,
+      commands: slots.map((slot) => ({ ...done(1, slot + 1, data), slot, seq: 2 })),
+    })
+    assert.equal(machine.resultQuota.usedBytes, slots.length * data.length)
+    assert.equal(outcome(machine.do(acquire(2, { data }))), 'granted')
+  })
+
+  it('is kept when a backup is restored', () => {
+    assert.equal(machineWithQuota(1_000).restoredCluster(1).resultQuota.quotaBytes, 1_000)
   })
 })

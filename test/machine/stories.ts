@@ -256,7 +256,10 @@ const releases = fc
           ...plain,
           successor: it.hasSuccessor ? (among(followers, it.successor)?.id ?? 0) : 0,
           cooldownMs: it.cooldownMs,
-          result: isOnce !== it.strange ? { result: it.data, resultTtlMs: it.ttlMs } : undefined,
+          result:
+            isOnce !== it.strange
+              ? { result: it.data.repeat(it.ttlMs % 3 === 0 ? 1 : 100), resultTtlMs: it.ttlMs }
+              : undefined,
         }
       },
   )
@@ -345,6 +348,10 @@ const nodes = fc.oneof(
       () => ({ op: 'registerDisk', ...it }),
   ),
   fc.constant((): Command => ({ op: 'raiseFeatureLevel', level: FEATURE_LEVEL })),
+  fc.constantFrom(1, 64, 130, 200, 1_000).map(
+    (quotaBytes): Wish =>
+      () => ({ op: 'setResultQuota', quotaBytes, by: DEFAULT_PRINCIPAL }),
+  ),
   fc.integer({ min: 1, max: 2 }).map(
     (foundingId): Wish =>
       () => ({ op: 'foundCluster', foundingId, wallMs: 1 }),
@@ -468,6 +475,7 @@ export function portrait(machine: Machine): object {
     dataHeapBytes,
     heldBytes: machine.heldBytes,
     kept: machine.nameAttributes.dataHeapBytes,
+    results: [machine.resultQuota.usedBytes, machine.resultQuota.quotaBytes],
     grantQueue: { ...machine.claims.grantQueue.summary, all: machine.claims.grantQueue.ids },
   }
   const state = {

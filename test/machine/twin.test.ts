@@ -53,6 +53,7 @@ const OFTEN_ENOUGH: readonly (readonly [what: string, times: number])[] = [
   ['found while it waited', 40],
   ['found no more', 4],
   ['storedResult is over', 100],
+  ['no room for a result', 5],
 ]
 
 /** How often a command came to something, and a rule decided. */

@@ -31,6 +31,8 @@ export class Twin extends TwinSessions {
   members: { id: number; peer: string; client: string }[] = []
   disks: { node: number; disk: number }[] = []
   foundingId = 0
+  resultQuota = 64 * 1024 * 1024
+  level = 1
   sessionIds = 0
 
   apply({ at, commands }: EntryCommands): TwinApplied {
@@ -73,6 +75,7 @@ export class Twin extends TwinSessions {
         this.disks = this.disks.filter(({ node }) => node !== command.node)
         return 'accepted'
       case 'raiseFeatureLevel':
+        this.level = Math.max(this.level, command.level)
         return 'accepted'
       case 'registerDisk':
         return this.identify(command)
@@ -85,6 +88,11 @@ export class Twin extends TwinSessions {
         for (const session of open) this.endSession(session, 'expired')
         return `done ${open.length}`
       }
+      case 'setResultQuota':
+        if (this.level < 2) return 'UNSUPPORTED'
+        if (!isAllowed(this.policy, command.by, 'admin', '')) return 'PERMISSION_DENIED'
+        this.resultQuota = command.quotaBytes
+        return 'accepted'
       case 'setAccessPolicy':
         return this.setPolicy(command)
       default:
@@ -246,6 +254,10 @@ export class Twin extends TwinSessions {
       return 'CONFLICT'
     const result = this.result(command)
     if (result !== undefined) return result
+    if (options.fingerprint !== undefined && this.resultRoom() < 64) {
+      this.saw('no room for a result')
+      return 'LIMIT'
+    }
     const refusal = options.upgradeToken > 0 ? this.checkUpgrade(command, options.upgradeToken) : undefined
     if (refusal !== undefined) return refusal
     const mine = options.reentrant ? this.heldAlready(command, options.owner) : undefined
@@ -384,7 +396,19 @@ export class Twin extends TwinSessions {
     return true
   }
 
-  keepResult({ names, token, options }: TwinClaim, data: string, ttlMs: number): void {
+  /** The results of the stories are Latin text. */
+  resultRoom(): number {
+    if (this.level < 2) return Infinity
+    const stored = this.nameAttributes.filter(({ kind }) => kind === 'storedResult')
+    const reserved = this.claims.filter(({ options }) => options.fingerprint !== undefined)
+    const used = stored.reduce((sum, { data }) => sum + Math.max(64, data.length), 64 * reserved.length)
+    return this.resultQuota - used
+  }
+
+  keepResult({ names, token, options }: TwinClaim, result: string, ttlMs: number): void {
+    const fits = result.length <= 64 + Math.max(0, this.resultRoom())
+    if (!fits) this.saw('marker for a result')
+    const data = fits ? result : '(done)'
     const { fingerprint } = options
     const name = names[0]!
     this.keep({

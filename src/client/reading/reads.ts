@@ -123,6 +123,10 @@ export class Reader {
     return wasOpen
   }
 
+  async setResultQuota(quotaBytes: number): Promise<void> {
+    await this.#call('setResultQuota', { quotaBytes })
+  }
+
   /** Whether a user may do something, and why. */
   async access(request: CheckAccessRequest): Promise<CheckAccessResponse> {
     return await this.#call('checkAccess', request)

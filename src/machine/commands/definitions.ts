@@ -225,6 +225,13 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     common: { id: [ID] },
     rare: { by: [inline(PRINCIPAL)] },
   },
+  setResultQuota: {
+    number: 11,
+    since: 2,
+    doc: 'An administrator sets the quota of stored results. What is stored or reserved stays, even if it exceeds the quota.',
+    common: { quotaBytes: [integer(1, LIMITS.resultQuotaBytesMax)] },
+    rare: { by: [inline(PRINCIPAL)] },
+  },
   acquire: {
     number: 64,
     doc: 'Claims names.',

@@ -231,6 +231,16 @@ export interface EndSession {
   readonly by: Principal
 }
 
+/**
+ * An administrator sets the quota of stored results. What is stored or reserved stays, even if it exceeds the
+ * quota.
+ */
+export interface SetResultQuota {
+  readonly op: 'setResultQuota'
+  readonly quotaBytes: number
+  readonly by: Principal
+}
+
 /** Claims names. */
 export interface Acquire extends RequestId {
   readonly op: 'acquire'
@@ -336,6 +346,7 @@ export type Command =
   | FoundCluster
   | SetAccessPolicy
   | EndSession
+  | SetResultQuota
   | Acquire
   | Release
   | Cancel
@@ -482,6 +493,8 @@ export function writeCommand(value: Command): unknown[] {
       return writeSetAccessPolicy(value)
     case 'endSession':
       return writeEndSession(value)
+    case 'setResultQuota':
+      return writeSetResultQuota(value)
     case 'acquire':
       return writeAcquire(value)
     case 'release':
@@ -533,6 +546,12 @@ function writeEndSession(value: EndSession): unknown[] {
   if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
     return [10, value.id]
   return [10, value.id, value.by.name, value.by.roles]
+}
+
+function writeSetResultQuota(value: SetResultQuota): unknown[] {
+  if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
+    return [11, value.quotaBytes]
+  return [11, value.quotaBytes, value.by.name, value.by.roles]
 }
 
 function writeAcquire(value: Acquire): unknown[] {
@@ -755,6 +774,8 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readSetAccessPolicy(tuple)
     case 10:
       return readEndSession(tuple)
+    case 11:
+      return readSetResultQuota(tuple)
     case 64:
       return readAcquire(tuple)
     case 65:
@@ -881,6 +902,20 @@ function readEndSession(tuple: readonly unknown[]): EndSession | undefined {
   const roles = tuple[3]
   if (tuple.length !== 4 || typeof name !== 'string' || !isTexts(roles)) return undefined
   return { op: 'endSession', id, by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles } }
+}
+
+function readSetResultQuota(tuple: readonly unknown[]): SetResultQuota | undefined {
+  const quotaBytes = tuple[1]
+  if (typeof quotaBytes !== 'number') return undefined
+  if (tuple.length === 2) return { op: 'setResultQuota', quotaBytes, by: DEFAULT_PRINCIPAL }
+  const name = tuple[2]
+  const roles = tuple[3]
+  if (tuple.length !== 4 || typeof name !== 'string' || !isTexts(roles)) return undefined
+  return {
+    op: 'setResultQuota',
+    quotaBytes,
+    by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+  }
 }
 
 function readAcquire(tuple: readonly unknown[]): Acquire | undefined {
@@ -1275,6 +1310,8 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkSetAccessPolicyFields(value)
     case 'endSession':
       return checkEndSessionFields(value)
+    case 'setResultQuota':
+      return checkSetResultQuotaFields(value)
     case 'acquire':
       return checkAcquireFields(value)
     case 'release':
@@ -1350,6 +1387,13 @@ export function checkSetAccessPolicyFields(value: SetAccessPolicy): Refused | un
 export function checkEndSessionFields(value: EndSession): Refused | undefined {
   return (
     checkInteger('id', value.id, 1, Number.MAX_SAFE_INTEGER) ??
+    (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
+  )
+}
+
+export function checkSetResultQuotaFields(value: SetResultQuota): Refused | undefined {
+  return (
+    checkInteger('quota_bytes', value.quotaBytes, 1, 4_294_967_296) ??
     (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
   )
 }
@@ -1436,6 +1480,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   8: [3],
   9: [5],
   10: [4],
+  11: [0, 4],
   64: [19],
   65: [9],
   66: [5],

@@ -110,7 +110,13 @@ const LEVEL_1 = {
   workShareMin: 1 / 4,
 } as const
 
-const LEVEL_2 = {} as const
+const LEVEL_2 = {
+  /** Bytes of memory for stored results, unless an operator sets another quota. They no longer count toward the limits of level 1. */
+  resultQuotaBytesDefault: 64 * 1024 * 1024,
+  resultQuotaBytesMax: 4 * 1024 * 1024 * 1024,
+  /** A result counts as at least this much, which also limits their number. Each claim for work that is done once reserves it. */
+  resultBytesMin: 64,
+} as const
 
 export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2 } as const
 

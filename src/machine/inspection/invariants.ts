@@ -10,6 +10,7 @@ import {
   claimBytes,
   nameAttributeBytes,
   promisedBytes,
+  quotaBytesOf,
   sessionBytes,
   slotBytes,
 } from '../held-bytes.js'
@@ -28,6 +29,7 @@ export function checkMachine(machine: Machine): void {
   for (const attribute of machine.nameAttributes.values()) checkNameAttribute(machine, attribute)
   checkDeadlines(machine)
   checkHeldBytes(machine)
+  checkResultQuota(machine)
 }
 
 function checkQueue(machine: Machine, queue: Queue): void {
@@ -286,6 +288,19 @@ function checkNameAttribute(machine: Machine, attribute: NameAttribute): void {
     'the end of each attribute is a deadline',
     { id, name },
   )
+}
+
+function checkResultQuota({ claims, nameAttributes, resultQuota }: Machine): void {
+  let count = 0
+  let bytes = 0
+  for (const { options } of claims.values()) if (options.fingerprint !== undefined) bytes += quotaBytesOf(0)
+  for (const each of nameAttributes.values()) {
+    if (each.kind !== 'storedResult') continue
+    count++
+    bytes += quotaBytesOf(each.dataHeapBytes)
+  }
+  const isRight = resultQuota.count === count && resultQuota.usedBytes === bytes
+  assert(isRight, 'the quota of results counts each result and each reservation', { count, bytes })
 }
 
 function checkHeldBytes({ claims, sessions, nameAttributes, heldBytes }: Machine): void {

@@ -124,6 +124,7 @@ export const RECORD = union(
         evictions: [list(EVICTION)],
         recheckedUpTo: [optional(TEXT), 'See `ClaimLifecycle`.'],
       },
+      later: { 2: { resultQuotaBytes: [NUMBER, 'See `ResultQuota.setting`.'] } },
     },
     session: {
       number: 2,

@@ -84,6 +84,8 @@ export interface SummaryRecord {
   readonly evictions: readonly Eviction[]
   /** See `ClaimLifecycle`. */
   readonly recheckedUpTo: string | undefined
+  /** See `ResultQuota.setting`. */
+  readonly resultQuotaBytes: number
 }
 
 export interface SessionRecord {
@@ -312,7 +314,8 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
     value.currentGroup.length === 0 &&
     value.newestGroup.length === 0 &&
     value.evictions.length === 0 &&
-    value.recheckedUpTo === undefined
+    value.recheckedUpTo === undefined &&
+    value.resultQuotaBytes === 0
   )
     return [
       1,
@@ -326,6 +329,24 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
       value.revision,
       value.foundingId,
       value.awaitedAfter,
+    ]
+  if (value.resultQuotaBytes === 0)
+    return [
+      1,
+      value.format,
+      value.level,
+      value.at,
+      value.digest,
+      value.nextSession,
+      value.nextClaim,
+      value.nextToken,
+      value.revision,
+      value.foundingId,
+      value.awaitedAfter,
+      value.currentGroup,
+      value.newestGroup,
+      value.evictions.map(writeEviction),
+      value.recheckedUpTo ?? null,
     ]
   return [
     1,
@@ -343,6 +364,7 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
     value.newestGroup,
     value.evictions.map(writeEviction),
     value.recheckedUpTo ?? null,
+    value.resultQuotaBytes,
   ]
 }
 
@@ -741,19 +763,40 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
       newestGroup: [],
       evictions: [],
       recheckedUpTo: undefined,
+      resultQuotaBytes: 0,
     }
   const currentGroup = tuple[11]
   const newestGroup = tuple[12]
   const evictions = readList(tuple[13], readEviction)
   const recheckedUpTo = tuple[14]
   if (
-    tuple.length !== 15 ||
     !isNumbers(currentGroup) ||
     !isNumbers(newestGroup) ||
     evictions === undefined ||
     (recheckedUpTo !== null && typeof recheckedUpTo !== 'string')
   )
     return undefined
+  if (tuple.length === 15)
+    return {
+      kind: 'summary',
+      format,
+      level,
+      at,
+      digest,
+      nextSession,
+      nextClaim,
+      nextToken,
+      revision,
+      foundingId,
+      awaitedAfter,
+      currentGroup,
+      newestGroup,
+      evictions,
+      recheckedUpTo: recheckedUpTo ?? undefined,
+      resultQuotaBytes: 0,
+    }
+  const resultQuotaBytes = tuple[15]
+  if (tuple.length !== 16 || typeof resultQuotaBytes !== 'number') return undefined
   return {
     kind: 'summary',
     format,
@@ -770,6 +813,7 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
     newestGroup,
     evictions,
     recheckedUpTo: recheckedUpTo ?? undefined,
+    resultQuotaBytes,
   }
 }
 

@@ -313,6 +313,7 @@ export interface AcquireResponse {
 export interface StoredResult {
   /** Of the claim under which the work was done. */
   token: number;
+  /** `(done)` if the result did not fit into the quota: see ResultUsage. The TypeScript client stores JSON, `(done)` or `(unknown)`. */
   data: string;
 }
 
@@ -583,6 +584,25 @@ export interface EndSessionResponse {
   wasOpen: boolean;
 }
 
+export interface SetResultQuotaRequest {
+  /** From 1 byte to 4 GiB. Results that are stored stay, even if they exceed it. */
+  quotaBytes: number;
+}
+
+export interface SetResultQuotaResponse {
+}
+
+/**
+ * From feature level 2 on, stored results have a quota of their own. A result counts as its size, and as 64 bytes at least. A ONCE claim
+ * reserves 64 bytes, or is refused with LIMIT.
+ */
+export interface ResultUsage {
+  count: number;
+  /** With the reservations. */
+  usedBytes: number;
+  quotaBytes: number;
+}
+
 export interface NameState {
   name: string;
   /** The first 100 holders, by token, and how many there are. */
@@ -764,6 +784,7 @@ export interface GetStatusResponse {
   certificateExpiresMs: number;
   /** Why new sessions and locks are refused on all nodes now, and what to do; empty if they are accepted. */
   shortage: string;
+  results: ResultUsage | undefined;
 }
 
 /** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
@@ -4303,6 +4324,155 @@ export const EndSessionResponse: MessageFns<EndSessionResponse> = {
   },
 };
 
+function createBaseSetResultQuotaRequest(): SetResultQuotaRequest {
+  return { quotaBytes: 0 };
+}
+
+export const SetResultQuotaRequest: MessageFns<SetResultQuotaRequest> = {
+  encode(message: SetResultQuotaRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.quotaBytes !== 0) {
+      writer.uint32(8).uint64(message.quotaBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetResultQuotaRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetResultQuotaRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.quotaBytes = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSetResultQuotaResponse(): SetResultQuotaResponse {
+  return {};
+}
+
+export const SetResultQuotaResponse: MessageFns<SetResultQuotaResponse> = {
+  encode(_: SetResultQuotaResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetResultQuotaResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetResultQuotaResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseResultUsage(): ResultUsage {
+  return { count: 0, usedBytes: 0, quotaBytes: 0 };
+}
+
+export const ResultUsage: MessageFns<ResultUsage> = {
+  encode(message: ResultUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    if (message.usedBytes !== 0) {
+      writer.uint32(16).uint64(message.usedBytes);
+    }
+    if (message.quotaBytes !== 0) {
+      writer.uint32(24).uint64(message.quotaBytes);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResultUsage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResultUsage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.usedBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.quotaBytes = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseNameState(): NameState {
   return {
     name: "",
@@ -5527,6 +5697,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     descriptorsMax: 0,
     certificateExpiresMs: 0,
     shortage: "",
+    results: undefined,
   };
 }
 
@@ -5585,6 +5756,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.shortage !== "") {
       writer.uint32(146).string(message.shortage);
+    }
+    if (message.results !== undefined) {
+      ResultUsage.encode(message.results, writer.uint32(154).fork()).join();
     }
     return writer;
   },
@@ -5744,6 +5918,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.shortage = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.results = ResultUsage.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -7947,6 +8129,18 @@ export const LockkeeperService = {
     responseSerialize: (value: EndSessionResponse): Buffer => Buffer.from(EndSessionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): EndSessionResponse => EndSessionResponse.decode(value),
   },
+  /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */
+  setResultQuota: {
+    path: "/lockkeeper.v1.Lockkeeper/SetResultQuota" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetResultQuotaRequest): Buffer =>
+      Buffer.from(SetResultQuotaRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetResultQuotaRequest => SetResultQuotaRequest.decode(value),
+    responseSerialize: (value: SetResultQuotaResponse): Buffer =>
+      Buffer.from(SetResultQuotaResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetResultQuotaResponse => SetResultQuotaResponse.decode(value),
+  },
   /** Who holds a name and who waits for it. Linearizable. */
   getName: {
     path: "/lockkeeper.v1.Lockkeeper/GetName" as const,
@@ -8181,6 +8375,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   resume: handleUnaryCall<ResumeRequest, ResumeResponse>;
   /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
   endSession: handleUnaryCall<EndSessionRequest, EndSessionResponse>;
+  /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */
+  setResultQuota: handleUnaryCall<SetResultQuotaRequest, SetResultQuotaResponse>;
   /** Who holds a name and who waits for it. Linearizable. */
   getName: handleUnaryCall<GetNameRequest, GetNameResponse>;
   /** The names in use, in order, a page at a time. Each page is linearizable. */
@@ -8442,6 +8638,22 @@ export interface LockkeeperClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: EndSessionResponse) => void,
+  ): ClientUnaryCall;
+  /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */
+  setResultQuota(
+    request: SetResultQuotaRequest,
+    callback: (error: ServiceError | null, response: SetResultQuotaResponse) => void,
+  ): ClientUnaryCall;
+  setResultQuota(
+    request: SetResultQuotaRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetResultQuotaResponse) => void,
+  ): ClientUnaryCall;
+  setResultQuota(
+    request: SetResultQuotaRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetResultQuotaResponse) => void,
   ): ClientUnaryCall;
   /** Who holds a name and who waits for it. Linearizable. */
   getName(

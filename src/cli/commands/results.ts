@@ -1,0 +1,66 @@
+import { type Command, InvalidArgumentError } from 'commander'
+import { LIMITS } from '../../machine/commands/limits.js'
+import { CliError, EXIT } from '../exit-codes.js'
+import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
+import { exitCodesOfConnecting } from '../printing/help.js'
+import { print } from '../printing/print.js'
+import { withReaders } from '../reader.js'
+
+const UNITS = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, B: 1 } as const
+const NOT_UPGRADED =
+  'stored results have no quota of their own until all nodes are upgraded; see "lockkeeper status"'
+
+const HELP = `
+Examples:
+  lockkeeper results
+  lockkeeper results --set-quota 256MiB
+
+Results are what "lockkeeper once", idempotency keys and cron schedules store.
+Each counts as its size, and as ${LIMITS.resultBytesMin} bytes at least. When the quota is used up, new
+work is refused before it starts. Lowering the quota deletes nothing. Every node
+keeps all results in memory. Setting the quota needs the permission "admin".
+
+${exitCodesOfConnecting({ 0: 'shown, or set' })}`
+
+interface ResultsFlags extends JsonFlag {
+  readonly setQuota?: number
+}
+
+export function addResults(program: Command): void {
+  program
+    .command('results')
+    .summary('show or set the quota of stored results')
+    .description('Shows how much of their quota the stored results use, or sets the quota.')
+    .option('--set-quota <size>', `such as 256MiB; up to ${sizeText(LIMITS.resultQuotaBytesMax)}`, size)
+    .addOption(jsonOption())
+    .addOption(connectOption())
+    .addHelpText('after', HELP)
+    .action(async ({ setQuota, json = false }: ResultsFlags, self: Command) => {
+      const usage = await withReaders(addressesOf(self), async ({ reader }) => {
+        const { results, featureLevel } = await reader.status(undefined)
+        if (results === undefined || featureLevel < 2) throw new CliError(EXIT.config, NOT_UPGRADED)
+        if (setQuota === undefined) return results
+        await reader.setResultQuota(setQuota)
+        return { ...results, quotaBytes: setQuota }
+      })
+      const { count, usedBytes, quotaBytes } = usage
+      const share = `${sizeText(usedBytes)} of ${sizeText(quotaBytes)} (${Math.floor((100 * usedBytes) / quotaBytes)}%)`
+      print(json ? JSON.stringify(usage) : `Stored results: ${count}, using ${share}`)
+    })
+}
+
+/** 'M', 'Mi' and 'MB' are read as MiB. */
+function size(text: string): number {
+  const [, number, prefix = ''] = /^(\d+(?:\.\d+)?) ?(?:([KMG])i?B?|B)$/i.exec(text.trim()) ?? []
+  const unit = (prefix === '' ? 'B' : `${prefix.toUpperCase()}iB`) as keyof typeof UNITS
+  const bytes = Math.round(Number(number) * UNITS[unit])
+  if (bytes >= 1 && bytes <= LIMITS.resultQuotaBytesMax) return bytes
+  throw new InvalidArgumentError(
+    `It must be a size with a unit, such as 256MiB, up to ${sizeText(LIMITS.resultQuotaBytesMax)}.`,
+  )
+}
+
+function sizeText(bytes: number): string {
+  const [unit, factor] = Object.entries(UNITS).find(([, factor]) => bytes >= factor) ?? ['B', 1]
+  return `${Number((bytes / factor).toFixed(1))} ${unit}`
+}
