@@ -34,7 +34,7 @@ the command is the same as with "lockkeeper lock".
 
 ${exitCodesOfRunning({
   0: 'the command succeeded, now or earlier',
-  73: 'the key has a different command or an unknown outcome, or a limit is reached',
+  73: 'a different command or an unknown outcome for the key, or a limit',
   75: 'timed out',
 })}`
 

@@ -16,9 +16,9 @@ Examples:
   lockkeeper results --set-quota 256MiB
 
 Results are what "lockkeeper once", idempotency keys and cron schedules store.
-Each counts as its size, and as ${LIMITS.resultBytesMin} bytes at least. When the quota is used up, new
-work is refused before it starts. Lowering the quota deletes nothing. Every node
-keeps all results in memory. Setting the quota needs the permission "admin".
+Each counts as its size, and as ${LIMITS.resultBytesMin} bytes at least. When the quota is used up,
+new work is refused before it starts. Lowering the quota deletes nothing. Every
+node keeps all results in memory. Setting it needs the permission "admin".
 
 ${exitCodesOfConnecting({ 0: 'shown, or set' })}`
 
