@@ -52,8 +52,7 @@ function examineInVain(log: LogWriter): void {
   log.finishWork(TTL_MS)
 }
 
-/** Ends with work left: the grant queue has a full group, many of whose claims no longer wait. */
-export function releaseMany(log: LogWriter): void {
+function releaseMany(log: LogWriter): void {
   const [holder, waiter] = [log.open(), log.open()]
   const tokens = log.hold(times(900, (k) => holder.acquire(`many/${k}`)))
   const waits = times(900, (k) => waiter.acquire(`many/${k}`, { owner: `${k}`.padEnd(256, '.') }))
@@ -62,6 +61,7 @@ export function releaseMany(log: LogWriter): void {
     .filter((_, k) => k > 300 && k % 3 > 0)
     .map(({ session, key, slot, seq }): Command => ({ op: 'cancel', session, key, slot, seq }))
   log.append([...tokens.map((token) => holder.release(token)), ...cancels])
+  log.finishWork()
 }
 
 function skipCancelled(log: LogWriter): void {
@@ -165,10 +165,7 @@ export const BUDGET_LOGS: Readonly<Record<string, (log: LogWriter) => void>> = {
     ),
   'sessions, waits and suspensions end together': endTogether,
   'waiters are examined and still blocked': examineInVain,
-  'one entry releases many locks': (log) => {
-    releaseMany(log)
-    log.finishWork()
-  },
+  'one entry releases many locks': releaseMany,
   'waiters in the grant queue time out': skipCancelled,
   'many waiters get a stored result': shareResult,
   'waiters have many roles': checkRoles,

@@ -1,0 +1,56 @@
+import type { Command } from '../../../src/machine/commands/command.js'
+import { SHARED } from '../../machine/commands.js'
+import { ADMIN, DAY_MS, type LogWriter, times } from './log-writer.js'
+
+/**
+ * Appends the commands that a founded cluster has not seen yet. Afterwards the machine has every kind of record, and work is
+ * left: a grant queue and an eviction.
+ */
+export function appendEveryCommand(log: LogWriter): void {
+  const [one, other, closed, ended] = [log.open(), log.open(), log.open(), log.open()]
+  const [written, leading, working, cooling] = log.hold([
+    one.acquire('document', { owner: 'editor', reentrant: true, lockDelayMs: 1_000, minHoldMs: 1_000 }),
+    one.acquire('leader', { traceParent: 'span' }, { label: 'zählt 🔒', data: 'first' }),
+    one.acquire('job', { fingerprint: 'work' }),
+    one.acquire(['cooling/1', 'cooling/2']),
+    one.acquire('pool', {}, { mode: { kind: 'permits', permits: 3, capacity: 5 } }),
+    one.acquire('team', {}, { mode: { kind: 'member' }, data: 'host:1' }),
+    ended.acquire('abandoned', { lockDelayMs: DAY_MS }),
+  ])
+  const note = 'maintenance'
+  log.append([
+    { op: 'raiseFeatureLevel', level: log.machine.level },
+    { op: 'setMemberAddresses', node: 9, peer: '127.0.0.1:1', client: '127.0.0.1:2' },
+    { op: 'forgetMember', node: 9 },
+    { op: 'unknown' },
+    { op: 'unknownRequest', ...one.next() },
+    { op: 'keepAlive', session: one.session, key: one.key },
+    { op: 'closeSession', session: closed.session, key: closed.key },
+    { op: 'endSession', id: ended.session, by: ADMIN },
+    { op: 'downgrade', ...one.next(), token: written! },
+    { op: 'update', ...one.next(), token: leading!, data: 'second' },
+    { ...one.release(working!), result: { result: '"done"', resultTtlMs: DAY_MS } },
+    { ...one.release(cooling!), cooldownMs: DAY_MS },
+    other.acquire('leader', { priority: 7 }, { waitMs: DAY_MS }),
+    { op: 'cancel', ...other.next() },
+    { op: 'requestRelease', ...other.next(), name: 'leader', token: 0, note },
+    ...['closed', 'reopened'].map(
+      (name): Command => ({ op: 'suspend', ...other.next(), name, note, forMs: undefined }),
+    ),
+    { op: 'resume', ...other.next(), name: 'reopened', note },
+  ])
+  log.setPolicy({ isEnabled: false, users: [{ name: 'operator', roles: ['admin'] }] })
+  leaveWork(log)
+}
+
+/** The eviction takes the whole budget of its entry, so the waiters of the released names stay in the grant queue. */
+function leaveWork(log: LogWriter): void {
+  const [holder, waiter] = [log.open(), log.open()]
+  const tokens = log.hold(times(10, (k) => holder.acquire(times(52, (n) => `many/${52 * k + n}`))))
+  log.append(times(520, (k) => waiter.acquire(`many/${k}`)))
+  log.append(times(120, () => holder.acquire('evicted', { owner: '.'.repeat(256) }, { mode: SHARED })))
+  log.append([
+    { op: 'forceRelease', ...waiter.next(), name: 'evicted', token: 0, note: 'stuck' },
+    ...tokens.map((token) => holder.release(token)),
+  ])
+}
