@@ -2,17 +2,22 @@
  * Records what this build promises to all later ones, in `test/releases/recorded/<version>/`. Run it once for each
  * release, after the version is set: `node dist/test/releases/record/main.js`. It never replaces a file.
  */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { brotliCompressSync } from 'node:zlib'
 import { version } from '../../../src/platform/version.js'
-import { asRecorded, RECORDED } from '../recordings.js'
+import { asRecorded, RECORDED, ROOT } from '../recordings.js'
+import { surfaceOfBuild } from '../surface/surface.js'
+import { recordFiles } from './files.js'
 import { recordLogs } from './logs.js'
 
 const compressed = (value: object): Buffer => brotliCompressSync(JSON.stringify(asRecorded(value)))
 
 const FILES: Readonly<Record<string, () => Promise<Buffer | string>>> = {
   'logs.json.br': async () => compressed(recordLogs()),
+  'contract.binpb': async () => readFileSync(join(ROOT, 'src/protocol/lockkeeper.binpb')),
+  'surface.txt': async () => `${[...(await surfaceOfBuild())].join('\n')}\n`,
+  'files.json.br': async () => compressed(await recordFiles()),
 }
 
 mkdirSync(join(RECORDED, version), { recursive: true })
@@ -22,3 +27,5 @@ for (const [name, record] of Object.entries(FILES)) {
   if (!exists) writeFileSync(path, await record())
   console.log(`${exists ? 'kept' : 'wrote'} ${path}`)
 }
+// A client of the recorded cluster is still trying to reach it.
+process.exit()
