@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import type { Keeper } from '../../src/client/index.js'
+import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
+import { version } from '../../src/platform/version.js'
+import { MAIN } from './cli.js'
+import { eventually } from './eventually.js'
+import { Program } from './program.js'
+import { needsCommit, ReleasedBuild } from './released-build.js'
+
+const PREVIOUS = { version: '0.1.0', commit: '766bee0b', level: 1 }
+const WITHIN_MS = 60_000
+
+/** Workers that take turns on one lock, and do work once. Each failure and each broken promise ends it. */
+class MixedVersionLoad {
+  #cycles = 0
+  #lastToken = 0
+  #isHeld = false
+  #isStopped = false
+  readonly #ended: Promise<unknown>
+
+  constructor(keepers: readonly Keeper[]) {
+    this.#ended = Promise.all(keepers.map((keeper) => this.#work(keeper)))
+    // It is reported by `continues`, or at the end.
+    this.#ended.catch(() => undefined)
+  }
+
+  async continues(): Promise<void> {
+    const wanted = this.#cycles + 4
+    const hasAdvanced = () => this.#cycles >= wanted || undefined
+    await Promise.race([this.#ended, eventually('the load continues', WITHIN_MS, hasAdvanced)])
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true
+    await this.#ended
+  }
+
+  async #work(keeper: Keeper): Promise<void> {
+    while (!this.#isStopped) {
+      const token = await keeper.withLock('contended', async ({ token }) => {
+        assert.ok(!this.#isHeld && token > this.#lastToken, `token ${token} after ${this.#lastToken}`)
+        this.#isHeld = true
+        this.#lastToken = token
+        await sleep(100)
+        this.#isHeld = false
+        return token
+      })
+      for (const result of ['first', 'second'])
+        assert.equal(await keeper.once(`job/${token}`, () => result, { ttl: '1h' }), 'first')
+      this.#cycles++
+    }
+  }
+}
+
+test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`, {
+  skip: needsCommit(PREVIOUS.commit),
+  timeout: 600_000,
+}, async () => {
+  await using old = await ReleasedBuild.of(PREVIOUS.commit)
+  await using cluster = await LocalCluster.create()
+  await Promise.all(cluster.nodes.map((node) => node.start({}, old.main)))
+  await cluster.leader()
+
+  const oldCli = (...args: string[]) =>
+    new Program(process.execPath, [old.main, '--connect', cluster.addresses, ...args])
+  const run = async (...args: string[]): Promise<string> => {
+    await using cli = oldCli(...args)
+    const { code, stdout, stderr } = await cli.ended(WITHIN_MS)
+    assert.equal(code, 0, `${args.join(' ')}: ${stderr}`)
+    return stdout
+  }
+  const { connect } = await old.client()
+  await using first = await connect(cluster.addresses, { ttlMs: 30_000 })
+  await using second = await connect(cluster.addresses, { ttlMs: 30_000 })
+  const held = await first.lock('held')
+  const waiting = second.lock('held')
+  waiting.catch(() => undefined)
+  await first.once('charge', () => 'charged', { ttl: '1h' })
+  const untilStopped = 'trap "exit 0" TERM; echo "$LOCKKEEPER_TOKEN"; while :; do sleep 1; done'
+  await using holder = oldCli('lock', 'held-by-cli', '--ttl', '30s', '--', 'sh', '-c', untilStopped)
+  const cliToken = Number((await holder.line(/^\d+$/)).text)
+  await using load = new MixedVersionLoad([first, second])
+
+  const restart = async (id: number, main: string): Promise<void> => {
+    assert.deepEqual(await cluster.node(id).stop(), { code: 0, signal: null }, cluster.node(id).output())
+    await cluster.node(id).start({}, main)
+  }
+  /** The node leads when it stops, so that the leadership passes between the versions. */
+  const replace = async (id: number, main: string, level: number): Promise<void> => {
+    await run('transfer', `${id}`)
+    await load.continues()
+    await Promise.all([restart(id, main), run('lock', 'short', '--', 'true')])
+    await load.continues()
+    await cluster.settled()
+    assert.equal((await cluster.status(id))?.version, main === MAIN ? version : PREVIOUS.version)
+    await eventually(`all nodes are on level ${level}`, WITHIN_MS, async () => {
+      const statuses = await Promise.all(cluster.nodes.map((node) => cluster.status(node.id)))
+      return statuses.every((status) => status?.featureLevel === level) || undefined
+    })
+  }
+  await replace(1, MAIN, PREVIOUS.level)
+  await replace(2, MAIN, PREVIOUS.level)
+  await replace(1, old.main, PREVIOUS.level)
+  await replace(3, MAIN, PREVIOUS.level)
+  await replace(1, MAIN, FEATURE_LEVEL)
+
+  // Now it is too late to go back, and the attempt does no harm.
+  await load.continues()
+  await assert.rejects(restart(2, old.main), /upgrade this node/)
+  await cluster.node(2).start()
+  await cluster.settled()
+  await load.continues()
+
+  assert.equal(await second.once('charge', () => 'charged again', { ttl: '1h' }), 'charged')
+  assert.equal(JSON.parse(await run('show', 'held-by-cli', '--json')).holders[0].token, cliToken)
+  holder.signal('SIGTERM')
+  assert.equal((await holder.ended()).code, 0, holder.stderr)
+  assert.equal(held.signal.aborted, false)
+  assert.equal((await second.get('held')).holders[0]?.token, held.token)
+  await held.release()
+  assert.ok((await waiting).token > cliToken)
+  for (const node of cluster.nodes) assert.ok(node.isRunning, node.output())
+})
