@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Program } from './cluster/program.js'
+import { blocksOf } from './pages.js'
 
-/** A block of code whose first line is a comment with a file name. */
-const NAMED_BLOCK = /^```\w+\n((?:\/\/|#) ([\w.-]+\.\w+)\n[\s\S]*?)^```$/gm
 const RUN_MS_MAX = 200_000
 
 /** The files that pages of the docs show, in a directory. It is within this package, so they can import it and its dependencies. */
@@ -14,10 +13,10 @@ export class PageProject implements Disposable {
   readonly files = new Map<string, string>()
 
   constructor(...pages: readonly string[]) {
-    for (const page of pages)
-      for (const [, text, name] of readFileSync(page, 'utf8').matchAll(NAMED_BLOCK)) {
-        this.files.set(name!, text!)
-        this.write(name!, text!)
+    for (const { file, code } of pages.flatMap((page) => blocksOf(page)))
+      if (file !== undefined) {
+        this.files.set(file, code)
+        this.write(file, code)
       }
   }
 

@@ -1,18 +1,15 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
+import { sectionsOf } from '../pages.js'
 import { script } from './script.js'
 import { Served } from './served.js'
 
-const SECTION = /^### (.*)\n((?:(?!#).*\n)*)/gm
-const BLOCK = /^```js\n([\s\S]*?)^```$/gm
-
 describe('the JavaScript of docs/use/typescript.md', () => {
   const served = new Served()
-  for (const [, title, text] of readFileSync('docs/use/typescript.md', 'utf8').matchAll(SECTION)) {
-    const blocks = [...text!.matchAll(BLOCK)].map(([, code]) => code)
+  for (const section of sectionsOf('docs/use/typescript.md')) {
+    const blocks = section.blocks.filter(({ language }) => language === 'js').map(({ code }) => code)
     if (blocks.length === 0) continue
-    it(`runs as shown in "${title}"`, async () => {
+    it(`runs as shown in "${section.heading}"`, async () => {
       await using program = script(
         served.address,
         `const keeper = await (await import('lockkeeper')).connect(addresses)

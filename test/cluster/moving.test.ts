@@ -11,7 +11,6 @@ import { assertNothingLost, Load } from './load.js'
 const IDS = [1, 2, 3]
 const SOON_MS = 60_000
 
-/** The steps are those of docs/operate/routine-work.md. */
 test('three secured nodes are restarted in turn, moved, grown and shrunk under load, and no request fails', {
   timeout: 280_000,
 }, async (t) => {

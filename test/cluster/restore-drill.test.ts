@@ -5,13 +5,11 @@ import { test } from 'node:test'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
-import { readText } from '../tidy/files.js'
+import { blocksOf } from '../pages.js'
 import { Cli, MAIN } from './cli.js'
 import { type Ended, Program } from './program.js'
 
-const [, DRILL = ''] = /### Practise a restore.*?```bash\n(.*?)```/s.exec(
-  readText('docs/operate/routine-work.md'),
-)!
+const DRILL = blocksOf('docs/operate/routine-work.md', { heading: 'Practise a restore' })[0]!.code
 
 test('the restore drill of the docs passes with a scheduled backup, and fails with a damaged one', {
   timeout: 240_000,

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { credentials } from '@grpc/grpc-js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { LockkeeperClient, type SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE } from '../api/plain.js'
+import { blocksOf } from '../pages.js'
 import { ask, type Call, UnaryError } from './unary-session.js'
 
-const PAGE = new URL('../../../docs/use/other-languages.md', import.meta.url)
 const WORKERS = 8
 const KILLS = 4
 const CYCLES_PER_KILL = 200
@@ -15,8 +14,7 @@ const DEADLINE_MS = 10_000
 
 /** The service config that the manual recommends to users of other languages. */
 function serviceConfig(): string {
-  const [, json] = /```json\n(\{[\s\S]*?\n\})\n```/.exec(readFileSync(PAGE, 'utf8'))!
-  return json!
+  return blocksOf('docs/use/other-languages.md', { language: 'json' })[0]!.code
 }
 
 test('a standard gRPC client with the service config of the manual repeats its calls while nodes are killed', {

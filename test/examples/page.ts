@@ -1,30 +1,13 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Ended, Program } from '../cluster/program.js'
+import { blocksOf, commandsIn, outputPattern, type ShownCommand } from '../pages.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-const BLOCK = /^```console\n([\s\S]*?)^```$/gm
-const PROMPT = '$ '
 
-/** A command of docs/use/which-lock.md, and the output that the page shows. */
-export interface Shown {
-  readonly command: string
-  readonly lines: readonly string[]
-}
-
-/** Everything that the page shows, in order. */
-export function shown(): Shown[] {
-  const page = readFileSync(join(ROOT, 'docs/use/which-lock.md'), 'utf8')
-  return [...page.matchAll(BLOCK)].flatMap(([, block]) => {
-    const commands: { command: string; lines: string[] }[] = []
-    for (const line of block!.trimEnd().split('\n')) {
-      if (line.startsWith(PROMPT)) commands.push({ command: line.slice(PROMPT.length), lines: [] })
-      else commands.at(-1)!.lines.push(line)
-    }
-    return commands
-  })
+/** Returns all commands that the page shows, in order. */
+export function shown(): ShownCommand[] {
+  return blocksOf('docs/use/which-lock.md', { language: 'console' }).flatMap(commandsIn)
 }
 
 /** An example as a real process, started by the command of the page, and compared with the output below it. */
@@ -37,7 +20,7 @@ export class Example extends Program {
     assert.ok(found !== undefined, `docs/use/which-lock.md does not show: ${command}`)
     const [program, ...args] = command.split(' ').map((word) => insteadOf[word] ?? word)
     super(program === 'node' ? process.execPath : program!, args, { env, cwd: ROOT })
-    this.#lines = found.lines.map(toPattern)
+    this.#lines = found.lines.map((line) => outputPattern([line]))
   }
 
   /** Resolves when it has printed the lines of the page, in this order; numbers may differ. */
@@ -58,9 +41,4 @@ export class Example extends Program {
     for (const [k, line] of printed.entries()) assert.match(line, this.#lines[k]!)
     return ended
   }
-}
-
-function toPattern(line: string): RegExp {
-  const literal = line.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
-  return new RegExp(`^${literal.replace(/\d+/g, '\\d+')}$`)
 }

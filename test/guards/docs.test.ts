@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { Served } from '../client/served.js'
 import { PageProject } from '../page-project.js'
+import { blocksOf } from '../pages.js'
 import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS, NO_S3 } from './database-server.js'
 import { SQL_LIBRARIES } from './sql-libraries.js'
 
-const PAGE = readFileSync(new URL('../../../docs/use/fencing.md', import.meta.url), 'utf8')
-const BLOCKS = [...PAGE.matchAll(/^ *```(?!mermaid)\w+\n(.*?)^ *```$/gms)].map(([, code]) => code!)
+/** Other tests run the flash sale, whose commands are the only ones for a shell. */
+const BLOCKS = blocksOf('docs/use/fencing.md')
+  .filter(({ language }) => !['mermaid', 'sh'].includes(language))
+  .map(({ code }) => code)
 const unused = new Set(BLOCKS)
 
 /** The one block of the page that has this text. */
