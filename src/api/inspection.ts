@@ -12,6 +12,7 @@ import {
   type GetNameRequest,
   type GetStatusRequest,
   type GetStatusResponse,
+  HiddenNames,
   type ListClaimsRequest,
   ListClaimsResponse,
   type ListNamesRequest,
@@ -42,6 +43,7 @@ const CLAIM_LISTS: ReadonlyMap<ClaimRole, ClaimListKind> = new Map([
   [ClaimRole.MEMBER, 'members'],
 ])
 const ROLES = { follower: NodeRole.FOLLOWER, candidate: NodeRole.CANDIDATE, leader: NodeRole.LEADER } as const
+const HIDDEN = { none: HiddenNames.UNSPECIFIED, some: HiddenNames.SOME, all: HiddenNames.ALL } as const
 const RESOURCES = { disk: ResourceKind.DISK, memory: ResourceKind.MEMORY } as const
 
 /** What the process may have open, and what its ports have. */
@@ -79,7 +81,7 @@ export class Inspection {
       return page
     }
     for (;;) {
-      const response = await this.#pageOfNames(caller, pageIn)
+      const response = await this.#pageOfNames(caller, request.prefix, pageIn)
       if (after === undefined) return response
     }
   }
@@ -176,12 +178,24 @@ export class Inspection {
     )
   }
 
-  #pageOfNames(caller: Caller, pageIn: (machine: ReadonlyMachine) => ViewPage<NameView>): Promise<Buffer> {
+  #pageOfNames(
+    caller: Caller,
+    prefix: string,
+    pageIn: (machine: ReadonlyMachine) => ViewPage<NameView>,
+  ): Promise<Buffer> {
     return this.#page(
       caller,
       pageIn,
-      (views, hasMore) =>
-        ListNamesResponse.encode({ names: views.map((view) => this.#nameState(view, caller)), hasMore }),
+      (views, hasMore) => {
+        const { rules } = this.#frontEnd.context.replica.machine.access
+        // Only the last part of a page has no names.
+        const hidden = HIDDEN[views.length === 0 ? rules.hiddenFrom(caller.principal, prefix) : 'none']
+        return ListNamesResponse.encode({
+          names: views.map((view) => this.#nameState(view, caller)),
+          hasMore,
+          hidden,
+        })
+      },
       itemsInName,
     )
   }

@@ -1,4 +1,5 @@
 import { type NameInfo, toNameInfo } from '../client/reading/info.js'
+import { HiddenNames } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { CALLS } from './calls.js'
 import type { Nodes } from './nodes.js'
 
@@ -16,6 +17,12 @@ export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly Na
     hasMore = page.hasMore
   }
   return names
+}
+
+/** Whether a listing leaves out names that the user may not read. */
+export async function isPartlyHidden(nodes: Nodes, prefix: string): Promise<boolean> {
+  const { hidden } = await nodes.call(CALLS.listNames, { prefix, after: '', pageSize: 1 })
+  return hidden !== HiddenNames.UNSPECIFIED
 }
 
 /** The address of the view of a name. */

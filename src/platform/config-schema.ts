@@ -173,10 +173,10 @@ const jwt = section(
     ),
     nameClaim: text('the claim with the name of the client ("sub" is the default)')
       .default('sub')
-      .describe('The claim with the name of the client.'),
+      .describe('The claim with the name of the client, or the path to it.'),
     rolesClaim: text('the claim with its roles ("roles" is the default)')
       .default('roles')
-      .describe('The claim with its roles.'),
+      .describe('The claim with its roles, or the path to it, such as `realm_access.roles`.'),
   },
   'issuer, audience and keys',
 )

@@ -100,6 +100,33 @@ describe('authentication', () => {
       )
   })
 
+  it('finds the name and the roles in nested claims, and in claims with dots in their names', async () => {
+    const roles = ['pay', 'audit']
+    const cases: [string, JWTPayload][] = [
+      ['realm_access.roles', { realm_access: { roles } }],
+      ['resource_access.locks.example.roles', { resource_access: { locks: {}, 'locks.example': { roles } } }],
+      ['https://example.com/roles', { 'https://example.com/roles': roles }],
+      ['a.b', { 'a.b': roles, a: { b: ['admin'] } }],
+      ['scope', { scope: 'pay  audit' }],
+    ]
+    for (const [rolesClaim, claims] of cases) {
+      const by = withKeys({ config: { ...issuer.config, rolesClaim, nameClaim: 'kubernetes.io.namespace' } })
+      const token = await issuer.token({ ...claims, 'kubernetes.io': { namespace: 'shop' } })
+      assert.deepEqual((await shown(token, { by })).principal, { name: 'shop', roles, tokenHash: '' })
+    }
+  })
+
+  it('refuses a token whose configured claim has no names of roles, and logs once that it is missing', async () => {
+    const config = { ...issuer.config, rolesClaim: 'realm_access' }
+    const token = await issuer.token({ realm_access: { roles: ['pay'] } })
+    await assertRefused(token, /"realm_access" of the token has objects.*rolesClaim/, withKeys({ config }))
+    const logged = []
+    const verifier = new JwtVerifier(config, { warn: ({ rolesClaim }) => logged.push(rolesClaim) })
+    for (const jti of ['1', '2'])
+      assert.deepEqual((await verifier.verify(await issuer.token({ jti }), jti)).roles, [])
+    assert.deepEqual(logged, ['realm_access'])
+  })
+
   it('refuses a token or a certificate whose name or roles a session could not have', async () => {
     const roles = Array.from({ length: 17 }, (_, k) => `role ${k}`)
     await assertRefused(await issuer.token({ roles }), /the token can't be used: roles .*16/)

@@ -3,8 +3,9 @@ import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../option
 import { changePolicy } from '../policy.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { policyText } from '../printing/policy.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
 import { withReaders } from '../reader.js'
+import { ruleWarnings } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -29,6 +30,8 @@ export function addAuth(program: Command): void {
     .action(async ({ json = false }: JsonFlag, self: Command) => {
       const { policy } = await withReaders(addressesOf(self), ({ reader }) => reader.policy())
       print(json ? JSON.stringify(policy) : policyText(policy!))
+      for (const { name, rules } of policy!.roles)
+        for (const warning of ruleWarnings(name, rules)) printError(warning)
     })
   addSwitch(auth, 'enable', true, 'Enables access control: clients may do what their roles allow.')
   addSwitch(auth, 'disable', false, 'Disables access control: every client may do everything.')

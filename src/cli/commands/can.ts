@@ -4,8 +4,9 @@ import { EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption } from '../options.js'
 import { repeated, validLabel } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
 import { withReaders } from '../reader.js'
+import { oneRole } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -24,7 +25,11 @@ export function addCan(program: Command): void {
     .argument('<user>', 'name in the certificate or the token')
     .argument('<verb>', 'what it wants to do', verbOf)
     .argument('[name]', 'name of the lock, if it is about one')
-    .option('--role <role>', 'a role in its certificate or its token; repeatable', repeated(validLabel))
+    .option(
+      '--role <role>',
+      'a role in its certificate or its token; repeatable',
+      repeated((text) => validLabel(oneRole(text))),
+    )
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(
@@ -36,13 +41,15 @@ export function addCan(program: Command): void {
         self: Command,
       ) => {
         const request = { user, roles, verb, resource }
-        const { allowed, role, rule } = await withReaders(addressesOf(self), ({ reader }) =>
+        const { allowed, role, rule, enabled } = await withReaders(addressesOf(self), ({ reader }) =>
           reader.access(request),
         )
         const unknown = roles.length > 0 ? '' : '; add --role for those in its certificate or token'
         const why =
           rule === undefined ? `no rule allows it${unknown}` : `role "${role}" has "${ruleText(rule)}"`
         print(`${allowed ? 'Yes' : 'No'}: ${why}.`)
+        if (!allowed && !enabled)
+          printError('warning: access control is disabled, so it is allowed until "lockkeeper auth enable"')
         if (!allowed) process.exitCode = EXIT.noPermission
       },
     )

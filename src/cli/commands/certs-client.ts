@@ -3,6 +3,7 @@ import { addClientCertificate, directoryOption } from '../certificates/certifica
 import { repeated, validName } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
 import { print } from '../printing/print.js'
+import { oneRole } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -27,7 +28,12 @@ export function addCertsClient(certs: Command): void {
     .summary('for another client')
     .description('Makes a certificate for a client, and prints its directory.')
     .argument('<name>', 'who the client is, such as "orders"')
-    .option('--role <role>', 'a role of the client; repeatable', repeated(validName), [])
+    .option(
+      '--role <role>',
+      'a role of the client; repeatable',
+      repeated((text) => validName(oneRole(text))),
+      [],
+    )
     .addOption(directoryOption())
     .addHelpText('after', HELP)
     .action(async (name: string, { directory, role }: ClientFlags) => {

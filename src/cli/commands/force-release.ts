@@ -1,11 +1,13 @@
 import type { Command } from 'commander'
 import { type Keeper, LockkeeperError } from '../../client/index.js'
 import { CliError, EXIT } from '../exit-codes.js'
+import { isPartlyHidden } from '../hidden-names.js'
 import { addressesOf, connectOption, type HolderFlags, noteOption, tokenOption } from '../options.js'
 import { validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
+import { withReaders } from '../reader.js'
 import { intervene } from '../running/intervene.js'
 
 const HELP = `
@@ -42,12 +44,16 @@ export function addForceRelease(program: Command): void {
       }
       await intervene(addressesOf(self), async (keeper) => {
         if (!prefix) return await release(keeper, name)
+        const isPartial = await withReaders(addressesOf(self), ({ reader }) => isPartlyHidden(reader, name))
         let found = false
         for await (const { name: each, holderCount } of keeper.list(name)) {
           if (holderCount === 0) continue
           found = true
           await release(keeper, each).catch(ignoreReleased)
         }
+        const skipped = `locks that begin with "${name}" and that this client may not read were not released`
+        if (isPartial && !found) throw new CliError(EXIT.noPermission, skipped)
+        if (isPartial) printError(`warning: ${skipped}`)
         if (!found) throw new CliError(EXIT.tempFail, `nobody holds a lock whose name begins with "${name}"`)
       })
     })

@@ -1,11 +1,14 @@
 import type { Command } from 'commander'
 import type { ClaimInfo, NameInfo } from '../../client/index.js'
+import { isPartlyHidden } from '../hidden-names.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { modeText, ownerText } from '../printing/claims.js'
 import { formatDuration } from '../printing/durations.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printList } from '../printing/list.js'
 import { unavailability } from '../printing/name.js'
+import { noLocksText } from '../printing/no-locks.js'
+import { printError } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
 import { withReaders } from '../reader.js'
 
@@ -29,9 +32,11 @@ export function addLocks(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (prefix = '', { json = false }: JsonFlag, self: Command) => {
-      await withReaders(addressesOf(self), ({ reader }) =>
-        printList(reader.list(prefix, 0), json, (names) => locksTable(names, prefix)),
-      )
+      await withReaders(addressesOf(self), async ({ reader }) => {
+        const isPartial = await isPartlyHidden(reader, prefix)
+        await printList(reader.list(prefix, 0), json, (names) => locksTable(names, prefix, isPartial))
+        if (isPartial) printError('names that this client may not read are left out')
+      })
     })
 }
 
@@ -56,9 +61,8 @@ const COLUMNS: readonly Column<LockRow>[] = [
 ]
 
 /** With a row for each holder. */
-export function locksTable(names: readonly NameInfo[], prefix = ''): string {
-  if (names.length === 0)
-    return prefix === '' ? 'No locks are in use.' : `No locks that begin with "${prefix}" are in use.`
+export function locksTable(names: readonly NameInfo[], prefix = '', isPartial = false): string {
+  if (names.length === 0) return noLocksText(prefix, isPartial)
   const rows = names.flatMap((state): LockRow[] =>
     state.holders.length === 0
       ? [{ state, holder: undefined }]

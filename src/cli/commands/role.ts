@@ -1,17 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import {
-  type AccessQuota,
-  type AccessRule,
-  parseLimit,
-  parseRules,
-  VERB_NAMES,
-} from '../../client/reading/policy.js'
+import { type AccessQuota, type AccessRule, parseLimit } from '../../client/reading/policy.js'
 import { connectOption } from '../options.js'
 import { validLabel } from '../parsers.js'
 import { changePolicy, withOne, withoutOne } from '../policy.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes, exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
+import { parseRules, ruleWarnings } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -36,6 +31,10 @@ if not all. What is denied is not allowed by any other rule or role. Verbs:
   admin           change this policy
   backup          make backups, which have everything in them
   members         change the members and the leader
+
+A rule has one prefix, which is not a pattern: repeat the option for several.
+Put a backslash before a comma or an asterisk that is part of the names. The
+last three verbs take no prefix.
 
 Limits are sessions, names and waiters, of one user in the whole cluster, and
 watches and requests (per second), on one node. A cooldown or a stored result
@@ -76,6 +75,7 @@ export function addRole(program: Command): void {
       const rules = [...allow, ...deny]
       await changePolicy(self, ({ roles }) => ({ roles: withOne(roles, { name, rules, quota }) }))
       print(`The role "${name}" has ${formatCount(rules.length, 'rule')}.`)
+      for (const warning of ruleWarnings(name, rules)) printError(warning)
     })
   role
     .command('remove')
@@ -91,18 +91,13 @@ export function addRole(program: Command): void {
 }
 
 function rulesOf(isDenied: boolean): (text: string, earlier?: readonly AccessRule[]) => AccessRule[] {
-  return (text, earlier = []) => {
-    const rules = parseRules(isDenied, text)
-    if (rules !== undefined) return [...earlier, ...rules]
-    const verbs = VERB_NAMES.join(', ')
-    throw new InvalidArgumentError(
-      `Write verbs, and the beginning of the names if not all: acquire,read:orders/. Verbs are ${verbs}.`,
-    )
-  }
+  return (text, earlier = []) => [...earlier, ...parseRules(isDenied, text)]
 }
 
 function limit(text: string, quota?: AccessQuota): AccessQuota {
   const changed = parseLimit(text, quota)
+  if (changed !== undefined && /=0+$/.test(text))
+    printError(`warning: ${text} means no limit; to forbid something, use --deny`)
   if (changed !== undefined) return changed
   throw new InvalidArgumentError('Write sessions=100, or names, waiters, watches or requests.')
 }

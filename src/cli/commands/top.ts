@@ -42,7 +42,8 @@ export function addTop(program: Command): void {
           while (!end.signal.aborted) {
             const beganMs = performance.now()
             const reports = await askAll(connector, addressesOf(self))
-            const text = topText(reports, await namesIn(reader), process.stdout.rows ?? ROWS)
+            const { names, isPartial } = await namesIn(reader)
+            const text = topText(reports, names, process.stdout.rows ?? ROWS, isPartial)
             if (!process.stdout.isTTY) return print(text)
             print(CLEAR + text)
             const tookMs = performance.now() - beganMs
@@ -56,14 +57,14 @@ export function addTop(program: Command): void {
     })
 }
 
-/** Undefined if no node can say. */
-async function namesIn(reader: Reader): Promise<NameInfo[] | undefined> {
+/** Without names if no node can say. */
+async function namesIn(reader: Reader): Promise<{ names?: NameInfo[]; isPartial?: boolean }> {
   const names: NameInfo[] = []
   try {
     for await (const state of reader.list('', 0)) names.push(state)
-    return names
+    return { names, isPartial: names.length === 0 && (await reader.hiddenNames('')) !== 'none' }
   } catch (error) {
-    if (error instanceof LockkeeperError) return undefined
+    if (error instanceof LockkeeperError) return {}
     throw error
   }
 }

@@ -1,9 +1,10 @@
 import type { Command } from 'commander'
 import type { NameInfo } from '../../client/index.js'
+import { isPartlyHidden } from '../hidden-names.js'
 import { addressesOf, connectOption } from '../options.js'
 import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
 import { whyText } from '../printing/why.js'
 import { withReaders } from '../reader.js'
 import { withAllClaims } from './show.js'
@@ -27,9 +28,13 @@ export function addWhy(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, _: unknown, self: Command) => {
       await withReaders(addressesOf(self), async ({ reader }) => {
+        // Unlike a listing, this is refused if the client may not read the name.
+        await reader.get(name)
         const names: NameInfo[] = []
         for await (const state of reader.list('', 0)) names.push(await withAllClaims(reader, state))
         print(whyText(name, names))
+        if (await isPartlyHidden(reader, ''))
+          printError('waits for names that this client may not read are left out')
       })
     })
 }

@@ -3,6 +3,7 @@ import { ownerText } from './claims.js'
 import type { Report } from './cluster.js'
 import { statusText } from './cluster-text.js'
 import { formatDuration } from './durations.js'
+import { noLocksText } from './no-locks.js'
 import { type Column, renderTable } from './table.js'
 
 /** The cluster, and the names with the longest waits. `names` is undefined if there is no leader to ask. */
@@ -10,6 +11,7 @@ export function topText(
   reports: readonly Report[],
   names: readonly NameInfo[] | undefined,
   rowsMax: number,
+  isPartial = false,
 ): string {
   const status = statusText(reports)
   if (names === undefined) return status
@@ -20,7 +22,7 @@ export function topText(
   const rows = sorted.slice(0, linesMax - 1)
   // In a narrow terminal, a row takes more than one line.
   while (rows.length > 1 && renderTable(LOCKS, rows).split('\n').length > linesMax) rows.pop()
-  return [status, '', names.length === 0 ? 'No locks are in use.' : renderTable(LOCKS, rows)].join('\n')
+  return [status, '', names.length === 0 ? noLocksText('', isPartial) : renderTable(LOCKS, rows)].join('\n')
 }
 
 export const LOCKS: readonly Column<NameInfo>[] = [

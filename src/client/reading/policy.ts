@@ -18,7 +18,7 @@ const EFFECTS: Readonly<Record<AccessEffect, string>> = {
 
 /** `allow acquire:orders/` */
 export function ruleText({ effect, verb, prefix }: AccessRule): string {
-  return `${EFFECTS[effect]} ${nameOfVerb(verb) ?? `verb ${verb}`}${prefix === '' ? '' : `:${prefix}`}`
+  return `${EFFECTS[effect]} ${verbName(verb)}${prefix === '' ? '' : `:${prefix}`}`
 }
 
 export function parseVerb(name: string): AccessVerb | undefined {
@@ -26,16 +26,12 @@ export function parseVerb(name: string): AccessVerb | undefined {
   return known && ACCESS_VERBS[known]
 }
 
-/** Reads `acquire,read:orders/`. Undefined if a verb is unknown, or the prefix is empty or a pattern. */
-export function parseRules(isDenied: boolean, text: string): AccessRule[] | undefined {
-  const [, verbs, prefix = ''] = /^([^:]*)(?::(.*[^*]))?$/s.exec(text) ?? []
-  if (verbs === undefined) return undefined
-  const effect = isDenied ? AccessEffect.DENY : AccessEffect.ALLOW
-  const rules = verbs.split(',').flatMap((name) => {
-    const verb = parseVerb(name)
-    return verb === undefined ? [] : { effect, verb, prefix }
-  })
-  return rules.length === verbs.split(',').length ? rules : undefined
+export function verbName(verb: AccessVerb): string {
+  return nameOfVerb(verb) ?? `verb ${verb}`
+}
+
+export function ruleOf(isDenied: boolean, verb: AccessVerb, prefix: string): AccessRule {
+  return { effect: isDenied ? AccessEffect.DENY : AccessEffect.ALLOW, verb, prefix }
 }
 
 const LIMITS = {

@@ -4,6 +4,7 @@ import {
   type CheckAccessResponse,
   ClaimRole,
   type GetAccessPolicyResponse,
+  HiddenNames,
   type SessionState,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { ConnectError, KeeperClosedError, RefusedError } from '../errors.js'
@@ -61,6 +62,13 @@ export class Reader {
       hasMore = page.hasMore && page.names.length > 0
       after = page.names.at(-1)?.name ?? after
     }
+  }
+
+  /** Which names with this prefix `list` leaves out, because this client may not read them. */
+  async hiddenNames(prefix: string): Promise<'none' | 'some' | 'all'> {
+    const { hidden } = await this.#call('listNames', { prefix, after: '', pageSize: 1 })
+    if (hidden === HiddenNames.UNSPECIFIED) return 'none'
+    return hidden === HiddenNames.ALL ? 'all' : 'some'
   }
 
   async *claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined> {

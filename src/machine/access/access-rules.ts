@@ -79,6 +79,11 @@ export class AccessRules {
     return (from) => roles.nextReadable(from)
   }
 
+  /** See `RoleSet.hiddenIn`. */
+  hiddenFrom(principal: Principal, prefix: string): 'none' | 'some' | 'all' {
+    return this.policy.isEnabled ? this.#roleSetOf(principal).hiddenIn(prefix) : 'none'
+  }
+
   #roleSetOf(principal: Principal): RoleSet {
     const known = this.#roleSets.get(principal)
     if (known !== undefined) return known

@@ -21,6 +21,13 @@ export class RoleRules {
     return this.#role.quota
   }
 
+  /** Whether it has such a rule for `prefix`, or for a longer one. */
+  hasRuleWithin(effect: PolicyRule['effect'], verb: PolicyVerb, prefix: string): boolean {
+    return this.#role.rules.some(
+      (rule) => rule.verb === verb && rule.effect === effect && rule.prefix.startsWith(prefix),
+    )
+  }
+
   /** `ranges`: those of all rules of the policy with this verb. */
   of(verb: PolicyVerb, ranges: NameRanges): VerbRules {
     const known = this.#byVerb.get(verb)

@@ -42,6 +42,15 @@ export class RoleSet {
     return { isAllowed: allowedBy !== undefined, decidedBy: allowedBy }
   }
 
+  /** Which of the possible names with this prefix may not be read. */
+  hiddenIn(prefix: string): 'none' | 'some' | 'all' {
+    const { isAllowed, decidedBy } = this.authorize('read', prefix)
+    if (!isAllowed && decidedBy !== undefined) return 'all'
+    const exception = isAllowed ? 'deny' : 'allow'
+    if (this.#roles.some((role) => role.hasRuleWithin(exception, 'read', prefix))) return 'some'
+    return isAllowed ? 'none' : 'all'
+  }
+
   /**
    * The name itself if it may be read. Otherwise a later position, in the order of code units, up to which no name may be
    * read; undefined: none may. So a listing looks at few of the names that it leaves out, of which there may be millions.

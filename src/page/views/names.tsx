@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks'
+import { noLocksText } from '../../cli/printing/no-locks.js'
 import { averageWaitMs, LOCKS, longestHoldMs, longestWaitMs } from '../../cli/printing/top.js'
 import type { NameInfo } from '../../client/reading/info.js'
 import { useLive } from '../live.js'
-import { linkToName, NAMES_MAX, namesIn } from '../names.js'
+import { isPartlyHidden, linkToName, NAMES_MAX, namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
 import { Problem } from './problem.js'
 import { Table } from './table.js'
@@ -19,8 +20,11 @@ const ORDERS = {
 export function Names({ nodes }: { readonly nodes: Nodes }) {
   const [prefix, setPrefix] = useState('')
   const [order, setOrder] = useState<keyof typeof ORDERS>('longest wait')
-  const live = useLive(() => namesIn(nodes, prefix), `names ${prefix}`)
-  const { value: names } = live
+  const live = useLive(async () => {
+    const names = await namesIn(nodes, prefix)
+    return { names, isPartial: names.length === 0 && (await isPartlyHidden(nodes, prefix)) }
+  }, `names ${prefix}`)
+  const { names, isPartial = false } = live.value ?? {}
   const rankOf = ORDERS[order]
   const sorted = [...(names ?? [])].sort(
     (one, other) => rankOf(other) - rankOf(one) || longestHoldMs(other) - longestHoldMs(one),
@@ -51,15 +55,15 @@ export function Names({ nodes }: { readonly nodes: Nodes }) {
         rows={sorted.slice(0, ROWS_MAX)}
         linkOf={({ name }) => linkToName(name)}
       />
-      <p class="note">{countText(names, prefix)}</p>
+      <p class="note">{countText(names, prefix, isPartial)}</p>
     </section>
   )
 }
 
-function countText(names: readonly NameInfo[] | undefined, prefix: string): string {
+function countText(names: readonly NameInfo[] | undefined, prefix: string, isPartial: boolean): string {
   if (names === undefined) return 'Reading…'
   const beginning = prefix === '' ? '' : ` that begin with "${prefix}"`
-  if (names.length === 0) return `No locks${beginning} are in use.`
+  if (names.length === 0) return noLocksText(prefix, isPartial)
   if (names.length <= ROWS_MAX) return ''
   const count = names.length < NAMES_MAX ? `of ${names.length}` : `of the first ${NAMES_MAX}`
   return `These are ${ROWS_MAX} ${count} locks${beginning}. Type more of the name to see others.`

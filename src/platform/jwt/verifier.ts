@@ -3,6 +3,7 @@ import { Reloaded } from '../../tls/reloaded.js'
 import type { JwtConfig } from '../config-schema.js'
 import { countGarbage } from '../garbage-collection.js'
 import type { Logger } from '../logger.js'
+import { claimAt, isObject, rolesIn } from './claims.js'
 import { type IssuerKeys, readKeys } from './key-file.js'
 
 /** Only asymmetric ones: with others, everyone who can verify a token could make one. */
@@ -19,6 +20,7 @@ const TOLERANCE_S = 10
 const HEADER_VALUES_MAX = 32
 /** jose ignores spaces, so that one token would have any number of spellings, each of which would be verified and remembered. */
 const BASE64URL_PARTS = /^[\w.-]*$/
+const DEFAULT_ROLES_CLAIM = 'roles'
 const NOT_A_JWT = 'the token is not a valid JWT'
 /** Memory of the verified tokens that are remembered: enough for some 15,000 with a short name and a few roles. */
 const REMEMBERED_BYTES_MAX = 8 * 1024 * 1024
@@ -42,17 +44,20 @@ export class InvalidTokenError extends Error {
 /** Verifies the JSON web tokens (JWT) of one issuer with its public keys, which can be replaced at any time. */
 export class JwtVerifier {
   readonly #config: JwtConfig
+  readonly #logger: Logger
   readonly #keyFile: Reloaded<IssuerKeys>
   readonly #options: JWTVerifyOptions
   /** By hash, the oldest first. */
   readonly #remembered = new Map<string, VerifiedToken>()
   #rememberedBytes = 0
+  #hasWarnedOfRoles = false
   /** With which the remembered tokens were verified. */
   #keys: IssuerKeys
 
   /** Throws a `CredentialsError` if the keys can't be used. */
   constructor(config: JwtConfig, logger: Logger) {
     this.#config = config
+    this.#logger = logger
     this.#keyFile = new Reloaded(
       (before) => readKeys(config.keys, before),
       ({ message }) =>
@@ -125,15 +130,31 @@ export class JwtVerifier {
   }
 
   #toVerified(payload: JWTPayload): VerifiedToken {
-    const { nameClaim, rolesClaim } = this.#config
-    const { [nameClaim]: name, [rolesClaim]: roles = [], exp } = payload
+    const { nameClaim } = this.#config
+    const name = claimAt(payload, nameClaim)
     if (typeof name !== 'string' || name === '')
       throw new InvalidTokenError(`the token has no name in the claim "${nameClaim}"`)
-    return {
-      name,
-      roles: [...new Set([roles].flat().filter((role) => typeof role === 'string'))],
-      expiresMs: (exp! + TOLERANCE_S) * 1_000,
+    return { name, roles: this.#rolesOf(payload, name), expiresMs: (payload.exp! + TOLERANCE_S) * 1_000 }
+  }
+
+  /** A role may also deny something, so a claim that the operator has chosen is not ignored in silence. */
+  #rolesOf(payload: JWTPayload, user: string): string[] {
+    const { rolesClaim } = this.#config
+    const value = claimAt(payload, rolesClaim)
+    if (rolesClaim === DEFAULT_ROLES_CLAIM) return rolesIn(value, rolesClaim)
+    if ([value].flat().some(isObject))
+      throw new InvalidTokenError(
+        `the claim "${rolesClaim}" of the token has objects, not names of roles; set auth.jwt.rolesClaim to the path of a list of strings, such as realm_access.roles`,
+      )
+    if (value === undefined && !this.#hasWarnedOfRoles) {
+      this.#hasWarnedOfRoles = true
+      const claims = Object.keys(payload)
+      this.#logger.warn(
+        { rolesClaim, user, claims },
+        'a token lacks the claim of auth.jwt.rolesClaim, and gives no roles; this is logged once',
+      )
     }
+    return rolesIn(value, rolesClaim)
   }
 
   #problemOf(error: errors.JOSEError): string {

@@ -104,6 +104,13 @@ export enum RefusalCode {
   PERMISSION_DENIED = 21,
 }
 
+export enum HiddenNames {
+  /** UNSPECIFIED - None. */
+  UNSPECIFIED = 0,
+  SOME = 1,
+  ALL = 2,
+}
+
 export enum ClaimRole {
   UNSPECIFIED = 0,
   /** HOLDER - By token. */
@@ -544,6 +551,8 @@ export interface ListNamesResponse {
   names: NameState[];
   /** More names may follow. If the client may read none of them, the next page is empty, and the last one. */
   hasMore: boolean;
+  /** Which names with the prefix the client may not read. It follows from the policy, not from the names in use. */
+  hidden: HiddenNames;
 }
 
 export interface ListClaimsRequest {
@@ -3926,7 +3935,7 @@ export const ListNamesRequest: MessageFns<ListNamesRequest> = {
 };
 
 function createBaseListNamesResponse(): ListNamesResponse {
-  return { names: [], hasMore: false };
+  return { names: [], hasMore: false, hidden: 0 };
 }
 
 export const ListNamesResponse: MessageFns<ListNamesResponse> = {
@@ -3936,6 +3945,9 @@ export const ListNamesResponse: MessageFns<ListNamesResponse> = {
     }
     if (message.hasMore !== false) {
       writer.uint32(16).bool(message.hasMore);
+    }
+    if (message.hidden !== 0) {
+      writer.uint32(24).int32(message.hidden);
     }
     return writer;
   },
@@ -3967,6 +3979,14 @@ export const ListNamesResponse: MessageFns<ListNamesResponse> = {
             }
 
             message.hasMore = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hidden = reader.int32() as any;
             continue;
           }
         }

@@ -1,0 +1,65 @@
+/**
+ * Rules and roles as people type them. A rule that matches nothing denies nothing, so text that looks like a list or a
+ * pattern is refused. A backslash makes a comma, an asterisk or a space literal.
+ */
+import { InvalidArgumentError } from 'commander'
+import { type AccessRule, parseVerb, ruleOf, VERB_NAMES, verbName } from '../client/reading/policy.js'
+
+/** These are checked without a name, so a rule with a prefix never applies. */
+const WITHOUT_NAME = ['admin', 'backup', 'members']
+const ESCAPED = /\\([,* ])/g
+/** They are part of some names, but also of lists, patterns and quotations. */
+const DOUBTFUL = /[,*\s;|?^$"'[\]{}]/
+
+/** Reads `acquire,read:orders/`. Throws an `InvalidArgumentError`. */
+export function parseRules(isDenied: boolean, text: string): AccessRule[] {
+  const [, names = '', typed] = /^([^:]*)(?::(.*))?$/s.exec(text)!
+  const verbs = names.split(',').map(parseVerb)
+  if (verbs.includes(undefined) || typed === '')
+    throw new InvalidArgumentError(
+      `Write verbs, and the beginning of the names if not all: acquire,read:orders/. Verbs are ${VERB_NAMES.join(', ')}.`,
+    )
+  const prefix = parsePrefix(typed ?? '')
+  const rules = verbs.map((verb) => ruleOf(isDenied, verb!, prefix))
+  const idle = rules.find(neverApplies)
+  if (idle === undefined) return rules
+  throw new InvalidArgumentError(
+    `"${verbName(idle.verb)}" is about the whole cluster, and has no effect with a prefix: give it an option of its own, without one.`,
+  )
+}
+
+function parsePrefix(typed: string): string {
+  const unescaped = typed.replace(ESCAPED, '_')
+  if (unescaped.includes(','))
+    throw new InvalidArgumentError(
+      'A rule has one prefix: repeat the option for each. For a comma in a name, write "\\,".',
+    )
+  if (unescaped.includes('*'))
+    throw new InvalidArgumentError(
+      'A prefix is the beginning of the names, not a pattern: write orders/ for orders/*. For an asterisk in a name, write "\\*".',
+    )
+  if (unescaped !== unescaped.trim())
+    throw new InvalidArgumentError(
+      'The prefix begins or ends with white space: remove it. For a space in a name, write "\\ ".',
+    )
+  return typed.replace(ESCAPED, '$1')
+}
+
+/** For an option that takes one role each time. Throws an `InvalidArgumentError`. */
+export function oneRole(typed: string): string {
+  if (!typed.replace(ESCAPED, '_').includes(',')) return typed.replaceAll('\\,', ',')
+  throw new InvalidArgumentError('Repeat the option for each role. For a comma in a role, write "\\,".')
+}
+
+/** Which of these rules may do less than their author meant. */
+export function ruleWarnings(role: string, rules: readonly AccessRule[]): string[] {
+  const warnings = rules.flatMap((rule) => {
+    if (neverApplies(rule)) return `"${verbName(rule.verb)}" has no effect with a prefix`
+    return DOUBTFUL.test(rule.prefix) ? `"${rule.prefix}" is one literal prefix, not a list or a pattern` : []
+  })
+  return [...new Set(warnings)].map((warning) => `warning: in the role "${role}", ${warning}`)
+}
+
+function neverApplies({ verb, prefix }: AccessRule): boolean {
+  return prefix !== '' && WITHOUT_NAME.includes(verbName(verb))
+}
