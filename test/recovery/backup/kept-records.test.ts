@@ -8,8 +8,10 @@ import type { Command } from '../../../src/machine/commands/command.js'
 import { checkMachine } from '../../../src/machine/inspection/invariants.js'
 import { Machine } from '../../../src/machine/machine.js'
 import { RECORD } from '../../../src/machine/records/definitions.js'
+import { readMachineRecord } from '../../../src/machine/records/generated.js'
 import { AFTER_RESTORE } from '../../../src/machine/records/kept-records.js'
 import { type Restored, restoreBackup } from '../../../src/recovery/backup/restore.js'
+import { unpack } from '../../../src/replica/msgpack.js'
 import type { StateRecord, StateRecordChange } from '../../../src/replica/ports/state-record.js'
 import { MachineRestorer } from '../../../src/replica/record-codec.js'
 import { openNodeDisk } from '../../../src/storage/node-disk/index.js'
@@ -48,6 +50,7 @@ function machineWithEverything(): Machine {
     { op: 'setAccessPolicy', ifRevision: 0, policy: POLICY, by: ADMIN },
     openAsAdmin(101),
   )
+  machine.resultQuota.setting = 2 ** 20
   perform(acquire(1, { names: ['done'], options: ONCE }))
   perform(release(1, 1, { result: { result: 'receipt', resultTtlMs: 5_000 } }))
   perform(acquire(1, { names: ['cooling'], seq: 2 }))
@@ -103,6 +106,22 @@ describe('a restore', () => {
       else assert.deepEqual([kind, after.size], ['summary', 1], 'say in AFTER_RESTORE whether it is kept')
     })
   }
+
+  it('has decided what becomes of each field of the summary, and does so', () => {
+    const decided = {
+      kept: ['format', 'level', 'at', 'nextClaim', 'resultQuotaBytes'],
+      ofTheNewCluster: ['digest', 'nextSession', 'nextToken', 'revision', 'foundingId', 'awaitedAfter'],
+      ofSessions: ['currentGroup', 'newestGroup', 'evictions', 'recheckedUpTo'],
+    }
+    const [before, after] = [saved, restored].map((records) =>
+      readMachineRecord(unpack(records.find(({ key }) => key === 'summary')!.value!)),
+    )
+    assert.deepEqual(Object.keys(before).sort(), ['kind', ...Object.values(decided).flat()].sort())
+    for (const field of decided.kept) {
+      assert.ok(before[field] > 0, `set ${field} in machineWithEverything()`)
+      assert.equal(after[field], before[field], field)
+    }
+  })
 
   it('reports what it has kept', () => {
     assert.deepEqual(report.kept, {
