@@ -19,6 +19,16 @@ export interface InstrumentOptions {
 
 const SCOPE = 'lockkeeper'
 
+/** From a grant without a wait to a job of an hour. The default buckets of the SDK are meant for milliseconds. */
+const SECONDS = {
+  unit: 's',
+  advice: {
+    explicitBucketBoundaries: [
+      0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600,
+    ],
+  },
+}
+
 /** The active span, for the option `traceParent` of `connect()`: then the span of a client that waits is linked to that of the holder. */
 export function traceParent(): string | undefined {
   const context = trace.getActiveSpan()?.spanContext()
@@ -42,11 +52,11 @@ export function instrument(
   { meter = metrics.getMeter(SCOPE), tracer = trace.getTracer(SCOPE) }: InstrumentOptions = {},
 ): () => void {
   const wait = meter.createHistogram('lockkeeper.lock.wait', {
-    unit: 's',
+    ...SECONDS,
     description: 'Time from the request for a lock until it was granted or refused.',
   })
   const hold = meter.createHistogram('lockkeeper.lock.hold', {
-    unit: 's',
+    ...SECONDS,
     description: 'Time for which a lock was held.',
   })
   const lost = meter.createCounter('lockkeeper.lock.lost', { description: 'Locks that were lost.' })

@@ -56,6 +56,10 @@ it('instrument() reports waits, holds and losses to OpenTelemetry', async () => 
     ['lockkeeper.lock.lost', [1]],
     ['lockkeeper.session.expires_in', [0]],
   ])
+  for (const { dataPoints } of metrics.slice(0, 2)) {
+    const { boundaries } = (dataPoints[0]!.value as { buckets: { boundaries: number[] } }).buckets
+    assert.deepEqual([boundaries[0], boundaries.at(-1)], [0.001, 3_600])
+  }
   await reader.shutdown()
 })
 
