@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { chmodSync, chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import mysql from 'mysql2/promise'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
 import { until } from '../api/one-node.js'
@@ -50,7 +49,7 @@ export class DatabaseServer implements AsyncDisposable {
     const server = new DatabaseServer(() => `postgres://postgres@${HOST}:${port}/postgres`)
     await server.#startPostgres(backendPort!)
     const lines = [
-      ...['[databases]', `postgres = host=${HOST} port=${backendPort} user=postgres`, '[pgbouncer]'],
+      ...['[databases]', `* = host=${HOST} port=${backendPort} user=postgres`, '[pgbouncer]'],
       ...[`listen_addr = ${HOST}`, `listen_port = ${port}`, 'unix_socket_dir =', 'auth_type = any'],
       ...['pool_mode = transaction', 'default_pool_size = 3', 'server_round_robin = 1'],
     ]
@@ -68,6 +67,7 @@ export class DatabaseServer implements AsyncDisposable {
       ...['--innodb-log-file-size=8M', '--innodb-flush-log-at-trx-commit=0', `--tmpdir=${server.#directory}`],
     ]
     await server.#start('mariadbd', args, /ready for connections/)
+    const mysql = await import('mysql2/promise')
     const connection = await mysql.createConnection({ host: HOST, port: Number(port), user: 'root' })
     await connection.query('create database shop')
     await connection.end()
@@ -78,10 +78,14 @@ export class DatabaseServer implements AsyncDisposable {
     return new DatabaseServer((directory) => join(directory, 'shop.db'))
   }
 
-  static async redis(): Promise<DatabaseServer> {
-    const [port] = await freePorts(1)
+  /** With `isCluster`, a node of Redis Cluster that has no slots yet. */
+  static async redis(isCluster = false): Promise<DatabaseServer> {
+    const [port, busPort] = await freePorts(2)
     const server = new DatabaseServer(() => `redis://${HOST}:${port}`)
-    await server.#start('redis-server', ['--port', port!, '--bind', HOST, '--save', ''], /Ready to accept/)
+    const args = ['--port', port!, '--bind', HOST, '--save', '']
+    if (isCluster)
+      args.push('--cluster-enabled', 'yes', '--cluster-port', busPort!, '--cluster-announce-ip', HOST)
+    await server.#start('redis-server', args, /Ready to accept/)
     return server
   }
 
@@ -136,7 +140,21 @@ export class DatabaseServer implements AsyncDisposable {
       cwd: this.#directory,
     })
     if (status !== 0) throw new Error(`initdb failed: ${stderr}`)
-    const args = ['-D', data, '-p', port, '-h', HOST, '-k', '', '-F', '-c', 'deadlock_timeout=50ms']
+    const args = [
+      '-D',
+      data,
+      '-p',
+      port,
+      '-h',
+      HOST,
+      '-k',
+      '',
+      '-F',
+      '-c',
+      'deadlock_timeout=50ms',
+      '-c',
+      'max_connections=200',
+    ]
     // With SIGQUIT, it ends its children and frees its shared memory.
     await this.#start('postgres', args, /ready to accept connections/, 'SIGQUIT')
   }

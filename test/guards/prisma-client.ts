@@ -8,11 +8,13 @@ interface PrismaClient {
   $disconnect(): Promise<void>
 }
 
+const compiled: Record<string, Promise<unknown>> = {}
+
 /**
  * The real client for a schema without models, configured as `prisma generate` does. That command is not used, because its package downloads
  * an engine from outside the registry.
  */
-export function prismaClient(url: string): PrismaClient {
+export function prismaClient(url: string, useTextProtocol = false): PrismaClient {
   const provider = url.startsWith('mysql') ? 'mysql' : 'postgresql'
   const compiler = `@prisma/client/runtime/query_compiler_fast_bg.${provider}`
   const Client = getPrismaClient({
@@ -26,15 +28,17 @@ export function prismaClient(url: string): PrismaClient {
     compilerWasm: {
       importName: './query_compiler_fast_bg.js',
       getRuntime: () => import(`${compiler}.mjs`),
-      async getQueryCompilerWasmModule() {
-        const { wasm } = await import(`${compiler}.wasm-base64.mjs`)
-        return Reflect.get(globalThis, 'WebAssembly').compile(Buffer.from(wasm, 'base64'))
+      getQueryCompilerWasmModule() {
+        compiled[provider] ??= import(`${compiler}.wasm-base64.mjs`).then(({ wasm }) =>
+          Reflect.get(globalThis, 'WebAssembly').compile(Buffer.from(wasm, 'base64')),
+        )
+        return compiled[provider] as never
       },
     },
   })
   const adapter =
     provider === 'mysql'
-      ? new PrismaMariaDb(`${url}?connectTimeout=60000&acquireTimeout=60000`)
+      ? new PrismaMariaDb(`${url}?connectTimeout=60000&acquireTimeout=60000`, { useTextProtocol })
       : new PrismaPg({ connectionString: url })
   return new Client({ adapter, transactionOptions: { maxWait: 60_000, timeout: 120_000 } })
 }

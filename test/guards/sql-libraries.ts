@@ -15,7 +15,7 @@ export type RunSql = (sql: string) => Promise<Record<string, unknown>[]>
 
 /** A guard whose transactions look the same for every library. */
 export interface UniformGuard extends Pick<SqlGuard<unknown>, 'install' | 'raise'> {
-  transaction<T>(claim: FencedClaim, work: (run: RunSql) => Promise<T>): Promise<T>
+  transaction<T>(claim: FencedClaim, work: (run: RunSql, transaction: unknown) => Promise<T>): Promise<T>
 }
 
 export interface SqlLibrary extends AsyncDisposable {
@@ -38,7 +38,8 @@ function library<Pool, Transaction>(
       return {
         install: () => guard.install(),
         raise: (claim) => guard.raise(claim),
-        transaction: (claim, work) => guard.transaction(claim, (transaction) => work(runOn(transaction))),
+        transaction: (claim, work) =>
+          guard.transaction(claim, (transaction) => work(runOn(transaction), transaction)),
       }
     },
     [Symbol.asyncDispose]: async () => void (await close()),
@@ -123,8 +124,8 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async Prisma(url) {
-    const prisma = (await import('./prisma-client.js')).prismaClient(url)
+  async Prisma(url, useTextProtocol = false) {
+    const prisma = (await import('./prisma-client.js')).prismaClient(url, useTextProtocol)
     return library(
       prisma,
       (options) => prismaGuard(prisma, { ...options, dialect: dialectOf(url) }),
@@ -144,6 +145,6 @@ export const SQL_LIBRARIES = {
       () => source.destroy(),
     )
   },
-} satisfies Record<string, (url: string) => Promise<SqlLibrary>>
+} satisfies Record<string, (url: string, useTextProtocol?: boolean) => Promise<SqlLibrary>>
 
 export type SqlLibraryName = keyof typeof SQL_LIBRARIES

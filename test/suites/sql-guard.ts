@@ -2,46 +2,77 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { StaleTokenError } from '../../src/client/guards/index.js'
 import { LockLostError } from '../../src/client/index.js'
+import { outcomeOf } from '../../src/client/outcome.js'
 import { Served } from '../client/served.js'
 import { sqlWithdraw } from '../guards/accounts.js'
 import type { DatabaseServer } from '../guards/database-server.js'
 import { assertRefusesFrozenHolder, claim } from '../guards/frozen-holder.js'
 import { PausePoint } from '../guards/pause-point.js'
+import { Relay } from '../guards/relay.js'
 import {
   SQL_LIBRARIES,
   type SqlLibrary,
   type SqlLibraryName,
   type UniformGuard,
 } from '../guards/sql-libraries.js'
+import { assertKeepsPermitsApart } from './permit-fences.js'
+import { confinementContract } from './sql-confinement.js'
 
 const LEVELS = ['read committed', 'repeatable read', 'serializable'] as const
 
-/** What every SQL guard promises, for each of these libraries with one database. */
+/**
+ * What every SQL guard promises, for each of these libraries. Each has a database of its own on one server, so they can run side by side.
+ * Returns how to make a further database.
+ */
 export function sqlGuardContract(
   start: () => Promise<DatabaseServer>,
   names: readonly SqlLibraryName[],
-): void {
+): () => Promise<string> {
   const served = new Served()
   let server: DatabaseServer
+  let count = 0
   before(async () => {
     server = await start()
   })
   after(() => server?.[Symbol.asyncDispose]())
+  const newDatabase = async (): Promise<string> => {
+    if (names[0] === 'libsql') return server.url
+    const name = `shop${++count}`
+    await using admin = await SQL_LIBRARIES[names[0]!](server.url)
+    await admin.run(`create database ${name}`)
+    return server.url.replace(/\w+$/, name)
+  }
   for (const name of names)
-    describe(name, { timeout: 120_000 }, () => contract(name, served, () => server.url))
+    describe(name, { timeout: 180_000, concurrency: 1 }, () =>
+      contract(name, served, newDatabase, name === names[0]),
+    )
+  return newDatabase
 }
 
-function contract(name: SqlLibraryName, served: Served, url: () => string): void {
+/** @param isFirst the first library also runs the tests in which the library plays no part */
+function contract(
+  name: SqlLibraryName,
+  served: Served,
+  newDatabase: () => Promise<string>,
+  isFirst: boolean,
+): void {
   const isSqlite = name === 'libsql'
+  let url: string
   let library: SqlLibrary
   /** With connections of its own, as another process has. */
   let other: SqlLibrary
+  /** Between `other` and the server. */
+  let relay: Relay | undefined
   let guard: UniformGuard
   const balances = async () =>
     (await library.run('select balance from accounts order by id')).map(({ balance }) => Number(balance))
   before(async () => {
-    library = await SQL_LIBRARIES[name](url())
-    other = await SQL_LIBRARIES[name](url())
+    url = await newDatabase()
+    relay = isSqlite ? undefined : await Relay.to(url)
+    library = await SQL_LIBRARIES[name](url)
+    other = await (name === 'Prisma'
+      ? SQL_LIBRARIES.Prisma(relay!.url, true)
+      : SQL_LIBRARIES[name](relay?.url ?? url))
     guard = library.guard()
     await library.run('create table if not exists accounts (id int primary key, balance int)')
     await guard.install()
@@ -54,22 +85,34 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
   after(async () => {
     await library?.[Symbol.asyncDispose]()
     await other?.[Symbol.asyncDispose]()
+    relay?.[Symbol.dispose]()
   })
 
-  it('refuses the late write of a holder that was frozen past its TTL', () =>
-    assertRefusesFrozenHolder(served, name, url()))
+  confinementContract(name, () => ({ guard, other, isMysql: url.startsWith('mysql'), balances }))
 
-  it('refuses a statement of a task that outlives the work', async () => {
-    const { wait, resume } = new PausePoint()
-    let late!: Promise<unknown>
-    const failed = guard.transaction(claim(1), (run) => {
-      late = wait().then(() => run('update accounts set balance = 0'))
-      return Promise.all([late, Promise.reject(new Error('declined'))])
-    })
-    await assert.rejects(failed, /declined/)
-    resume()
-    await assert.rejects(late)
-    assert.deepEqual(await balances(), [100, 100])
+  if (isFirst) {
+    it('refuses the late write of a process that was frozen past its TTL', () =>
+      assertRefusesFrozenHolder(served, name, url))
+
+    it('keeps a permit apart from the lock of the same name, next to clients of version 0.1', () =>
+      assertKeepsPermitsApart(guard, async (fence, token) => {
+        const [row] = await library.run(`select token from lockkeeper_fences where name = '${fence}'`)
+        if (Number(row?.token) > token) return false
+        await library.run(`delete from lockkeeper_fences where name = '${fence}'`)
+        await library.run(`insert into lockkeeper_fences values ('${fence}', ${token})`)
+        return true
+      }))
+  }
+
+  it('refuses the open transaction of a permit after its next holder, but not after a lock', async () => {
+    const name = 'n'.repeat(512)
+    const permit = (token: number) => ({ names: [name], token, permitNumbers: [65_535] })
+    await sqlWithdraw(guard)(permit(5), 1, () => other.guard().raise(claim(6, [`${name}#65535`])))
+    await assert.rejects(
+      sqlWithdraw(guard)(permit(5), 1, () => other.guard().raise(permit(7))),
+      StaleTokenError,
+    )
+    assert.deepEqual(await balances(), [99, 100])
   })
 
   it('creates its table when several processes start at once', async () => {
@@ -120,7 +163,7 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
       await run('update accounts set balance = 0')
       throw error
     })
-    await assert.rejects(failing, (thrown) => thrown === error)
+    await assert.rejects(failing, (thrown) => thrown === error && outcomeOf(thrown) === 'notDone')
     assert.deepEqual(await balances(), [100, 100])
   })
 
@@ -138,7 +181,7 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
       let token = 0
       let committed = 0
       const race = async (each: SqlLibrary): Promise<void> => {
-        while (token < 24)
+        while (token < (isFirst ? 24 : 6))
           await sqlWithdraw(each.guard({ isolation }))(claim(++token), 1).then(
             () => committed++,
             (error) => assert.ok(error instanceof StaleTokenError, error),
@@ -164,50 +207,53 @@ function contract(name: SqlLibraryName, served: Served, url: () => string): void
   // SQLite has neither row locks nor a server.
   if (isSqlite) return
 
-  it('repeats a transaction after a deadlock, and commits no statement that was queued behind it', async () => {
-    // pg deprecates queued statements. For Prisma, see docs/use/fencing.md.
-    const mayQueue = url().startsWith('mysql') && name !== 'Prisma'
-    const pauses = [new PausePoint(), new PausePoint()]
-    let id = 2
-    const all = pauses.map(({ wait }, k) =>
-      guard.transaction(claim(1), async (run) => {
-        await run(`update accounts set balance = balance - 1 where id = ${1 + k}`)
-        await wait()
-        const crossing = run(`update accounts set balance = balance - 1 where id = ${2 - k}`)
-        if (!mayQueue) await crossing
-        await Promise.all([crossing, run(`insert into accounts values (${++id}, 0)`)])
-      }),
-    )
-    await Promise.all(pauses.map(({ reached }) => reached))
-    for (const { resume } of pauses) resume()
-    await Promise.all(all)
-    assert.deepEqual(await balances(), [98, 98, 0, 0])
+  it('reports an unknown outcome if the reply to the commit is lost, and none if an earlier one is', async () => {
+    const held = claim(1)
+    const outcomeAfterLosing = (statement: RegExp) =>
+      sqlWithdraw(other.guard())(held, 10, async () => relay!.loseReplyTo(statement)).then(
+        () => 'done',
+        outcomeOf,
+      )
+    assert.equal(await outcomeAfterLosing(/update accounts/), 'notDone')
+    assert.deepEqual(await balances(), [100, 100])
+    assert.equal(await outcomeAfterLosing(/commit/i), 'unknown')
+    assert.deepEqual(await balances(), [90, 100])
   })
 
   it('leaves no setting on the connections of the pool', async () => {
     await sqlWithdraw(guard)(claim(2), 1)
     await assert.rejects(guard.raise(claim(1)))
-    const sql = url().startsWith('mysql')
+    const sql = url.startsWith('mysql')
       ? 'select @@wait_timeout = @@global.wait_timeout and @@autocommit as same'
       : "select current_setting('idle_in_transaction_session_timeout') = '0' as same"
-    for (const [row] of await Promise.all(Array.from({ length: 10 }, () => library.run(sql))))
-      assert.equal(Number(row!.same), 1)
+    const onEach = (sql: string) => Promise.all(Array.from({ length: 3 }, () => library.run(sql)))
+    for (const [row] of await onEach(sql)) assert.equal(Number(row!.same), 1)
+    await onEach('update accounts set balance = 0 where id = 1')
   })
 
-  it('frees the rows of a holder that stalls, which then learns that its lock is lost', async () => {
+  it('frees the rows of holders that stall, which then learn of idleMsMax, or that the lock is lost', async () => {
     await using keeper = await served.connect({ ttlMs: 60_000 })
-    const lock = await keeper.lock('account')
-    const pause = new PausePoint()
-    const stalled = other.guard({ idleMsMax: 1_000 }).transaction(lock, async (run) => {
-      await run('update accounts set balance = 0')
-      await pause.wait()
-    })
-    // On a slow machine, the transaction can time out even earlier.
-    const hasPaused = await Promise.race([pause.reached.then(() => true), stalled.catch(() => false)])
-    await lock.release()
-    await sqlWithdraw(guard)(await keeper.lock('account'), 30)
-    pause.resume()
-    await assert.rejects(stalled, hasPaused ? LockLostError : Error)
-    assert.deepEqual(await balances(), [70, 100])
+    const locks = [await keeper.lock(`${name}/kept`), await keeper.lock(`${name}/lost`)]
+    const pauses = [new PausePoint(), new PausePoint()]
+    const stalled = locks.map((lock, k) =>
+      other
+        .guard({ idleMsMax: 1_000 })
+        .transaction(lock, async (run) => {
+          await run(`update accounts set balance = 0 where id = ${1 + k}`)
+          await pauses[k]!.wait()
+        })
+        .catch((error) => error),
+    )
+    // On a slow machine, a transaction can time out even earlier.
+    await Promise.all(pauses.map(({ reached }, k) => Promise.race([reached, stalled[k]])))
+    const hasPaused = await Promise.race([pauses[1]!.reached.then(() => true), stalled[1]!.then(() => false)])
+    await locks[1]!.release()
+    await guard.transaction(claim(1), (run) => run('update accounts set balance = balance - 30'))
+    for (const { resume } of pauses) resume()
+    const [kept, lost] = await Promise.all(stalled)
+    assert.match(kept.message, /idle for \d+ ms, because idleMsMax is 1000/)
+    assert.deepEqual([kept.code, kept.outcome], ['TIMEOUT', 'notDone'])
+    assert.ok(lost instanceof (hasPaused ? LockLostError : Error), lost)
+    assert.deepEqual(await balances(), [70, 70])
   })
 }

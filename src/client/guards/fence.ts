@@ -29,8 +29,28 @@ export interface FenceStore {
   raise(claim: FencedClaim): Promise<void>
 }
 
-/** The longest name, and a permit number. */
+/** The longest name, a permit number, and the kind of the holder. */
 export const FENCE_BYTES_MAX = 512 + 16
+
+/**
+ * The keys under which a store has the tokens of one lock or permit.
+ *
+ * Permit 0 of `ticket` and the lock `ticket#0` have the same `name`. Clients of version 0.1 know only that key, so every holder raises it. But
+ * each kind of holder also has a key of its own, and ignores a token under `name` that the other kind has stored. A token that neither has
+ * stored is that of a 0.1 client. It counts for both kinds, so a holder copies it to `other` before it overwrites it.
+ */
+export interface Fence {
+  readonly name: string
+  /** Undefined if a permit can't have this name. */
+  readonly kinds?: { readonly own: string; readonly other: string }
+}
+
+/** `provesFenced` gives its locks a method of this name. A guard awaits it before it uses the resource. */
+export const BEFORE_GUARD: unique symbol = Symbol.for('lockkeeper.beforeGuard')
+
+export function beforeGuard(claim: FencedClaim): Promise<void> | undefined {
+  return (claim as { [BEFORE_GUARD]?(): Promise<void> })[BEFORE_GUARD]?.()
+}
 
 /**
  * What has a token of its own: each name, and for a semaphore each permit, because their holders write at the same time. Sorted, so that
@@ -38,7 +58,7 @@ export const FENCE_BYTES_MAX = 512 + 16
  *
  * @throws RefusedError `INVALID` if it is not a claim; LockLostError if it is known to be lost
  */
-export function fencesOf(claim: FencedClaim): string[] {
+export function fencesOf(claim: FencedClaim): Fence[] {
   if (!Number.isSafeInteger(claim?.token) || claim.token < 1 || !Array.isArray(claim.names))
     throw new RefusedError(
       'INVALID',
@@ -52,13 +72,20 @@ export function fencesOf(claim: FencedClaim): string[] {
       'a guard needs at least one name; each must be text of 1 to 512 bytes, without NUL',
     )
   claim.assertHeld?.()
-  return [...new Set(fences)].sort()
+  // The name of a lock never contains a tab.
+  const [own, other] = permitNumbers ? ['\tpermit', '\tlock'] : ['\tlock', '\tpermit']
+  return [...new Set(fences)]
+    .sort()
+    .map((name) =>
+      /#\d+$/.test(name) ? { name, kinds: { own: name + own, other: name + other } } : { name },
+    )
 }
 
 function isFence(fence: unknown): boolean {
   return (
     typeof fence === 'string' &&
     /^[^\0\p{Surrogate}]+$/u.test(fence) &&
+    !/#\d+\t(lock|permit)$/.test(fence) &&
     Buffer.byteLength(fence) <= FENCE_BYTES_MAX
   )
 }

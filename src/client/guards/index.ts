@@ -7,7 +7,8 @@ export {
   consumeOnce,
 } from './consumers.js'
 export { type FencedClaim, type FenceStore, StaleTokenError } from './fence.js'
-export { RedisGuard, type SendToRedis } from './redis.js'
+export { RedisGuard, type RedisGuardOptions } from './redis.js'
+export type { SendToRedis } from './redis-keys.js'
 export { claimOf, type FencingOptions, fencingHeaders } from './services/fence-check.js'
 export { type FencedMessage, fencingInterceptor, type GrpcFencingOptions } from './services/grpc-fencing.js'
 export type { HandlerLimits } from './services/handler-run.js'
@@ -25,4 +26,5 @@ export {
   sqliteGuard,
 } from './sql/drivers.js'
 export { drizzleGuard, knexGuard, type OrmGuardOptions, prismaGuard, typeormGuard } from './sql/orms.js'
-export { type IsolationLevel, type SqlDriver, SqlGuard, type SqlGuardOptions } from './sql/sql-guard.js'
+export type { IsolationLevel, SqlDriver } from './sql/sql-driver.js'
+export { SqlGuard, type SqlGuardOptions } from './sql/sql-guard.js'

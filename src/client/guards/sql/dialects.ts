@@ -3,12 +3,28 @@ import { FENCE_BYTES_MAX } from '../fence.js'
 /** `mysql` includes MariaDB. */
 export type DialectName = 'postgres' | 'mysql' | 'sqlite'
 
-interface OpenTransaction {
-  run(sql: string): PromiseLike<unknown>
+/** What a guard knows of one transaction. */
+export interface TransactionFacts {
   /** The server ends the transaction if it is idle for this long. */
   readonly idleMs: number
+  /** False if it has only the statements of the guard. */
+  readonly hasWork: boolean
   /** See `SqlDriver`. */
   readonly keepsConnection: boolean
+  /** False for a driver of the user. The gate then sees only the calls on the transaction itself. */
+  readonly isGated: boolean
+}
+
+/** The statements around the work of a transaction. */
+export interface TransactionFrame {
+  readonly before: readonly string[]
+  /** Given if the transaction can end without the gate's notice. The statement then fails with the code `ended`. It runs at most once. */
+  readonly probe?: { readonly sql: string; readonly ended: string }
+  /**
+   * Given if settings belong to the connection. They must last until the transaction ends, and be restored before the library returns the
+   * connection to its pool. So the guard ends the transaction between these statements, and the library's own commit has no effect.
+   */
+  readonly ownEnd?: { readonly before: readonly string[]; readonly after: readonly string[] }
 }
 
 /** What differs between databases. */
@@ -21,8 +37,9 @@ export interface Dialect {
   keepGreater(token: number): string
   /** Follows a select: the rows are the newest, and nobody can change them until the transaction ends. */
   readonly lockRows: string
-  /** Runs `work`, which is the whole of an open transaction, with the settings that a guard needs. */
-  withSettings<T>(transaction: OpenTransaction, work: () => Promise<T>): Promise<T>
+  frame(facts: TransactionFacts): TransactionFrame
+  /** True if an error, such as a deadlock, can end the transaction and leave the connection in autocommit mode. */
+  readonly endsOnError: boolean
   /** The codes of errors after which a transaction can be repeated. */
   readonly conflict: RegExp
 }
@@ -40,10 +57,11 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     text: (hex) => `convert_from(decode('${hex}', 'hex'), 'UTF8')`,
     keepGreater: onConflict,
     lockRows: 'for share',
-    async withSettings({ run, idleMs }, work) {
-      await run(`set local idle_in_transaction_session_timeout = ${idleMs}`)
-      return await work()
-    },
+    frame: ({ idleMs, hasWork, isGated }) => ({
+      before: [`set local idle_in_transaction_session_timeout = ${idleMs}`],
+      ...(hasWork && !isGated && { probe: { sql: 'savepoint lockkeeper', ended: '25P01' } }),
+    }),
+    endsOnError: false,
     // serialization_failure, deadlock_detected, and Prisma's code for both
     conflict: /^(40001|40P01|P2034)$/,
   },
@@ -53,30 +71,8 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     text: (hex) => `x'${hex}'`,
     keepGreater: (token) => `on duplicate key update token = greatest(token, ${token})`,
     lockRows: 'lock in share mode',
-    // The settings belong to the connection. They must last until the transaction ends, and be restored before the library returns the
-    // connection to its pool. So the transaction ends here, and the library's own commit has no effect.
-    async withSettings({ run, idleMs, keepsConnection }, work) {
-      const settings = Object.entries({
-        wait_timeout: Math.ceil(idleMs / 1000),
-        // A deadlock ends the transaction, and autocommit would commit the statements queued behind it, unchecked. But a connection that
-        // returned to its pool without autocommit would lose the writes of its next user.
-        ...(keepsConnection && { autocommit: 0 }),
-      })
-      const changes = settings.map(([name, value]) => `@lockkeeper_${name} = @@${name}, ${name} = ${value}`)
-      await run(`set ${changes.join()}`)
-      // These fail if the connection is no longer ours, which must not hide the outcome.
-      const cleanUp = (sql: string) => run(sql).then(undefined, () => undefined)
-      try {
-        const result = await work()
-        await run('commit')
-        return result
-      } catch (error) {
-        await cleanUp('rollback')
-        throw error
-      } finally {
-        await cleanUp(`set ${settings.map(([name]) => `${name} = @lockkeeper_${name}`).join()}`)
-      }
-    },
+    frame: mysqlFrame,
+    endsOnError: true,
     // ER_LOCK_DEADLOCK, ER_CHECKREAD, and Prisma's code
     conflict: /^(1213|1020|P2034)$/,
   },
@@ -86,10 +82,47 @@ export const DIALECTS: Readonly<Record<DialectName, Dialect>> = {
     keepGreater: onConflict,
     // There is one writer at a time, and a transaction that has read an older state can't write.
     lockRows: '',
-    withSettings: (_transaction, work) => work(),
+    frame: () => ({ before: [] }),
+    endsOnError: false,
     // node:sqlite has the text of SQLITE_BUSY instead of its name.
     conflict: /^(SQLITE_BUSY.*|database is locked)$/,
   },
+}
+
+/**
+ * A deadlock ends the transaction, and autocommit would commit the statements queued behind it. Without autocommit they begin a new one, which
+ * lacks the savepoint and is rolled back. But a connection that returned to its pool like that would lose the writes of its next user.
+ */
+function mysqlFrame({ idleMs, hasWork, keepsConnection, isGated }: TransactionFacts): TransactionFrame {
+  const confines = hasWork && keepsConnection
+  const settings = Object.entries({
+    wait_timeout: Math.ceil(idleMs / 1000),
+    ...(confines && { autocommit: 0 }),
+  })
+  const apply = `set ${settings.map(([name, value]) => `@lockkeeper_${name} = @@${name}, ${name} = ${value}`).join()}`
+  const restore = `set ${settings.map(([name]) => `${name} = @lockkeeper_${name}`).join()}`
+  if (!confines) return { before: [apply], ownEnd: { before: [], after: [restore] } }
+  return {
+    before: [apply, 'savepoint lockkeeper'],
+    probe: { sql: 'release savepoint lockkeeper', ended: '1305' },
+    // Without a gate, late statements still arrive. They find the session read-only, and then a read-only transaction that the library ends.
+    ownEnd: isGated
+      ? { before: [], after: [restore] }
+      : {
+          before: ['set session transaction read only'],
+          after: [restore, 'commit and chain', 'set session transaction read write'],
+        },
+  }
+}
+
+export function isConflict(dialect: Dialect, error: unknown): boolean {
+  return codesOf(error).some((code) => dialect.conflict.test(code))
+}
+
+/** True if the database has replied to a commit by refusing it: after a conflict, or because of a deferred constraint or trigger. */
+export function isRefusedCommit(dialect: Dialect, error: unknown): boolean {
+  const refusal = /^((22|23|P0)[0-9A-Z]{3}|SQLITE_CONSTRAINT.*|constraint failed)$/
+  return isConflict(dialect, error) || codesOf(error).some((code) => refusal.test(code))
 }
 
 const CODE_FIELDS = ['code', 'errno', 'errstr', 'originalCode']

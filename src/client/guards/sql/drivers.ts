@@ -1,4 +1,6 @@
 import { RefusedError } from '../../errors.js'
+import { behindGate } from './behind-gate.js'
+import { endedEarly } from './checked-transaction.js'
 import { SqlGuard, type SqlGuardOptions } from './sql-guard.js'
 
 /** What the guard uses of a client of `pg`. */
@@ -48,13 +50,13 @@ export function postgresGuard<Client extends PostgresClient>(
     {
       dialect: 'postgres',
       query: async (client, sql) => (await client.query(sql)).rows,
-      async transaction(work, isolation) {
+      async gatedTransaction(gate, work, isolation) {
         const client = await pool.connect()
         tolerateDisconnect(client)
         await transact({
           run: (sql) => client.query(sql),
           begin: [isolation === undefined ? 'begin' : `begin isolation level ${isolation}`],
-          work: () => work(client),
+          work: () => work(behindGate(client, gate)),
           release: (isBroken) => client.release(isBroken),
         })
       },
@@ -78,14 +80,14 @@ export function mysqlGuard<Connection extends MysqlConnection>(
       dialect: 'mysql',
       keepsConnection: true,
       query: async (connection, sql) => (await connection.query(sql))[0],
-      async transaction(work, isolation) {
+      async gatedTransaction(gate, work, isolation) {
         const connection = await pool.getConnection()
         await transact({
           run: (sql) => connection.query(sql),
           begin:
             isolation === undefined ? ['begin'] : [`set transaction isolation level ${isolation}`, 'begin'],
-          work: () => work(connection),
-          release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
+          work: () => work(behindGate(connection, gate)),
+          release: (isBroken) => (isBroken || gate.isDirty ? connection.destroy() : connection.release()),
         })
       },
     },
@@ -105,16 +107,35 @@ export function sqliteGuard<Database extends SqliteDatabase>(database: Database)
     sql.startsWith('select') ? database.prepare(sql).all() : database.exec(sql)
   return new SqlGuard<Database>({
     dialect: 'sqlite',
-    query: (_database, sql) => run(sql),
-    transaction(work) {
+    query: async (_view, sql) => {
+      if (beginsTransaction(database)) throw endedEarly()
+      return await run(sql)
+    },
+    gatedTransaction(gate, work) {
+      // Some errors roll the transaction back, and later statements would be committed one by one.
+      const admit = (sql?: string): void => {
+        gate.admit(sql)
+        if (beginsTransaction(database)) throw gate.fail(endedEarly())
+      }
+      const watched = () => work(behindGate(database, { admit }))
       // Not "begin immediate": a holder that freezes after a read would block all writers.
       const done = Promise.resolve(sqliteQueues.get(database)).then(() =>
-        transact({ run, begin: ['begin'], work: () => work(database), release: ignore }),
+        transact({ run, begin: ['begin'], work: watched, release: ignore }),
       )
       sqliteQueues.set(database, done.catch(ignore))
       return done
     },
   })
+}
+
+/** True if no transaction was open. Not every library has a property for that. */
+function beginsTransaction(database: SqliteDatabase): boolean {
+  try {
+    database.exec('begin')
+    return true
+  } catch {
+    return false
+  }
 }
 
 interface TransactionSteps {

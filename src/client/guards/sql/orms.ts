@@ -1,31 +1,23 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { RefusedError } from '../../errors.js'
+import { behindGate } from './behind-gate.js'
 import { tolerateDisconnect } from './drivers.js'
-import {
-  assertOneOf,
-  type IsolationLevel,
-  type SqlDriver,
-  SqlGuard,
-  type SqlGuardOptions,
-} from './sql-guard.js'
+import { type PrismaInstance, type PrismaTransaction, prismaDriver } from './prisma-driver.js'
+import type { GatedDriver, IsolationLevel, TransactionWork } from './sql-driver.js'
+import { assertOneOf, SqlGuard, type SqlGuardOptions } from './sql-guard.js'
+import type { StatementGate } from './statement-gate.js'
 
 export interface OrmGuardOptions extends SqlGuardOptions {
   /** `mysql` includes MariaDB. */
   readonly dialect: 'postgres' | 'mysql'
 }
 
-type TransactionWork<Transaction> = (transaction: Transaction) => Promise<unknown>
-
-/** The method of Drizzle and Prisma that runs a transaction. */
-type RunTransaction<Transaction, Level> = (
-  work: TransactionWork<Transaction>,
-  config?: { isolationLevel: Level },
-) => Promise<unknown>
-
-const PRISMA_LEVELS = {
-  'read committed': 'ReadCommitted',
-  'repeatable read': 'RepeatableRead',
-  serializable: 'Serializable',
-} as const
+/** A connection of a pool of pg or mysql2. */
+interface PooledConnection {
+  release(): void
+  end(): unknown
+  destroy?(): void
+}
 
 /** What the guard uses of an instance of Knex. */
 interface KnexInstance<Transaction> {
@@ -46,22 +38,20 @@ export function knexGuard<
 >(knex: KnexInstance<Transaction>, options: OrmGuardOptions): SqlGuard<Transaction> {
   return ormGuard(options, {
     keepsConnection: true,
-    async transaction(work, isolationLevel) {
+    async gatedTransaction(gate, work, isolationLevel) {
       const connection = await knex.client.acquireConnection()
-      // If the work ends the transaction itself, Knex refuses the statements that restore the settings of the connection.
-      let isReusable = true
-      const watched = (transaction: Transaction): Promise<unknown> => {
-        isReusable = false
-        return work(transaction).finally(() => {
-          isReusable = !transaction.isCompleted()
-        })
-      }
-      try {
-        await knex.transaction(watched, { connection, ...(isolationLevel && { isolationLevel }) })
-      } finally {
-        if (!isReusable) await knex.client.destroyRawConnection(connection).then(undefined, () => undefined)
-        knex.client.releaseConnection(connection)
-      }
+      await thenRelease(
+        gate,
+        () =>
+          knex.transaction(work, {
+            connection: behindGate(connection, gate),
+            ...(isolationLevel && { isolationLevel }),
+          }),
+        async (isReusable) => {
+          if (!isReusable) await knex.client.destroyRawConnection(connection).then(undefined, () => undefined)
+          knex.client.releaseConnection(connection)
+        },
+      )
     },
     query: async (transaction, sql) => rowsOf(await transaction.raw(sql), options),
   })
@@ -69,7 +59,13 @@ export function knexGuard<
 
 /** A guard for a Drizzle database on a pool of `pg` or `mysql2`. The work gets a Drizzle transaction. */
 export function drizzleGuard<Transaction extends { execute(sql: string): PromiseLike<unknown> }>(
-  database: { transaction: RunTransaction<Transaction, IsolationLevel>; readonly $client?: unknown },
+  database: {
+    transaction(
+      work: TransactionWork<Transaction>,
+      config?: { isolationLevel: IsolationLevel },
+    ): Promise<unknown>
+    readonly $client?: unknown
+  },
   options: OrmGuardOptions,
 ): SqlGuard<Transaction> {
   const pool = database.$client as Partial<NodeJS.EventEmitter> | undefined
@@ -82,21 +78,56 @@ export function drizzleGuard<Transaction extends { execute(sql: string): Promise
   if ('totalCount' in pool) pool.off?.('acquire', tolerateDisconnect).on('acquire', tolerateDisconnect)
   return ormGuard(options, {
     keepsConnection: true,
-    transaction: (work, isolationLevel) => database.transaction(work, isolationLevel && { isolationLevel }),
+    gatedTransaction(gate, work, isolationLevel) {
+      let connection: PooledConnection | undefined
+      const begun = (transaction: Transaction): Promise<unknown> => {
+        // Each transaction has a session of its own, through which all of its builders send.
+        const { session } = transaction as { session?: { client?: PooledConnection } }
+        connection = session?.client === (pool as unknown) ? undefined : session?.client
+        if (session && connection) session.client = behindGate(connection, gate)
+        return work(transaction)
+      }
+      return thenRelease(
+        gate,
+        () => database.transaction(begun, isolationLevel && { isolationLevel }),
+        async (isReusable) => {
+          if (connection && !isReusable) await close(connection)
+          connection?.release()
+        },
+      )
+    },
     query: async (transaction, sql) => rowsOf(await transaction.execute(sql), options),
   })
 }
 
 /** A guard for a `PrismaClient`. The work gets an interactive transaction, to which the client's `transactionOptions` apply. */
-export function prismaGuard<Transaction extends { $queryRawUnsafe(sql: string): PromiseLike<unknown> }>(
-  prisma: { $transaction: RunTransaction<Transaction, (typeof PRISMA_LEVELS)[IsolationLevel]> },
+export function prismaGuard<Transaction extends PrismaTransaction>(
+  prisma: PrismaInstance<Transaction>,
   options: OrmGuardOptions,
 ): SqlGuard<Transaction> {
-  return ormGuard(options, {
-    transaction: (work, isolation) =>
-      prisma.$transaction(work, isolation && { isolationLevel: PRISMA_LEVELS[isolation] }),
-    query: (transaction, sql) => transaction.$queryRawUnsafe(sql),
-  })
+  return ormGuard(options, prismaDriver(prisma))
+}
+
+/** What the guard uses of a `QueryRunner` of TypeORM, which asks `connect()` for the connection of each statement. */
+interface QueryRunner {
+  connect(): Promise<PooledConnection>
+  release(): Promise<void>
+  readonly isReleased: boolean
+  readonly dataSource?: { readonly subscribers?: readonly unknown[] }
+  readonly broadcaster: { broadcast(event: string, ...args: unknown[]): Promise<void> }
+}
+
+/** Has the runner whose subscribers are being notified of the end of its transaction. */
+const notifying = new AsyncLocalStorage<QueryRunner>()
+
+/** The statements of these subscribers are not part of the work. They run after it, as they do without a guard. */
+function exemptSubscribers(runner: QueryRunner): void {
+  if (runner.dataSource?.subscribers?.length === 0) return
+  const broadcast = runner.broadcaster.broadcast.bind(runner.broadcaster)
+  runner.broadcaster.broadcast = (event, ...args) =>
+    /Transaction(Commit|Rollback)$/.test(event)
+      ? notifying.run(runner, broadcast, event, ...args)
+      : broadcast(event, ...args)
 }
 
 /** A guard for a `DataSource` of TypeORM. The work gets the `EntityManager` of the transaction. */
@@ -107,19 +138,70 @@ export function typeormGuard<Manager extends { query(sql: string): Promise<unkno
   },
   options: OrmGuardOptions,
 ): SqlGuard<Manager> {
+  if (Object(source).queryRunner !== undefined)
+    throw new RefusedError(
+      'INVALID',
+      'typeormGuard needs a connection for each transaction; pass the DataSource',
+    )
   return ormGuard(options, {
     keepsConnection: true,
-    transaction: (work, isolation) =>
-      isolation === undefined
-        ? source.transaction(work)
-        : source.transaction(isolation.toUpperCase() as Uppercase<IsolationLevel>, work),
+    gatedTransaction(gate, work, isolation) {
+      let releaseRunner: ((isReusable: boolean) => Promise<void>) | undefined
+      const begun = async (manager: Manager): Promise<unknown> => {
+        const runner: QueryRunner = Object(manager).queryRunner
+        const [connection, releaseReusable] = [await runner.connect(), runner.release.bind(runner)]
+        const view = behindGate(connection, gate)
+        runner.connect = async () =>
+          notifying.getStore() === runner && !runner.isReleased ? connection : view
+        runner.release = async () => undefined
+        releaseRunner = async (isReusable) => {
+          if (!isReusable) await close(connection)
+          await releaseReusable()
+        }
+        return await work(manager).finally(() => exemptSubscribers(runner))
+      }
+      const level = isolation?.toUpperCase() as Uppercase<IsolationLevel> | undefined
+      return thenRelease(
+        gate,
+        () => (level === undefined ? source.transaction(begun) : source.transaction(level, begun)),
+        (isReusable) => releaseRunner?.(isReusable),
+      )
+    },
     query: (manager, sql) => manager.query(sql),
   })
 }
 
+/**
+ * Runs the transaction of an ORM, and then releases its connection. It is reusable only if the gate has seen the end of the
+ * transaction: while a nested one is still in progress, TypeORM tries to end that one instead.
+ */
+async function thenRelease(
+  gate: StatementGate,
+  transaction: () => PromiseLike<unknown>,
+  release: (isReusable: boolean) => unknown,
+): Promise<void> {
+  try {
+    await transaction()
+    if (gate.sentEnding !== 'commit')
+      throw new RefusedError(
+        'INVALID',
+        'the library did not commit; await nested transactions inside guard.transaction()',
+      )
+  } finally {
+    gate.allow(undefined)
+    gate.isCommitUnsent = gate.sentEnding !== 'commit'
+    await release(gate.sentEnding !== undefined && !gate.isDirty)
+  }
+}
+
+/** The server then rolls back, and the pool drops the connection. */
+function close(connection: PooledConnection): unknown {
+  return connection.destroy === undefined ? connection.end() : connection.destroy()
+}
+
 function ormGuard<Transaction>(
   options: OrmGuardOptions,
-  driver: Omit<SqlDriver<Transaction>, 'dialect'>,
+  driver: Omit<GatedDriver<Transaction>, 'dialect'>,
 ): SqlGuard<Transaction> {
   assertOneOf('dialect', options?.dialect, ['postgres', 'mysql'])
   const { dialect, ...rest } = options

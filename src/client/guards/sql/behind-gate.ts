@@ -1,0 +1,72 @@
+import type { StatementGate } from './statement-gate.js'
+
+type Admitting = Pick<StatementGate, 'admit'>
+type HandleMethod = (...args: unknown[]) => unknown
+
+/** Their first argument is a statement: a string, or an object with `text` (pg) or `sql` (mysql2). */
+const TAKES_SQL = /^(query|execute|exec|prepare)$/
+/** The methods of mysql2 that end a transaction. */
+const ENDS = /^(commit|rollback|beginTransaction|changeUser|reset)$/
+const SENDS_NOTHING = /^(promise|escape\w*|format|on|once|off|emit|(add|remove)Listener)$/
+/** Their results can send statements too. */
+const RETURNS_HANDLE = /^(promise|prepare|iterate|transaction|createTagStore)$/
+/** These properties lead from one handle of a connection to another. */
+const LEADS_TO_HANDLE = /^(connection|statement|database|db)$/
+
+/**
+ * A connection of pg, mysql2 or SQLite that asks the gate before each call, as do the prepared statements that it returns. Its `release`
+ * does nothing, because the guard releases the connection.
+ */
+export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = true): Handle {
+  if (Object(handle) !== handle) return handle
+  const real = handle as Record<string | symbol, unknown>
+  const call = (key: string, method: HandleMethod, self: unknown, args: unknown[]): unknown => {
+    if (key === 'release') return undefined
+    try {
+      if (ENDS.test(key)) gate.admit(key)
+      else if (!SENDS_NOTHING.test(key)) gate.admit(textOf(args[0], takesSql && TAKES_SQL.test(key)))
+    } catch (error) {
+      return refuse(real, key, args, error)
+    }
+    const wrap = (value: unknown) => behindGate(value, gate, key === 'promise')
+    const callback = args.at(-1)
+    if (key === 'prepare' && typeof callback === 'function')
+      args[args.length - 1] = (error: unknown, statement: unknown) => callback(error, wrap(statement))
+    const result = Reflect.apply(method, self, args)
+    if (result === real) return view
+    if (!RETURNS_HANDLE.test(key)) return result
+    if (!(result instanceof Promise)) return wrap(result)
+    return key === 'prepare' ? result.then(wrap) : result
+  }
+  // Not a proxy of the handle itself, which could not replace its read-only properties.
+  const view: Handle = new Proxy(typeof real === 'function' ? () => undefined : Object.create(real), {
+    get(_, key) {
+      const value = real[key]
+      if (typeof value !== 'function' || key === 'constructor')
+        return LEADS_TO_HANDLE.test(String(key)) ? behindGate(value, gate) : value
+      return new Proxy(value, {
+        apply: (method, _, args) => call(String(key), method as HandleMethod, real, args),
+      })
+    },
+    set: (_, key, value) => Reflect.set(real, key, value),
+    apply: (_, self, args) => call('', handle as HandleMethod, self, args),
+  })
+  return view
+}
+
+/** A tagged template is a statement for any method. */
+function textOf(argument: unknown, takesSql: boolean): string | undefined {
+  const { text, sql, raw } = Object(argument)
+  if (Array.isArray(argument) && Array.isArray(raw)) return argument.join('?')
+  return takesSql ? [argument, text, sql].find((value) => typeof value === 'string') : undefined
+}
+
+/** Reports the error in the way that the caller expects: to its callback, by a rejected promise, or else by throwing it. */
+function refuse(handle: object, key: string, args: unknown[], error: unknown): unknown {
+  const callback = args.at(-1)
+  if (!/^(query|execute)$/.test(key) && !ENDS.test(key)) throw error
+  if (typeof callback === 'function') return process.nextTick(callback, error)
+  const returnsStream = 'promise' in handle || 'submit' in Object(args[0])
+  if (returnsStream) throw error
+  return Promise.reject(error)
+}

@@ -1,0 +1,120 @@
+import { RefusedError } from '../../errors.js'
+import type { DialectName } from './dialects.js'
+import { kindOf, statementsOf } from './statement-kinds.js'
+
+type TransactionEnding = 'commit' | 'rollback'
+
+/**
+ * Decides which statements reach the connection of one transaction. It sits below the library, where query builders, repositories, nested
+ * transactions and prepared statements all send theirs, so it does not matter which of them the work keeps. Each transaction has a gate of
+ * its own, which never opens again.
+ *
+ * | phase     | what passes, besides the statements of the guard    |
+ * |-----------|-----------------------------------------------------|
+ * | beginning | everything: the library begins the transaction      |
+ * | open      | the statements of the work, unless they would end it |
+ * | closed    | only the end of the transaction that the guard allows |
+ */
+export class StatementGate {
+  readonly dialect: DialectName
+  /** Why the transaction must not commit, even if the work has caught this error. */
+  failure: { readonly error: unknown } | undefined
+  /** True if the work may have committed by itself. */
+  hasPassedOpaque = false
+  /** False until a statement of the guard has passed, which shows that the library sends through this gate. */
+  isInUse = false
+  /** The end of the transaction that the library has sent. */
+  sentEnding: TransactionEnding | undefined
+  /** True if the library has given up before it sent its commit. */
+  isCommitUnsent = false
+  /** True if the guard could not restore the settings of the connection. */
+  isDirty = false
+  /** The longest time between two statements. */
+  longestPauseMs = 0
+  #phase: 'beginning' | 'open' | 'closed' = 'beginning'
+  #allowedEnding: TransactionEnding | undefined
+  #own: string | undefined
+  #lastMs: number | undefined
+
+  constructor(dialect: DialectName) {
+    this.dialect = dialect
+  }
+
+  /**
+   * Call this right before a statement is sent, or queued on the connection.
+   *
+   * @param sql undefined if the statement is known not to end the transaction
+   * @throws RefusedError `INVALID`, or the error that has ended the transaction
+   */
+  admit(sql?: string): void {
+    if (this.isOwn(sql)) this.isInUse = true
+    else if (this.#phase === 'open') this.#admitWork(sql)
+    else if (this.#phase === 'closed') this.#admitEnding(sql)
+    this.#notePause()
+  }
+
+  isOwn(sql: string | undefined): boolean {
+    return sql !== undefined && sql === this.#own
+  }
+
+  /** Refuses the further statements of the work with this error. The first one counts. */
+  fail(error: unknown): unknown {
+    this.failure ??= { error }
+    return this.failure.error
+  }
+
+  /** Lets a statement of the guard pass in any phase. */
+  async sendOwn<T>(sql: string, send: () => PromiseLike<T>): Promise<T> {
+    this.#own = sql
+    this.#notePause()
+    try {
+      return await send()
+    } finally {
+      this.#own = undefined
+    }
+  }
+
+  async openDuring<T>(work: () => T | PromiseLike<T>): Promise<T> {
+    if (this.#phase === 'beginning') this.#phase = 'open'
+    try {
+      return await work()
+    } finally {
+      this.#phase = 'closed'
+    }
+  }
+
+  /** Closes the gate, except for this one statement. */
+  allow(ending: TransactionEnding | undefined): void {
+    this.#phase = 'closed'
+    this.#allowedEnding = ending
+  }
+
+  #admitWork(sql: string | undefined): void {
+    if (this.failure !== undefined) throw this.failure.error
+    for (const statement of statementsOf(this.dialect, sql ?? '')) {
+      const kind = kindOf(this.dialect, statement)
+      if (kind === 'opaque') this.hasPassedOpaque = true
+      if (kind !== 'ending') continue
+      const message = `"${statement.split(' ', 2).join(' ')}" would end the transaction before its token is checked; return to commit, throw to roll back, and change tables outside guard.transaction()`
+      throw this.fail(new RefusedError('INVALID', message))
+    }
+  }
+
+  #admitEnding(sql: string | undefined): void {
+    const ending = this.#allowedEnding
+    if (ending === undefined || statementsOf(this.dialect, sql ?? '').join() !== ending)
+      throw new RefusedError(
+        'INVALID',
+        'the transaction has ended; await all of its statements inside guard.transaction()',
+      )
+    this.sentEnding ??= ending
+    // A library rolls back after a commit that has failed.
+    this.#allowedEnding = ending === 'commit' ? 'rollback' : undefined
+  }
+
+  #notePause(): void {
+    const nowMs = performance.now()
+    this.longestPauseMs = Math.max(this.longestPauseMs, nowMs - (this.#lastMs ?? nowMs))
+    this.#lastMs = nowMs
+  }
+}
