@@ -7,6 +7,7 @@
  *     await t.expire(lock)
  */
 export { NotFencedError, TestClusterError } from './errors.js'
-export { type FencedWork, type GuardedResource, provesFenced } from './proves-fenced.js'
+export type { FencedWork } from './paused-work.js'
+export { type GuardedResource, provesFenced } from './proves-fenced.js'
 export type { ClientOrClaim, TestCluster, TestClusterOptions } from './test-cluster.js'
 export { testCluster } from './virtual-cluster.js'

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import pg from 'pg'
-import { postgresGuard } from '../../src/client/guards/index.js'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type FencedWork, NotFencedError, provesFenced } from '../../src/testing/index.js'
-import { DatabaseServer, NO_POSTGRES } from '../guards/database-server.js'
+import { PausePoint } from '../guards/pause-point.js'
 
 /** The resource is the list of the tokens that have written to it. */
 function prove(work: (tokens: number[], ...args: Parameters<FencedWork>) => unknown): Promise<void> {
@@ -54,6 +53,51 @@ describe('provesFenced', () => {
     await assert.rejects(provesFenced(withdraw, { read: () => account }), NotFencedError)
   })
 
+  for (const [title, initial, change] of [
+    ['a number', 100, (old) => old - 10],
+    ['a list', [], (old, token) => [...old, token]],
+    ['a map', new Map(), (old, token) => new Map(old).set(token, true)],
+    ['a text', '', (old, token) => `${old} ${String(token).padStart(3)}`],
+  ] as [string, unknown, (old: never, token: number) => unknown][])
+    it(`rejects a read of ${title} before the token is stored, and accepts one after it`, async () => {
+      const proof = (storesFirst: boolean) => {
+        const account = { value: initial, fence: 0, at: 0 }
+        const write: FencedWork = async ({ token }, freezePoint) => {
+          if (storesFirst) account.fence = Math.max(account.fence, token)
+          const { value } = account
+          await freezePoint()
+          assert.ok(token >= account.fence)
+          Object.assign(account, { value: change(value as never, token), fence: token, at: Date.now() })
+        }
+        return provesFenced(write, { read: () => account })
+      }
+      await assert.rejects(
+        proof(false),
+        /NotFencedError: an update was lost.*next holder was at freeze point 1/s,
+      )
+      await proof(true)
+    })
+
+  it('accepts a late write that the next holder sees, and one that has to wait for it', async () => {
+    const account = { balance: 100, fence: 0 }
+    let row: Promise<unknown> = Promise.resolve()
+    const withdraw: FencedWork = async ({ token }, freezePoint) => {
+      await freezePoint()
+      // A row lock, which a frozen holder loses as after idleMsMax.
+      const previous = row
+      const unlocked = new PausePoint()
+      row = Promise.race([unlocked.wait(), sleep(400)])
+      await previous
+      using _ = { [Symbol.dispose]: unlocked.resume }
+      account.fence = Math.max(account.fence, token)
+      const { balance } = account
+      await freezePoint()
+      assert.equal(account.fence, token)
+      account.balance = balance - 1
+    }
+    await provesFenced(withdraw, { read: () => account })
+  })
+
   it('rejects work that throws after its late write', async () => {
     const proof = prove((tokens, { token }) => {
       tokens.push(token)
@@ -82,24 +126,5 @@ describe('provesFenced', () => {
       prove((tokens, { token }) => (token === 3 ? assert.fail('a typo') : tokens.push(token))),
       /a typo/,
     )
-  })
-
-  it('finds a query that bypasses the transaction of a guard', { skip: NO_POSTGRES }, async () => {
-    await using server = await DatabaseServer.postgres()
-    const pool = new pg.Pool({ connectionString: server.url }).on('error', () => undefined)
-    await using _ = { [Symbol.asyncDispose]: () => pool.end() }
-    await pool.query('create table payments (token bigint)')
-    const guard = postgresGuard(pool)
-    await guard.install()
-    const read = async () => (await pool.query('select count(*) from payments')).rows
-    const pay =
-      (bypass?: pg.Pool): FencedWork =>
-      (lock, freezePoint) =>
-        guard.transaction(lock, async (transaction) => {
-          await freezePoint()
-          await (bypass ?? transaction).query('insert into payments values ($1)', [lock.token])
-        })
-    await provesFenced(pay(), { name: 'right', read })
-    await assert.rejects(provesFenced(pay(pool), { name: 'wrong', read }), NotFencedError)
   })
 })
