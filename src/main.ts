@@ -11,6 +11,7 @@ import { RefusalError } from './api/refusal.js'
 import { ApiServer, type ApiServerParts } from './api/server.js'
 import { AuditFiles } from './audit/audit-files.js'
 import { AuditLog } from './audit/audit-log.js'
+import { refuseOldDirectory } from './format-0/directory.js'
 import { FEATURE_LEVEL } from './machine/cluster/feature-level.js'
 import { addProcessMetrics } from './metrics/process-metrics.js'
 import { createNode, type Node, type NodePorts, type NodeSettings } from './node.js'
@@ -69,6 +70,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   processPorts.logger.info({ ...versions, config: own }, 'starting')
   warnOfHashFlooding(processPorts.logger)
   if (isEmpty(config.data)) await processPorts.admin
+  await refuseOldDirectory(config.data)
   await prepare(config, processPorts.logger)
   const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id })
   try {

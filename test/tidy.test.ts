@@ -13,6 +13,10 @@ import { datedPages, longPages, missingPages } from './tidy/manual.js'
  * them, and has biome and knip check the rest: import cycles, long files and functions, and what nothing uses.
  */
 
+/** Style sheets; and what has to name the files, fields and types of format 0. */
+const HAS_OTHER_WORDS =
+  /\.css$|^(src|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
+
 function none(breaches: readonly string[]): void {
   assert.ok(breaches.length === 0, `\n${breaches.join('\n')}`)
 }
@@ -23,7 +27,7 @@ describe('tidy', () => {
   it('no shortcuts are left, and the cores are deterministic', () => none(bannedText(files, SHORTCUTS)))
 
   it('names, comments, strings and docs use the standard terms', () =>
-    none(bannedText(files.filter(({ path }) => !path.endsWith('.css')).map(asWords), WORDING)))
+    none(bannedText(files.filter(({ path }) => !HAS_OTHER_WORDS.test(path)).map(asWords), WORDING)))
 
   it('each type name is declared once', () => none(repeatedTypes(sources)))
 

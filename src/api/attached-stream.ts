@@ -1,3 +1,4 @@
+import { OLD_CLIENT } from '../format-0/wire.js'
 import type { ClaimId, Command, Notice, Refused } from '../machine/commands/command.js'
 import { SESSION_EXPIRED } from '../machine/commands/refusals.js'
 import { validateCommand } from '../machine/commands/validate.js'
@@ -230,6 +231,7 @@ export class AttachedStream implements RequestSource {
 
   #processPart(part: FramePart): void {
     if (part.kind === 'unreadable') this.refuse(malformedRefusal())
+    else if (part.kind === 'oldHello') this.refuse(new RefusalError('UNSUPPORTED', OLD_CLIENT))
     else if (this.#session !== undefined) {
       if (part.kind === 'request') this.#submit(part.request, this.#session)
     } else if (part.kind === 'hello' && !this.#hasHello) {

@@ -1,4 +1,5 @@
 import { Fifo } from '../collections/fifo.js'
+import { isOldHello } from '../format-0/wire.js'
 import { copyIfSmallView } from '../platform/small-views.js'
 import { ClientHello, NumberedRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { REQUEST_LIMITS } from '../protocol/request-limits.js'
@@ -10,6 +11,7 @@ export type FramePart =
   | { readonly kind: 'request'; readonly request: NumberedRequest; readonly bytes: number }
   | { readonly kind: 'end' }
   | { readonly kind: 'unreadable' }
+  | { readonly kind: 'oldHello' }
 
 interface Frame {
   readonly reader: RequestReader
@@ -112,7 +114,7 @@ function partOf({ reader, renewalAt }: Frame): FramePart {
     for (let unknown = 0; reader.pos < reader.len; unknown++) {
       if (unknown > UNKNOWN_FIELDS_MAX) return UNREADABLE
       const tag = reader.uint32()
-      if (tag === HELLO_TAG) return { kind: 'hello', hello: messageIn(reader, ClientHello) }
+      if (tag === HELLO_TAG) return helloIn(reader)
       if (tag === REQUESTS_TAG && reader.pos !== renewalAt)
         return { kind: 'request', request: messageIn(reader, NumberedRequest), bytes: reader.pos - start }
       reader.skipField(tag & 7)
@@ -121,6 +123,13 @@ function partOf({ reader, renewalAt }: Frame): FramePart {
   } catch {
     return UNREADABLE
   }
+}
+
+function helloIn(reader: RequestReader): FramePart {
+  const start = reader.pos
+  const isOld = reader.uint32() > 0 && isOldHello(reader.uint32())
+  reader.pos = start
+  return isOld ? { kind: 'oldHello' } : { kind: 'hello', hello: messageIn(reader, ClientHello) }
 }
 
 /** Throws if no valid message is as long: to decode megabytes takes too long. */

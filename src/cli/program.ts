@@ -17,6 +17,7 @@ import { addHelp } from './commands/help.js'
 import { addLock } from './commands/lock.js'
 import { addLocks } from './commands/locks.js'
 import { addMembers } from './commands/members.js'
+import { addMigrate } from './commands/migrate.js'
 import { addOnce } from './commands/once.js'
 import { addRequestRelease } from './commands/request-release.js'
 import { addRestore } from './commands/restore.js'
@@ -54,6 +55,7 @@ const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>
     addBackup,
     addRestore,
     addVerify,
+    addMigrate,
     addAudit,
   ],
   'Control access:': [addCerts, addAuth, addRole, addUser, addToken, addCan],

@@ -1,6 +1,10 @@
 import { type LogIndex, type LogStart, NO_MEMBERS, type Term } from '../../raft/index.js'
+import { refuseOldDirectory } from '../format-0/directory.js'
+import { FeatureLevelError } from '../machine/cluster/feature-level.js'
 import { checkMachine } from '../machine/inspection/invariants.js'
 import type { Machine } from '../machine/machine.js'
+import { OtherFormatError } from '../platform/other-format-error.js'
+import { isMigrated, MigratedEntries } from '../replica/migrated-entry.js'
 import { commandsOf, decodePayload, PayloadError } from '../replica/payload.js'
 import { DamagedDiskError, FailedDiskError } from '../replica/ports/disk-errors.js'
 import type { RecoveredDisk } from '../replica/ports/node-disk.js'
@@ -31,7 +35,7 @@ export type Finding =
   | VerifiedDisk
   /** Something is lost or altered. `fault` says what, and what to do. */
   | { readonly kind: 'damaged'; readonly fault: string }
-  /** The directory could not be verified: it is in use, can't be read, is not a node's, or was written by a later version. */
+  /** The directory could not be verified: it is in use, can't be read, is not a node's, or is of another version. */
   | { readonly kind: 'unchecked'; readonly reason: string }
 
 /** The temporary copy of a sound data directory. */
@@ -52,6 +56,7 @@ type UseDisk = (replayed: ReplayedDisk) => Promise<void>
  */
 export async function verifyDisk(directory: string, use?: UseDisk): Promise<Finding> {
   try {
+    await refuseOldDirectory(directory)
     const copy = await openReadOnlyCopy(directory)
     try {
       return await verifyCopy(copy.directory, use)
@@ -78,8 +83,9 @@ class BrokenMachineError extends Error {
 }
 
 const DAMAGE = [DamagedDiskError, BrokenMachineError]
-/** There may be no room for the copy. The last two are thrown for data of a later version. */
-const OBSTACLES = [LockedDirectoryError, UnusableDirectoryError, FailedDiskError, PayloadError, RangeError]
+const OF_OTHER_VERSION = [OtherFormatError, FeatureLevelError, PayloadError, RangeError]
+/** There may be no room for the copy. */
+const OBSTACLES = [LockedDirectoryError, UnusableDirectoryError, FailedDiskError, ...OF_OTHER_VERSION]
 
 async function verifyCopy(directory: string, use: UseDisk | undefined): Promise<Finding> {
   const owner = await ownerOf(directory)
@@ -94,8 +100,7 @@ async function verifyCopy(directory: string, use: UseDisk | undefined): Promise<
       records += batch.length
       restorer.take(batch)
     })
-    const machine = restorer.finish()
-    replay(machine, recovered)
+    const machine = replay(restorer.finish(), recovered)
     const verified: VerifiedDisk = {
       kind: 'sound',
       ...owner,
@@ -109,19 +114,22 @@ async function verifyCopy(directory: string, use: UseDisk | undefined): Promise<
   }
 }
 
-/** Throws a `PayloadError` for entries of a later version. */
-function replay(machine: Machine, { entries, checkpoint }: RecoveredDisk): void {
+/** Returns the machine after the log. Throws a `PayloadError` or a `FeatureLevelError` for entries of a later version. */
+function replay(restored: Machine, { entries, checkpoint }: RecoveredDisk): Machine {
   const tail = entries.filter(({ index }) => index > (checkpoint?.index ?? 0))
+  const migrated = tail.map(({ payload }) => payload).filter(isMigrated)
   const entriesToApply = tail
-    .filter(({ payload, config }) => payload.length > 0 && config === undefined)
+    .filter(({ payload, config }) => payload.length > 0 && config === undefined && !isMigrated(payload))
     .map(({ payload }) => decodePayload(payload))
   try {
-    checkMachine(machine)
+    checkMachine(restored)
+    const machine = migrated.length === 0 ? restored : new MigratedEntries().apply(restored, migrated)
     for (const { at, batches } of entriesToApply)
       machine.apply({ at, commands: commandsOf(batches, machine.level) })
     checkMachine(machine)
+    return machine
   } catch (error) {
-    throw new BrokenMachineError(error)
+    throw error instanceof FeatureLevelError ? error : new BrokenMachineError(error)
   }
 }
 

@@ -11,6 +11,7 @@ import type { Machine } from '../machine/machine.js'
 import type { NameChange } from '../machine/name-change.js'
 import type { Clock } from '../platform/clock.js'
 import type { DivergenceDetector } from './divergence.js'
+import { isMigrated, MigratedEntries } from './migrated-entry.js'
 import { commandsOf, decodePayload } from './payload.js'
 import type { ProposalBatch } from './ports/proposal-batch.js'
 
@@ -54,6 +55,8 @@ export interface ApplierHandlers {
   readonly onApplied: (applied: AppliedEntry) => void
   /** A command of this node was not performed: see `commandsOf`. */
   readonly onForbidden: (origin: NodeId, op: Command['op']) => void
+  /** Migrated entries have replaced the machine. */
+  readonly onReplaced: () => void
   /** Called for each entry once it is applied, also for those without commands (no-ops, changes of members). */
   readonly onEntryDone: (entry: Entry, isFirstOfTerm: boolean) => void
 }
@@ -70,6 +73,7 @@ export class Applier {
   readonly #budget: ApplyBudget
   readonly #divergence: DivergenceDetector
   readonly #handlers: ApplierHandlers
+  readonly #migrated = new MigratedEntries()
   #machine: Machine
   #index: LogIndex
   #term: Term = 0
@@ -132,7 +136,8 @@ export class Applier {
     const endMs = this.#clock.nowMs() + this.#budget.ms
     let commands = this.#budget.commands
     while (this.isBehind && commands > 0) {
-      commands -= 1 + this.#applyEntry(this.#entries[this.#next++]!)
+      if (isMigrated(this.#entries[this.#next]!.payload)) this.#applyMigrated()
+      else commands -= 1 + this.#applyEntry(this.#entries[this.#next++]!)
       if (this.#clock.nowMs() >= endMs) break
     }
     if (this.isBehind && this.#next < APPLIED_MAX) return
@@ -150,6 +155,23 @@ export class Applier {
     this.#next = 0
     this.#backlogBytes = 0
     this.#divergence.onRestored()
+  }
+
+  /** Applies all waiting entries up to the last migrated one, in one step. Those between them have no commands. */
+  #applyMigrated(): void {
+    const end = this.#entries.map(({ payload }) => isMigrated(payload)).lastIndexOf(true) + 1
+    const entries = this.#entries.slice(this.#next, end)
+    const payloads = entries.map(({ payload }) => payload).filter(isMigrated)
+    this.#machine = this.#migrated.apply(this.#machine, payloads)
+    this.#next = end
+    this.#index = entries.at(-1)!.index
+    this.#term = entries.at(-1)!.term
+    this.#appliedAtMs = this.#clock.nowMs()
+    this.#handlers.onReplaced()
+    for (const entry of entries) {
+      this.#backlogBytes -= entryBytes(entry)
+      this.#handlers.onEntryDone(entry, false)
+    }
   }
 
   /** Returns the number of commands in the entry. */

@@ -7,6 +7,7 @@ import {
   writeCommand,
 } from '../machine/commands/generated.js'
 import { DataError } from '../platform/data-error.js'
+import { isMigrated } from './migrated-entry.js'
 import { pack, unpackFromPeer } from './msgpack.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
 
@@ -30,6 +31,8 @@ const REGISTRATION_START = Buffer.from(
   encodeCommands([{ op: 'registerDisk', node: 1, disk: 1 }]).subarray(0, 3),
 )
 const NO_REGISTRATIONS: readonly RegisterDisk[] = []
+/** A migrated entry has records in place of commands, and its time is in them. */
+const NO_BATCHES: Payload = { at: 0, batches: [] }
 
 export interface Payload {
   /** The cluster's clock, in milliseconds. */
@@ -62,6 +65,7 @@ export function payloadProblem(bytes: Uint8Array): string | undefined {
 
 /** Throws a `PayloadError` if the bytes can't be read. The entry's checksum was right, so it is a bug, not the disk. */
 export function decodePayload(bytes: Uint8Array): Payload {
+  if (isMigrated(bytes)) return NO_BATCHES
   const [format, at, ...fields] = unpackFromPeer(bytes)
   if (format !== FORMAT) {
     throw new PayloadError(

@@ -138,6 +138,7 @@ export class Replica {
       {
         onApplied: (applied) => this.#handlers?.onApplied(applied),
         onForbidden: (origin, op) => this.#handlers?.onForbidden(origin, op),
+        onReplaced: () => this.#handlers?.onRestored(),
         onEntryDone: (entry, isFirstOfTerm) => this.#onEntryDone(entry, isFirstOfTerm),
       },
     )

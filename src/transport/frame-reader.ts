@@ -1,8 +1,10 @@
+import { isOldPeer, OLD_PEER } from '../format-0/wire.js'
 import { FrameError } from './frame-error.js'
 
 /** On the wire, a frame is its type (1 byte), the length of its payload (4 bytes, big-endian), and the payload. */
 export const FRAME_TYPE = { data: 1, ping: 2, pong: 3, close: 4 } as const
 const HEADER_BYTES = 5
+const CHECK_SETUP = 'check the addresses, and that all nodes use TLS or none does'
 
 export function withHeader(type: number, payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(HEADER_BYTES + payload.length)
@@ -52,7 +54,7 @@ export class FrameReader {
     const type = this.#header[0]!
     if (type < FRAME_TYPE.data || type > FRAME_TYPE.close)
       throw new FrameError(
-        'this is not the peer protocol; check the addresses, and that all nodes use TLS or none does',
+        `this is not the peer protocol; ${isOldPeer(this.#header) ? OLD_PEER : CHECK_SETUP}`,
       )
     const length = this.#header.readUInt32BE(1)
     if (length > this.bytesMax) throw new FrameError(`${length} bytes; the limit is ${this.bytesMax} bytes`)

@@ -18,16 +18,19 @@ const LAYERS = `
   src/replica/          raft/index.ts src/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
                         src/platform/data-error.ts | src/platform/clock.ts
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts src/platform/data-error.ts
-                        src/platform/garbage-collection.ts | src/platform/clock.ts
-  src/transport/        raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
+                        src/platform/garbage-collection.ts src/platform/other-format-error.ts | src/platform/clock.ts
+  src/format-0/wire.ts
+  src/transport/        src/format-0/wire.ts raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
   src/proposals/        raft/index.ts src/collections/ src/replica/ src/platform/work-queue.ts
                         src/machine/commands/limits.ts src/machine/budget.ts | src/machine/ src/platform/clock.ts
   src/membership/       raft/index.ts src/machine/ src/platform/ | src/proposals/ src/replica/ src/transport/
   src/reserves/         raft/index.ts src/machine/ | src/platform/clock.ts src/replica/
   src/attachments/      src/collections/ | src/machine/
   src/metrics/          src/platform/ | raft/index.ts src/machine/ src/replica/ src/reserves/
-  src/recovery/backup/  src/machine/ src/platform/ src/replica/ src/storage/
+  src/format-0/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/limits.ts
+  src/recovery/backup/  src/format-0/backup.ts src/machine/ src/platform/ src/replica/ src/storage/
   src/api/              src/collections/ src/machine/ src/platform/ src/protocol/ src/membership/ src/recovery/backup/
+                        src/format-0/wire.ts
                         | src/tls/ src/audit/ src/proposals/ src/replica/ src/reserves/ src/attachments/
   src/admin/            src/api/ src/platform/ | src/tls/ src/replica/ src/reserves/
   src/node.ts           raft/index.ts src/platform/ src/replica/ src/proposals/ src/membership/ src/reserves/ src/attachments/
@@ -40,10 +43,11 @@ const LAYERS = `
   src/testing/          raft/index.ts src/simulated/ src/client/ src/api/client-identity.ts src/proposals/ src/replica/
                         | src/node.ts
   src/recovery/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/
-                        src/membership/ src/client/
+                        src/membership/ src/client/ src/format-0/directory.ts
   src/cli/              src/machine/commands/ src/tls/ src/audit/ src/client/ src/platform/ src/recovery/ src/main.ts
                         src/machine/records/records.ts
-                        src/machine/cluster/feature-level.ts src/dns/names.ts src/admin/page-files.ts | src/admin/
+                        src/machine/cluster/feature-level.ts src/dns/names.ts src/admin/page-files.ts src/format-0/migrate.ts
+                        src/replica/ports/disk-errors.ts | src/admin/
   src/page/             src/protocol/ src/client/reading/info.ts src/cli/printing/ src/cli/sale/sale-limits.ts
                         | src/admin/ src/cli/sale/
   examples/

@@ -1,7 +1,10 @@
 import { createReadStream } from 'node:fs'
+import { OldUnpacker } from '../../format-0/backup.js'
+import { FeatureLevelError } from '../../machine/cluster/feature-level.js'
 import type { Machine } from '../../machine/machine.js'
 import { isDroppedByRestore } from '../../machine/records/kept-records.js'
 import { SUMMARY_KEY } from '../../machine/records/records.js'
+import { laterFormat } from '../../platform/other-format-error.js'
 import { DamagedSnapshotError } from '../../replica/ports/snapshot.js'
 import { MachineRestorer } from '../../replica/record-codec.js'
 import { SnapshotUnpacker } from '../../storage/checkpoints/index.js'
@@ -28,7 +31,7 @@ type IsWanted = (key: string) => boolean
 
 /**
  * Reads a whole backup, once from start to end, and verifies that it is as it was written. Rejects with a
- * `DamagedBackupError`, or as the source does.
+ * `DamagedBackupError`, an `OtherFormatError`, or as the source does.
  */
 export function readBackup(source: BackupSource): Promise<ReadBackup> {
   return read(source, (key) => !isDroppedByRestore(key))
@@ -60,11 +63,12 @@ async function read(source: BackupSource, isWanted: IsWanted): Promise<ReadBacku
   }
 }
 
-/** What another version may have written, though the checksum of the file is right. */
+/** What may be wrong, though the checksum of the file is right. */
 const FORMAT_ERRORS = [DamagedSnapshotError, RangeError, SyntaxError]
 
 async function parse(format: number, frames: Frames, isWanted: IsWanted): Promise<BackupContent> {
   const { name } = frames
+  if (format > FORMAT) throw laterFormat(`${name} has format ${format}, and this version reads ${FORMAT}`)
   if (format !== FORMAT) throw damaged(name, `it has format ${format}, and this version reads ${FORMAT}`)
   const header = JSON.parse((await frames.next()).toString()) as BackupHeader
   if (Number.isNaN(Date.parse(header.takenAt)))
@@ -76,12 +80,25 @@ async function parse(format: number, frames: Frames, isWanted: IsWanted): Promis
 }
 
 async function unpack(header: BackupHeader, frames: Frames, isWanted: IsWanted): Promise<Machine> {
-  const unpacker = new SnapshotUnpacker(header)
+  const first = await frames.next()
+  const unpacker = OldUnpacker.of(header, first) ?? new SnapshotUnpacker(header)
   const restorer = new MachineRestorer()
-  while (!(await frames.isAtEnd())) {
-    const records = unpacker.take(await frames.next())
-    restorer.take(records.filter(({ key }) => isWanted(key)))
+  for (let chunk = first; ; chunk = await frames.next()) {
+    const records = unpacker.take(chunk).filter(({ key }) => isWanted(key))
+    understand(() => restorer.take(records))
+    if (await frames.isAtEnd()) break
   }
   unpacker.finish()
-  return restorer.finish()
+  return understand(() => restorer.finish())
+}
+
+/** The records have their checksums, so one that can't be used is of a later version. */
+function understand<T>(step: () => T): T {
+  try {
+    return step()
+  } catch (error) {
+    if (error instanceof RangeError || error instanceof FeatureLevelError)
+      throw laterFormat(error.message, { cause: error })
+    throw error
+  }
 }

@@ -7,7 +7,10 @@ const REMEDY =
 export class DamagedDiskError extends DataError {
   override readonly name: string = 'DamagedDiskError'
 
-  constructor(found: string, options?: ErrorOptions) {
+  constructor(
+    readonly found: string,
+    options?: ErrorOptions,
+  ) {
     super(`${found}; ${REMEDY}`, options)
   }
 }

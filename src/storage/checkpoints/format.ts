@@ -1,7 +1,7 @@
 import type { LogStart } from '../../../raft/index.js'
 import { DamagedRecordsError } from '../../replica/ports/disk-errors.js'
 import type { StateRecord } from '../../replica/ports/state-record.js'
-import { CHECKSUM_BYTES, faultOf, withChecksum } from '../leveldb/checksum.js'
+import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 import type { Totals } from './totals.js'
 
 /**
@@ -63,6 +63,6 @@ export function damaged(key: string, what: string, options?: ErrorOptions): Dama
 }
 
 function verify(key: string, checksummed: Buffer): void {
-  const fault = faultOf(key, checksummed, CHECKSUM_BYTES)
+  const fault = damageOf(key, checksummed, CHECKSUM_BYTES)
   if (fault !== undefined) throw damaged(key, fault)
 }

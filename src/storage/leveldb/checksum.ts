@@ -1,8 +1,9 @@
 import { crc32 } from 'node:zlib'
+import { laterFormat } from '../../platform/other-format-error.js'
 
 /**
  * Every value on disk begins with a format version (1 byte) and a CRC-32. The checksum also covers the key and the version, so
- * a value is valid under its own key only.
+ * a value is valid under its own key only. Format 0 has used the byte 2, so the next format must not.
  */
 const FORMAT = 1
 export const CHECKSUM_BYTES = 5
@@ -20,6 +21,21 @@ export function faultOf(key: string, value: Buffer, bytesMin: number): string | 
   if (computeChecksum(key, value) !== checksumOf(value)) return 'its checksum does not match'
   if (value[0] !== FORMAT) return `it has format ${value[0]}, and this version reads format ${FORMAT}`
   return undefined
+}
+
+/** As `faultOf`, for a value on this node's disk. Throws an `OtherFormatError` if it is intact, but of a later format. */
+export function damageOf(key: string, value: Buffer, bytesMin: number): string | undefined {
+  const fault = faultOf(key, value, bytesMin)
+  const format = fault === undefined ? FORMAT : (formatOf(key, value) ?? FORMAT)
+  if (format > FORMAT)
+    throw laterFormat(`'${key}' has format ${format}, and this version reads format ${FORMAT}`)
+  return fault
+}
+
+/** The first byte of a value; undefined unless its checksum matches. */
+export function formatOf(key: string, value: Buffer): number | undefined {
+  const isIntact = value.length >= CHECKSUM_BYTES && computeChecksum(key, value) === checksumOf(value)
+  return isIntact ? value[0] : undefined
 }
 
 /** The checksum that is stored in the value. */

@@ -1,6 +1,6 @@
 import type { Configuration, Entry, HardState, LogIndex, LogStart, Term } from '../../../raft/index.js'
 import { DamagedLogError } from '../../replica/ports/disk-errors.js'
-import { CHECKSUM_BYTES, faultOf, withChecksum } from '../leveldb/checksum.js'
+import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 
 /**
  * Keys and values on disk. Each value begins with a checksum (`checksum.ts`): LevelDB does not verify what it reads from its
@@ -146,7 +146,7 @@ function decodeJson(key: string, value: Buffer): unknown {
 }
 
 function verify(key: string, value: Buffer, bytesMin: number): void {
-  const fault = faultOf(key, value, bytesMin)
+  const fault = damageOf(key, value, bytesMin)
   if (fault !== undefined) throw damaged(key, fault)
 }
 

@@ -46,7 +46,7 @@ export async function loadLog(database: Database): Promise<LoadedLog> {
 }
 
 /** Takes the rows in the order of their keys: what the entries are checked against comes before them. */
-class LogReader {
+export class LogReader {
   #hardState: HardState | undefined
   #head: Head | undefined
   #base = FIRST_BASE

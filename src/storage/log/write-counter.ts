@@ -1,7 +1,7 @@
 import { type FileHandle, open, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { CHECKSUM_BYTES, faultOf, withChecksum } from '../leveldb/checksum.js'
+import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
 import { damaged } from './format.js'
@@ -113,7 +113,7 @@ function acknowledgedIn(bytes: Buffer): number {
   let newest = -1
   for (let at = 0; at < SLOTS * SLOT_BYTES; at += SLOT_BYTES) {
     const value = bytes.subarray(at, at + CHECKSUM_BYTES + NUMBER_BYTES)
-    if (faultOf(WRITE_COUNTER, value, CHECKSUM_BYTES + NUMBER_BYTES) === undefined)
+    if (damageOf(WRITE_COUNTER, value, CHECKSUM_BYTES + NUMBER_BYTES) === undefined)
       newest = Math.max(newest, value.readUIntBE(CHECKSUM_BYTES, NUMBER_BYTES))
   }
   if (newest < 0) throw damaged(WRITE_COUNTER, 'neither slot of this file can be read')

@@ -2,7 +2,7 @@ import { open, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DamagedIdentityError } from '../../replica/ports/disk-errors.js'
 import type { IdentityFacts, IdentityStore } from '../../replica/ports/identity-store.js'
-import { CHECKSUM_BYTES, faultOf, withChecksum } from '../leveldb/checksum.js'
+import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf, failedDisk, inDirectory } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
 
@@ -49,7 +49,7 @@ async function read(directory: string): Promise<IdentityFacts | undefined> {
     if (codeOf(error) === 'ENOENT') return undefined
     throw error
   }
-  const fault = faultOf(IDENTITY_FILE, value, CHECKSUM_BYTES)
+  const fault = damageOf(IDENTITY_FILE, value, CHECKSUM_BYTES)
   if (fault !== undefined) throw new DamagedIdentityError(`the file '${IDENTITY_FILE}' is damaged: ${fault}`)
   return JSON.parse(value.toString('utf8', CHECKSUM_BYTES)) as IdentityFacts
 }

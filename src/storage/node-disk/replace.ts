@@ -8,7 +8,7 @@ import { quarantine } from './quarantine.js'
 /** In the data directory: a disk that is being built. */
 export const UNFINISHED = 'unfinished'
 /** In the data directory: a complete disk, which takes the place of what is there. */
-const REPLACEMENT = 'replacement'
+export const REPLACEMENT = 'replacement'
 
 /**
  * Has `build` make a disk in a directory of its own, and puts it in place of the one in `directory`, which is moved to

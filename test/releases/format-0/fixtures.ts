@@ -1,0 +1,44 @@
+/** What nodes of format 0 have stored. The scripts in this folder say how it was made. */
+import assert from 'node:assert/strict'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { brotliDecompressSync } from 'node:zlib'
+
+const FOLDER = fileURLToPath(new URL('../../../../test/releases/format-0/', import.meta.url))
+
+export const BACKUP = join(FOLDER, 'cluster.backup')
+
+export function readFixture(name) {
+  return JSON.parse(brotliDecompressSync(readFileSync(join(FOLDER, `${name}.json.br`))).toString())
+}
+
+/** `files`: base64 by path. */
+export function writeFiles(directory, files) {
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true })
+    writeFileSync(join(directory, path), Buffer.from(content as string, 'base64'))
+  }
+}
+
+/** Compares with what a client of format 0 has read, by the names that it used. Times have moved on. */
+export async function assertAcknowledged(keeper, { names, sessions }) {
+  const timeless = (old, now) => {
+    if (typeof old !== 'object' || old === null) return now
+    if (Array.isArray(old)) return now.map((item, k) => timeless(old[k], item))
+    const keys = Object.keys(old).filter((key) => !['usage', 'revision'].includes(key))
+    const isTime = (key) => /^(since|ago|open)Ms$/.test(key)
+    const read = (key) => (/(left|rest)Ms$/i.test(key) ? now[key] > 0 : timeless(old[key], now[key]))
+    return Object.fromEntries(keys.map((key) => [key, isTime(key) ? now[key] >= old[key] : read(key)]))
+  }
+  for (const old of names) {
+    const listed = []
+    for await (const each of keeper.list(old.name)) listed.push(each)
+    assert.deepEqual(timeless(old, listed[0]), timeless(old, old))
+  }
+  const open = []
+  for await (const each of keeper.sessions()) open.push(each)
+  // The last one has made the requests that were not acknowledged.
+  const known = sessions.slice(0, -1)
+  assert.deepEqual(timeless(known, open.slice(0, known.length)), timeless(known, known))
+}
