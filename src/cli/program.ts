@@ -37,6 +37,7 @@ import { addUser } from './commands/user.js'
 import { addVerify } from './commands/verify.js'
 import { addWatch } from './commands/watch.js'
 import { addWhy } from './commands/why.js'
+import { addDeprecated } from './deprecated.js'
 import { defaultConnectOption, tlsOption, tokenFileOption } from './options.js'
 
 /**
@@ -96,6 +97,7 @@ export function createProgram(args: readonly string[]): Command {
     program.commandsGroup(heading)
     for (const add of commands) add(program)
   }
+  addDeprecated(program)
   return program
 }
 

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import type { SessionState } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { DeprecatedExpiry, ListedSession } from './deprecated/fields.js'
 import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.js'
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
@@ -47,7 +47,7 @@ import { Route } from './session/route.js'
 import { ClientSession } from './session/session.js'
 
 /** The state of a keeper's session at this moment. */
-export interface SessionInfo {
+export interface SessionInfo extends DeprecatedExpiry {
   /** 0 while it is being opened. */
   readonly id: number
   readonly state: 'held' | 'unsure' | 'lost'
@@ -146,7 +146,7 @@ export class Keeper implements AsyncDisposable {
     const { id, ttlMs, isWaiting, nodeId, address } = this.#session
     const state = this.#session.leaseState()
     const remainingMs = state === 'lost' ? 0 : Math.max(0, this.#session.deadlineInMs)
-    return { id, state, ttlMs, remainingMs, isWaiting, nodeId, address }
+    return { id, state, ttlMs, remainingMs, expiresInMs: remainingMs, isWaiting, nodeId, address }
   }
 
   /**
@@ -278,7 +278,7 @@ export class Keeper implements AsyncDisposable {
   }
 
   /** The open sessions. Each page is linearizable. */
-  sessions(): AsyncGenerator<SessionState, void, undefined> {
+  sessions(): AsyncGenerator<ListedSession, void, undefined> {
     return this.#reader.sessions()
   }
 

@@ -10,7 +10,7 @@ export function addHelp(program: Command): void {
     .action((names: readonly string[]) => {
       let command: Command = program
       for (const name of names) {
-        const next = command.commands.find((each) => each.name() === name)
+        const next = command.commands.find((each) => [each.name(), ...each.aliases()].includes(name))
         if (next === undefined) command.error(`error: unknown command '${name}'`)
         command = next
       }

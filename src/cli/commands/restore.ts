@@ -37,6 +37,8 @@ ${exitCodes({
 interface RestoreFlags {
   readonly config: string
   readonly node: number
+  /** See `deprecated.ts`. */
+  readonly tokensAfter?: number
 }
 
 export function addRestore(program: Command): void {
@@ -59,7 +61,11 @@ export function addRestore(program: Command): void {
       )
       const target = { clusterId, nodeId: id, voters, directory: data, expected, nowMs: Date.now() }
       const source = { name: file === '-' ? 'stdin' : file, parts: partsOf(file) }
-      const { from, takenAt, index, nextToken, kept } = await restoreBackup(source, target)
+      const { from, takenAt, index, nextToken, kept } = await restoreBackup(
+        source,
+        target,
+        options.tokensAfter,
+      )
       print(`Restored node ${id} of cluster ${clusterId} in ${data}.`)
       print(
         `State: cluster ${from} at ${takenAt}, up to log entry ${index}. Next token: at least ${nextToken}.`,

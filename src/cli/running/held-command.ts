@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
+import { DEPRECATED_PERMITS_VARIABLE } from '../../client/deprecated/fields.js'
 import { quote } from '../../client/errors.js'
 import { type Held, LockkeeperError, LockLostError, type Permits } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
@@ -70,7 +71,10 @@ function environmentOf(held: Held | Permits): NodeJS.ProcessEnv {
     LOCKKEEPER_NAME: held.name,
     LOCKKEEPER_NAMES: held.names.join('\n'),
     LOCKKEEPER_TOKEN: String(held.token),
-    ...('permitNumbers' in held && { LOCKKEEPER_PERMIT_NUMBERS: held.permitNumbers.join(' ') }),
+    ...('permitNumbers' in held && {
+      LOCKKEEPER_PERMIT_NUMBERS: held.permitNumbers.join(' '),
+      [DEPRECATED_PERMITS_VARIABLE]: held.permitNumbers.join(' '),
+    }),
   }
 }
 

@@ -6,6 +6,11 @@ import type {
   StoredResult,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
+import {
+  type DeprecatedExpiry,
+  type DeprecatedReleaseOptions,
+  toCurrentReleaseOptions,
+} from '../deprecated/fields.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
@@ -29,7 +34,7 @@ export type ReleaseOutcome = 'released' | 'lost'
  * A claim that was granted to this program. It is released at the end of an `await using` block, which does not report a loss, and
  * waits for the cluster for `connectTimeoutMs` at most.
  */
-export interface Held extends AsyncDisposable {
+export interface Held extends AsyncDisposable, DeprecatedExpiry {
   /** The name, or the first of several. */
   readonly name: string
   readonly names: readonly string[]
@@ -63,7 +68,7 @@ export interface Held extends AsyncDisposable {
   release(options?: ReleaseOptions): Promise<ReleaseOutcome>
 }
 
-export interface ReleaseOptions {
+export interface ReleaseOptions extends DeprecatedReleaseOptions {
   /** The names are granted to nobody for this long from now, in ms. */
   readonly cooldownMs?: number
 }
@@ -168,6 +173,10 @@ export class HeldClaim implements Held {
     return this.isHeld ? Math.max(0, this.session.deadlineInMs) : 0
   }
 
+  get expiresInMs(): number {
+    return this.remainingMs
+  }
+
   get signal(): AbortSignal {
     if (this.#aborter === undefined) {
       this.#aborter = new AbortController()
@@ -205,7 +214,8 @@ export class HeldClaim implements Held {
     return options === undefined ? this.releaseWith() : this.#releaseAs(options)
   }
 
-  async #releaseAs(options: ReleaseOptions): Promise<ReleaseOutcome> {
+  async #releaseAs(given: ReleaseOptions): Promise<ReleaseOutcome> {
+    const options = toCurrentReleaseOptions(given)
     assertKnown(options, { cooldownMs: true })
     const cooldownMs = toWholeMs('cooldownMs', options.cooldownMs ?? 0)
     return await this.releaseWith(cooldownMs === 0 ? undefined : { cooldownMs })

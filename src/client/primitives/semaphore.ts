@@ -3,6 +3,7 @@ import {
   type AcquireResponse,
   ClaimMode,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { DEPRECATED_PERMITS, type DeprecatedPermits } from '../deprecated/fields.js'
 import { assertKnown } from '../known-options.js'
 import type { ClientContext } from '../session/context.js'
 import { heldOf } from './acquire.js'
@@ -22,7 +23,7 @@ export interface PermitOptions extends ClaimOptions {
 const PERMIT_OPTIONS = { ...CLAIM_OPTIONS, data: true, permits: true } as const
 
 /** Permits that were granted to this program. */
-export interface Permits extends Held {
+export interface Permits extends Held, DeprecatedPermits {
   /**
    * The numbers of these permits: from 0 to capacity - 1, the lowest that were free. No other holder has the same number at the
    * same time: it can stand for a shard, a port, a licence.
@@ -62,5 +63,9 @@ class HeldPermits extends HeldClaim implements Permits {
   constructor(session: HandleSession, request: AcquireRequest, response: AcquireResponse) {
     super(session, request, response)
     this.permitNumbers = response.permitNumbers
+  }
+
+  get [DEPRECATED_PERMITS](): readonly number[] {
+    return this.permitNumbers
   }
 }

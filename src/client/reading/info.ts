@@ -1,4 +1,5 @@
 /** The state of the cluster as this client shows it: the messages of the contract, with words in place of enum values. */
+
 import {
   ClaimMode,
   type ClaimState,
@@ -10,6 +11,16 @@ import {
   ResourceKind,
   type ResourceReserve,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import {
+  type DeprecatedClaimFields,
+  type DeprecatedInterventionFields,
+  type DeprecatedNameFields,
+  type DeprecatedNodeFields,
+  deprecatedOfClaim,
+  deprecatedOfIntervention,
+  deprecatedOfName,
+  deprecatedOfNode,
+} from '../deprecated/fields.js'
 
 const MODES = {
   [ClaimMode.UNSPECIFIED]: 'unknown',
@@ -43,18 +54,20 @@ const RESOURCES = {
 } as const
 
 /** One claim on a name. */
-export interface ClaimInfo extends Omit<ClaimState, 'mode'> {
+export interface ClaimInfo extends Omit<ClaimState, 'mode'>, DeprecatedClaimFields {
   /** `unknown`, here and elsewhere: a value that only later versions of this client know. */
   readonly mode: (typeof MODES)[ClaimMode]
 }
 
 /** An intervention of an operator or another client on the name. */
-export interface InterventionInfo extends Omit<NameIntervention, 'kind'> {
+export interface InterventionInfo extends Omit<NameIntervention, 'kind'>, DeprecatedInterventionFields {
   readonly kind: (typeof INTERVENTIONS)[InterventionKind]
 }
 
 /** The state of a name. */
-export interface NameInfo extends Omit<NameState, 'holders' | 'waiters' | 'members' | 'interventions'> {
+export interface NameInfo
+  extends Omit<NameState, 'holders' | 'waiters' | 'members' | 'interventions' | 'usage'>,
+    DeprecatedNameFields {
   readonly holders: readonly ClaimInfo[]
   readonly waiters: readonly ClaimInfo[]
   readonly members: readonly ClaimInfo[]
@@ -67,23 +80,27 @@ export interface ReserveInfo extends Omit<ResourceReserve, 'resource'> {
 }
 
 /** What a node knows of itself and of the cluster. */
-export interface NodeInfo extends Omit<GetStatusResponse, 'role' | 'reserves'> {
+export interface NodeInfo
+  extends Omit<GetStatusResponse, 'role' | 'reserves' | 'topology'>,
+    DeprecatedNodeFields {
   readonly role: (typeof ROLES)[NodeRole]
   readonly reserves: readonly ReserveInfo[]
 }
 
 export function toClaimInfo(claim: ClaimState): ClaimInfo {
-  return { ...claim, mode: MODES[claim.mode] ?? 'unknown' }
+  return { ...claim, ...deprecatedOfClaim(claim), mode: MODES[claim.mode] ?? 'unknown' }
 }
 
 export function toNameInfo(state: NameState): NameInfo {
   return {
     ...state,
+    ...deprecatedOfName(state),
     holders: state.holders.map(toClaimInfo),
     waiters: state.waiters.map(toClaimInfo),
     members: state.members.map(toClaimInfo),
     interventions: state.interventions.map((intervention) => ({
       ...intervention,
+      ...deprecatedOfIntervention(intervention),
       kind: INTERVENTIONS[intervention.kind] ?? 'unknown',
     })),
   }
@@ -92,6 +109,7 @@ export function toNameInfo(state: NameState): NameInfo {
 export function toNodeInfo(status: GetStatusResponse): NodeInfo {
   return {
     ...status,
+    ...deprecatedOfNode(status),
     role: ROLES[status.role] ?? 'unknown',
     reserves: status.reserves.map((reserve) => ({
       ...reserve,

@@ -5,8 +5,8 @@ import {
   ClaimRole,
   type GetAccessPolicyResponse,
   HiddenNames,
-  type SessionState,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type ListedSession, toListedSession } from '../deprecated/fields.js'
 import { ConnectError, KeeperClosedError, RefusedError } from '../errors.js'
 import { pause } from '../pause.js'
 import type { ReaderPorts, ReadMethod, Reads } from '../ports.js'
@@ -88,11 +88,11 @@ export class Reader {
     }
   }
 
-  async *sessions(): AsyncGenerator<SessionState, void, undefined> {
+  async *sessions(): AsyncGenerator<ListedSession, void, undefined> {
     let after = 0
     for (let hasMore = true; hasMore; ) {
       const page = await this.#call('listSessions', { after, pageSize: 0 })
-      yield* page.sessions
+      yield* page.sessions.map(toListedSession)
       hasMore = page.hasMore && page.sessions.length > 0
       after = page.sessions.at(-1)?.id ?? after
     }

@@ -46,10 +46,15 @@ export interface Kept {
 /**
  * Makes the data directory of one node from a backup. All nodes of the new cluster begin with the same state, which has
  * no sessions and no claims: see `Machine.restoredCluster`. Nothing is written unless the backup is intact.
+ * Its tokens are also greater than `tokensAfter`, which must be the same for all nodes.
  * Rejects with a `DamagedBackupError`, a `SameClusterError`, a `ClockBehindError`, an `UnusableDirectoryError`, a
  * `LockedDirectoryError`, or the system's error if the backup can't be read.
  */
-export async function restoreBackup(source: BackupSource, target: RestoreTarget): Promise<Restored> {
+export async function restoreBackup(
+  source: BackupSource,
+  target: RestoreTarget,
+  tokensAfter = 0,
+): Promise<Restored> {
   const { header, machine } = await readBackup(source)
   const { clusterId, index, term, takenAt } = header
   if (clusterId === target.clusterId) {
@@ -58,6 +63,7 @@ export async function restoreBackup(source: BackupSource, target: RestoreTarget)
     )
   }
   const successor = machine.restoredCluster(Date.parse(takenAt))
+  successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
   const { earliestMs } = successor.founding
   if (target.nowMs < earliestMs) throw new ClockBehindError(target.nowMs, earliestMs)
   const nextToken = firstTokenAt(target.nowMs)
