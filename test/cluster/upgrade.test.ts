@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { EXIT } from '../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import type { Keeper } from '../../src/client/index.js'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { version } from '../../src/platform/version.js'
 import { MAIN } from './cli.js'
-import { eventually } from './eventually.js'
+import { eventually, within } from './eventually.js'
 import { Program } from './program.js'
 import { needsCommit, ReleasedBuild } from './released-build.js'
 
@@ -109,8 +110,13 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
 
   // Now it is too late to go back, and the attempt does no harm.
   await load.continues()
-  await assert.rejects(restart(2, old.main), /upgrade this node/)
-  await cluster.node(2).start()
+  const late = cluster.node(2)
+  await late.stop()
+  // It stops before it is ready if its checkpoint has the new level, and afterwards if only its log has it.
+  await late.start({}, old.main).catch(() => undefined)
+  assert.equal((await within('the old version stops', WITHIN_MS, late.ended))?.code, EXIT.fatal)
+  assert.match(late.output(), /upgrade this node/)
+  await late.start()
   await cluster.settled()
   await load.continues()
 
