@@ -14,6 +14,8 @@ export interface Attack {
   readonly nodeEnv?: NodeJS.ProcessEnv
   /** Files and sockets that each node may have open; as many as this process by default. */
   readonly descriptorsMax?: number
+  /** How many leaders the attack kills itself. Each explains one election, and one node that has ended. */
+  readonly leadersKilled?: number
   /** What must exist before the attack; nothing is measured meanwhile. */
   readonly prepare?: (cluster: LocalCluster) => Promise<void>
   /**

@@ -6,6 +6,7 @@ import { DEFAULT_STORAGE } from '../../src/platform/config.js'
 import type { Attack } from './attack.js'
 import { ATTACKS } from './attacks.js'
 import { Bystanders } from './bystanders.js'
+import { harmOf } from './harm.js'
 import { NodeWatch, startWatched } from './node-watch.js'
 
 interface Options {
@@ -20,7 +21,8 @@ const CALM_MS = 3_000
 const program = new Command('npm run attack --')
   .description(
     'Starts clusters of real processes on this machine and attacks each in one way, as a client or as a peer, while three\n' +
-      'well-behaved clients take and release locks. Shows the effect on those clients and on the nodes.',
+      'well-behaved clients take and release locks. Shows the effect on those clients and on the nodes. Exits with 1\n' +
+      'if one of those clients lost its session, a leader was deposed or a node ended.',
   )
   .argument('[names...]', `which attacks; all by default: ${NAMES.join(', ')}`)
   .option('--dist <directory>', 'attack the nodes of this other build (its dist directory), to compare')
@@ -43,7 +45,11 @@ async function attackAll(names: readonly string[], { dist, json }: Options): Pro
     console.table([row])
     console.table(nodes)
     if (Object.keys(own).length > 0) console.table([own])
-    results.push({ name, ...row, nodes, own })
+    results.push({ name, ...row, nodes, own, harm: harmOf({ ...row, nodes }, attack.leadersKilled) })
+  }
+  for (const { name, harm } of results.filter(({ harm }) => harm.length > 0)) {
+    console.error(`${name} has failed: ${harm.join('; ')}`)
+    process.exitCode = 1
   }
   if (json !== undefined) await writeFile(json, `${JSON.stringify(results, undefined, 2)}\n`)
 }

@@ -14,6 +14,7 @@ const raws: RawHttp2[] = []
 
 export const attack: Attack = {
   summary: 'two addresses fill the ports of all nodes with open calls, and the leader is killed',
+  leadersKilled: 1,
   run: async (cluster) => {
     const leader = await cluster.leader()
     for (const address of cluster.clientAddresses)

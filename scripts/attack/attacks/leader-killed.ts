@@ -40,6 +40,7 @@ class Worker {
 
 export const attack: Attack = {
   summary: `the leader is killed while ${CLIENTS} clients of one process work`,
+  leadersKilled: 1,
   run: async (cluster) => {
     const leader = await cluster.leader()
     const workers: Worker[] = []

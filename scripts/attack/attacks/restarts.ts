@@ -22,6 +22,7 @@ async function round(cluster: LocalCluster): Promise<number> {
 
 export const attack: Attack = {
   summary: `${ROUNDS} times, a follower restarts with all of the log to apply, and the leader is killed`,
+  leadersKilled: ROUNDS,
   checkpointMiB: 16,
   prepare: async ({ addresses }) => {
     await withKeepers(addresses, 1, (keepers) => runLoad(LOAD, ownLocks(keepers)))
