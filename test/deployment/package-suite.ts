@@ -47,7 +47,6 @@ export class Application {
       import { StaleTokenError } from '${packageName}/guards'${WORK}`
     before(async () => {
       mkdirSync(this.directory)
-      await run([process.execPath, 'dist/scripts/package/main.js'])
       this.write('package.json', '{}')
       this.tarball = (
         await this.run('npm', 'pack', '--silent', '--ignore-scripts', resolve(packageDirectory))
