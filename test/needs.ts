@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 
-/** For the option `skip` of a test: names the programs that are not installed, or is false. scripts/test installs them. */
+/** For the option `skip` of a test: names the programs that are not installed, or is false. "scripts/test TIER --install" installs them. */
 export function needs(...programs: readonly string[]): string | false {
   const missing = programs.filter((name) => spawnSync('sh', ['-c', 'command -v "$0"', name]).status !== 0)
   return missing.length > 0 && `needs ${missing.join(' and ')}`

@@ -14,7 +14,6 @@ import { afterEach, beforeEach, describe, it } from 'node:test'
 import { AuditFiles } from '../../src/audit/audit-files.js'
 import { hashOf, recordOf } from '../../src/audit/chain.js'
 import { verifyAuditLog } from '../../src/audit/verify.js'
-import { NO_SMALL_DISKS, SmallDisk } from '../cluster/mounts.js'
 
 const ONE_FILE = { maxFileBytes: 1_000_000, maxFiles: 10 }
 /** Room for three lines. */
@@ -155,19 +154,5 @@ describe('the files of an audit log', () => {
     write(name, [one, 'null\n', ...rest])
     assert.equal((await problems()).length, 2)
     assert.equal((await problems())[0], `${name}:2: this is not a line of an audit log`)
-  })
-
-  it('have each record once after a full disk has room again', { skip: NO_SMALL_DISKS }, async () => {
-    await using disk = new SmallDisk(directory, 1)
-    const files = new AuditFiles(directory, ONE_FILE)
-    await files.append([recordOf({ k: 1 })])
-    await disk.fill(0)
-    const large = Array.from({ length: 100 }, (_, k) => recordOf({ k, text: 'x'.repeat(100) }))
-    await assert.rejects(files.append(large), { code: 'ENOSPC' })
-    assert.equal(lines().length, 1)
-    await disk.makeRoom()
-    await files.append(large)
-    const found = await verifyAuditLog(directory)
-    assert.deepEqual([found?.lines, found?.problems], [101, []])
   })
 })

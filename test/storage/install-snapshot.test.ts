@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cp, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { DamagedRecordsError, FailedDiskError } from '../../src/replica/ports/disk-errors.js'
-import type { NodeDisk } from '../../src/replica/ports/node-disk.js'
 import { ClosedSnapshotError } from '../../src/replica/ports/snapshot.js'
 import { MemoryDisk } from '../../src/simulated/memory-disk.js'
 import { openRecords } from '../../src/storage/checkpoints/directories.js'
@@ -14,14 +13,11 @@ import { rowKey } from '../../src/storage/checkpoints/format.js'
 import { LevelRecordStore } from '../../src/storage/checkpoints/index.js'
 import { LevelSnapshotSource } from '../../src/storage/checkpoints/snapshot.js'
 import { openLevelLog } from '../../src/storage/log/index.js'
-import { openNodeDisk } from '../../src/storage/node-disk/index.js'
 import { writeCheckpoint } from '../suites/checkpoint.js'
 import { run, startAt, write } from '../suites/log-store-suite.js'
-import { put, type Recovered, recover, transfer } from '../suites/node-disk-suite.js'
+import { put, recover, transfer } from '../suites/node-disk-suite.js'
 
-const IDENTITY = { clusterId: 'blue', nodeId: 1 }
-const OLD = { start: startAt(3, 1), checkpoint: startAt(5, 1), last: 9 }
-const NEW = { start: startAt(20, 2), checkpoint: startAt(20, 2), last: 20 }
+import { IDENTITY, NEW, next, OLD, onDisk, writeTwoDisks } from './two-disks.js'
 
 /** Fault 19: a crash before and after every step. */
 describe('installing a snapshot', () => {
@@ -31,38 +27,10 @@ describe('installing a snapshot', () => {
   beforeEach(async () => {
     root = await mkdtemp(join(tmpdir(), 'node-disk-'))
     directory = join(root, 'follower')
-    await onDisk(join(root, 'leader'), async (leader) => {
-      await leader.log.write(
-        write({ hardState: { term: 2, vote: 1 }, entries: [...run(1, 10, 1), ...run(11, 20, 2)] }),
-      )
-      const changes = Array.from({ length: 3_000 }, (_, k) => put(`k${k}`, 'v'.repeat(200)))
-      await writeCheckpoint(leader.records, startAt(20, 2), changes)
-    })
-    await onDisk(directory, async (follower) => {
-      await follower.log.write(write({ hardState: { term: 2, vote: 1 }, entries: run(1, 9, 1) }))
-      await writeCheckpoint(follower.records, startAt(5, 1), [put('of old', 'x')])
-      await follower.log.compact(startAt(3, 1))
-    })
+    await writeTwoDisks(root)
   })
 
   afterEach(() => rm(root, { recursive: true }))
-
-  /** What the next process finds. It can write to it, and files that are not needed have been removed. */
-  async function next(where: string): Promise<'old' | 'new'> {
-    return onDisk(where, async (disk, found) => {
-      const is = found.checkpoint?.index === 20 ? 'new' : 'old'
-      const { start, checkpoint, last } = is === 'new' ? NEW : OLD
-      assert.deepEqual(found.start, start)
-      assert.deepEqual(found.checkpoint, checkpoint)
-      assert.deepEqual(found.entries, run(start.index + 1, last, 1))
-      assert.equal(Object.keys(found.records).length, is === 'new' ? 3_000 : 1)
-      assert.deepEqual(found.hardState, { term: 2, vote: 1 })
-      assert.equal((await recordsIn(where)).length, 1)
-      await disk.log.write(write({ entries: run(last + 1, last + 1, 2) }))
-      await writeCheckpoint(disk.records, startAt(last + 1, 2), [put('more', 'y')])
-      return is
-    })
-  }
 
   it('leaves the old disk or the new one after each step (fault 19)', async () => {
     const { log, generation } = await openLevelLog(directory, IDENTITY)
@@ -226,49 +194,4 @@ describe('installing a snapshot', () => {
       assert.deepEqual(found.checkpoint, expected.checkpoint)
     }
   })
-
-  /** Fault 29 for the stores, on a small file system in memory. */
-  it('is possible again after a checkpoint did not fit on the disk, which stays as it was', {
-    skip: process.geteuid?.() === 0 ? false : 'mounting needs root',
-  }, async () => {
-    const small = join(root, 'small')
-    await mkdir(small)
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=8m', 'tmpfs', small])
-    try {
-      const where = join(small, 'follower')
-      await cp(directory, where, { recursive: true })
-      const ballast = join(small, 'ballast')
-      await writeFile(ballast, Buffer.alloc(5 << 20))
-      const large = Array.from({ length: 40 }, (_, k) => put(`large${k}`, 'x'.repeat(100_000)))
-      await onDisk(where, async (disk) => {
-        await assert.rejects(writeCheckpoint(disk.records, startAt(6, 1), large), (error) => {
-          assert.ok(error instanceof FailedDiskError)
-          assert.match(error.message, /No space left.*check the disk and its free space/)
-          return true
-        })
-        await assert.rejects(
-          writeCheckpoint(disk.records, startAt(7, 1), []),
-          FailedDiskError,
-          'it is not written to again',
-        )
-      })
-      await rm(ballast)
-      assert.equal(await next(where), 'old')
-    } finally {
-      execFileSync('umount', [small])
-    }
-  })
 })
-
-async function onDisk<T>(where: string, act: (disk: NodeDisk, found: Recovered) => Promise<T>): Promise<T> {
-  const disk = await openNodeDisk(where, IDENTITY)
-  try {
-    return await act(disk, await recover(disk))
-  } finally {
-    await disk.close()
-  }
-}
-
-async function recordsIn(where: string): Promise<string[]> {
-  return (await readdir(where)).filter((name) => name.startsWith('records-'))
-}

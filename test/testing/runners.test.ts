@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
@@ -45,7 +44,6 @@ describe('the examples of the test kit and of NestJS', () => {
 
   it('pass in Jest, as CommonJS and with fake timers', async () => {
     using project = new PageProject(...PAGES)
-    execFileSync(process.execPath, ['dist/scripts/package/main.js'])
     cpSync('dist/packages/client', join(project.directory, 'node_modules/lockkeeper-client'), {
       recursive: true,
     })

@@ -1,0 +1,82 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
+
+/** One process to run: a test file, or a check. */
+export interface Job {
+  readonly name: string
+  readonly part: string
+  readonly command: readonly [string, ...string[]]
+  readonly env?: NodeJS.ProcessEnv
+  /** Nothing else may run next to it. */
+  readonly isAlone?: boolean
+  /** Reads the output. Without it, the job counts as one test. */
+  readonly count?: (output: string) => Counts
+}
+
+export interface Counts {
+  readonly passed: number
+  readonly failed: number
+  /** The title of each skipped test, with the reason. */
+  readonly skipped: readonly string[]
+}
+
+export interface JobResult extends Counts {
+  readonly job: Job
+  readonly seconds: number
+  readonly output: string
+}
+
+/** A job that takes longer is considered to hang. */
+const JOB_MS_MAX = 600_000
+
+/** Reads the output of `node --test --test-reporter=spec`. */
+export function countTests(output: string): Counts {
+  const total = (name: string): number => lastNumber(output, new RegExp(`^ℹ ${name} (\\d+)$`, 'gm'))
+  // The total of skipped tests leaves out whole suites, so the lines with a reason are collected.
+  const skipped = output.match(/(?<=^ *﹣ ).* \([\d.]+ms\) # .*/gm) ?? []
+  return { passed: total('pass'), failed: total('fail') + total('cancelled'), skipped }
+}
+
+/** Reads the last line of `npm run simulate`. */
+export function countSeeds(output: string): Counts {
+  const passed = lastNumber(output, /^(\d+) passed, \d+ failed$/gm)
+  return { passed, failed: lastNumber(output, /^\d+ passed, (\d+) failed$/gm), skipped: [] }
+}
+
+function lastNumber(text: string, pattern: RegExp): number {
+  return Number([...text.matchAll(pattern)].at(-1)?.[1] ?? 0)
+}
+
+/** The output goes to `logFile`: a pipe would stay open for as long as a process that the job has left behind. */
+export async function runJob(job: Job, logFile: string): Promise<JobResult> {
+  const beganMs = performance.now()
+  const log = await open(logFile, 'w')
+  const problem = await problemOf(job, log)
+  await log.close()
+  const output = readFileSync(logFile, 'utf8') + (problem ?? '')
+  const { passed, failed, skipped } = job.count?.(output) ?? {
+    passed: problem === undefined ? 1 : 0,
+    failed: 0,
+    skipped: [],
+  }
+  const hasFailed = problem !== undefined || passed + skipped.length === 0
+  const seconds = (performance.now() - beganMs) / 1_000
+  return { job, seconds, output, passed, failed: Math.max(failed, hasFailed ? 1 : 0), skipped }
+}
+
+async function problemOf({ command, env }: Job, log: FileHandle): Promise<string | undefined> {
+  const [program, ...args] = command
+  const child = spawn(program, args, {
+    stdio: ['ignore', log.fd, log.fd],
+    env: { ...process.env, ...env },
+    timeout: JOB_MS_MAX,
+  })
+  try {
+    const [code, signal] = await once(child, 'exit')
+    return code === 0 ? undefined : `\n${program} ended with ${signal ?? `exit code ${code}`}\n`
+  } catch (error) {
+    return `\n${error}\n`
+  }
+}

@@ -1,0 +1,102 @@
+import { readdirSync } from 'node:fs'
+
+export const TIERS = ['default', 'cluster', 'faults', 'integrations'] as const
+export type Tier = (typeof TIERS)[number]
+
+/** Test files that are reported in one line. */
+export interface Part {
+  readonly tier: Tier
+  readonly name: string
+  /** Paths below `test/`, without `.test.ts`. */
+  readonly files: readonly string[]
+}
+
+/**
+ * The parts, each with its folders and files below `test/`. A file belongs to the part with the longest matching entry.
+ * The default tier may use only Node.js, npm, and the groups `checks` and `contract` of test/dependencies.
+ */
+const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
+  default: {
+    processes: 'cluster/failover',
+    raft: 'raft/',
+    machine: 'machine/ collections/ generated',
+    replica: 'replica/ proposals/ reserves/ performance/',
+    storage: 'storage/ recovery/',
+    peers: 'transport/ membership/ tls/ dns/',
+    platform: 'platform/',
+    api: 'api/ admin/ attachments/ audit/ metrics/ protocol/',
+    client: 'client/ testing/',
+    cli: 'cli/',
+    releases: 'releases/',
+    simulation: 'simulation/',
+    lint: 'tidy tidy/ scripts/',
+  },
+  cluster: {
+    cluster: 'cluster/',
+    examples: 'examples/',
+  },
+  faults: {
+    disks: 'faults/ cluster/failing-disk cluster/full-disk cluster/system-calls',
+    'power cuts': 'cluster/power-cut cluster/restore-power-cut',
+    namespaces: 'container-start cluster/cli-process dns/names',
+  },
+  integrations: {
+    deployment: 'deployment/',
+    guards: 'guards/',
+    frameworks: 'nestjs/ testing/runners',
+    migrating: 'migrating/',
+    monitoring: 'monitoring/ cluster/alerts',
+    browser: 'cluster/page cluster/sale',
+    shells: 'cli/shells',
+    benchmarks: 'cluster/bench',
+  },
+}
+
+/** These measure real time, or need all cores. Nothing else runs next to them. */
+const ALONE = /-timing$|^cluster\/failover$/
+
+/** These depend on the internals of Node.js, its HTTP/2 and TLS, its heap or its signals, and run again with the newest one. */
+const NEWEST_NODE = `
+  admin/ api/identity api/sockets api/stop api/unique-strings
+  platform/port/internals platform/port/handshakes platform/port/hellos platform/port/buffers platform/port/connections
+  platform/port/kernel-buffers platform/port/paced-output platform/port/pieces platform/port/tls-input platform/port/turns
+  platform/buffer-garbage platform/garbage-collection platform/heap transport/tls-dialer transport/transport
+  cluster/tls cluster/orderly-stop cluster/small-heap cluster/debug`
+
+/** Lists the sources, so that leftovers in dist/ don't run. */
+export function testFiles(directory = 'test', prefix = ''): string[] {
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    if (!entry.isDirectory()) return /^(.*)\.test\.ts$/.exec(prefix + entry.name)?.[1] ?? []
+    if (entry.name === 'node_modules') return []
+    return testFiles(`${directory}/${entry.name}`, `${prefix}${entry.name}/`)
+  })
+}
+
+/** Throws if a file is in no part: it would never run. */
+export function partsOf(files: readonly string[]): Part[] {
+  const parts = TIERS.flatMap((tier) =>
+    Object.entries(PARTS[tier]).map(([name, list]) => ({ tier, name, list, files: [] as string[] })),
+  )
+  for (const file of files) {
+    const lengths = parts.map(({ list }) => longestMatch(list, file))
+    const longest = Math.max(...lengths)
+    if (longest === 0)
+      throw new Error(`test/${file}.test.ts is in no part; add it to scripts/test-runner/tiers.ts`)
+    parts[lengths.indexOf(longest)]!.files.push(file)
+  }
+  return parts.map(({ tier, name, files }) => ({ tier, name, files }))
+}
+
+export function runsAlone(file: string): boolean {
+  return ALONE.test(file)
+}
+
+export function runsWithNewestNode(file: string): boolean {
+  return longestMatch(NEWEST_NODE, file) > 0
+}
+
+function longestMatch(list: string, file: string): number {
+  const entries = list.trim().split(/\s+/)
+  const matches = entries.filter((entry) => (entry.endsWith('/') ? file.startsWith(entry) : file === entry))
+  return Math.max(0, ...matches.map(({ length }) => length))
+}

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, describe, it } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { countTests, type Job, runJob } from '../../scripts/test-runner/job.js'
+import { runAll } from '../../scripts/test-runner/pool.js'
+import { conclusion } from '../../scripts/test-runner/report.js'
+import { partsOf } from '../../scripts/test-runner/tiers.js'
+
+const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-runner-'))
+after(() => rmSync(directory, { recursive: true }))
+
+function runFile(source: string) {
+  const file = join(directory, 'a.test.mjs')
+  writeFileSync(file, `import { describe, it } from 'node:test'\n${source}`)
+  const command = [process.execPath, '--test', '--test-reporter=spec', file] as const
+  const job = { name: 'a', part: 'a', command, env: { NODE_TEST_CONTEXT: undefined }, count: countTests }
+  return runJob(job, join(directory, 'log'))
+}
+
+describe('the test runner', () => {
+  it('fails in CI if a test or a whole suite is skipped, and only reports that elsewhere', async () => {
+    const result = await runFile(`
+      it('a', () => {})
+      it('b', { skip: 'needs b' }, () => {})
+      describe('c', { skip: 'needs c' }, () => it('d', () => {}))`)
+    assert.deepEqual(conclusion([result], false), { line: '1 passed, 0 failed, 2 skipped', hasPassed: true })
+    assert.deepEqual(conclusion([result], true), { line: '1 passed, 2 failed', hasPassed: false })
+  })
+
+  it('fails if a test fails, a file does not load, or a program is missing', async () => {
+    const missing = { name: 'a', part: 'a', command: [join(directory, 'missing')] as const }
+    const results = [
+      await runFile(`it('a', () => { throw new Error('no') })`),
+      await runFile(`import 'missing'`),
+      await runJob(missing, join(directory, 'log')),
+    ]
+    assert.deepEqual(conclusion(results, false), { line: '0 passed, 3 failed', hasPassed: false })
+  })
+
+  it('puts a file into the part that names it most exactly, and refuses one that is in no part', () => {
+    const tiers = partsOf(['cluster/power-cut', 'cluster/other']).flatMap(({ tier, files }) =>
+      files.map((file) => `${file} ${tier}`),
+    )
+    assert.deepEqual(tiers, ['cluster/other cluster', 'cluster/power-cut faults'])
+    assert.throws(() => partsOf(['elsewhere/a']), /is in no part/)
+  })
+
+  it('runs jobs side by side, except for those that must be alone', async () => {
+    const jobs = ['alone', 'a', 'b', 'c'].map((name) => ({ name, isAlone: name === 'alone' }) as Job)
+    const seen: string[] = []
+    let running = 0
+    await runAll(jobs, 2, async ({ name }) => {
+      seen.push(`${name} ${++running}`)
+      await nextTurn()
+      running--
+    })
+    assert.deepEqual(seen, ['a 1', 'b 2', 'c 2', 'alone 1'])
+  })
+})
