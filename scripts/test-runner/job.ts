@@ -71,7 +71,7 @@ async function problemOf({ command, env }: Job, log: FileHandle): Promise<string
   const child = spawn(program, args, {
     stdio: ['ignore', log.fd, log.fd],
     env: { ...process.env, ...env },
-    timeout: JOB_MS_MAX,
+    signal: AbortSignal.timeout(JOB_MS_MAX),
   })
   try {
     const [code, signal] = await once(child, 'exit')

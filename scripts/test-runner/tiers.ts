@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 
-export const TIERS = ['default', 'cluster', 'faults', 'integrations'] as const
+const TIERS = ['default', 'cluster', 'faults', 'integrations'] as const
 export type Tier = (typeof TIERS)[number]
 
 /** Test files that are reported in one line. */
