@@ -4,7 +4,7 @@ import { FENCE_BYTES_MAX } from '../fence.js'
 export type DialectName = 'postgres' | 'mysql' | 'sqlite'
 
 /** What a guard knows of one transaction. */
-export interface TransactionFacts {
+interface TransactionFacts {
   /** The server ends the transaction if it is idle for this long. */
   readonly idleMs: number
   /** False if it has only the statements of the guard. */
