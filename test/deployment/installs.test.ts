@@ -47,7 +47,7 @@ describe('from a fresh clone', () => {
     const [, address = ''] = /clients at (\S+),/.exec(text)!
     const lock = ['lock', 'a', '--connect', address, '--wait', '1m', '--', 'echo', 'held']
     assert.equal(await runIn(root, command, ...lock), 'held\n')
-    const [page = ''] = /http:\/\/[\d.:]+/.exec(node.lines.map(({ text }) => text).join() + node.stderr)!
+    const page = `http://${/admin at (\S+),/.exec(text)![1]}/`
     const [, script] = /src="([^"]+\.js)"/.exec(await (await fetch(page)).text())!
     assert.equal((await fetch(new URL(script!, page))).status, 200)
     if (application !== undefined)
@@ -78,7 +78,7 @@ describe('from a fresh clone', () => {
 
   it('the quickstart plays its story, with at most 150 MB', async (t) => {
     const story = await runIn(clone, 'scripts/quickstart')
-    assert.match(story, /refused/)
+    assert.match(story, /refuses\s+it.*The killed node rejoins.*All processes are stopped/s)
     const sizes = await runIn(clone, 'du', '-skc', 'node_modules', 'dist')
     const mb = (Number(/(\d+)\ttotal/.exec(sizes)![1]) * 1024) / 1e6
     t.diagnostic(`${Math.round(mb)} MB`)
