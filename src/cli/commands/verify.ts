@@ -13,7 +13,8 @@ Examples:
   lockkeeper verify --data /var/lib/lockkeeper/1 --json | jq .digest
 
 Reads the checkpoint and the log, verifies all checksums, replays the log, and
-checks the resulting state. It changes nothing: it works on a copy in TMPDIR.
+checks the resulting state. It changes nothing: it works on a copy in TMPDIR, or
+in the data directory if TMPDIR can't be written.
 Nodes that have applied the same log entries have the same digest.
 
 ${exitCodes({

@@ -3,11 +3,13 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isRecordsName } from '../checkpoints/index.js'
 import { type Database, openLevel } from '../leveldb/database.js'
-import { unusable } from '../leveldb/errors.js'
+import { inDirectory, unusable } from '../leveldb/errors.js'
 import { exists } from '../leveldb/files.js'
 import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 
 const LOCK = 'LOCK'
+/** The names of copies begin with this. */
+const COPY = 'lockkeeper-copy-'
 /** LevelDB creates and removes tables, and never changes them: a link is enough. */
 const TABLE = /^\d+\.(ldb|sst)$/
 /** The other files that LevelDB needs. Not its lock: a process that closes this file anywhere releases the lock. */
@@ -26,7 +28,7 @@ export interface ReadOnlyCopy {
  * with a `LockedDirectoryError` if a node runs there, or with an `UnusableDirectoryError`.
  */
 export async function openReadOnlyCopy(original: string): Promise<ReadOnlyCopy> {
-  const root = await mkdtemp(join(tmpdir(), 'lockkeeper-copy-'))
+  const root = await makeRoot(original)
   let lock: Database | undefined
   const close = async (): Promise<void> => {
     await lock?.close()
@@ -34,6 +36,7 @@ export async function openReadOnlyCopy(original: string): Promise<ReadOnlyCopy> 
   }
   try {
     lock = await borrowLock(resolve(original, LOG_DATABASE, LOCK), join(root, 'lock'))
+    if (lock !== undefined) await removeAbandoned(original, root)
     const directory = join(root, 'data')
     await copyDirectory(original, directory)
     return { directory, close }
@@ -41,6 +44,24 @@ export async function openReadOnlyCopy(original: string): Promise<ReadOnlyCopy> 
     await close()
     throw unusable(original, error)
   }
+}
+
+/** In a container, the data directory may be all that can be written. */
+async function makeRoot(original: string): Promise<string> {
+  try {
+    return await mkdtemp(join(tmpdir(), COPY))
+  } catch {
+    return await inDirectory(original, () => mkdtemp(resolve(original, COPY)))
+  }
+}
+
+/** Removes the copies that killed processes have left in the data directory, if `root` shows that it can be written. */
+async function removeAbandoned(original: string, root: string): Promise<void> {
+  const paths = (await readdir(original))
+    .filter((name) => name.startsWith(COPY))
+    .map((name) => resolve(original, name))
+  if (!paths.includes(root)) return
+  for (const path of paths) if (path !== root) await rm(path, { recursive: true, force: true })
 }
 
 /** LevelDB can only lock what it opens: here an empty database whose lock file is that of the original. */
