@@ -230,6 +230,7 @@ async function openPorts(
     self: disk.identity.nodeId,
     clusterId,
     address: peer,
+    client: config.client,
     listen: listenAddresses(config).peer,
     nodes: config.nodes,
     level: FEATURE_LEVEL,

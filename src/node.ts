@@ -10,6 +10,7 @@ import { DurableIndexGossip } from './membership/durable-index-gossip.js'
 import { FeatureLevel } from './membership/feature-level.js'
 import { Fencing } from './membership/fencing.js'
 import { KnownDisks } from './membership/known-disks.js'
+import { knownFoundingId } from './membership/known-founding-id.js'
 import { LeaderRequests } from './membership/leader-requests.js'
 import { MembershipService } from './membership/membership.js'
 import { MembershipReconciler } from './membership/reconciler.js'
@@ -164,7 +165,8 @@ export class Node {
       await transport.start(this.#peerHandlers())
       // Measures the free space, which decides about the first request already.
       await reserves.start()
-      await api.listen(this.#settings.clientAddress)
+      // A sole voter could grant locks although it is fenced off, until it is stopped.
+      if (!fencing.isLost) await api.listen(this.#settings.clientAddress)
     } catch (error) {
       this.#stopGauges()
       await replica.stop()
@@ -282,6 +284,7 @@ export class Node {
         replica.onDisconnected(peer)
         leaderRequests.onDisconnected(peer)
       },
+      onHello: (hello, isAccepted) => reconciler.onHello(hello, isAccepted),
       onGreeted: () => reconciler.announce(),
       onFencedOff: (peer, reason, fenceReason) => fencing.onReported(peer, reason, fenceReason),
       remember: (peer, disk) => {
@@ -420,7 +423,7 @@ function createMetrics(
 
 function createFrontEnd(
   { clusterId, self, workBudgetMs }: NodeSettings,
-  { clock, transport, logger }: NodePorts,
+  { clock, transport, identity, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing }: MemberParts,
 ): FrontEnd {
@@ -438,6 +441,7 @@ function createFrontEnd(
     watchQueue: new WorkQueue(clock, workBudgetMs),
     lateRenewals: new LateRenewals(served.replica),
     connected: () => transport.connected(),
+    foundingId: () => knownFoundingId(served.replica.machine, identity),
     fencedOff: () => fencing.reason,
     logger,
   })

@@ -31,6 +31,8 @@ import { StreamPacing } from './stream-pacing.js'
 import { StreamRequests } from './stream-requests.js'
 import { submit, tooManyInProgress } from './submit.js'
 
+const OTHER_FOUNDING = 'this node is alone in another cluster of the same name; see "lockkeeper status"'
+
 /** Shared by all streams of a node. */
 export interface StreamParts {
   readonly service: ServiceContext
@@ -243,9 +245,11 @@ export class AttachedStream implements RequestSource {
   }
 
   /** A renewal goes through the log: a welcome proves that the session was open when the hello arrived. */
-  #processHello({ session = { id: 0, key: 0 }, ttlMs, label, clusterId }: ClientHello): void {
+  #processHello({ session = { id: 0, key: 0 }, ttlMs, label, clusterId, foundingId }: ClientHello): void {
     if (clusterId !== '' && clusterId !== this.#context.clusterId)
       return this.refuse(this.#wrongCluster(clusterId))
+    if (this.#isAloneInOtherFounding(foundingId))
+      return this.refuse(new RefusalError('WRONG_CLUSTER', OTHER_FOUNDING))
     if (session.key === 0)
       return this.refuse(invalid('session.key must be chosen at random, from 1 to 2^53 - 1'))
     const { id } = session
@@ -282,6 +286,11 @@ export class AttachedStream implements RequestSource {
     this.#hello = new PendingRequest(this.#context.attachments, source)
     const refusal = submit(this.#context, command, this.#hello)
     if (refusal !== undefined) this.refuse(refusal)
+  }
+
+  #isAloneInOtherFounding(named: number | undefined): boolean {
+    const { directory, foundingId } = this.#context
+    return named !== undefined && named !== foundingId() && directory.members().length === 1
   }
 
   /** An invalid cluster id is left out of the message: it may be long, and gRPC sends the message in a header. */

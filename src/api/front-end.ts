@@ -114,10 +114,11 @@ export class FrontEnd {
   }
 
   #topologyOf(members: readonly ClusterMember[]): Topology {
-    const { nodeId, replica, connected } = this.context
+    const { nodeId, replica, connected, foundingId } = this.context
     const peers = connected()
     return {
       leaderId: replica.status.leader,
+      foundingId: foundingId() || undefined,
       members: members.map(({ id, client, peer }) => ({
         id,
         clientAddress: client,

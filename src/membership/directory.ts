@@ -88,6 +88,7 @@ export class Directory {
       addresses: this.peers(),
       configIndex: status.configIndex,
       isLed: status.leader !== NOBODY,
+      leader: status.leader,
       level: machine.level,
     }
   }

@@ -70,9 +70,14 @@ export class Fencing {
 
   /** A peer reports a lost disk. It is wrong if it knows another disk, and the log of this node has the present one. */
   onReported(peer: NodeId, reason: string, fenceReason: FenceReason): void {
-    const { self, disk, disks, identity, logger, onFatal } = this.#parts
-    if (fenceReason === 'other_disk' && disks.get(self) === disk)
-      return logger.error({ reason }, CONTRADICTED)
+    const { self, disk, disks, logger } = this.#parts
+    if (fenceReason === 'other_disk' && disks.get(self) === disk) logger.error({ reason }, CONTRADICTED)
+    else this.onShown(peer, reason, fenceReason)
+  }
+
+  /** A peer has shown a loss, whatever the log of this node says. */
+  onShown(peer: NodeId, reason: string, fenceReason: FenceReason): void {
+    const { identity, onFatal } = this.#parts
     this.#fence(reason)
     const node = numberOf(peer)
     if (this.#reports.some((report) => report.node === node)) return
@@ -84,6 +89,11 @@ export class Fencing {
   /** Whether a peer has reported this disk. */
   get isFencedOff(): boolean {
     return this.#reports.length > 0
+  }
+
+  /** Whether the disk is given up: the node must be repaired. */
+  get isLost(): boolean {
+    return this.#isLost
   }
 
   /** Why this node is fenced off; '' if it isn't. */

@@ -2,7 +2,8 @@ import type { LogIndex, NodeId } from '../../raft/index.js'
 import type { LoggedDisks } from '../replica/logged-disks.js'
 import type { IdentityStore } from '../replica/ports/identity-store.js'
 import type { Replica } from '../replica/replica.js'
-import type { PeerTransport } from '../transport/index.js'
+import type { Hello, PeerTransport } from '../transport/index.js'
+import { saveMembers, saveSender } from './contacts.js'
 import type { Directory } from './directory.js'
 import type { DiskRegistration } from './disk-registration.js'
 import type { DurableIndexGossip } from './durable-index-gossip.js'
@@ -10,11 +11,12 @@ import type { FeatureLevel } from './feature-level.js'
 import { type Fencing, noteMember } from './fencing.js'
 import type { KnownDisks } from './known-disks.js'
 import { knownFoundingId, saveFoundingId } from './known-founding-id.js'
+import { lossInHello } from './loss-in-hello.js'
 import type { MembershipService } from './membership.js'
 
 export interface MembershipReconcilerParts {
   readonly self: NodeId
-  readonly replica: Pick<Replica, 'status' | 'machine'>
+  readonly replica: Pick<Replica, 'status' | 'machine' | 'hasAppliedTerm'>
   readonly identity: IdentityStore
   readonly transport: Pick<PeerTransport, 'update'>
   readonly directory: Directory
@@ -64,8 +66,21 @@ export class MembershipReconciler {
 
   /** Everything that was committed before this term has been applied: what is missing now was not done, and is not just late. */
   onTermApplied(): void {
-    this.#parts.membership.forgetRemovedMembers()
+    const { self, replica, identity, directory, membership, fencing, onFailed } = this.#parts
+    membership.forgetRemovedMembers()
     this.announce()
+    if (replica.hasAppliedTerm && directory.isMember && !fencing.isFencedOff)
+      saveMembers(self, directory.members(), identity).catch(onFailed)
+  }
+
+  /** Another node wants to connect to this one. */
+  onHello(hello: Hello, isAccepted: boolean): void {
+    const { self, replica, identity, fencing, onFailed } = this.#parts
+    const foundingId = knownFoundingId(replica.machine, identity)
+    const loss = lossInHello(hello, { ...replica.status, self, disk: identity.facts.disk, foundingId })
+    // The contact is saved first, because the repair that follows a report needs it.
+    if (isAccepted || loss !== undefined) saveSender(hello, identity).catch(onFailed)
+    if (loss !== undefined) fencing.onShown(hello.from, loss.reason, loss.fenceReason)
   }
 
   /** This node has the committed log on disk up to here. To be called after each step of Raft. */

@@ -3,7 +3,8 @@ import { Operator } from '../client/reading/operator.js'
 import { systemClock } from '../platform/clock.js'
 import type { NodeConfig } from '../platform/config.js'
 import type { Logger } from '../platform/logger.js'
-import { findLeader, othersOf, tlsOf } from './repair.js'
+import { othersOf, tlsOf } from './other-nodes.js'
+import { findLeader } from './repair.js'
 
 export interface FencedNode {
   readonly isFencedOff: () => boolean
@@ -24,10 +25,11 @@ export async function watchFencedOff(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
-  using operator = new Operator(othersOf(config), tlsOf(config))
   while (!signal.aborted) {
     await pause(systemClock, INTERVAL_MS, signal)
-    if (!node.isFencedOff()) continue
+    const others = !signal.aborted && node.isFencedOff() ? await othersOf(config) : []
+    if (others.length === 0) continue
+    using operator = new Operator(others, tlsOf(config))
     const seen = await findLeader(operator, logger)
     if (seen !== undefined && !signal.aborted) node.othersLead()
   }

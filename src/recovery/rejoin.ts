@@ -5,7 +5,7 @@ import { systemClock } from '../platform/clock.js'
 import type { NodeConfig } from '../platform/config.js'
 import type { Logger } from '../platform/logger.js'
 import { memberName, numberOf } from '../platform/member-id.js'
-import { othersOf, tlsOf } from './repair.js'
+import { othersOf, tlsOf } from './other-nodes.js'
 
 const RETRY_MS = 500
 
@@ -28,7 +28,7 @@ export async function rejoin(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
-  using operator = new Operator([...othersOf(config), config.client], tlsOf(config))
+  using operator = new Operator([...(await othersOf(config)), config.client], tlsOf(config))
   const rejoining = new Rejoin(operator, config, node)
   const member = memberName(node.member)
   let reported = ''

@@ -1,4 +1,3 @@
-import { join } from 'node:path'
 import { LockkeeperError } from '../client/errors.js'
 import { pause } from '../client/pause.js'
 import { type LeaderView, Operator } from '../client/reading/operator.js'
@@ -9,6 +8,7 @@ import type { Logger } from '../platform/logger.js'
 import { DamagedDiskError, DamagedIdentityError } from '../replica/ports/disk-errors.js'
 import { PeerRecovery } from './from-peers/peer-recovery.js'
 import { beginNextIncarnation } from './next-incarnation.js'
+import { othersOf, tlsOf } from './other-nodes.js'
 
 /** Several election timeouts: if the other nodes can elect a leader without this one, they have one by then. */
 const ELECTION_MS = 5_000
@@ -20,17 +20,12 @@ export function isIdentityLost(error: unknown): boolean {
   return error instanceof DamagedDiskError || error instanceof FencedOffError
 }
 
-/** The client addresses of the other nodes in the configuration. */
-export function othersOf({ id, nodes }: NodeConfig): string[] {
-  return nodes.filter((node) => node.id !== id).map(({ client }) => client)
-}
-
 /**
  * Repairs a node that has lost acknowledged data (`loss`), so that it can vote again. If the other nodes have a leader, this one
  * restarts with an empty disk as its next incarnation. If they have none, their disks may be damaged too: then this node restores
  * its disk from theirs, if that is possible, and continues as the same member. Retries until one of the two succeeds or `signal`
  * is aborted, and changes nothing before. Rejects as `beginNextIncarnation` and `PeerRecovery.attempt` do, and with `loss` if
- * the configuration has no other node and the disk can't be restored.
+ * no other node is known and the disk can't be restored.
  */
 export async function repair(
   config: NodeConfig,
@@ -38,7 +33,7 @@ export async function repair(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
-  const others = othersOf(config)
+  const others = await othersOf(config)
   using operator = new Operator(others, tlsOf(config))
   const recovery = canBeRestored(loss) ? new PeerRecovery(config, logger) : undefined
   const aborted = rejection(signal)
@@ -70,11 +65,6 @@ function rejection(signal: AbortSignal): Promise<never> {
   // It may reject when nothing waits for it any more.
   aborted.catch(() => undefined)
   return aborted
-}
-
-/** The credentials of a node as a client of the others: see `ConnectOptions`. */
-export function tlsOf({ tls }: NodeConfig): string {
-  return tls === undefined ? '' : join(tls, 'client')
 }
 
 /** Undefined if none is found within `ELECTION_MS`. */

@@ -8,6 +8,8 @@ import {
   encodeHello,
   type Hello,
   type HelloRefusal,
+  isMeantFor,
+  knownTo,
   type PeerDirectory,
   refusal,
   rollback,
@@ -121,6 +123,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   connecting(frame: Uint8Array): HelloRefusal | undefined {
     const hello = decodeHello(frame)
     const refused = refusal(hello, this.#peers.receiver) ?? rollback(hello, this.#peers.directory)
+    if (isMeantFor(hello, this.#peers.receiver)) this.#handlers?.onHello(hello, refused === undefined)
     if (refused !== undefined) return refused
     const isMember = this.#peers.directory.addresses.has(hello.from)
     // Its next hello will find the disk saved.
@@ -148,17 +151,15 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
 
   #hello(to: NodeId, lastIndex: LogIndex): Uint8Array {
     const { self, disk } = this.#parts
-    const { configIndex, foundingId } = this.#peers.directory
     return encodeHello({
       clusterId: CLUSTER_ID,
       from: self,
       to,
       address: peerAddressOf(self),
-      configIndex,
       level: FEATURE_LEVEL,
       disk,
       lastIndex,
-      foundingId,
+      ...knownTo(this.#peers.directory, to),
     })
   }
 }

@@ -142,6 +142,11 @@ export const HELLO = struct('Hello', {
       'Whether items follow, or the requests of a peer whose disk is damaged.',
     ],
   },
+  rare: {
+    client: [text(), "'host:port' of the sender for clients; '' if it does not say."],
+    knownDisk: [COUNT, 'The disk on which the sender knows the receiver; 0 if it knows none.'],
+    leader: [COUNT, "The sender's leader; 0 if it has none."],
+  },
 })
 
 export const CLOSE_REASON = struct('CloseReason', {

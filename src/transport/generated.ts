@@ -30,6 +30,12 @@ export interface Hello {
   readonly foundingId: number
   /** Whether items follow, or the requests of a peer whose disk is damaged. */
   readonly purpose: 'replication' | 'recovery'
+  /** 'host:port' of the sender for clients; '' if it does not say. */
+  readonly client: string
+  /** The disk on which the sender knows the receiver; 0 if it knows none. */
+  readonly knownDisk: number
+  /** The sender's leader; 0 if it has none. */
+  readonly leader: number
 }
 
 /** The last frame of a connection. */
@@ -181,6 +187,20 @@ export function writeNodeItem(value: NodeItem): unknown[] {
 }
 
 export function writeHello(value: Hello): unknown[] {
+  if (value.client === '' && value.knownDisk === 0 && value.leader === 0)
+    return [
+      value.version,
+      value.clusterId,
+      value.from,
+      value.to,
+      value.address,
+      value.configIndex,
+      value.level,
+      value.disk,
+      value.lastIndex,
+      value.foundingId,
+      value.purpose,
+    ]
   return [
     value.version,
     value.clusterId,
@@ -193,6 +213,9 @@ export function writeHello(value: Hello): unknown[] {
     value.lastIndex,
     value.foundingId,
     value.purpose,
+    value.client,
+    value.knownDisk,
+    value.leader,
   ]
 }
 
@@ -741,7 +764,6 @@ export function readHello(tuple: unknown): Hello | undefined {
   const foundingId = tuple[9]
   const purpose = tuple[10]
   if (
-    tuple.length < 11 ||
     !isInteger(version, 0, Number.MAX_SAFE_INTEGER) ||
     typeof clusterId !== 'string' ||
     !isInteger(from, 0, Number.MAX_SAFE_INTEGER) ||
@@ -755,7 +777,49 @@ export function readHello(tuple: unknown): Hello | undefined {
     (purpose !== 'replication' && purpose !== 'recovery')
   )
     return undefined
-  return { version, clusterId, from, to, address, configIndex, level, disk, lastIndex, foundingId, purpose }
+  if (tuple.length === 11)
+    return {
+      version,
+      clusterId,
+      from,
+      to,
+      address,
+      configIndex,
+      level,
+      disk,
+      lastIndex,
+      foundingId,
+      purpose,
+      client: '',
+      knownDisk: 0,
+      leader: 0,
+    }
+  const client = tuple[11]
+  const knownDisk = tuple[12]
+  const leader = tuple[13]
+  if (
+    tuple.length < 14 ||
+    typeof client !== 'string' ||
+    !isInteger(knownDisk, 0, Number.MAX_SAFE_INTEGER) ||
+    !isInteger(leader, 0, Number.MAX_SAFE_INTEGER)
+  )
+    return undefined
+  return {
+    version,
+    clusterId,
+    from,
+    to,
+    address,
+    configIndex,
+    level,
+    disk,
+    lastIndex,
+    foundingId,
+    purpose,
+    client,
+    knownDisk,
+    leader,
+  }
 }
 
 export function readCloseReason(tuple: unknown): CloseReason | undefined {

@@ -12,11 +12,14 @@ export type { Hello }
 /** To be raised when the version before can no longer decode a frame. */
 const PROTOCOL_VERSION = 1
 
+/** The fields that a hello may lack. */
+const UNSAID = { client: '', knownDisk: 0, leader: 0 }
+
 export function encodeHello(
-  hello: Omit<Hello, 'version' | 'purpose'>,
+  hello: Omit<Hello, 'version' | 'purpose' | keyof typeof UNSAID> & Partial<typeof UNSAID>,
   purpose: Hello['purpose'] = 'replication',
 ): Buffer {
-  return pack(writeHello({ ...hello, version: PROTOCOL_VERSION, purpose }))
+  return pack(writeHello({ ...UNSAID, ...hello, version: PROTOCOL_VERSION, purpose }))
 }
 
 /** The response to a hello. From then on the receiver accepts items. */
@@ -28,7 +31,7 @@ export function encodeWelcome(): Buffer {
 export function decodeHello(frame: Uint8Array): Hello {
   if (frame.length > HELLO_BYTES_MAX) throw new FrameError(`a hello of ${frame.length} bytes`)
   const hello = decode('hello', unpack(frame), readHello)
-  if (hello.address !== '' && parseAddress(hello.address) === undefined)
+  if ([hello.address, hello.client].some((address) => address !== '' && parseAddress(address) === undefined))
     throw new FrameError('the address is not host:port')
   return hello
 }
@@ -41,6 +44,8 @@ export interface PeerDirectory {
   readonly configIndex: LogIndex
   /** This node leads or has a leader, from which it learns of new members. */
   readonly isLed: boolean
+  /** That leader. */
+  readonly leader?: NodeId
   /** As of now: the disk of each member, if it is known. */
   readonly disks: Pick<ReadonlyMap<NodeId, number>, 'get'>
   /** As of now: up to which entry each member has reported that it has the committed log on disk. */
@@ -60,6 +65,14 @@ export const EMPTY_PEER_DIRECTORY: PeerDirectory = {
   durableIndexes: new Map(),
   level: 1,
   foundingId: 0,
+}
+
+/** The fields of a hello to `peer` that come from the directory. */
+export function knownTo(
+  { configIndex, foundingId, leader = 0, disks }: PeerDirectory,
+  peer: NodeId,
+): Pick<Hello, 'configIndex' | 'foundingId' | 'leader' | 'knownDisk'> {
+  return { configIndex, foundingId, leader, knownDisk: disks.get(peer) ?? 0 }
 }
 
 export interface Receiver {
@@ -147,6 +160,11 @@ export function recoveryRefusal(
   return refused(
     `node ${from} is not a member as far as node ${numberOf(self)} knows: stop it if it was removed`,
   )
+}
+
+/** Whether another node of a cluster with this name means this node, as whichever incarnation. */
+export function isMeantFor(hello: Hello, { clusterId, self }: Pick<Receiver, 'clusterId' | 'self'>): boolean {
+  return identityMismatch(hello, clusterId, self) === undefined && numberOf(hello.from) !== numberOf(self)
 }
 
 function identityMismatch({ version, clusterId, to }: Hello, own: string, self: NodeId): string | undefined {

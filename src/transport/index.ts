@@ -1,6 +1,6 @@
-export type { PeerDirectory } from './hello.js'
+export { type Hello, isMeantFor, type PeerDirectory } from './hello.js'
 export { PeerIdentity } from './peer-identity.js'
-export type { PeerPort } from './peer-port.js'
+export { PeerPort } from './peer-port.js'
 export { RecoveryPeer, RecoveryPeerError } from './recovery-peer.js'
 export { RecoveryServer } from './recovery-server.js'
 export { type PeerHandlers, PeerTransport } from './transport.js'

@@ -6,7 +6,15 @@ import type { ConnectionFigures } from '../platform/port/index.js'
 import type { PeerItem } from '../replica/ports/transport.js'
 import { decodeItemsFrom } from './codec.js'
 import type { FrameSocket } from './frame-socket.js'
-import { encodeWelcome, type Hello, type HelloRefusal, type Receiver, refusal, rollback } from './hello.js'
+import {
+  encodeWelcome,
+  type Hello,
+  type HelloRefusal,
+  isMeantFor,
+  type Receiver,
+  refusal,
+  rollback,
+} from './hello.js'
 import { FRAME_BYTES_MAX } from './limits.js'
 import type { PeerIdentity } from './peer-identity.js'
 import { PeerPort } from './peer-port.js'
@@ -22,6 +30,7 @@ export interface PeerListenerOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly onItem: (from: NodeId, item: PeerItem) => void
+  readonly onHello: (hello: Hello, isAccepted: boolean) => void
   /** The peer is accepted once this resolves; undefined: at once. */
   readonly remember: (hello: Hello) => Promise<void> | undefined
   /** A peer has been accepted. When its connection ends, `onGone` is called, unless it has opened a newer one. */
@@ -72,7 +81,9 @@ export class PeerListener {
 
   /** A peer sends nothing before it is welcomed, so it can wait until its disk has been saved. */
   #greet(socket: FrameSocket, hello: Hello): void {
-    if (!this.#isWelcome(socket, hello)) return
+    const isAccepted = this.#isWelcome(socket, hello)
+    if (isMeantFor(hello, this.#options.receiver())) this.#options.onHello(hello, isAccepted)
+    if (!isAccepted) return
     const welcome = (): void => {
       if (socket.isOpen && this.#isWelcome(socket, hello)) this.#welcome(socket, hello)
     }

@@ -8,7 +8,7 @@ import type { IntactParts } from '../replica/ports/node-disk.js'
 import type { PeerItem, Transport } from '../replica/ports/transport.js'
 import type { CredentialFiles } from '../tls/credential-files.js'
 import { LEVELS } from './generated.js'
-import { encodeHello, type Hello, type PeerDirectory } from './hello.js'
+import { encodeHello, type Hello, knownTo, type PeerDirectory } from './hello.js'
 import { PeerIdentity } from './peer-identity.js'
 import { PeerLink } from './peer-link.js'
 import { PeerListener } from './peer-listener.js'
@@ -23,6 +23,8 @@ export interface TransportOptions {
   readonly address: string
   /** 'host:port' where it listens for them. */
   readonly listen: string
+  /** 'host:port' where clients reach this node. Its hello has it, for a peer that has to rejoin and knows no other node. */
+  readonly client?: string
   /** The nodes in the configuration file, by their numbers: see `PeerLinkOptions.configured`. */
   readonly nodes?: readonly { readonly id: number; readonly peer: string }[]
   /** Of other nodes, and of anybody else. */
@@ -48,6 +50,8 @@ export interface PeerHandlers {
   readonly onConnected: (peer: NodeId) => void
   /** The connection to the peer's process broke. */
   readonly onDisconnected: (peer: NodeId) => void
+  /** A node of a cluster with this name has sent a hello to this node, or to another incarnation of it. */
+  readonly onHello: (hello: Hello, isAccepted: boolean) => void
   /** A peer has connected to this node: its address and feature level are known. */
   readonly onGreeted: () => void
   /** A peer reports that this node has lost acknowledged data. */
@@ -108,6 +112,7 @@ export class PeerTransport implements Transport {
       onItem: (from, item) => {
         if (!this.#isFenced) handlers.onItem(from, item)
       },
+      onHello: handlers.onHello,
       remember: (hello) => this.#remember(hello, handlers),
       onGreeted: (hello) => this.#greeted(hello),
       onRoundTrip: (peer, tookMs) => this.#roundTrips.record(peer, tookMs),
@@ -186,7 +191,17 @@ export class PeerTransport implements Transport {
   }
 
   #dial(peer: NodeId, address: string, handlers: PeerHandlers): PeerLink {
-    const { self, clusterId, address: ownAddress, level, disk, clock, random, logger } = this.#options
+    const {
+      self,
+      clusterId,
+      address: ownAddress,
+      client = '',
+      level,
+      disk,
+      clock,
+      random,
+      logger,
+    } = this.#options
     const { onConnected, onDisconnected, onFencedOff } = handlers
     const hello = () =>
       encodeHello({
@@ -194,11 +209,11 @@ export class PeerTransport implements Transport {
         from: self,
         to: peer,
         address: ownAddress,
-        configIndex: this.#peers.directory.configIndex,
+        client,
         level,
         disk,
         lastIndex: handlers.lastIndex(),
-        foundingId: this.#peers.directory.foundingId,
+        ...knownTo(this.#peers.directory, peer),
       })
     const dial = (at: string) => ({ hello: hello(), socket: this.#identity.connect(at, peer) })
     const link = new PeerLink({

@@ -43,6 +43,7 @@ describe('hello', () => {
       ttlMs: 30_000,
       topology: {
         leaderId: 1,
+        foundingId: (await node.call('getStatus', {})).topology!.foundingId,
         members: [
           {
             id: 1,
@@ -144,6 +145,17 @@ describe('hello', () => {
     assert.match(wrong.message, /'test'.*'other'.*check the addresses/)
     const right = new RawStream(node.client)
     right.send(helloOf(session, { clusterId: 'test' }))
+    await right.welcome()
+    right.close()
+  })
+
+  it('for another founding is refused by a node that is alone, without a word about the session', async () => {
+    const session = await node.openSession()
+    const { foundingId } = (await node.call('getStatus', {})).topology!
+    const foreign = helloOf({ id: 2 ** 40, key: newKey() }, { foundingId: foundingId! + 1 })
+    assert.equal(await refusalOf(foreign), 'FAILED_PRECONDITION WRONG_CLUSTER')
+    const right = new RawStream(node.client)
+    right.send(helloOf(session, { foundingId }))
     await right.welcome()
     right.close()
   })

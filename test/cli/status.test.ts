@@ -55,6 +55,21 @@ const fencedOff = (nodeId: number, role: NodeInfo['role'] = 'candidate') =>
   replied(nodeId, role, 0, { commitIndex: 0, fenceReason: 'its disk was replaced' })
 
 describe('lockkeeper status', () => {
+  it('says first that two foundings answer, and shows no node of one as a member of the other', () => {
+    const of = (foundingId: number, leaderId: number, members = MEMBERS) => ({
+      topology: { leaderId, members: [...members], foundingId },
+    })
+    const old = [replied(2, 'leader', 7, of(11, 2)), replied(3, 'follower', 7, of(11, 2))]
+    const both = [replied(1, 'leader', 1, of(22, 1, MEMBERS.slice(0, 1))), ...old]
+    assert.deepEqual(statusText(both).split('\n').slice(0, 3), [
+      'Two clusters have the name three: each may grant the same lock.',
+      '  node 1 at h:7101: founding id 22, members 1, committed 9',
+      '  node 2 at h:7102: founding id 11, members 1, 2, 3, committed 9',
+    ])
+    assert.match(statusText(both), /1 {2}h:7101 +other founding/)
+    assert.match(statusText([replied(1, 'follower', 7), ...old]), /^Cluster three: node 2 is the leader/)
+  })
+
   it('shows every member, also one that is down', () => {
     assert.equal(
       statusText([replied(2, 'leader', 7), replied(1, 'follower', 7), silent(3)]),

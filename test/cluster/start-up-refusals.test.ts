@@ -8,7 +8,7 @@ import { EXIT } from '../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
 import { parseAddress } from '../../src/platform/address.js'
-import { IDENTITY_FILE } from '../../src/storage/node-disk/identity-file.js'
+import { IDENTITY_FILE, IdentityFile } from '../../src/storage/node-disk/identity-file.js'
 import { runCli } from './cli.js'
 import { flipByteOf, flipByteOfCheckpoint, flipByteOfFile, flipBytesOfTable } from './damage.js'
 
@@ -169,6 +169,9 @@ describe('a node that cannot start says why, and what to do, if', { timeout: 120
   async function startDamaged(damage: (directory: string) => Promise<void>, of = untouched()) {
     const copy = await mkdtemp(join(cluster.directory, 'damaged-'))
     await cp(of, copy, { recursive: true })
+    // Its disk knows no other node either.
+    const identity = await IdentityFile.open(copy, 0)
+    await identity.save({ ...identity.facts, contacts: [] })
     await damage(copy)
     return await start((text) => alone(text.replace(cluster.dataDirectory(1), copy)))
   }

@@ -36,7 +36,10 @@ describe('what a node remembers of its identity', () => {
     })
   })
 
-  it('does not apply to the disk of the next incarnation', async () => {
+  it('does not apply to the disk of the next incarnation, but for its contacts', async () => {
+    const contacts = [{ id: 2, peer: 'two:1', client: 'two:2' }]
+    const file = await IdentityFile.open(directory, 7)
+    await file.save({ ...file.facts, foundingId: 5, contacts })
     await reinitialiseNodeDisk(directory, { clusterId: 'blue', nodeId: 1_003 })
     assert.deepEqual((await IdentityFile.open(directory, 8)).facts, {
       disk: 8,
@@ -44,6 +47,7 @@ describe('what a node remembers of its identity', () => {
       wasMember: false,
       peerDisks: [],
       foundingId: 0,
+      contacts,
     })
   })
 

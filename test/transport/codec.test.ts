@@ -202,6 +202,9 @@ describe('a hello', () => {
     lastIndex: 1_200,
     foundingId: 50,
     purpose: 'replication' as const,
+    client: '',
+    knownDisk: 0,
+    leader: 0,
   }
 
   it('of a peer is welcome', () => {

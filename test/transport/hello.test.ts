@@ -20,6 +20,9 @@ const HELLO: Hello = {
   disk: 22,
   lastIndex: 40,
   foundingId: 0,
+  client: '',
+  knownDisk: 0,
+  leader: 0,
 }
 const DIRECTORY: PeerDirectory = {
   addresses: members(1, 2, 3),

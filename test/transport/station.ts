@@ -53,6 +53,7 @@ export class Station {
       onItem: (from, item) => this.#note(() => this.items.push({ from, item })),
       onConnected: (peer) => this.#note(() => this.events.push(`connected ${peer}`)),
       onDisconnected: (peer) => this.#note(() => this.events.push(`disconnected ${peer}`)),
+      onHello: () => undefined,
       onGreeted: () => this.#note(() => undefined),
       onFencedOff: (_, reason, fenceReason) =>
         this.#note(() => this.events.push(`fenced off, ${fenceReason}: ${reason}`)),

@@ -148,7 +148,7 @@ describe('a connection', TIMEOUT, () => {
     ['of another cluster', hello('green', 2, 1), /check cluster.id and the peer addresses/],
     [
       'of another version',
-      pack([7, 'blue', 2, 1, '', 0, 1, 2, 0, 0, 'replication', 'more']),
+      pack([7, 'blue', 2, 1, '', 0, 1, 2, 0, 0, 'replication', '', 0, 0, 'more']),
       /run versions that are compatible/,
     ],
     ['of an unknown node', hello('blue', 9, 1), /not a member as far as node 1 knows/],
@@ -433,7 +433,7 @@ function peerProcess(addresses: ReadonlyMap<NodeId, string>) {
     const logger = pino({ level: 'silent' })
     const transport = new PeerTransport({ self: 2, clusterId: 'blue', address: peers.get(2), listen: peers.get(2), connectionsMax: 8, roundTripMsMax: 20, level: 1, disk: 2, clock: systemClock, random: Math.random, logger })
     transport.update({ ...EMPTY_PEER_DIRECTORY, addresses: peers })
-    await transport.start({ onItem: (from, item) => transport.send(from, item), onConnected() {}, onDisconnected() {}, onGreeted() {}, onFencedOff() {}, remember() {}, lastIndex: () => 0 })`
+    await transport.start({ onItem: (from, item) => transport.send(from, item), onConnected() {}, onDisconnected() {}, onHello() {}, onGreeted() {}, onFencedOff() {}, remember() {}, lastIndex: () => 0 })`
   const process_ = spawn(process.execPath, ['--input-type=module', '-e', script], {
     stdio: ['ignore', 'inherit', 'inherit'],
   })

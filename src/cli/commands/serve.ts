@@ -4,7 +4,12 @@ import type { NodeConfig } from '../../platform/config.js'
 import type { LogLevel } from '../../platform/logger.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, logLevelOption, nodeOption } from '../options.js'
+import { duration } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
+
+/** A peer waits up to a second between two attempts to connect, and gives up each after two. */
+const FOUND_AFTER_MS = 3_000
+const FOUND_AFTER_MS_MAX = 3_600_000
 
 const HELP = `
 Examples:
@@ -18,6 +23,10 @@ without failed requests, send SIGTERM or SIGINT.
 With --join, the node does not create a new cluster. Add it with "lockkeeper
 members add". The option has no effect on a node that has data.
 LOCKKEEPER_JOIN turns it on with any value, including "false".
+
+Without --join, a node that has no data first looks for a cluster of its name,
+and creates one only if it finds none. It cannot find nodes that are down, so
+add --join once the cluster has run.
 
 A node whose data is damaged or missing rejoins by itself: it moves what is left
 to "quarantine" in its data directory, and receives the data from other nodes.
@@ -36,6 +45,8 @@ interface ServeFlags {
   readonly config: string
   readonly node: number
   readonly join?: boolean
+  /** In ms. */
+  readonly foundAfter: number
   readonly insecure?: boolean
   readonly logLevel: LogLevel
 }
@@ -48,17 +59,25 @@ export function addServe(program: Command): void {
     .addOption(configOption())
     .addOption(nodeOption())
     .addOption(new Option('--join', 'join an existing cluster').env('LOCKKEEPER_JOIN'))
+    .addOption(
+      new Option('--found-after <duration>', 'how long to look for an existing cluster')
+        .argParser(duration(0, FOUND_AFTER_MS_MAX))
+        .env('LOCKKEEPER_FOUND_AFTER')
+        .default(FOUND_AFTER_MS, '3s'),
+    )
     .option('--insecure', 'without TLS, although other machines can connect')
     .addOption(logLevelOption('info'))
     .addHelpText('after', HELP)
-    .action(async ({ config: file, node, join = false, insecure = false, logLevel }: ServeFlags) => {
-      const { listenAddresses, loadNodeConfig } = await import('../../platform/config.js')
-      const config = loadNodeConfig(file, node, join)
-      if (!insecure && config.tls === undefined)
-        assertPrivate({ ...listenAddresses(config), admin: config.admin })
-      const { runNode } = await import('../running/node.js')
-      await runNode(config, logLevel)
-    })
+    .action(
+      async ({ config: file, node, join = false, foundAfter, insecure = false, logLevel }: ServeFlags) => {
+        const { listenAddresses, loadNodeConfig } = await import('../../platform/config.js')
+        const config = loadNodeConfig(file, node, join)
+        if (!insecure && config.tls === undefined)
+          assertPrivate({ ...listenAddresses(config), admin: config.admin })
+        const { runNode } = await import('../running/node.js')
+        await runNode(config, logLevel, foundAfter)
+      },
+    )
 }
 
 /** Without TLS, anyone who can connect to a node can read and change everything. */

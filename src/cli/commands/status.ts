@@ -7,7 +7,7 @@ import { exitCodeOf } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { duration } from '../parsers.js'
-import { hasLeader, type Report, rowsOf, statusJson } from '../printing/cluster.js'
+import { hasLeader, type Report, rivalsIn, rowsOf, statusJson } from '../printing/cluster.js'
 import { statusText } from '../printing/cluster-text.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
@@ -27,7 +27,7 @@ Examples:
 COMMITTED and APPLIED are log indexes. DISK FREE and HEAP FREE are what is left
 above the reserve of the node: at 0, it accepts no new sessions and locks.
 
-${exitCodesOfConnecting({ 0: 'there is a leader' })}`
+${exitCodesOfConnecting({ 0: 'there is a leader', 78: 'nodes of two clusters with the same name answered' })}`
 
 interface StatusFlags extends JsonFlag {
   /** In ms. */
@@ -58,7 +58,8 @@ export function addStatus(program: Command): void {
       }
       connector.close()
       print(json ? JSON.stringify(statusJson(reports)) : statusText(reports))
-      if (!hasLeader(reports)) process.exitCode = EXIT.unavailable
+      if (rivalsIn(reports) !== undefined) process.exitCode = EXIT.config
+      else if (!hasLeader(reports)) process.exitCode = EXIT.unavailable
     })
 }
 

@@ -72,9 +72,11 @@ export class NodeProcess {
     if (joins) args.push('--join')
     const limited = ['-c', `ulimit -n ${descriptorsMax} && exec "$0" "$@"`, process.execPath, ...args]
     const [program, programArgs] = descriptorsMax === undefined ? [process.execPath, args] : ['sh', limited]
+    // At the first start, there is no cluster to look for.
+    const first = this.#exit === undefined ? { LOCKKEEPER_FOUND_AFTER: '0s' } : {}
     const child = spawn(program, programArgs, {
       stdio: ['ignore', log, log],
-      env: { ...process.env, ...env },
+      env: { ...process.env, ...first, ...env },
       // Ctrl-C is for this process, which stops its nodes.
       detached: true,
     })

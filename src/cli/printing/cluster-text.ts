@@ -7,6 +7,7 @@ import {
   leaderOf,
   type NodeRow,
   type Report,
+  rivalsIn,
   rowsOf,
   UNREACHABLE,
 } from './cluster.js'
@@ -63,6 +64,8 @@ function certificateWarning({ id, address, status }: NodeRow): string[] {
 
 /** Whether the cluster works; if not, what to do. */
 export function summaryOf(reports: readonly Report[], rows: readonly NodeRow[]): string {
+  const rivals = rivalsIn(reports)
+  if (rivals !== undefined) return rivalsText(rivals)
   const leader = leaderOf(reports)
   const fenced = rows.filter(({ role }) => role === FENCED_OFF).map(fencedText)
   if (leader !== undefined) {
@@ -89,6 +92,19 @@ export function summaryOf(reports: readonly Report[], rows: readonly NodeRow[]):
   }
   const outage = 'There is no leader: locks cannot be acquired or released.'
   return [outage, ...fenced, remedyFor(rows)].join('\n')
+}
+
+function rivalsText(rivals: NonNullable<ReturnType<typeof rivalsIn>>): string {
+  const lines = rivals.map(({ address, status: { nodeId, topology, commitIndex } }) => {
+    const members = (topology?.members ?? []).map(({ id }) => memberName(id)).join(', ')
+    const founding = `founding id ${topology?.foundingId ?? 'unknown'}`
+    return `  node ${memberName(nodeId)} at ${address}: ${founding}, members ${members}, committed ${commitIndex}`
+  })
+  return [
+    `Two clusters have the name ${rivals[0].status.clusterId}: each may grant the same lock.`,
+    ...lines,
+    'Stop the nodes of the wrong one now: see "Two clusters have the same name" in docs/operate/disasters.md.',
+  ].join('\n')
 }
 
 function fencedText({ id, status }: NodeRow): string {

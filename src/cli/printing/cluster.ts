@@ -1,4 +1,5 @@
 import type { NodeInfo } from '../../client/index.js'
+import { areRivals } from '../../client/reading/rivals.js'
 import { numberOf } from '../../platform/member-id.js'
 
 /** The reply of the node at an address, or why there is none. */
@@ -17,13 +18,15 @@ export interface NodeRow {
 }
 
 export const FENCED_OFF = 'fenced off'
+export const OTHER_FOUNDING = 'other founding'
 export const UNREACHABLE = 'unreachable'
 
 export function statusJson(reports: readonly Report[]): object {
   const known = leaderOf(reports) ?? followerOf(reports)
   const nodes = rowsOf(reports).map(({ id, address, status, role }) => {
-    const { topology: _, clusterId: __, nodeId: ___, ...figures } = status ?? {}
-    return { id: id ?? null, address, reachable: status !== undefined, ...figures, role }
+    const { topology, clusterId: __, nodeId: ___, ...figures } = status ?? {}
+    const foundingId = topology?.foundingId
+    return { id: id ?? null, address, reachable: status !== undefined, ...figures, foundingId, role }
   })
   return {
     cluster: known?.clusterId ?? null,
@@ -57,6 +60,21 @@ export function hasLeader(reports: readonly Report[]): boolean {
   return (leaderOf(reports) ?? followerOf(reports)) !== undefined
 }
 
+/** The replies of two nodes whose clusters have the same name, and are not the same; undefined if there are none. */
+export function rivalsIn(reports: readonly Report[]): readonly [StatusReport, StatusReport] | undefined {
+  const replies = repliesIn(reports)
+  for (const one of replies) {
+    const other = replies.find(({ status }) => areRivals(one.status, status))
+    if (other !== undefined) return [one, other]
+  }
+  return undefined
+}
+
+/** Whether clients can rely on the nodes that replied. */
+export function isHealthy(reports: readonly Report[]): boolean {
+  return hasLeader(reports) && rivalsIn(reports) === undefined
+}
+
 /**
  * The members as the leader knows them, or without a leader the node that has committed most; then nodes that are not members.
  * If no node replied, the addresses.
@@ -87,8 +105,8 @@ export function rowsOf(reports: readonly Report[]): NodeRow[] {
 }
 
 /** A node may reply at several addresses: at its own, and through a tunnel or a load balancer. */
-function identityOf({ clusterId, nodeId }: NodeInfo): string {
-  return `${clusterId}/${nodeId}`
+function identityOf({ clusterId, nodeId, topology }: NodeInfo): string {
+  return `${clusterId}/${topology?.foundingId}/${nodeId}`
 }
 
 /** The role that the node reports, unless the leader contradicts it: it may have been removed, or never have been a member. */
@@ -97,6 +115,7 @@ function roleOf(status: NodeInfo | undefined, leader: NodeInfo | undefined, isMe
   if (leader !== undefined && status.clusterId !== leader.clusterId) return `in cluster ${status.clusterId}`
   if (status.fenceReason !== '') return FENCED_OFF
   if (leader === undefined) return status.role
+  if (areRivals(status, leader)) return OTHER_FOUNDING
   if (status.role === 'learner') return status.role
   if (!isMember) return 'not a member'
   return status.role === 'leader' && status.nodeId !== leader.nodeId ? 'stale leader' : status.role

@@ -8,7 +8,7 @@ import { createLogger, type Logger, type LogLevel } from '../../platform/logger.
 import { shortenLongTurns } from '../../platform/long-turns.js'
 import { incarnationOf } from '../../platform/member-id.js'
 import { logGrpcTo } from '../../platform/port/index.js'
-import { isIdentityLost, rejoin, repair, watchFencedOff } from '../../recovery/index.js'
+import { isIdentityLost, mustJoin, rejoin, repair, watchFencedOff } from '../../recovery/index.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { print, printError } from '../printing/print.js'
@@ -22,9 +22,9 @@ const CLOSE_MS = 5_000
 /**
  * Runs one node in this process; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
  * is repaired from its peers and started again. Rejects with a `CliError` if the node stops itself, and with the reason if it
- * cannot start.
+ * cannot start. `foundAfterMs`: how long a node without data looks for an existing cluster before it creates one.
  */
-export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<void> {
+export async function runNode(config: NodeConfig, logLevel: LogLevel, foundAfterMs = 0): Promise<void> {
   tuneGarbageCollection()
   optimiseSooner()
   shortenLongTurns()
@@ -36,7 +36,9 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel): Promise<v
   // `startNode` reports it.
   const opened = admin.catch(() => undefined)
   try {
-    await runRepeatedly(stop, config, logger, admin, reportToSystemd(logger))
+    const onReady = reportToSystemd(logger)
+    const joins = config.joins || (await mustJoin(config, foundAfterMs, logger, stop))
+    if (!stop.aborted) await runRepeatedly(stop, { ...config, joins }, logger, admin, onReady)
   } finally {
     const server = await opened
     server?.close()

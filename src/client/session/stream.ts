@@ -13,6 +13,7 @@ import { RefusedError, UnreachableError } from '../errors.js'
 import type { Link, Ports, Problem } from '../ports.js'
 import { backoffMs } from './backoff.js'
 import { Outbox } from './outbox.js'
+import { addressesToAsk, findRival, foundingOf } from './rival-check.js'
 import type { Route } from './route.js'
 
 /** The session that uses the stream. It may stop the stream from within any of these. */
@@ -41,6 +42,10 @@ interface Attempt extends LinkAttempt {
   readonly timeout: Timer
   /** Made because the attached node did not reply. */
   readonly isForSilence: boolean
+  /** Its hello asks for a new session. */
+  readonly isOpening: boolean
+  /** The welcome and the frames after it, while other nodes are asked about this one. */
+  heldBack?: AttachResponse[] | undefined
 }
 
 interface AttachedLink extends LinkAttempt {
@@ -148,7 +153,7 @@ export class SessionStream {
     this.#route.trying(address)
     const helloSentMs = this.#ports.clock.nowMs()
     const link = this.#ports.connector.attach(address, {
-      onFrame: (frame) => this.#receive(attempt, frame),
+      onFrame: (frame) => this.#check(attempt, frame),
       onClosed: (problem) => this.#closed(attempt, problem),
     })
     const { firstMs, maxMs } = this.#attemptTimeout
@@ -159,9 +164,36 @@ export class SessionStream {
       link.close()
       this.#closed(attempt, new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`))
     })
-    const attempt: Attempt = { link, address, helloSentMs, timeout, isForSilence }
+    const hello = this.#listener.hello()
+    const attempt: Attempt = {
+      link,
+      address,
+      helloSentMs,
+      timeout,
+      isForSilence,
+      isOpening: hello.session?.id === 0,
+    }
     this.#attempt = attempt
-    link.send({ hello: this.#listener.hello(), requests: [] })
+    const foundingId = attempt.isOpening ? {} : foundingOf(this.#route)
+    link.send({ hello: { ...hello, ...foundingId }, requests: [] })
+  }
+
+  /** Passes a frame on, unless it opens a session on a node that may be a second cluster: see `rival-check.ts`. */
+  #check(attempt: Attempt, frame: AttachResponse): void {
+    if (attempt.heldBack !== undefined) return void attempt.heldBack.push(frame)
+    const { welcome } = frame
+    if (welcome === undefined || !attempt.isOpening) return this.#receive(attempt, frame)
+    const others = addressesToAsk(welcome, attempt.address, this.#route)
+    if (others.length === 0) return this.#receive(attempt, frame)
+    const frames = [frame]
+    attempt.heldBack = frames
+    attempt.timeout.cancel()
+    void findRival(this.#ports.connector, welcome, others, this.#attemptTimeout.firstMs).then((problem) => {
+      if (attempt !== this.#attempt) return
+      attempt.heldBack = undefined
+      if (problem !== undefined) return this.#closed(attempt, problem)
+      for (const each of frames) this.#receive(attempt, each)
+    })
   }
 
   #receive(from: LinkAttempt, frame: AttachResponse): void {

@@ -1,6 +1,13 @@
 import { useRef } from 'preact/hooks'
 import type { Report } from '../../cli/printing/cluster.js'
-import { FENCED_OFF, hasLeader, type NodeRow, rowsOf, UNREACHABLE } from '../../cli/printing/cluster.js'
+import {
+  FENCED_OFF,
+  isHealthy,
+  type NodeRow,
+  OTHER_FOUNDING,
+  rowsOf,
+  UNREACHABLE,
+} from '../../cli/printing/cluster.js'
 import { NODES, summaryOf, warningsOf } from '../../cli/printing/cluster-text.js'
 import {
   type Counters,
@@ -20,7 +27,7 @@ export function Summary({ reports }: { readonly reports: readonly Report[] }) {
   const rows = rowsOf(reports)
   return (
     <section aria-live="polite">
-      <p class={hasLeader(reports) ? 'summary' : 'alarm'}>{summaryOf(reports, rows)}</p>
+      <p class={isHealthy(reports) ? 'summary' : 'alarm'}>{summaryOf(reports, rows)}</p>
       {warningsOf(reports, rows).map((warning) => (
         <p key={warning} class="warning">
           {warning}
@@ -32,7 +39,7 @@ export function Summary({ reports }: { readonly reports: readonly Report[] }) {
 
 export function NodeTable({ reports }: { readonly reports: readonly Report[] }) {
   const rows = rowsOf(reports)
-  const isBad = ({ role }: NodeRow): boolean => role === UNREACHABLE || role === FENCED_OFF
+  const isBad = ({ role }: NodeRow): boolean => [UNREACHABLE, FENCED_OFF, OTHER_FOUNDING].includes(role)
   return <Table caption="Nodes" columns={NODES} rows={rows} isBad={isBad} />
 }
 

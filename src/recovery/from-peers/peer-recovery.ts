@@ -1,4 +1,4 @@
-import type { NodeConfig } from '../../platform/config.js'
+import { listenAddresses, type NodeConfig } from '../../platform/config.js'
 import { credentialsOf } from '../../platform/credentials.js'
 import type { Logger } from '../../platform/logger.js'
 import { ListenError } from '../../platform/port/index.js'
@@ -14,6 +14,7 @@ import {
   RecoveryPeerError,
   RecoveryServer,
 } from '../../transport/index.js'
+import { otherNodesOf } from '../other-nodes.js'
 import { UnrestorableError } from './restoration.js'
 import { restoreDisk } from './restore-disk.js'
 
@@ -82,7 +83,7 @@ export class PeerRecovery {
   }
 
   async #open(): Promise<OpenDisk> {
-    const { id: self, clusterId, data, peer } = this.#config
+    const { id: self, clusterId, data } = this.#config
     const recoverable = await RecoverableDisk.open(data)
     try {
       const server = new RecoveryServer({
@@ -92,7 +93,7 @@ export class PeerRecovery {
         parts: recoverable,
         logger: this.#logger,
       })
-      return { recoverable, port: await server.listen(peer) }
+      return { recoverable, port: await server.listen(listenAddresses(this.#config).peer) }
     } catch (error) {
       await recoverable.close()
       throw error
@@ -111,9 +112,9 @@ export class PeerRecovery {
 
   /** Returns the numbers of the nodes that respond. */
   async #connect(peers: RecoveryPeer[]): Promise<number[]> {
-    const { id: from, clusterId, nodes } = this.#config
+    const { id: from, clusterId } = this.#config
     const connected: number[] = []
-    for (const { id: to, peer: address } of nodes.filter((node) => node.id !== from)) {
+    for (const { id: to, peer: address } of await otherNodesOf(this.#config)) {
       try {
         peers.push(await RecoveryPeer.connect({ clusterId, identity: this.#identity, from, to, address }))
         connected.push(to)

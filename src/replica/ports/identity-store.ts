@@ -18,6 +18,15 @@ export interface IdentityFacts {
   readonly peerDisks: readonly { readonly member: NodeId; readonly disk: number }[]
   /** The founding id of the cluster; 0 if it is not known. */
   readonly foundingId: number
+  /** The other nodes, as far as this one knows them: it rejoins through them, whatever its configuration file lists. */
+  readonly contacts?: readonly Contact[]
+}
+
+/** Another node, by its number, with 'host:port' for peers and for clients. */
+export interface Contact {
+  readonly id: number
+  readonly peer: string
+  readonly client: string
 }
 
 /** How a member has lost acknowledged data: its disk is another one, or an earlier copy of itself. */

@@ -1,6 +1,6 @@
 export { before, decodeChecksummed } from './checksummed-entry.js'
 export type { DiskIdentity, Identity } from './format.js'
 export type { LevelLogStore } from './level-log-store.js'
-export { LOG_DATABASE, openLevelLog, ownerOf } from './open.js'
+export { hasWrites, LOG_DATABASE, openLevelLog, ownerOf } from './open.js'
 export { type LogEnd, RecoverableLog } from './recoverable-log.js'
 export { WRITE_COUNTER, WriteCounter } from './write-counter.js'

@@ -96,6 +96,17 @@ export async function ownerOf(directory: string): Promise<Identity | undefined> 
   }
 }
 
+/** Whether a node may have acknowledged a write in `directory`. Also true if that can't be read: opening it reports why. */
+export async function hasWrites(directory: string): Promise<boolean> {
+  try {
+    const writeCounter = await WriteCounter.open(directory)
+    await writeCounter?.close()
+    return writeCounter !== undefined && writeCounter.acknowledged > 0
+  } catch {
+    return true
+  }
+}
+
 /** Created before the database, so that a database that was lost is not taken for one that never existed. */
 async function openWriteCounter(directory: string): Promise<WriteCounter> {
   try {

@@ -1,7 +1,7 @@
 import { open, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DamagedIdentityError } from '../../replica/ports/disk-errors.js'
-import type { IdentityFacts, IdentityStore } from '../../replica/ports/identity-store.js'
+import type { Contact, IdentityFacts, IdentityStore } from '../../replica/ports/identity-store.js'
 import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf, failedDisk, inDirectory } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
@@ -25,8 +25,14 @@ export class IdentityFile implements IdentityStore {
   static async open(directory: string, disk: number): Promise<IdentityFile> {
     const found = await inDirectory(directory, () => read(directory))
     if (found?.disk === disk) return new IdentityFile(directory, found)
-    const { peerDisks = [], foundingId = 0 } = found ?? {}
-    return new IdentityFile(directory, { disk, fenceReports: [], wasMember: false, peerDisks, foundingId })
+    return new IdentityFile(directory, {
+      peerDisks: [],
+      foundingId: 0,
+      ...found,
+      disk,
+      fenceReports: [],
+      wasMember: false,
+    })
   }
 
   get facts(): IdentityFacts {
@@ -38,6 +44,16 @@ export class IdentityFile implements IdentityStore {
     this.#facts = facts
     this.#writing = this.#writing.then(() => write(this.#directory, facts))
     return this.#writing
+  }
+}
+
+/** The other nodes that the node in `directory` knows; none if its file is damaged. Rejects with an `UnusableDirectoryError`. */
+export async function contactsIn(directory: string): Promise<readonly Contact[]> {
+  try {
+    return (await inDirectory(directory, () => read(directory)))?.contacts ?? []
+  } catch (error) {
+    if (error instanceof DamagedIdentityError) return []
+    throw error
   }
 }
 

@@ -1,6 +1,6 @@
-export { ownerOf } from '../log/index.js'
+export { hasWrites, ownerOf } from '../log/index.js'
 export { DirectoryCheck } from './directory-check.js'
-export { IdentityFile } from './identity-file.js'
+export { contactsIn, IdentityFile } from './identity-file.js'
 export { type LevelNodeDisk, openNodeDisk } from './level-node-disk.js'
 export { QUARANTINE } from './quarantine.js'
 export { openReadOnlyCopy } from './read-only-copy.js'

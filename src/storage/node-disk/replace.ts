@@ -37,7 +37,7 @@ export async function finishReplacement(directory: string): Promise<void> {
     await quarantine(directory)
     await move(replacement, LOG_DATABASE, directory)
   }
-  // From here on, only the write counter in the directory is old. It is replaced.
+  // From here on, only single files in the directory are old, such as the write counter. They are replaced.
   for (const name of await readdir(replacement)) await move(replacement, name, directory)
   await rmdir(replacement)
   await syncDirectory(directory)

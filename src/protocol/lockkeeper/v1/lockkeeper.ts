@@ -452,6 +452,11 @@ export interface ClientHello {
   label: string;
   /** If set, a node of another cluster refuses with WRONG_CLUSTER. */
   clusterId: string;
+  /**
+   * From the topology of the session's cluster, if that has several members. A node that has lost its disk and founded a cluster
+   * of its own then refuses with WRONG_CLUSTER, and does not report that the session is over.
+   */
+  foundingId?: number | undefined;
 }
 
 export interface NumberedRequest {
@@ -749,6 +754,11 @@ export interface Topology {
   /** 0: not known. */
   leaderId: number;
   members: TopologyMember[];
+  /**
+   * A random number that the cluster drew when it was created or restored. Nodes with different ones share no locks, even if their
+   * clusters have the same name. Absent if the node does not know it yet.
+   */
+  foundingId?: number | undefined;
 }
 
 export interface TopologyMember {
@@ -3006,7 +3016,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
 };
 
 function createBaseClientHello(): ClientHello {
-  return { session: undefined, ttlMs: 0, label: "", clusterId: "" };
+  return { session: undefined, ttlMs: 0, label: "", clusterId: "", foundingId: undefined };
 }
 
 export const ClientHello: MessageFns<ClientHello> = {
@@ -3022,6 +3032,9 @@ export const ClientHello: MessageFns<ClientHello> = {
     }
     if (message.clusterId !== "") {
       writer.uint32(34).string(message.clusterId);
+    }
+    if (message.foundingId !== undefined) {
+      writer.uint32(40).uint64(message.foundingId);
     }
     return writer;
   },
@@ -3069,6 +3082,14 @@ export const ClientHello: MessageFns<ClientHello> = {
             }
 
             message.clusterId = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.foundingId = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -5527,7 +5548,7 @@ export const ClaimChange: MessageFns<ClaimChange> = {
 };
 
 function createBaseTopology(): Topology {
-  return { leaderId: 0, members: [] };
+  return { leaderId: 0, members: [], foundingId: undefined };
 }
 
 export const Topology: MessageFns<Topology> = {
@@ -5537,6 +5558,9 @@ export const Topology: MessageFns<Topology> = {
     }
     for (const v of message.members) {
       TopologyMember.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.foundingId !== undefined) {
+      writer.uint32(24).uint64(message.foundingId);
     }
     return writer;
   },
@@ -5568,6 +5592,14 @@ export const Topology: MessageFns<Topology> = {
             }
 
             message.members.push(TopologyMember.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.foundingId = longToNumber(reader.uint64());
             continue;
           }
         }
