@@ -9,6 +9,7 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { Machine } from '../machine/machine.js'
+import { type MemberAddresses, readMachineRecord } from '../machine/records/generated.js'
 import { changeOf, type Recorded, RecordReader } from '../machine/records/records.js'
 import { finish } from '../machine/steps.js'
 import { pack, unpack } from './msgpack.js'
@@ -26,6 +27,13 @@ export function encodeMigrated(changes: readonly StateRecordChange[]): Uint8Arra
 
 export function isMigrated(payload: Uint8Array): boolean {
   return payload[1] === START[1] && START.equals(payload.subarray(0, START.length))
+}
+
+/** The addresses of all members, if the entry has changed any. */
+export function membersIn(payload: Uint8Array): readonly MemberAddresses[] {
+  const value = new Map(rowsOf(payload)).get('members')
+  const record = value ? readMachineRecord(unpack(value)) : undefined
+  return record?.kind === 'members' ? record.all : []
 }
 
 /** Applies migrated entries by building a new machine, so it is best given all of them at once. */

@@ -1,6 +1,7 @@
 import { type Configuration, type Entry, type RaftConfig, RaftNode } from '../../raft/index.js'
 import type { SetMemberAddresses } from '../machine/commands/command.js'
 import type { Machine } from '../machine/machine.js'
+import { isMigrated, membersIn } from './migrated-entry.js'
 import { commandsOf, decodePayload } from './payload.js'
 import type { NodeDisk } from './ports/node-disk.js'
 import { MachineRestorer } from './record-codec.js'
@@ -41,6 +42,13 @@ export async function recover(
 
 function addressesIn({ payload, config }: Entry, level: number): SetMemberAddresses[] {
   if (payload.length === 0 || config !== undefined) return []
+  if (isMigrated(payload))
+    return membersIn(payload).map(({ id, peer, client }) => ({
+      op: 'setMemberAddresses',
+      node: id,
+      peer,
+      client,
+    }))
   const commands = commandsOf(decodePayload(payload).batches, level)
   return commands.filter((command) => command.op === 'setMemberAddresses')
 }

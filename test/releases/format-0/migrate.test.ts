@@ -13,8 +13,13 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
+import { RAFT_DEFAULTS } from '../../../raft/index.js'
 import { migrateDirectory } from '../../../src/format-0/migrate.js'
+import { OldMachine } from '../../../src/format-0/replay/machine.js'
 import { verifyDisk } from '../../../src/recovery/verify-disk.js'
+import { encodeMigrated } from '../../../src/replica/migrated-entry.js'
+import { pack } from '../../../src/replica/msgpack.js'
+import { recover } from '../../../src/replica/recover.js'
 import { IdentityFile, openNodeDisk } from '../../../src/storage/node-disk/index.js'
 import { readFixture, writeFiles } from './fixtures.js'
 
@@ -127,6 +132,21 @@ describe('a data directory of format 0', () => {
     assert.match(JSON.stringify(await verifyDisk(directory)), /lockkeeper migrate/)
     await migrateDirectory(directory)
     assert.deepEqual(await figuresOf(directory), FIGURES[roles.follower])
+  })
+
+  it('knows at its first start the address of a member that was added after its checkpoint', async () => {
+    const commands = new Uint8Array(pack([[7, 4, 'four:7201', 'four:7101']]))
+    const payload = encodeMigrated(new OldMachine([]).apply(pack([1, 10, 1, 1, 1, commands])))
+    const start = { index: 0, term: 0, config: { voters: [1], outgoing: [], learners: [] } }
+    const load = async () => ({
+      hardState: { term: 1, vote: 1 },
+      start,
+      entries: [{ index: 1, term: 1, payload }],
+    })
+    const { addresses } = await recover({ load }, { ...RAFT_DEFAULTS, id: 1 }, start.config, () => 0)
+    assert.deepEqual(addresses, [
+      { op: 'setMemberAddresses', node: 4, peer: 'four:7201', client: 'four:7101' },
+    ])
   })
 
   it('keeps the vote and the disk of its node, and the disks of its peers', async () => {
