@@ -1,8 +1,10 @@
+import { FeatureLevelError } from '../machine/cluster/feature-level.js'
 import { Machine } from '../machine/machine.js'
 import type { RecordChange } from '../machine/records/dirty-records.js'
 import { RecordReader } from '../machine/records/records.js'
 import { finish, type Steps } from '../machine/steps.js'
 import type { Clock } from '../platform/clock.js'
+import { laterFormat } from '../platform/other-format-error.js'
 import { pack, unpack } from './msgpack.js'
 import type { StateRecord, StateRecordChange } from './ports/state-record.js'
 
@@ -57,5 +59,15 @@ export class MachineRestorer {
 
   *#inSteps(): Steps<Machine> {
     return this.#isEmpty ? this.#machine : yield* Machine.restoring(this.#reader, this.#machine)
+  }
+}
+
+/** For a step of a restorer whose records have passed their checksums: what it does not understand is of a later version. */
+export function orLaterFormat<T>(step: () => T): T {
+  try {
+    return step()
+  } catch (error) {
+    const isLater = error instanceof RangeError || error instanceof FeatureLevelError
+    throw isLater ? laterFormat(error.message, { cause: error }) : error
   }
 }

@@ -4,7 +4,7 @@ import type { Machine } from '../machine/machine.js'
 import { isMigrated, membersIn } from './migrated-entry.js'
 import { commandsOf, decodePayload } from './payload.js'
 import type { NodeDisk } from './ports/node-disk.js'
-import { MachineRestorer } from './record-codec.js'
+import { MachineRestorer, orLaterFormat } from './record-codec.js'
 
 export interface Recovery {
   readonly raft: RaftNode
@@ -20,7 +20,7 @@ export interface Recovery {
 /**
  * The state of a node when it stopped: the machine of its newest checkpoint, and the log after it.
  * `firstMembers` are the members of a node without any data; afterwards they come from its disk, whatever
- * it is started with. Rejects as `NodeDisk.load` does.
+ * it is started with. Rejects as `NodeDisk.load` does, or with an `OtherFormatError`.
  */
 export async function recover(
   disk: NodeDisk,
@@ -29,12 +29,14 @@ export async function recover(
   random: () => number,
 ): Promise<Recovery> {
   const restorer = new MachineRestorer(Math.floor(random() * 2 ** 32))
-  const { hardState, start, entries, checkpoint } = await disk.load(restorer.take)
+  const { hardState, start, entries, checkpoint } = await disk.load((records) =>
+    orLaterFormat(() => restorer.take(records)),
+  )
   const beginning = start ?? { index: 0, term: 0, config: firstMembers }
   if (start === undefined && entries.length === 0) await disk.log.compact(beginning)
   const appliedIndex = (checkpoint ?? beginning).index
   const raft = new RaftNode(config, { hardState, start: beginning, entries, appliedIndex }, random)
-  const machine = restorer.finish()
+  const machine = orLaterFormat(() => restorer.finish())
   const unapplied = entries.filter(({ index }) => index > appliedIndex)
   const addresses = unapplied.flatMap((entry) => addressesIn(entry, machine.level))
   return { raft, machine, addresses }

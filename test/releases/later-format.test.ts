@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { crc32 } from 'node:zlib'
+import { RAFT_DEFAULTS } from '../../raft/index.js'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { Machine } from '../../src/machine/machine.js'
 import { readBackup } from '../../src/recovery/backup/read.js'
@@ -13,6 +14,7 @@ import { isIdentityLost } from '../../src/recovery/repair.js'
 import { verifyDisk } from '../../src/recovery/verify-disk.js'
 import { encodeCommands, encodePayload } from '../../src/replica/payload.js'
 import { encodeChange } from '../../src/replica/record-codec.js'
+import { recover } from '../../src/replica/recover.js'
 import { openLevel } from '../../src/storage/leveldb/database.js'
 import { openNodeDisk, seedNodeDisk } from '../../src/storage/node-disk/index.js'
 
@@ -103,6 +105,12 @@ describe('data of a later version', () => {
     await withDisk(raised, (disk) => disk.log.write({ id: 1, entries }))
     for (const directory of [raised, await directoryWith({ [LEVEL_AT]: FEATURE_LEVEL + 1 })])
       assert.match(JSON.stringify(await verifyDisk(directory)), /"unchecked".*feature level/)
+  })
+
+  it('is refused as that by a node that starts on its records', async () => {
+    const start = (disk) => recover(disk, { ...RAFT_DEFAULTS, id: 1 }, START.config, () => 0)
+    const disk = await openNodeDisk(await directoryWith({ [FORMAT_AT]: 2 }), IDENTITY)
+    await assert.rejects(start(disk), { name: 'OtherFormatError' }).finally(() => disk.close())
   })
 
   it('is refused as that in a backup', async () => {

@@ -16,7 +16,7 @@ const LAYERS = `
   src/protocol/
   src/audit/            src/collections/ | src/platform/
   src/replica/          raft/index.ts src/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
-                        src/platform/data-error.ts | src/platform/clock.ts
+                        src/platform/data-error.ts src/platform/other-format-error.ts | src/platform/clock.ts
   src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts src/platform/data-error.ts
                         src/platform/garbage-collection.ts src/platform/other-format-error.ts | src/platform/clock.ts
   src/format-0/wire.ts

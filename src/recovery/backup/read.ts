@@ -1,12 +1,11 @@
 import { createReadStream } from 'node:fs'
 import { OldUnpacker } from '../../format-0/backup.js'
-import { FeatureLevelError } from '../../machine/cluster/feature-level.js'
 import type { Machine } from '../../machine/machine.js'
 import { isDroppedByRestore } from '../../machine/records/kept-records.js'
 import { SUMMARY_KEY } from '../../machine/records/records.js'
 import { laterFormat } from '../../platform/other-format-error.js'
 import { DamagedSnapshotError } from '../../replica/ports/snapshot.js'
-import { MachineRestorer } from '../../replica/record-codec.js'
+import { MachineRestorer, orLaterFormat } from '../../replica/record-codec.js'
 import { SnapshotUnpacker } from '../../storage/checkpoints/index.js'
 import { type BackupHeader, damaged, FORMAT } from './format.js'
 import { Frames } from './frames.js'
@@ -85,20 +84,9 @@ async function unpack(header: BackupHeader, frames: Frames, isWanted: IsWanted):
   const restorer = new MachineRestorer()
   for (let chunk = first; ; chunk = await frames.next()) {
     const records = unpacker.take(chunk).filter(({ key }) => isWanted(key))
-    understand(() => restorer.take(records))
+    orLaterFormat(() => restorer.take(records))
     if (await frames.isAtEnd()) break
   }
   unpacker.finish()
-  return understand(() => restorer.finish())
-}
-
-/** The records have their checksums, so one that can't be used is of a later version. */
-function understand<T>(step: () => T): T {
-  try {
-    return step()
-  } catch (error) {
-    if (error instanceof RangeError || error instanceof FeatureLevelError)
-      throw laterFormat(error.message, { cause: error })
-    throw error
-  }
+  return orLaterFormat(() => restorer.finish())
 }
