@@ -81,9 +81,9 @@ for (const [framework, serve] of Object.entries(WEB_SERVERS))
       assert.equal(runs, 7)
     })
 
-    it('runs the handler again after a 503, but replays a 500', async () => {
+    it('replays errors, a 503 too', async () => {
       using server = await start()
-      for (const expected of ['503 €1', '503 €2', '500 €3', '500 €3']) {
+      for (const expected of ['503 €1', '503 €1', '500 €2', '500 €2']) {
         const status = expected.slice(0, 3)
         assert.equal(
           await summary(post(server.url, { 'idempotency-key': status }, { status: Number(status) })),
@@ -119,12 +119,14 @@ for (const [framework, serve] of Object.entries(WEB_SERVERS))
     it('does not run the handler again if it never replies to a client that has given up', async () => {
       const pause = new PausePoint()
       using silent = await start({ abandonMs: 1 }, pause)
-      using other = await start()
+      // Express hides that the handler is still running.
+      const isAbandoned = framework === 'Express'
+      using other = await start(isAbandoned ? {} : { waitMs: 100 })
       const aborter = new AbortController()
       post(silent.url, KEY, {}, aborter.signal).catch(() => undefined)
       await pause.reached
       aborter.abort()
-      assert.match(await summary(post(other.url, KEY)), /^410 .*outcome is unknown/)
+      assert.match(await summary(post(other.url, KEY)), isAbandoned ? /^410 .*outcome is unknown/ : /^409/)
       assert.equal(runs, 1)
     })
 
@@ -139,6 +141,8 @@ for (const [framework, serve] of Object.entries(WEB_SERVERS))
       assert.equal(await summary(first), '201 €1')
       await until(() => errors.length === 1)
       assert.match(await summary(post(server.url, KEY)), /^500/)
+      using other = await start()
+      assert.match(await summary(post(other.url, KEY)), /^410 .*outcome is unknown/)
       assert.equal(runs, 1)
     })
   })

@@ -168,12 +168,14 @@ for (const framework of [...Object.keys(WEB_SERVERS), 'gRPC'])
       assert.equal(await bank.send('6'), 1)
     })
 
-    it('stops waiting for a handler that never replies to a client that is gone', async () => {
-      const pause = new PausePoint()
-      using bank = await start({ abandonMs: 100 }, pause.wait)
-      await disconnectDuringWrite(bank, pause)
-      assert.equal(await bank.send('6'), 100)
-    })
+    // With the others, the end of a handler can be seen: see handler-end.test.ts.
+    if (framework === 'Express' || framework === 'gRPC')
+      it('stops waiting for a handler that never replies to a client that is gone', async () => {
+        const pause = new PausePoint()
+        using bank = await start({ abandonMs: 100 }, pause.wait)
+        await disconnectDuringWrite(bank, pause)
+        assert.equal(await bank.send('6'), 100)
+      })
 
     if (framework !== 'gRPC') return
     it('checks each message of a stream, which blocks nobody', async (t) => {

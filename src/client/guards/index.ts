@@ -9,12 +9,14 @@ export {
 export { type FencedClaim, type FenceStore, StaleTokenError } from './fence.js'
 export { RedisGuard, type RedisGuardOptions } from './redis.js'
 export type { SendToRedis } from './redis-keys.js'
+export { fastifyHook } from './services/fastify.js'
 export { claimOf, type FencingOptions, fencingHeaders } from './services/fence-check.js'
 export { type FencedMessage, fencingInterceptor, type GrpcFencingOptions } from './services/grpc-fencing.js'
 export type { HandlerLimits } from './services/handler-run.js'
 export { fencedFetch, fencingMiddleware } from './services/http-fencing.js'
-export { type IdempotencyOptions, idempotencyMiddleware } from './services/idempotency.js'
-export { fastifyHook, type Middleware, type MiddlewareRequest } from './services/middleware.js'
+export { trackHandler } from './services/http-handler.js'
+export { allowRetry, type IdempotencyOptions, idempotencyMiddleware } from './services/idempotency.js'
+export type { Middleware, MiddlewareRequest } from './services/middleware.js'
 export type { DialectName } from './sql/dialects.js'
 export {
   type MysqlConnection,

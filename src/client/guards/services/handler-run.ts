@@ -3,7 +3,10 @@ import { toTimerMs } from '../../options.js'
 export interface HandlerLimits {
   /** How long a request waits for the handlers of other requests before it is refused, in ms; 30,000 by default. */
   readonly waitMs?: number
-  /** A handler that has not replied this long after its client disconnected is assumed to have ended, in ms; 60,000 by default. */
+  /**
+   * A handler whose end cannot be seen is assumed to have ended this long after its client disconnected or a timeout replied for it, in ms;
+   * 60,000 by default.
+   */
   readonly abandonMs?: number
 }
 
@@ -19,11 +22,15 @@ export function toHandlerLimits({
 export class HandlerRun {
   readonly ended: Promise<void>
   readonly #abandonMs: number
+  readonly #isRunning: () => boolean
   #resolve!: () => void
   #isDisconnected = false
+  #isAbandoned = false
 
-  constructor(abandonMs: number) {
+  /** @param isRunning whether the handler is known to be running. It is not abandoned then. */
+  constructor(abandonMs: number, isRunning: () => boolean = () => false) {
     this.#abandonMs = abandonMs
+    this.#isRunning = isRunning
     this.ended = new Promise((resolve) => {
       this.#resolve = resolve
     })
@@ -33,7 +40,12 @@ export class HandlerRun {
     return this.#isDisconnected
   }
 
-  /** The handler has replied, or will not be called. */
+  /** `abandonMs` has passed. */
+  get isAbandoned(): boolean {
+    return this.#isAbandoned
+  }
+
+  /** The handler has ended, or will not be called. */
   end(): void {
     this.#resolve()
   }
@@ -41,7 +53,10 @@ export class HandlerRun {
   /** Some handlers never reply to a client that is gone. They must not block others for ever. */
   disconnected(): void {
     this.#isDisconnected = true
-    const timer = setTimeout(this.#resolve, this.#abandonMs).unref()
+    const timer = setTimeout(() => {
+      this.#isAbandoned = true
+      if (!this.#isRunning()) this.end()
+    }, this.#abandonMs).unref()
     void this.ended.then(() => clearTimeout(timer))
   }
 }

@@ -8,14 +8,15 @@ import {
   fencingHeaders,
   TOKEN_HEADER,
 } from './fence-check.js'
-import { handlerRunOf, type Middleware, type MiddlewareRequest, sendProblem } from './middleware.js'
+import { HttpHandler } from './http-handler.js'
+import { type Middleware, type MiddlewareRequest, sendProblem } from './middleware.js'
 
 /** Distinguishes a stale token from the other conflicts of a service. Its value is the name, percent-encoded. */
 const STALE_HEADER = 'stale-fence'
 
 /**
  * Runs the handler only if the `Fencing-Token` header is at least as great as every earlier one for the name, and only after the handlers
- * that this middleware has admitted with smaller tokens have replied. Use one instance for all routes of a resource.
+ * that this middleware has admitted with smaller tokens have ended. Use one instance for all routes of a resource.
  *
  * Replies 400 without a valid token, 409 to a stale one, and 503 after `waitMs`. Errors of the store go to `next`.
  */
@@ -25,10 +26,17 @@ export function fencingMiddleware<Request extends MiddlewareRequest>(
   assertKnown(options, FENCING_OPTIONS)
   const check = new FenceCheck(options)
   return (request, response, next) => {
-    const run = handlerRunOf(response, check.limits.abandonMs)
+    const handler = HttpHandler.of(response)
+    const run = handler.run(check.limits.abandonMs)
     check.admit(request, request, request.headers[TOKEN_HEADER], run).then(
-      () => (run.isDisconnected ? run.end() : next()),
+      () => {
+        // The client has left, or a timeout has replied, while the request was waiting.
+        if (!run.isDisconnected && !response.writableEnded) return handler.start(next)
+        handler.skip()
+        run.end()
+      },
       (error: Error) => {
+        handler.skip()
         run.end()
         if (error instanceof StaleTokenError)
           sendProblem(response, 409, error.message, { [STALE_HEADER]: encodeURIComponent(error.fence) })

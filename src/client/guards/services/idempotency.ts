@@ -5,7 +5,11 @@ import { type LockkeeperError, RefusedError } from '../../errors.js'
 import type { Keeper } from '../../keeper.js'
 import { assertKnown } from '../../known-options.js'
 import { assertFunction, toKeptMs } from '../../options.js'
+import type { OnceOptions } from '../../primitives/once.js'
+import { NoResultError } from '../../primitives/stored-result.js'
 import { type HandlerLimits, toHandlerLimits } from './handler-run.js'
+import { HttpHandler, rawOf } from './http-handler.js'
+import { keyOf } from './idempotency-key.js'
 import { type Middleware, type MiddlewareRequest, sendProblem } from './middleware.js'
 import { type RecordedResponse, record, replay } from './recorded-response.js'
 
@@ -17,82 +21,138 @@ export interface IdempotencyOptions<Request> extends HandlerLimits {
   readonly scope: (request: Request) => string
   /** How long a response is stored; '24h' by default, up to 31 days. */
   readonly ttl?: Duration
-  /** Called if a response was sent but could not be stored: a retry will run the handler again. `console.error` by default. */
+  /** Replies 400 to a request without a key, unless its method is GET, HEAD or OPTIONS. */
+  readonly required?: boolean
+  /**
+   * True by default: if a server is lost during a handler, retries get 410. With false, they run the handler again; that is safe only if
+   * the handler detects a repetition itself.
+   */
+  readonly atMostOnce?: boolean
+  /** Called if a handler has run, but its claim was lost or its response could not be stored. `console.error` by default. */
   readonly onError?: (error: unknown) => void
 }
 
-const KEY = /^[ -~]{1,255}$/
+const OPTIONS = {
+  scope: true,
+  ttl: true,
+  required: true,
+  atMostOnce: true,
+  onError: true,
+  waitMs: true,
+  abandonMs: true,
+} as const
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
-/** With these, a handler says that it has done nothing, and asks for a retry. */
-const RETRY_STATUSES = [429, 503]
 /** Thrown to release the key without a stored result. */
 const NOTHING_TO_STORE = Symbol()
 
+const retryable = new WeakSet<object>()
+
 /**
- * Runs the handler once for each `Idempotency-Key`, across all servers. Concurrent requests with the key wait; they and later ones get the
- * same response, with `Idempotent-Replayed: true`. Errors are replayed too, except 429 and 503. Requests without a key, and GET, HEAD and
- * OPTIONS, pass through. It must come after the body parser, because it compares `request.body`.
+ * Says that the handler has done nothing, so that a retry with the same `Idempotency-Key` runs it again. Call it before you reply.
  *
- * Replies 400 to a malformed key, 409 after `waitMs`, 410 if the response was too large to store (about 11 KiB) or was not complete
- * after `abandonMs`, 415 if the body was not parsed, and 422 if the key was used with another method, URL or body.
- * Errors of the cluster go to `next`.
+ * @param response of node:http or Express, or the reply of Fastify
+ */
+export function allowRetry(response: object): void {
+  retryable.add(rawOf(response))
+}
+
+/**
+ * Runs the handler at most once for each `Idempotency-Key`, across all servers. Concurrent requests with the key wait; they and later ones
+ * get the same response, with `Idempotent-Replayed: true`. Once the handler has begun, its response is kept whatever its status, unless it
+ * calls `allowRetry()`. Requests without a key, and GET, HEAD and OPTIONS, pass through. It must come after the body parser, because it
+ * compares `request.body`.
+ *
+ * Replies 400 to a malformed or repeated key, 409 after `waitMs`, 410 if the response could not be stored (about 11 KiB can) or the
+ * handler left none, 415 if the body was not parsed, and 422 if the key was used with another method, URL or body. Errors of the cluster
+ * go to `next`, and the handler does not run.
  */
 export function idempotencyMiddleware<Request extends MiddlewareRequest>(
   keeper: Pick<Keeper, 'once'>,
   options: IdempotencyOptions<Request>,
 ): Middleware<Request> {
-  assertKnown(options, { scope: true, ttl: true, onError: true, waitMs: true, abandonMs: true })
+  assertKnown(options, OPTIONS)
   assertFunction('scope', options.scope, "(request) => 'payments/' + request.user.id")
-  const { scope, onError = console.error } = options
+  const { scope, required = false, atMostOnce = true, onError = console.error } = options
   const { waitMs, abandonMs } = toHandlerLimits(options)
   const ttl = toKeptMs('ttl', options.ttl ?? '24h')
 
-  return async (request, response, next) => {
-    const key = request.headers['idempotency-key']
-    if (key === undefined || SAFE_METHODS.includes(request.method!)) return next()
-    if (typeof key !== 'string' || !KEY.test(key))
-      return sendProblem(
-        response,
-        400,
-        'the Idempotency-Key header is malformed; send 1 to 255 ASCII characters, such as a UUID',
-      )
+  async function handleOnce(
+    request: Request,
+    response: ServerResponse,
+    next: (error?: Error) => void,
+    { key, spelling }: { readonly key: string; readonly spelling: string },
+  ): Promise<void> {
+    const handler = HttpHandler.of(response)
+    let hasRun = false
+    const work = async (): Promise<RecordedResponse> => {
+      // A timeout has replied while the request was waiting.
+      if (response.writableEnded) throw NOTHING_TO_STORE
+      hasRun = true
+      const run = handler.run(abandonMs)
+      const recording = record(response, run)
+      handler.start(next)
+      const recorded = await recording
+      if (!retryable.has(response)) return recorded
+      // A handler that says so has nothing left to do, whatever its status.
+      handler.skip()
+      await run.ended
+      throw NOTHING_TO_STORE
+    }
+    const signal = closeSignal(response)
+    try {
+      const prefix = scope(request)
+      const waiting = { ttl, waitMs, signal, fingerprint: fingerprintOf(request) }
+      // Release 0.1.0 took the quotes for a part of the key.
+      const earlier =
+        spelling === key ? undefined : await findStored(keeper, nameOf(prefix, spelling), waiting)
+      const recorded = earlier ?? (await keeper.once(nameOf(prefix, key), work, { ...waiting, atMostOnce }))
+      if (hasRun) return
+      handler.skip()
+      replay(response, recorded)
+    } catch (error) {
+      if (!hasRun) handler.skip()
+      if (error === NOTHING_TO_STORE) return
+      if (hasRun) onError(error)
+      else if (!signal.aborted) refuse(response, error as LockkeeperError, next)
+    }
+  }
+
+  return (request, response, next) => {
+    if (SAFE_METHODS.includes(request.method!)) return next()
+    const header = keyOf(request)
+    if (header.kind === 'invalid') return sendProblem(response, 400, header.problem)
+    if (header.kind === 'missing')
+      return required
+        ? sendProblem(response, 400, 'the Idempotency-Key header is missing; send one, such as a UUID')
+        : next()
     if (hasUnparsedBody(request))
       return sendProblem(
         response,
         415,
         'the body was not parsed; check its Content-Type, and that a body parser runs before idempotencyMiddleware',
       )
+    void handleOnce(request, response, next, header)
+  }
+}
 
-    let hasRun = false
-    const work = async (): Promise<RecordedResponse> => {
-      hasRun = true
-      const recording = record(response, abandonMs)
-      // What a handler throws must surface as it would without this middleware.
-      queueMicrotask(next)
-      const recorded = await recording
-      if (RETRY_STATUSES.some((status) => status === recorded.status)) throw NOTHING_TO_STORE
-      return recorded
-    }
-    const signal = closeSignal(response)
-    try {
-      const fingerprint = fingerprintOf(request)
-      const recorded = await keeper.once(nameOf(scope(request), key), work, {
-        ttl,
-        waitMs,
-        signal,
-        fingerprint,
-      })
-      if (!hasRun) replay(response, recorded)
-    } catch (error) {
-      if (error === NOTHING_TO_STORE) return
-      if (hasRun) onError(error)
-      else if (!signal.aborted) refuse(response, error as LockkeeperError, next)
-    }
+/** Waits for a request in progress, but runs nothing. */
+async function findStored(
+  keeper: Pick<Keeper, 'once'>,
+  name: string,
+  options: OnceOptions,
+): Promise<RecordedResponse | undefined> {
+  try {
+    return await keeper.once<RecordedResponse>(name, () => Promise.reject(NOTHING_TO_STORE), options)
+  } catch (error) {
+    // A stored response is found even if there is no room for another.
+    if (error === NOTHING_TO_STORE || (error as LockkeeperError).code === 'LIMIT') return undefined
+    throw error
   }
 }
 
 function refuse(response: ServerResponse, error: LockkeeperError, next: (error: Error) => void): void {
-  if (error.code === 'CONFLICT')
+  if (error instanceof NoResultError) replay(response, error.outcome === 'done' ? 'done' : {})
+  else if (error.code === 'CONFLICT')
     sendProblem(response, 422, 'this Idempotency-Key was used for a different request; use a new key')
   else if (error.code === 'TIMEOUT')
     sendProblem(

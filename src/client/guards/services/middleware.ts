@@ -4,7 +4,7 @@ import {
   type ServerResponse,
   STATUS_CODES,
 } from 'node:http'
-import { HandlerRun } from './handler-run.js'
+import { HttpHandler } from './http-handler.js'
 
 /** What the requests of node:http, Express and Fastify have in common. */
 export interface MiddlewareRequest {
@@ -13,9 +13,14 @@ export interface MiddlewareRequest {
   readonly url?: string | undefined
   readonly originalUrl?: string
   readonly body?: unknown
+  readonly rawHeaders?: readonly string[]
+  readonly raw?: { readonly rawHeaders?: readonly string[] }
 }
 
-/** As in Express: it replies itself, or calls `next`. If `next` gets an error, it must reply without running the handler. */
+/**
+ * As in Express: it replies itself, or calls `next`. If `next` gets an error, it must reply without running the handler. If `next` returns
+ * a promise, the handler is protected until that settles.
+ */
 export type Middleware<Request> = (
   request: Request,
   response: ServerResponse,
@@ -23,19 +28,6 @@ export type Middleware<Request> = (
 ) => void
 
 export type ResponseHeaders = Record<string, OutgoingHttpHeader | undefined>
-
-/** Makes a `preHandler` hook of Fastify from a middleware. */
-export function fastifyHook<Request>(middleware: Middleware<Request>) {
-  return (
-    request: Request,
-    reply: { readonly raw: ServerResponse; getHeaders(): ResponseHeaders },
-    done: (error?: Error) => void,
-  ): void => {
-    // The headers of earlier hooks, such as CORS, also belong on the replies of the middleware.
-    setHeaders(reply.raw, reply.getHeaders())
-    middleware(request, reply.raw, done)
-  }
-}
 
 export function setHeaders(response: ServerResponse, headers: ResponseHeaders): void {
   for (const [name, value] of Object.entries(headers))
@@ -49,29 +41,8 @@ export function sendProblem(
   detail: string,
   headers: ResponseHeaders = {},
 ): void {
+  HttpHandler.find(response)?.skip()
   if (response.headersSent) return
   response.writeHead(status, { ...headers, 'content-type': 'application/problem+json' })
   response.end(JSON.stringify({ status, title: STATUS_CODES[status], detail }))
-}
-
-/** Calls `listener` before each call of the method. A response has no events for these, and none at all once its client is gone. */
-export function beforeCall(
-  response: ServerResponse,
-  method: 'writeHead' | 'write' | 'end',
-  listener: (...args: unknown[]) => void,
-): void {
-  const original = response[method]
-  response[method] = (...args: unknown[]) => {
-    listener(...args)
-    return Reflect.apply(original, response, args)
-  }
-}
-
-/** Lasts until the response is ended. */
-export function handlerRunOf(response: ServerResponse, abandonMs: number): HandlerRun {
-  const run = new HandlerRun(abandonMs)
-  beforeCall(response, 'end', () => run.end())
-  if (response.destroyed) run.disconnected()
-  else response.once('close', () => run.disconnected())
-  return run
 }

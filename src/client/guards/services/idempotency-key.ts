@@ -1,0 +1,32 @@
+import type { MiddlewareRequest } from './middleware.js'
+
+const HEADER = 'idempotency-key'
+const KEY = /^[ -~]{1,255}$/
+/** A string of RFC 8941, which the IETF draft asks for. Clients of Stripe send the key without quotes. */
+const QUOTED = /^"((?:[^"\\]|\\["\\])*)"$/
+
+export type KeyHeader =
+  | { readonly kind: 'missing' }
+  | { readonly kind: 'invalid'; readonly problem: string }
+  | { readonly kind: 'valid'; readonly key: string; readonly spelling: string }
+
+export function keyOf(request: MiddlewareRequest): KeyHeader {
+  const spelling = request.headers[HEADER]
+  if (spelling === undefined) return { kind: 'missing' }
+  if (typeof spelling !== 'string' || isRepeated(request, spelling))
+    return { kind: 'invalid', problem: 'the Idempotency-Key header is repeated; send it once' }
+  const key = spelling.startsWith('"') ? QUOTED.exec(spelling)?.[1]?.replace(/\\(.)/g, '$1') : spelling
+  if (key !== undefined && KEY.test(key)) return { kind: 'valid', key, spelling }
+  return {
+    kind: 'invalid',
+    problem: 'the Idempotency-Key header is malformed; send 1 to 255 ASCII characters, such as a UUID',
+  }
+}
+
+/** Node.js joins the lines of a repeated header with commas, and a proxy may have done so before. */
+function isRepeated(request: MiddlewareRequest, value: string): boolean {
+  const { rawHeaders = [] } = request.raw ?? request
+  if (rawHeaders.filter((name, k) => k % 2 === 0 && name.toLowerCase() === HEADER).length > 1) return true
+  const [first, ...others] = value.split(/, */)
+  return others.length > 0 && others.every((other) => other === first)
+}
