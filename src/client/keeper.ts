@@ -305,6 +305,13 @@ export class Keeper implements AsyncDisposable {
     return resume(this.#context, name, options)
   }
 
+  /** Sets how many bytes the stored results of the cluster may take: see `NodeInfo.results`. Needs the permission `admin`. */
+  async setResultQuota(quotaBytes: number): Promise<void> {
+    if (!Number.isSafeInteger(quotaBytes) || quotaBytes < 1)
+      throw new RefusedError('INVALID', `the quota is ${quotaBytes}; give a whole number of bytes, 1 or more`)
+    await this.#reader.setResultQuota(quotaBytes)
+  }
+
   /** What a node knows of the cluster: the one at `address`, or any. Works even without a majority. */
   status(address?: string): Promise<NodeInfo> {
     return this.#reader.status(address)

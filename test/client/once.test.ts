@@ -204,3 +204,43 @@ describe('once() when replies get lost', () => {
     assert.equal(await doing, 'done')
   })
 })
+
+describe('once() with a full cluster at feature level 1', () => {
+  async function start(work: () => unknown) {
+    const world = new World()
+    const doing = (await world.connect()).once('key', work, MINUTE)
+    doing.catch(() => undefined)
+    const last = async (operation: 'acquire' | 'release' | 'update') => {
+      await world.clock.turn()
+      return world.link.last(operation)
+    }
+    return { world, doing, last }
+  }
+
+  it('starts no work without room for a marker', async () => {
+    const { world, doing, last } = await start(() => assert.fail('must not run'))
+    const reserving = await last('acquire')
+    assert.ok(reserving.operation.value.data.length >= '(unknown)'.length)
+    world.link.refuse(reserving, 'LIMIT')
+    world.link.grant(await last('acquire'), 7)
+    world.link.answer(await last('release'), { $case: 'release', value: {} })
+    await assert.rejects(doing, { code: 'LIMIT', outcome: 'notDone' })
+  })
+
+  it('trades its reservation for a marker, and keeps the key until that is stored', async () => {
+    const { world, doing, last } = await start(() => 'paid')
+    world.link.grant(await last('acquire'), 7)
+    const results = []
+    for (const isRefused of [true, true, true, false]) {
+      const release = await last('release')
+      results.push(release.operation.value.result)
+      if (isRefused) world.link.refuse(release, 'LIMIT')
+      else world.link.answer(release, { $case: 'release', value: {} })
+      await world.clock.turn()
+      if (results.length === 2) await world.clock.pass(200)
+    }
+    assert.deepEqual(results, ['"paid"', '(done)', '"paid"', '(done)'])
+    assert.equal((await last('update')).operation.value.data, '')
+    assert.equal(await doing, 'paid')
+  })
+})

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { after, before, describe, it } from 'node:test'
+import { promisify } from 'node:util'
 import { EXIT } from '../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../src/client/index.js'
@@ -128,6 +130,30 @@ describe('the command line', { timeout: 120_000 }, () => {
     const { code, stdout, stderr } = await run('once', 'eternal', '--keep', '40d', ...SH, 'echo ran')
     assert.deepEqual([code, stdout], [EXIT.usage, ''])
     assert.match(stderr, /--keep.* must be from 1ms to 31d/)
+  })
+
+  it('once replays output that is not text byte for byte', async () => {
+    const args = ['once', 'binary', ...SH, 'printf "\\377\\000\\342\\202"'] as const
+    await run(...args)
+    const { stdout } = await promisify(execFile)(
+      process.execPath,
+      ['dist/src/cli/main.js', args[0], '--connect', String(cluster.addresses), ...args.slice(1)],
+      { encoding: 'buffer' },
+    )
+    assert.deepEqual([...stdout], [0xff, 0, 0xe2, 0x82])
+  })
+
+  it('results sets and shows the quota, beyond which once runs nothing', async () => {
+    assert.match((await run('results', '--set-quota', '1B')).stdout, /^Stored results: \d+, using .* of 1 B/)
+    const refused = await run('once', 'no-room', ...SH, 'echo ran')
+    await run('results', '--set-quota', '64mb')
+    assert.deepEqual([refused.code, refused.stdout], [EXIT.conflict, ''])
+    assert.match(refused.stderr, /--set-quota/)
+    await eventually(
+      'the quota is shown',
+      SOON_MS,
+      async () => JSON.parse((await run('results', '--json')).stdout).quotaBytes === 64 * 2 ** 20,
+    )
   })
 
   it('once does not run the command again if its output was too long to be stored', async () => {
