@@ -1,6 +1,6 @@
 /**
  * A payment through each wrapper, under random faults, with the retries that docs/use/fencing.md advises. The account is charged at most
- * once, and exactly once if a caller is told so. Nothing but the wrapper prevents a second charge: the payment has no unique id.
+ * once, and exactly once if a caller gets a confirmation. Nothing but the wrapper prevents a second charge: the payment has no unique id.
  *
  * PAYMENT_SEEDS=1000 runs more seeds, and PAYMENT_SEED=7 only that one.
  */
@@ -28,7 +28,7 @@ const DAY = { ttl: '24h' } as const
 const ignore = () => undefined
 
 /** Three hosts, a database, and an account for each payment. */
-class Shop {
+class Merchant {
   readonly paid = new Set<number>()
   readonly frozen = new Set()
   readonly #database = new Database(':memory:')
@@ -134,24 +134,26 @@ const withKey = (call) =>
     () => 'paid',
     (error) => (outcomeOf(error) === 'done' ? 'paid' : 'again'),
   )
-const twice = (shop, account, attempt) =>
-  Promise.all([shop.retry(account, attempt), shop.retry(account, attempt)])
+const twice = (merchant, account, attempt) =>
+  Promise.all([merchant.retry(account, attempt), merchant.retry(account, attempt)])
 
-const throughOnce = (options) => (shop, account) =>
-  twice(shop, account, (host) =>
-    withKey(host.once(`pay/${account}`, (claim) => shop.pay(host, account, claim), { ...DAY, ...options })),
+const throughOnce = (options) => (merchant, account) =>
+  twice(merchant, account, (host) =>
+    withKey(
+      host.once(`pay/${account}`, (claim) => merchant.pay(host, account, claim), { ...DAY, ...options }),
+    ),
   )
 
 const WRAPPERS = {
-  'withLock and a guard': (shop, account) =>
-    shop.retry(account, (host) =>
+  'withLock and a guard': (merchant, account) =>
+    merchant.retry(account, (host) =>
       host
-        .withLock(`pay/${account}`, (lock) => shop.pay(host, account, lock))
+        .withLock(`pay/${account}`, (lock) => merchant.pay(host, account, lock))
         .then(
           () => 'paid',
           (error) => {
             if (outcomeOf(error) === 'done') return 'paid'
-            // The work has one step that writes, so its verdict counts.
+            // The work has one step that writes, so its outcome counts.
             return (error.innerOutcome ?? outcomeOf(error)) === 'notDone' ? 'again' : 'stop'
           },
         ),
@@ -161,18 +163,20 @@ const WRAPPERS = {
 
   'once with atMostOnce': throughOnce({ atMostOnce: true }),
 
-  'consumeOnce with atMostOnce': (shop, account) =>
-    twice(shop, account, (host) => {
+  'consumeOnce with atMostOnce': (merchant, account) =>
+    twice(merchant, account, (host) => {
       const options = { key: () => `pay/${account}`, atMostOnce: true, onError: ignore, ...DAY }
-      return consumeOnce(host, options, () => shop.pay(host, account))({}).then(
+      return consumeOnce(host, options, () => merchant.pay(host, account))({}).then(
         () => 'paid',
         () => 'again',
       )
     }),
 
-  bullmqProcessor: (shop, account) =>
-    shop.retry(account, (host) =>
-      bullmqProcessor(host, { name: () => `pay/${account}` }, (_job, lock) => shop.pay(host, account, lock))({
+  bullmqProcessor: (merchant, account) =>
+    merchant.retry(account, (host) =>
+      bullmqProcessor(host, { name: () => `pay/${account}` }, (_job, lock) =>
+        merchant.pay(host, account, lock),
+      )({
         moveToDelayed: async () => {},
       })
         .then((result) => void JSON.stringify(result))
@@ -182,14 +186,14 @@ const WRAPPERS = {
         ),
     ),
 
-  idempotencyMiddleware: (shop, account) =>
+  idempotencyMiddleware: (merchant, account) =>
     twice(
-      shop,
+      merchant,
       account,
       (host) =>
         new Promise((resolve) => {
           const request = Object.assign(new IncomingMessage(new Socket()), { method: 'POST', url: '/' })
-          request.headers['idempotency-key'] = shop.random.pick([`${account}`, `"${account}"`])
+          request.headers['idempotency-key'] = merchant.random.pick([`${account}`, `"${account}"`])
           const response = new ServerResponse(request)
           const end = response.end.bind(response)
           response.end = (...args) => {
@@ -197,11 +201,11 @@ const WRAPPERS = {
             return end(...args)
           }
           const reply = (status, body = '') => response.headersSent || response.writeHead(status).end(body)
-          void shop.sleep(shop.random.pick([300, 60_000]), host).then(() => reply(503))
+          void merchant.sleep(merchant.random.pick([300, 60_000]), host).then(() => reply(503))
           idempotencyMiddleware(host, { scope: () => 'pay', onError: ignore })(request, response, (error) =>
             error
               ? reply(500)
-              : shop.pay(host, account).then(
+              : merchant.pay(host, account).then(
                   (result) => reply(201, String(result)),
                   () => reply(500),
                 ),
@@ -209,13 +213,13 @@ const WRAPPERS = {
         }),
     ),
 
-  async 'a cron schedule'(shop, account) {
-    const due = new Date(shop.t.now.getTime() + 2_000)
+  async 'a cron schedule'(merchant, account) {
+    const due = new Date(merchant.t.now.getTime() + 2_000)
     const cron = `${due.getUTCSeconds()} ${due.getUTCMinutes()} ${due.getUTCHours()} * * *`
-    for (const host of shop.hosts)
+    for (const host of merchant.hosts)
       host.schedule(`pay/${account}`, { cron, onError: ignore }, async (run) => {
-        await shop.pay(host, account, run)
-        shop.paid.add(account)
+        await merchant.pay(host, account, run)
+        merchant.paid.add(account)
       })
   },
 }
@@ -224,8 +228,8 @@ const TAKE_OVER = ['once', 'a cron schedule']
 async function play(name: string, seed: number) {
   const random = new Random(seed)
   await using t = await testCluster({ seed, nodes: 1 })
-  const shop = new Shop(t, [await t.connect(), await t.connect(), await t.connect()], random)
-  await shop.open()
+  const merchant = new Merchant(t, [await t.connect(), await t.connect(), await t.connect()], random)
+  await merchant.open()
   const faults = TAKE_OVER.includes(name) ? HOSTS_STAY : ALL_FAULTS
   const story = []
   let accounts = 0
@@ -233,24 +237,24 @@ async function play(name: string, seed: number) {
   for (let round = 0; round < 3; round++) {
     for (let k = 0; k < 4; k++) {
       unfinished++
-      void WRAPPERS[name](shop, accounts++).then(() => unfinished--)
+      void WRAPPERS[name](merchant, accounts++).then(() => unfinished--)
     }
-    await shop.pass(random.pick([3, 20, 400, 2_200]))
+    await merchant.pass(random.pick([3, 20, 400, 2_200]))
     story.push(random.pick(faults))
-    await FAULTS[story.at(-1)](shop, (ms) => shop.pass(ms))
+    await FAULTS[story.at(-1)](merchant, (ms) => merchant.pass(ms))
   }
-  await shop.pass(25_000)
-  for (let k = 0; k < 30 && unfinished > 0; k++) await shop.pass(10_000)
+  await merchant.pass(25_000)
+  for (let k = 0; k < 30 && unfinished > 0; k++) await merchant.pass(10_000)
   assert.equal(unfinished, 0, `seed ${seed} (${story}): every caller gets an answer`)
   for (let account = 0; account < accounts; account++) {
-    const charges = shop.charges(account)
-    const isRight = shop.paid.has(account) ? charges === 1 : charges <= 1
+    const charges = merchant.charges(account)
+    const isRight = merchant.paid.has(account) ? charges === 1 : charges <= 1
     assert.ok(isRight, `seed ${seed} (${story}): account ${account} has ${charges} charges`)
   }
-  return shop.paid.size / accounts
+  return merchant.paid.size / accounts
 }
 
-describe('an account is charged at most once, and exactly once if the caller is told so', () => {
+describe('an account is charged at most once, and exactly once if the caller gets a confirmation', () => {
   for (const name of Object.keys(WRAPPERS))
     it(`through ${name}`, async (context) => {
       let share = 0
