@@ -52,6 +52,8 @@ export interface NodeSettings {
   readonly checkpointBytes: number
   readonly applyBudget: ApplyBudget
   readonly proposalLimits: ProposalLimits
+  /** Replaces `LIMITS.workMax` in a simulation. It decides results, so a server never sets it. */
+  readonly workMax?: number
   /** Time for client requests in each turn of the event loop. */
   readonly workBudgetMs: number
   /** Prefixes of names that have metrics of their own. */
@@ -312,7 +314,13 @@ async function createConsensus(settings: NodeSettings, ports: NodePorts): Promis
   const voters = nodes.map(({ id }) => id)
   const isFounder = !joins && incarnationOf(self) === 0
   const firstMembers = isFounder ? { voters, outgoing: [], learners: [] } : NO_MEMBERS
-  const recovered = await recover(disk, { ...settings.raft, id: self }, firstMembers, random)
+  const recovered = await recover(
+    disk,
+    { ...settings.raft, id: self },
+    firstMembers,
+    random,
+    settings.workMax,
+  )
   const { raft, machine } = recovered
   return {
     raft,

@@ -108,7 +108,8 @@ export class Watch implements NameWatcher {
     const isReminderDue = this.#isReminderDue
     this.#isReminderDue = false
     if (this.#sent === undefined || !attachments.history.covers(this.#sent, revision))
-      return this.#name.state()
+      // Clients apply the changes to the state, so it must have every claim that will leave. Each that leaves notifies this watch.
+      return replica.machine.hasLeftovers(this.#name.name) ? undefined : this.#name.state()
     if (this.#next !== undefined) return this.#name.changes(this.#next, this.#last)
     const isBehind = isReminderDue && this.#sent < revision
     // Not the revision alone: changes up to it may wait for the next round.

@@ -1,143 +1,93 @@
 /**
  * The work of a log entry that no command of it asks for: expiries of sessions and other deadlines, the removal of
- * ended sessions, and the grants that follow. Each entry does a bounded part of it. A session is over as soon as the
- * cluster time reaches its expiry, even if it is removed later: its requests are refused, and its claims are not
- * granted.
+ * leftovers (see `leftovers.ts`), and the grants that follow. Each entry does a bounded part of it.
+ *
+ * Small work does not wait for large. Each kind of work has a share of the budget, a command or an eviction takes at
+ * most half of what is left, the smallest session is removed first, and each of them makes its own grants.
  */
 
-import { type Budget, workOfName } from './budget.js'
-import type { ClaimLifecycle } from './claim-lifecycle.js'
-import type { Claims } from './claims.js'
+import { BacklogSteps } from './backlog-steps.js'
 import { LIMITS } from './commands/limits.js'
-import { type Deadline, type Deadlines, isBefore } from './deadlines.js'
-import type { InterventionHandler } from './intervention-handler.js'
-import type { NameAttributes } from './name-attributes.js'
-import type { Session, Sessions } from './sessions.js'
+import { type Deadline, isBefore } from './deadlines.js'
+import * as level1 from './level-1.js'
 
-export interface BacklogParts {
-  readonly expiries: Deadlines
-  readonly deadlines: Deadlines
-  readonly sessions: Sessions
-  readonly claims: Claims
-  readonly nameAttributes: NameAttributes
-  readonly lifecycle: ClaimLifecycle
-  readonly interventionHandler: InterventionHandler
-  readonly budget: Budget
-  /**
-   * An entry has this budget three times: for what ends (sessions, other deadlines, the claims of ended sessions), for the
-   * grants and evictions that wait, and for what follows from its commands. So grants keep pace with what ends.
-   */
-  readonly workMax: number
-}
-
-export class Backlog {
-  readonly #parts: BacklogParts
-
-  constructor(parts: BacklogParts) {
-    this.#parts = parts
-  }
+export class Backlog extends BacklogSteps {
+  /** The half of the commands' budget that the present command leaves to the later ones. */
+  #reserved = 0
 
   /** Whether the next entry has work to do, whatever its `at`. */
   get hasWork(): boolean {
-    const { sessions, claims, interventionHandler, lifecycle } = this.#parts
-    const isDue = (this.nextDue?.at ?? Number.POSITIVE_INFINITY) <= lifecycle.at
-    return (
-      isDue ||
-      !claims.grantQueue.isEmpty ||
-      lifecycle.recheckedUpTo !== undefined ||
-      interventionHandler.isInProgress ||
-      sessions.endings.first() !== undefined
-    )
+    const { isBehind, claims, recheckedUpTo } = this.lifecycle
+    return isBehind || !claims.grantQueue.isEmpty || recheckedUpTo !== undefined
   }
 
   get nextDue(): Deadline | undefined {
-    const [expiry, other] = [this.#parts.expiries.first(), this.#parts.deadlines.first()]
+    const [expiry, other] = [this.lifecycle.expiries.first(), this.lifecycle.deadlines.first()]
     if (expiry === undefined || other === undefined) return expiry ?? other
     return isBefore(expiry, other) ? expiry : other
   }
 
   /** Before the commands of an entry. */
   beginEntry(): void {
-    const { budget, workMax, lifecycle } = this.#parts
+    const { lifecycle, workMax } = this
+    const { budget, claims, sessions } = lifecycle
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
-    let left = workMax
-    for (const part of [this.#expireSessions, this.#endDeadlines, this.#removeEndedSessions]) {
-      const share = Math.max(left, Math.ceil(workMax * LIMITS.workShareMin))
-      budget.refill(share)
-      part.call(this)
-      left -= share - budget.left
-    }
+    lifecycle.sweepBudget.refill(LIMITS.sweepLooksPerEntryMax)
+    if (lifecycle.level < 2) return level1.beginEntry(this)
+    claims.newWaiters.open()
+    this.share([
+      () => this.expireSessions((session) => this.end(session, 'expired')),
+      () => this.endDeadlines(),
+    ])
+    this.share([
+      () => lifecycle.grantNewWaiters(),
+      () => this.#grantQueuedWaiters(),
+      () => this.removeSessions(sessions.endedBySize),
+      () => this.#continueEvictions(),
+      () => this.removeSessions(sessions.endings),
+    ])
+    claims.newWaiters.close()
     budget.refill(workMax)
-    this.#continueGrants()
-    budget.refill(workMax)
+    budget.allow(workMax)
+  }
+
+  beforeCommand(): void {
+    const { level, budget, claims } = this.lifecycle
+    if (level < 2) return
+    this.#reserved = budget.reserveHalf()
+    claims.newWaiters.open()
   }
 
   /** After each command: the grants that follow from it. */
   afterCommand(): void {
-    const { budget } = this.#parts
+    const { level, budget, claims } = this.lifecycle
     budget.allow(1)
-    this.#continueGrants()
+    if (level < 2) return level1.continueGrants(this)
+    this.lifecycle.grantNewWaiters()
+    claims.newWaiters.close()
+    budget.allow(this.#reserved)
   }
 
-  /** The session ends now. Its claims are removed as far as the budget goes, usually all at once. */
-  end(session: Session, reason: 'expired' | 'closed'): void {
-    const { lifecycle, sessions } = this.#parts
-    const lateMs = Math.max(0, lifecycle.at - session.expiry.at)
-    sessions.end(session, reason, lifecycle.at)
-    lifecycle.entryEvents.event({ kind: 'sessionEnded', session: session.id, reason, lateMs })
-    this.#removeSession(session)
-  }
-
-  /** Continues evictions and grants. */
-  #continueGrants(): void {
-    const { interventionHandler, lifecycle } = this.#parts
-    interventionHandler.continueEvictions()
+  /** The waiters that other work has left, and then those whose permissions are checked again. */
+  #grantQueuedWaiters(): void {
+    const { lifecycle } = this
+    lifecycle.claims.newWaiters.close()
     lifecycle.grantWaiters()
     lifecycle.recheckWaiters()
     lifecycle.grantWaiters()
+    lifecycle.claims.newWaiters.open()
   }
 
-  #expireSessions(): void {
-    const { expiries, sessions, lifecycle, budget } = this.#parts
-    for (let due = expiries.first(); due !== undefined && due.at <= lifecycle.at; due = expiries.first()) {
-      if (budget.isSpent) return
-      budget.spend(1)
-      this.end(sessions.get(due.id)!, 'expired')
-    }
-  }
-
-  #endDeadlines(): void {
-    const { deadlines, claims, nameAttributes, lifecycle, budget } = this.#parts
-    for (let due = deadlines.first(); due !== undefined && due.at <= lifecycle.at; due = deadlines.first()) {
-      if (budget.isSpent) return
-      if (due.kind === 'wait') lifecycle.expire(claims.get(due.id)!)
-      else {
-        const attribute = nameAttributes.get(due.id)!
-        budget.spend(workOfName(attribute.name))
-        lifecycle.endAttribute(attribute)
-      }
-    }
-  }
-
-  /** Removes ended sessions, in the order in which they ended. */
-  #removeEndedSessions(): void {
-    const { sessions, budget } = this.#parts
-    for (let next = sessions.endings.first(); next !== undefined; next = sessions.endings.first()) {
-      if (budget.isSpent) return
-      this.#removeSession(sessions.get(next.id)!)
-    }
-  }
-
-  /**
-   * Removes a session as far as the budget goes: its claims, the oldest first, and then its slots. A small session does
-   * not wait for large ones.
-   */
-  #removeSession(session: Session): void {
-    const { sessions, lifecycle, budget } = this.#parts
-    while (!budget.isSpent && !session.isGone) {
-      const { oldest } = session.claims
-      if (oldest !== undefined) lifecycle.expire(oldest)
-      else budget.spend(Math.max(1, sessions.forgetSome(session) / LIMITS.slotsPerWork))
+  /** Evictions take turns. */
+  #continueEvictions(): void {
+    const { budget, evictions } = this.lifecycle
+    for (let next = evictions.first; next !== undefined && !budget.isSpent; next = evictions.first) {
+      const reserved = budget.reserveHalf()
+      const isDone = this.interventionHandler.continueEviction(next)
+      budget.allow(reserved - 1)
+      evictions.delete(next)
+      if (!isDone) evictions.add(next)
+      this.lifecycle.grantNewWaiters()
     }
   }
 }

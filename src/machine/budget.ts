@@ -64,6 +64,13 @@ export class Budget {
     this.#left -= count
   }
 
+  /** Takes half of what is left out of the budget, and returns it, to be allowed again after the next piece of work. */
+  reserveHalf(): number {
+    const half = Math.max(0, Math.floor(this.#left / 2))
+    this.#left -= half
+    return half
+  }
+
   allow(count: number): void {
     this.#left += count
   }

@@ -18,26 +18,28 @@ import type {
 } from './commands/command.js'
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
+import type { Deadlines } from './deadlines.js'
 import type { EntryEvents } from './entry-events.js'
+import { Evictions } from './evictions.js'
 import { isGrantable } from './grant-rule.js'
 import { heapBytesOf } from './held-bytes.js'
+import type { InterventionLog } from './intervention-log.js'
+import { clearNames, waitsOnlyForBacklog } from './leftovers.js'
 import type { NameAttributes } from './name-attributes.js'
 import type { EndReason } from './name-change.js'
-import type { Claim, LinkedClaims, NameAttribute } from './queues.js'
-import type { StoredResultRecord } from './records/generated.js'
+import type { Claim, NameAttribute } from './queues.js'
+import type { Eviction, StoredResultRecord } from './records/generated.js'
 import { ResultQuota } from './result-quota.js'
-import { isOver, type Session, type Sessions } from './sessions.js'
+import type { Session, Sessions } from './sessions.js'
 
 export class ClaimLifecycle {
-  readonly sessions: Sessions
-  readonly claims: Claims
-  readonly nameAttributes: NameAttributes
   readonly resultQuota: ResultQuota
-  readonly access: AccessControl
-  readonly entryEvents: EntryEvents
-  readonly budget: Budget
+  readonly budget = new Budget()
   /** For searches among claims: for deadlocks, and for those that an owner may hold again. */
   readonly searchBudget = new Budget()
+  /** For searches for leftovers. */
+  readonly sweepBudget = new Budget()
+  readonly evictions = new Evictions()
   /**
    * After a change of the access policy, the first waiters of all names are checked again, over several entries. Those
    * of names up to this one have been; undefined: all.
@@ -48,20 +50,16 @@ export class ClaimLifecycle {
   #at = 0
 
   constructor(
-    sessions: Sessions,
-    claims: Claims,
-    nameAttributes: NameAttributes,
-    access: AccessControl,
-    entryEvents: EntryEvents,
-    budget: Budget,
+    readonly expiries: Deadlines,
+    readonly deadlines: Deadlines,
+    readonly sessions: Sessions,
+    readonly claims: Claims,
+    readonly nameAttributes: NameAttributes,
+    readonly access: AccessControl,
+    readonly interventions: InterventionLog,
+    readonly entryEvents: EntryEvents,
   ) {
-    this.sessions = sessions
-    this.claims = claims
-    this.nameAttributes = nameAttributes
     this.resultQuota = new ResultQuota(claims, nameAttributes)
-    this.access = access
-    this.entryEvents = entryEvents
-    this.budget = budget
   }
 
   /** The `at` of the newest entry. */
@@ -69,10 +67,28 @@ export class ClaimLifecycle {
     return this.#at
   }
 
+  /** Whether something has ended, or is due, and is not removed yet. */
+  get isBehind(): boolean {
+    const isDue = this.expiries.isDue(this.at) || this.deadlines.isDue(this.at)
+    return isDue || this.evictions.size + this.sessions.endings.size > 0
+  }
+
+  /** Whether there may be claims that have ended, and that don't count: see `leftovers.ts`. At level 1 they do count. */
+  get mayHaveLeftovers(): boolean {
+    if (this.level < 2) return false
+    return this.evictions.size + this.sessions.endedBySize.size > 0 || this.expiries.isDue(this.at)
+  }
+
   advanceTo(at: number): void {
     const isLater = Number.isSafeInteger(at) && at >= this.#at
     assert(isLater, 'the clock of the log never goes back', { from: this.#at, to: at })
     this.#at = at
+  }
+
+  /** Limits and quotas count what is not removed yet. Until it is, `LIMIT` is not final, and becomes `BUSY`. */
+  unlessBehind(reply: CommandReply): CommandReply {
+    const isLimit = reply.kind === 'refused' && reply.code === 'LIMIT'
+    return isLimit && this.level >= 2 && this.isBehind ? refusals.LEFTOVERS_IN_THE_WAY : reply
   }
 
   /** `LIMIT` if the cluster has no room for this much more data. */
@@ -118,13 +134,25 @@ export class ClaimLifecycle {
     }
   }
 
+  /** The same for the waiters that the present piece of work has made grantable. */
+  grantNewWaiters(): void {
+    while (!this.budget.isSpent) {
+      const claim = this.claims.newWaiters.take()
+      if (claim === undefined) return
+      this.#examine(claim)
+    }
+  }
+
   #examine(claim: Claim): void {
     const result = resultFor(claim)
     if (this.isOver(claim)) this.expire(claim)
     else if (this.#isDenied(claim)) return
     else if (result !== undefined) this.#replyWith(claim, result)
     else if (isGrantable(claim)) this.#grantWaiting(claim)
-    else this.budget.spend(examinationOf(claim))
+    else {
+      this.budget.spend(examinationOf(claim))
+      clearNames(this, claim.names)
+    }
   }
 
   /**
@@ -136,7 +164,7 @@ export class ClaimLifecycle {
     let left: number = LIMITS.recheckedAtOnceMax
     for (const claim of claims) {
       if (left-- === 0) return
-      if (claim.token === undefined) this.claims.grantQueue.add(claim)
+      if (claim.token === undefined) this.claims.newWaiters.add(claim)
     }
   }
 
@@ -179,9 +207,16 @@ export class ClaimLifecycle {
     this.endWait(claim, { kind: 'storedResult', token, data }, 'storedResult')
   }
 
-  /** Its session is over, or its wait limit has passed. It is never granted anything then, whenever it is removed. */
-  isOver(claim: Claim): boolean {
-    return (claim.waitLimit?.at ?? this.at + 1) <= this.at || this.isSessionOver(claim)
+  /** It has ended, or its wait limit has passed. It is not granted anything then, whenever it is removed. */
+  isOver(claim: Claim, at = this.at): boolean {
+    return (claim.waitLimit?.at ?? at + 1) <= at || this.hasEnded(claim, at)
+  }
+
+  /** Its session is over, or it was taken by force. */
+  hasEnded(claim: Claim, at = this.at): boolean {
+    return (
+      (this.level >= 2 && this.evictions.covers(claim)) || this.sessions.get(claim.session)!.expiry.at <= at
+    )
   }
 
   /** What passed first is the reason, however late the claim is removed; if both at the same moment, the session. */
@@ -191,40 +226,42 @@ export class ClaimLifecycle {
     return hasTimedOut ? 'timeout' : session.ended || 'expired'
   }
 
-  isSessionOver({ session }: Claim): boolean {
-    return isOver(this.sessions.get(session)!, this.at)
+  /** Removes a claim that is over, unless only its wait limit has passed and the backlog was all it waited for. */
+  expire(claim: Claim): void {
+    if (!this.#deservesExtension(claim)) return this.#remove(claim)
+    this.budget.spend(examinationOf(claim))
+    this.claims.extendWait(claim, this.at + LIMITS.waitExtensionMs)
+    // It may have been taken from the grant queue for this.
+    this.claims.newWaiters.add(claim)
   }
 
-  /** Removes a claim that is over. */
-  expire(claim: Claim): void {
+  #deservesExtension(claim: Claim): boolean {
+    if (this.level < 2 || this.hasEnded(claim)) return false
+    return waitsOnlyForBacklog(this, claim, claim.waitLimit!.at - 1)
+  }
+
+  #remove(claim: Claim): void {
     this.budget.spend(workOf(claim))
+    const eviction = this.level < 2 ? undefined : this.evictions.of(claim)
+    if (eviction !== undefined) return this.evict(claim, eviction)
     const reason = this.#reasonToExpire(claim)
     if (claim.token !== undefined) this.leave(claim, reason)
     else
       this.endWait(claim, reason === 'timeout' ? refusals.WAIT_TIMED_OUT : refusals.SESSION_EXPIRED, reason)
   }
 
-  /**
-   * Removes claims of sessions that are over from the heads of these queues, so that an acquire does not wait for them,
-   * and grants the names to the next waiters. The first expired claim of each queue is removed even if the budget is
-   * spent, but not beyond twice the budget: an acquire may have 64 names, and the first claim of each of them 64 more.
-   */
-  expireHeads(names: readonly string[]): void {
-    for (const name of names) {
-      const queue = this.claims.queues.get(name)
-      if (queue === undefined) continue
-      this.#expireFirst(queue.waiting)
-      this.#expireFirst(queue.granted)
-    }
-    this.grantWaiters()
+  /** Before a request that refers to this claim, so that the request finds a leftover gone. */
+  removeIfEnded(claim: Claim | undefined): void {
+    if (claim !== undefined && this.mayHaveLeftovers && this.hasEnded(claim)) this.#remove(claim)
   }
 
-  #expireFirst(claims: LinkedClaims): void {
-    if (this.budget.isOverdrawnAfter(0)) return
-    for (let first = claims.first?.claim; first !== undefined && this.isSessionOver(first); ) {
-      this.expire(first)
-      first = this.budget.isSpent ? undefined : claims.first?.claim
-    }
+  /** Ends an attribute that is due. A stored result first goes to all who waited for it, one for each call. */
+  expireAttribute(attribute: NameAttribute): void {
+    const isResult = this.level >= 2 && attribute.kind === 'storedResult'
+    const waiter = isResult ? this.claims.queues.get(attribute.name)!.waiting.first?.claim : undefined
+    if (waiter !== undefined && resultFor(waiter) === attribute) return this.#examine(waiter)
+    this.budget.spend(workOfName(attribute.name))
+    this.endAttribute(attribute)
   }
 
   /** Removes a claim that waits. `outcome` is the reply to its request. */
@@ -268,13 +305,14 @@ export class ClaimLifecycle {
   }
 
   #endUpgrade(upgrade: Claim): void {
-    if (this.isOver(upgrade)) return this.expire(upgrade)
+    if (this.isOver(upgrade)) return this.#remove(upgrade)
     this.budget.spend(workOf(upgrade))
     this.endWait(upgrade, refusals.BASE_GONE, 'cancelled')
   }
 
-  /** Takes the claim from its session, which is notified. */
-  evict(claim: Claim, note: string): void {
+  /** Takes the claim from its session, which is notified, and records the intervention. */
+  evict(claim: Claim, { kind, name, session: by, note }: Omit<Eviction, 'upTo'>): void {
+    this.interventions.add({ kind, name, token: claim.token!, session: by, note, at: this.at })
     const session = this.sessions.get(claim.session)!
     const notice = { kind: 'lost', token: claim.token!, note } as const
     this.sessions.recordLoss(session, notice)

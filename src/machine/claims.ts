@@ -22,6 +22,7 @@ import type { Deadlines } from './deadlines.js'
 import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { BYTES, claimBytes, heapBytesOf, permitsBytes, textBytes } from './held-bytes.js'
+import { NewWaiters } from './new-waiters.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
@@ -37,6 +38,7 @@ const NOWHERE: readonly QueuePlace[] = []
 export class Claims {
   readonly queues: Queues
   readonly grantQueue: GrantQueue
+  readonly newWaiters: NewWaiters
   /** Of claims that were queued. */
   readonly waits = new WaitAges()
   nextId: ClaimId = 1
@@ -60,6 +62,7 @@ export class Claims {
   ) {
     this.queues = new Queues(hashSeed)
     this.grantQueue = new GrantQueue(this, dirtyRecords, groupMax)
+    this.newWaiters = new NewWaiters(this.grantQueue)
     this.#deadlines = deadlines
     this.#dirtyRecords = dirtyRecords
   }
@@ -165,6 +168,11 @@ export class Claims {
     claim.waitLimit = this.#deadlines.add('wait', claim.id, deadline)
   }
 
+  extendWait(claim: Claim, deadline: number): void {
+    this.#dirtyRecords.touch(claim)
+    this.#deadlines.move(claim.waitLimit!, deadline)
+  }
+
   grant(claim: Claim, at: number): GrantedReply {
     assert(isGrantable(claim), 'only a grantable claim is granted', { claim: claim.id })
     this.#dirtyRecords.touch(claim)
@@ -212,7 +220,7 @@ export class Claims {
 
   /** The first waiter of the queue may be grantable now. */
   reconsider(queue: Queue): void {
-    if (queue.waiting.first !== undefined) this.grantQueue.add(queue.waiting.first.claim)
+    if (queue.waiting.first !== undefined) this.newWaiters.add(queue.waiting.first.claim)
   }
 
   leave(claim: Claim): void {

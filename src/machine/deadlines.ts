@@ -28,6 +28,11 @@ export class Deadlines {
     return this.#heap[0]
   }
 
+  /** Whether one has passed by then. */
+  isDue(at: number): boolean {
+    return this.#heap.length > 0 && this.#heap[0]!.at <= at
+  }
+
   has(deadline: Deadline): boolean {
     return this.#heap[deadline.index] === deadline
   }

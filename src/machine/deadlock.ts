@@ -151,9 +151,9 @@ class Search {
     return taken > capacity ? found : undefined
   }
 
-  /** A claim of a session that is over is about to leave. */
+  /** A leftover is about to leave. */
   #pathThrough(queue: Queue, blocker: Claim, depth: number): Path {
-    if (this.#lifecycle.isSessionOver(blocker)) return undefined
+    if (this.#lifecycle.hasEnded(blocker)) return undefined
     const step = { name: queue.name, blocker }
     if (isSameTask(blocker, this.#origin)) return [step]
     const path = this.#firstPath(this.#waitsOf(blocker), (next) =>

@@ -1,6 +1,6 @@
 /**
  * Interventions: steal, force-release, suspend, resume, and requests to release. Holders are notified, and
- * interventions are recorded. If a name has many holders, their eviction takes several log entries.
+ * interventions are recorded. All holders lose a name at once; if they are many, some remain as leftovers for a while.
  */
 
 import { workOf } from './budget.js'
@@ -17,45 +17,21 @@ import type {
 } from './commands/command.js'
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
-import type { InterventionLog } from './intervention-log.js'
+import { beginSweep, clearNames, countLiveHolders } from './leftovers.js'
 import type { Claim } from './queues.js'
 import type { Eviction, Intervention } from './records/generated.js'
 import type { Session } from './sessions.js'
 
 export class InterventionHandler {
   readonly #lifecycle: ClaimLifecycle
-  readonly #interventions: InterventionLog
-  /** By kind and name, in the order of their first requests. */
-  readonly #evictions = new Map<string, Eviction>()
 
-  constructor(lifecycle: ClaimLifecycle, interventions: InterventionLog) {
+  constructor(lifecycle: ClaimLifecycle) {
     this.#lifecycle = lifecycle
-    this.#interventions = interventions
-  }
-
-  get isInProgress(): boolean {
-    return this.#evictions.size > 0
-  }
-
-  get evictions(): readonly Eviction[] {
-    return [...this.#evictions.values()]
-  }
-
-  restore(evictions: readonly Eviction[]): void {
-    for (const eviction of evictions) this.#evictions.set(keyOf(eviction), eviction)
-  }
-
-  /** Continues evictions as far as the budget goes. */
-  continueEvictions(): void {
-    const { budget } = this.#lifecycle
-    for (const [key, eviction] of this.#evictions) {
-      if (budget.isSpent || !this.#continueEviction(eviction)) return
-      budget.spend(1)
-      this.#evictions.delete(key)
-    }
   }
 
   perform(session: Session, command: ForceRelease | RequestRelease | Suspend | Resume): CommandReply {
+    clearNames(this.#lifecycle, [command.name])
+    this.#lifecycle.grantNewWaiters()
     switch (command.op) {
       case 'forceRelease':
         return this.#forceRelease(session, command)
@@ -74,7 +50,8 @@ export class InterventionHandler {
       const { suspension } = this.#lifecycle.claims.queues.get(name) ?? {}
       if (suspension !== undefined) return refusals.suspended(name, suspension.note)
     }
-    const tooMuch = this.#checkUpgrades(names) ?? this.#checkEvictions(names)
+    const tooMuch =
+      this.#checkEarlierSteals(names) ?? this.#checkUpgrades(names) ?? this.#checkEvictions(names)
     if (tooMuch !== undefined) return tooMuch
     const note =
       label === '' ? `stolen by session ${session.id}` : `stolen by session ${session.id}, ${label}`
@@ -82,17 +59,29 @@ export class InterventionHandler {
     return undefined
   }
 
+  /** A steal that waits for leftovers gets its names first. Otherwise a later one could not take them from it. */
+  #checkEarlierSteals(names: readonly string[]): Refused | undefined {
+    const { level, claims, evictions } = this.#lifecycle
+    if (level < 2 || (evictions.size === 0 && claims.grantQueue.isEmpty)) return undefined
+    return names.some((name) => this.#isStealFirst(name)) ? refusals.LEFTOVERS_IN_THE_WAY : undefined
+  }
+
+  #isStealFirst(name: string): boolean {
+    return this.#lifecycle.claims.queues.get(name)?.waiting.first?.claim.options.steal === true
+  }
+
   #forceRelease(session: Session, { name, token, note }: ForceRelease): CommandReply {
     if (token === 0) {
       const tooMuch = this.#checkUpgrades([name]) ?? this.#checkEvictions([name])
       if (tooMuch !== undefined) return tooMuch
-      const count = this.#lifecycle.claims.queues.get(name)?.granted.count ?? 0
+      const queue = this.#lifecycle.claims.queues.get(name)
+      const count = queue === undefined ? 0 : countLiveHolders(this.#lifecycle, queue)
       this.#evict('forceRelease', session, name, note)
       return count === 0 ? refusals.NOBODY_HOLDS : { kind: 'done', count }
     }
     const claim = this.#withToken(name, token)
     if (claim === undefined) return refusals.NOBODY_HOLDS
-    this.#evictClaim(claim, 'forceRelease', session.id, name, note)
+    this.#lifecycle.evict(claim, { kind: 'forceRelease', session: session.id, name, note })
     return { kind: 'done', count: 1 }
   }
 
@@ -100,9 +89,8 @@ export class InterventionHandler {
   #evict(kind: Eviction['kind'], session: Session, name: string, note: string): void {
     const upTo = this.#lifecycle.claims.nextToken - 1
     const eviction: Eviction = { kind, name, upTo, session: session.id, note }
-    if (this.#continueEviction(eviction)) return
-    const key = keyOf(eviction)
-    this.#evictions.set(key, { ...eviction, ...this.#evictions.get(key), upTo })
+    if (this.#removeHolders(eviction)) return this.#endCooldown(eviction)
+    this.#lifecycle.evictions.add(eviction)
     this.#lifecycle.endUpgradeIn(name)
   }
 
@@ -124,7 +112,8 @@ export class InterventionHandler {
   #checkEvictions(names: readonly string[]): Refused | undefined {
     const { queues } = this.#lifecycle.claims
     const held = names.filter((name) => queues.get(name)?.granted.first !== undefined)
-    if (held.length === 0 || this.#evictions.size + held.length <= LIMITS.evictionsMax) return undefined
+    if (held.length === 0 || this.#lifecycle.evictions.size + held.length <= LIMITS.evictionsMax)
+      return undefined
     return refusals.limitReached(
       'names can lose their holders at a time',
       LIMITS.evictionsMax,
@@ -132,22 +121,34 @@ export class InterventionHandler {
     )
   }
 
-  /** Evicts holders as far as the budget goes. Returns true when all have lost the name. */
-  #continueEviction({ kind, name, upTo, session, note }: Eviction): boolean {
+  /** Continues an eviction as far as the budget goes. Returns true when it is done. */
+  continueEviction(eviction: Eviction): boolean {
+    if (!this.#removeHolders(eviction)) return false
+    // If other work has removed the holders, the steal may have had the name, and left a cooldown of its own.
+    if (this.#lifecycle.level < 2 || this.#isStealFirst(eviction.name)) this.#endCooldown(eviction)
+    return true
+  }
+
+  /** Returns true when none is left. */
+  #removeHolders(eviction: Eviction): boolean {
     const { claims, budget } = this.#lifecycle
-    const holder = (): Claim | undefined => claims.queues.get(name)?.granted.first?.claim
-    for (let first = holder(); first !== undefined && first.token! <= upTo; first = holder()) {
+    const holder = (): Claim | undefined => claims.queues.get(eviction.name)?.granted.first?.claim
+    for (let first = holder(); first !== undefined && first.token! <= eviction.upTo; first = holder()) {
       if (budget.isSpent) return false
       budget.spend(workOf(first))
-      this.#evictClaim(first, kind, session, name, note)
+      this.#lifecycle.evict(first, eviction)
     }
-    const { cooldown } = claims.queues.get(name) ?? {}
-    if (kind === 'steal' && cooldown !== undefined) this.#lifecycle.endAttribute(cooldown)
     return true
+  }
+
+  #endCooldown({ kind, name }: Eviction): void {
+    const { cooldown } = this.#lifecycle.claims.queues.get(name) ?? {}
+    if (kind === 'steal' && cooldown !== undefined) this.#lifecycle.endAttribute(cooldown)
   }
 
   #requestRelease({ name, token, note }: RequestRelease): CommandReply {
     const count = this.#requestReleaseFrom(this.#claims(name, token), note)
+    if (count === undefined) return refusals.LEFTOVERS_IN_THE_WAY
     return count === 0 ? refusals.NOBODY_HOLDS : { kind: 'done', count }
   }
 
@@ -156,10 +157,8 @@ export class InterventionHandler {
     if (tooMany !== undefined) return tooMany
     this.#lifecycle.suspend(name, forMs, note)
     this.#record('suspend', session.id, name, 0, note)
-    return {
-      kind: 'done',
-      count: this.#requestReleaseFrom(this.#claims(name, 0), refusals.withNote('suspended', note)),
-    }
+    const count = this.#requestReleaseFrom(this.#claims(name, 0), refusals.withNote('suspended', note))
+    return { kind: 'done', count: count ?? 0 }
   }
 
   #resume(session: Session, { name, note }: Resume): CommandReply {
@@ -170,15 +169,19 @@ export class InterventionHandler {
     return { kind: 'done', count: 1 }
   }
 
-  #evictClaim(claim: Claim, kind: Eviction['kind'], session: SessionId, name: string, note: string): void {
-    this.#record(kind, session, name, claim.token!, note)
-    this.#lifecycle.evict(claim, note)
-  }
-
-  /** Asks the oldest holders to release, as many as the budget allows, and at least one. Returns their number. */
-  #requestReleaseFrom(claims: Iterable<Claim>, note: string): number {
+  /**
+   * Asks the oldest holders to release, as many as the budget allows, and at least one. Returns their number, or
+   * undefined if too many leftovers come first.
+   */
+  #requestReleaseFrom(claims: Iterable<Claim>, note: string): number | undefined {
+    const mayLook = beginSweep(this.#lifecycle)
     let count = 0
-    for (const { session, token } of claims) {
+    for (const claim of claims) {
+      if (this.#lifecycle.mayHaveLeftovers && this.#lifecycle.hasEnded(claim)) {
+        if (mayLook(claim)) continue
+        return count === 0 ? undefined : count
+      }
+      const { session, token } = claim
       const notice = { kind: 'releaseRequested', token: token!, note } as const
       this.#lifecycle.entryEvents.event({ kind: 'noticed', session, notice })
       this.#lifecycle.budget.spend(1)
@@ -201,10 +204,6 @@ export class InterventionHandler {
   }
 
   #record(kind: Intervention['kind'], session: SessionId, name: string, token: number, note: string): void {
-    this.#interventions.add({ kind, name, token, session, note, at: this.#lifecycle.at })
+    this.#lifecycle.interventions.add({ kind, name, token, session, note, at: this.#lifecycle.at })
   }
-}
-
-function keyOf({ kind, name }: Eviction): string {
-  return `${kind} ${name}`
 }

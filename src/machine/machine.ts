@@ -10,7 +10,7 @@
 
 import { AccessControl, mayRevoke } from './access/access-control.js'
 import { Backlog } from './backlog.js'
-import { Budget, workOfName } from './budget.js'
+import { workOfName } from './budget.js'
 import { ClaimLifecycle } from './claim-lifecycle.js'
 import { Claims } from './claims.js'
 import { Disks } from './cluster/disks.js'
@@ -80,9 +80,7 @@ export class Machine {
   readonly access = new AccessControl(this.dirtyRecords)
 
   readonly #entryEvents = new EntryEvents()
-  readonly #budget = new Budget()
   readonly #lifecycle: ClaimLifecycle
-  readonly #interventionHandler: InterventionHandler
   readonly #requests: Requests
   readonly #backlog: Backlog
   #digest = new Digest(0)
@@ -92,7 +90,7 @@ export class Machine {
    * that this node knows. `hashSeed`: 32 random bits that clients must not know, see `LinearHashMap`. No result depends on it.
    */
   constructor(
-    workMax: number = LIMITS.workMax,
+    readonly workMax: number = LIMITS.workMax,
     readonly levelMax: number = FEATURE_LEVEL,
     readonly hashSeed = 0,
   ) {
@@ -105,31 +103,19 @@ export class Machine {
       this.claims.queues,
       this.sessions.usages,
     )
-    const { expiries, deadlines, sessions, claims, nameAttributes } = this
-    const budget = this.#budget
-    const lifecycle = new ClaimLifecycle(
-      sessions,
-      claims,
-      nameAttributes,
+    this.#lifecycle = new ClaimLifecycle(
+      this.expiries,
+      this.deadlines,
+      this.sessions,
+      this.claims,
+      this.nameAttributes,
       this.access,
+      this.interventions,
       this.#entryEvents,
-      budget,
     )
-    const interventionHandler = new InterventionHandler(lifecycle, this.interventions)
-    this.#lifecycle = lifecycle
-    this.#interventionHandler = interventionHandler
-    this.#requests = new Requests(lifecycle, interventionHandler)
-    this.#backlog = new Backlog({
-      expiries,
-      deadlines,
-      sessions,
-      claims,
-      nameAttributes,
-      lifecycle,
-      interventionHandler,
-      budget,
-      workMax,
-    })
+    const interventionHandler = new InterventionHandler(this.#lifecycle)
+    this.#requests = new Requests(this.#lifecycle, interventionHandler)
+    this.#backlog = new Backlog(this.#lifecycle, interventionHandler, workMax)
   }
 
   /** The `at` of the newest entry. */
@@ -214,7 +200,7 @@ export class Machine {
       foundingId: founding.id,
       awaitedAfter: founding.awaitedAfter,
       ...claims.grantQueue.summary,
-      evictions: this.#interventionHandler.evictions,
+      evictions: this.#lifecycle.evictions.all,
       recheckedUpTo: this.#lifecycle.recheckedUpTo,
       resultQuotaBytes: this.resultQuota.setting,
     }
@@ -261,12 +247,18 @@ export class Machine {
 
   name(name: string): views.NameView | undefined {
     const queue = this.claims.queues.get(name)
-    return queue && views.viewName(queue, this.sessions)
+    return queue && views.viewName(queue, this.#lifecycle)
+  }
+
+  /** Whether changes will report claims of this name as leaving that its view no longer has. */
+  hasLeftovers(name: string): boolean {
+    const queue = this.claims.queues.get(name)
+    return queue !== undefined && views.hasLeftovers(queue, this.#lifecycle)
   }
 
   /** Ordered by code units. */
   names(query: views.NamesQuery): views.NamesPage {
-    return views.viewNames(this.claims.queues, this.sessions, query, this.access.rules)
+    return views.viewNames(this.#lifecycle, query)
   }
 
   /** Claims on a name after the claim `after`; 0: from the first. Undefined if `after` is not in the list. */
@@ -279,17 +271,19 @@ export class Machine {
     const { queues } = this.claims
     const last = after === 0 ? undefined : this.claims.get(after)
     if (after !== 0 && last === undefined) return undefined
-    return views.viewClaims(queues.get(name), list, this.sessions, last, limit)
+    return views.viewClaims(queues.get(name), list, this.#lifecycle, last, limit)
   }
 
   session(id: SessionId): views.SessionView | undefined {
     const session = this.sessions.get(id)
-    return session === undefined || isOver(session, this.at) ? undefined : views.viewSession(session)
+    return session === undefined || isOver(session, this.at)
+      ? undefined
+      : views.viewSession(session, this.#lifecycle)
   }
 
   /** Sessions after `after`, ordered by id. Undefined while too many that are over come first. */
   listSessions(after: SessionId, limit: number): views.ViewPage<views.SessionView> | undefined {
-    return views.viewSessions(this.sessions, this.at, after, limit)
+    return views.viewSessions(this.#lifecycle, after, limit)
   }
 
   *#restore(records: RecordReader): Steps<void> {
@@ -327,7 +321,7 @@ export class Machine {
       ({ name }) => workOfName(name),
     )
     yield* this.claims.grantQueue.restore(summary, records.waiterGroups)
-    this.#interventionHandler.restore(summary.evictions)
+    for (const eviction of summary.evictions) this.#lifecycle.evictions.add(eviction)
     this.#lifecycle.recheckedUpTo = summary.recheckedUpTo
     this.resultQuota.setting = summary.resultQuotaBytes
   }
@@ -341,6 +335,7 @@ export class Machine {
   #perform(command: Command): CommandReply {
     const refusal = validateCommand(command)
     if (refusal !== undefined && !remembersRefusal(command)) return refusal
+    this.#backlog.beforeCommand()
     const reply = this.#dispatch(command, refusal)
     this.#backlog.afterCommand()
     return reply
@@ -368,7 +363,7 @@ export class Machine {
         this.sessions.renew(session, this.at)
         return { kind: 'renewed', ttlMs: session.ttlMs }
       case 'closeSession':
-        this.#backlog.end(session, 'closed')
+        this.#backlog.endAndRemove(session, 'closed')
         return CLOSED
       default:
         return this.#requests.perform(session, command, refusal)
@@ -393,7 +388,7 @@ export class Machine {
     if (denied !== undefined) return denied
     const session = this.sessions.get(id)
     if (session === undefined || isOver(session, this.at)) return { kind: 'done', count: 0 }
-    this.#backlog.end(session, 'expired')
+    this.#backlog.endAndRemove(session, 'expired')
     return { kind: 'done', count: 1 }
   }
 
@@ -412,9 +407,9 @@ export class Machine {
     const known = this.sessions.withKey(key)
     const isNew = known === undefined || isOver(known, this.at)
     const refused = isNew ? rules.checkRole(principal) : undefined
-    const reply = refused ?? this.sessions.open(command, this.at, rules.quotaOf(principal))
+    const reply = refused ?? this.sessions.open(command, this.at, rules.quotaOf(principal), this.level)
     if (!isNew && reply.kind === 'opened') this.#lifecycle.recheckWaitersOf(known)
-    return reply
+    return this.#lifecycle.unlessBehind(reply)
   }
 
   #foundCluster(command: FoundCluster): CommandReply {

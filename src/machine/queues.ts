@@ -96,13 +96,13 @@ const UNINDEXED_LENGTH = 8
 /** A doubly linked list, because 100,000 claims may leave from its middle. */
 export class LinkedClaims {
   first: QueuePlace | undefined = undefined
-  #last: QueuePlace | undefined = undefined
+  last: QueuePlace | undefined = undefined
   /** The last place of each rank. Undefined while the list is short. */
   #lastOfRank: RankMap<QueuePlace> | undefined = undefined
   count = 0
 
   append(place: QueuePlace): void {
-    this.#insert(place, this.#last)
+    this.#insert(place, this.last)
   }
 
   /** Inserts by rank, then by arrival. Fast for any length, because most claims come last, or last of their rank. */
@@ -121,7 +121,7 @@ export class LinkedClaims {
     }
     if (place.previous === undefined) this.first = place.next
     else place.previous.next = place.next
-    if (place.next === undefined) this.#last = place.previous
+    if (place.next === undefined) this.last = place.previous
     else place.next.previous = place.previous
     place.previous = undefined
     place.next = undefined
@@ -147,7 +147,7 @@ export class LinkedClaims {
   }
 
   #placeBefore(claim: Claim): QueuePlace | undefined {
-    let place = this.#last
+    let place = this.last
     if (place === undefined || !isBefore(claim, place.claim)) return place
     if (this.#lastOfRank !== undefined) place = this.#lastOfRank.from(claim.rank)
     while (place !== undefined && isBefore(claim, place.claim)) place = place.previous
@@ -160,7 +160,7 @@ export class LinkedClaims {
     place.next = next
     if (previous === undefined) this.first = place
     else previous.next = place
-    if (next === undefined) this.#last = place
+    if (next === undefined) this.last = place
     else next.previous = place
     this.count++
   }

@@ -21,7 +21,9 @@ export interface ReadonlyMachine
     | 'membersRevision'
     | 'nextDeadline'
     | 'revision'
+    | 'workMax'
     // Views for people:
+    | 'hasLeftovers'
     | 'listClaims'
     | 'listSessions'
     | 'name'

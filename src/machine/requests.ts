@@ -23,6 +23,8 @@ import { hashRequest } from './commands/request-hash.js'
 import { findDeadlock, looksAt } from './deadlock.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import type { InterventionHandler } from './intervention-handler.js'
+import { clearGroup, clearNames, hasLeftoverFirst, waitsOnlyForBacklog } from './leftovers.js'
+import { expireHeads } from './level-1.js'
 import type { Claim, Queue } from './queues.js'
 import type { RequestSlot, Session } from './sessions.js'
 import { claimsAt } from './tasks.js'
@@ -49,9 +51,15 @@ export class Requests {
     if (slot?.seq === request.seq) return this.#repeat(session, slot, request, hash)
     if (slot !== undefined && request.seq < slot.seq) return refusals.STALE_REQUEST
     if (slot !== undefined && this.#isBusy(slot, request)) return refusals.SLOT_BUSY
-    const reply = refusal ?? this.#denial(session, request) ?? this.#dispatch(session, request)
-    this.#remember(session, request, hash, reply)
+    const reply = refusal ?? this.#performNew(session, request)
+    if (reply !== refusals.LEFTOVERS_IN_THE_WAY) this.#remember(session, request, hash, reply)
     return reply
+  }
+
+  #performNew(session: Session, request: Exclude<Request, Cancel>): CommandReply {
+    const lifecycle = this.#lifecycle
+    if (lifecycle.mayHaveLeftovers) lifecycle.removeIfEnded(lifecycle.claims.withToken(tokenIn(request)))
+    return this.#denial(session, request) ?? lifecycle.unlessBehind(this.#dispatch(session, request))
   }
 
   #repeat(
@@ -145,16 +153,41 @@ export class Requests {
   }
 
   #acquire(session: Session, command: Acquire): CommandReply {
-    this.#lifecycle.expireHeads(command.names)
-    const reply = this.#replyAtOnce(session, command)
-    if (reply !== undefined) return reply
-    const claim = this.#lifecycle.enter(session, command)
-    const refusal = this.#checkWait(session, claim, command)
+    const lifecycle = this.#lifecycle
+    const reply = this.#clear(command) ?? this.#replyAtOnce(session, command)
+    if (reply !== undefined)
+      return this.#isDueToLeftover(reply, command) ? refusals.LEFTOVERS_IN_THE_WAY : reply
+    const claim = lifecycle.enter(session, command)
+    const isWaiting = !isGrantable(claim)
+    const isExtended =
+      isWaiting &&
+      command.waitMs === 0 &&
+      lifecycle.level >= 2 &&
+      waitsOnlyForBacklog(lifecycle, claim, lifecycle.at)
+    const refusal = this.#checkWait(session, claim, command, isWaiting && !isExtended)
     if (refusal !== undefined) {
-      this.#lifecycle.retract(claim)
+      lifecycle.retract(claim)
       return refusal
     }
-    return isGrantable(claim) ? this.#lifecycle.grant(claim) : this.#lifecycle.wait(claim, command.waitMs)
+    if (!isWaiting) return lifecycle.grant(claim)
+    return lifecycle.wait(claim, isExtended ? LIMITS.waitExtensionMs : command.waitMs)
+  }
+
+  /** Watchers count the members of a group, as a barrier does. So nobody joins before the leftovers have left. */
+  #clear({ names, mode }: Acquire): Refused | undefined {
+    const lifecycle = this.#lifecycle
+    if (lifecycle.level < 2) expireHeads(lifecycle, names)
+    else if (mode.kind !== 'member') clearNames(lifecycle, names)
+    else if (!names.every((name) => clearGroup(lifecycle, name))) return refusals.LEFTOVERS_IN_THE_WAY
+    lifecycle.grantNewWaiters()
+    return undefined
+  }
+
+  /** The first claims of a name decide how it is used, and whether an upgrade would come too late. */
+  #isDueToLeftover(reply: CommandReply, { names }: Acquire): boolean {
+    const isOfFirst =
+      reply === refusals.UPGRADE_BEHIND || (reply.kind === 'refused' && reply.code === 'CONFLICT')
+    return isOfFirst && this.#lifecycle.level >= 2 && hasLeftoverFirst(this.#lifecycle, names)
   }
 
   /**
@@ -162,8 +195,7 @@ export class Requests {
    * checked, too: with a priority, it may have overtaken claims for which its own owner waits. A steal is not: it has
    * the names already.
    */
-  #checkWait(session: Session, claim: Claim, { waitMs }: Acquire): Refused | undefined {
-    const isWaiting = !isGrantable(claim)
+  #checkWait(session: Session, claim: Claim, { waitMs }: Acquire, isWaiting: boolean): Refused | undefined {
     if (waitMs === 0 && isWaiting) return refusals.NOT_FREE
     if (claim.options.steal) return undefined
     const { waiters } = this.#quotaOf(session)
@@ -258,7 +290,7 @@ export class Requests {
       searchBudget.spend(looksAt(claim))
       if (claim.session !== session.id || claim.options.owner !== options.owner) continue
       if (claim.mode.kind !== mode.kind && claim.mode.kind !== 'exclusive') continue
-      if (!isOnAll(queues, claim)) continue
+      if (!isOnAll(queues, claim) || this.#lifecycle.hasEnded(claim)) continue
       // An upgrade is about to replace the claim and its token.
       if (upgradeOf(claim) !== undefined) continue
       if (first === undefined || claim.token! < first.token!) first = claim
@@ -356,6 +388,7 @@ export class Requests {
 
   /** The claim may have been granted, and released by a request in another slot. */
   #undoAcquire(id: number): void {
+    this.#lifecycle.removeIfEnded(this.#lifecycle.claims.get(id))
     const claim = this.#lifecycle.claims.get(id)
     if (claim === undefined) return
     if (claim.token === undefined) this.#lifecycle.endWait(claim, refusals.CANCELLED, 'cancelled')
@@ -371,6 +404,12 @@ export class Requests {
 /** It leaves nothing in the names of its claim, so the holder is always allowed to do it. */
 export function isPlainRelease({ successor, cooldownMs, result }: Release): boolean {
   return successor === 0 && cooldownMs === 0 && result === undefined
+}
+
+/** The token of the claim that the request refers to; 0: none. */
+function tokenIn(request: Request): number {
+  if (request.op === 'acquire') return request.options.upgradeToken
+  return 'token' in request ? request.token : 0
 }
 
 /** Queues are compared, not names: those may be long, and differ only at their ends. */

@@ -46,6 +46,8 @@ export interface Session extends Bookkeeping {
   readonly expiry: Deadline
   /** Set when its end is reported. Its claims and slots are removed after that, in steps. */
   ended: '' | 'expired' | 'closed'
+  /** Its place in `Sessions.endedBySize`. */
+  placeBySize: Deadline | undefined
   readonly slots: PagedMap<RequestSlot>
   /** Held and waiting, ordered by id. */
   readonly claims: SessionClaims
@@ -84,6 +86,8 @@ const WITHOUT_REASON = new Map(
 export class Sessions {
   /** Sessions that have ended and still have claims or slots, by the time of their end. */
   readonly endings = new Deadlines()
+  /** Sessions that have ended and still have claims. Here `at` is the number of these claims. */
+  readonly endedBySize = new Deadlines()
   nextId: SessionId = 1
   readonly usages: UserUsages
   readonly tasks: Tasks
@@ -141,19 +145,20 @@ export class Sessions {
    * Repeated with the same key while the session lives, it renews the session and returns it as it was opened: id and
    * TTL of the first request count. Its credential may have got other roles since.
    */
-  open(command: OpenSession, at: number, quota: UserQuota): CommandReply {
+  open(command: OpenSession, at: number, quota: UserQuota, level: number): CommandReply {
     const known = this.withKey(command.key)
     const isKnown = known !== undefined && !isOver(known, at)
-    const refused = isKnown ? this.#reopen(known, command, at) : this.#checkRoom(command, quota)
+    const refused = isKnown ? this.#reopen(known, command, at) : this.#checkRoom(command, quota, level)
     if (refused !== undefined) return refused
     const { id, ttlMs } = isKnown ? known : this.#create(command, at)
     return { kind: 'opened', session: id, ttlMs }
   }
 
-  #checkRoom({ principal: { name } }: OpenSession, quota: UserQuota): Refused | undefined {
+  #checkRoom({ principal: { name } }: OpenSession, quota: UserQuota, level: number): Refused | undefined {
     if (this.size >= LIMITS.sessionsMax)
       return limitReached('sessions', LIMITS.sessionsMax, 'close some first')
-    if (quota.sessions === 0 || (this.usages.get(name)?.sessions ?? 0) < quota.sessions) return undefined
+    const { sessions = 0, endedSessions = 0 } = this.usages.get(name) ?? {}
+    if (quota.sessions === 0 || sessions - (level < 2 ? 0 : endedSessions) < quota.sessions) return undefined
     return limitReached('sessions of this user', quota.sessions, 'close some first')
   }
 
@@ -214,6 +219,15 @@ export class Sessions {
     session.ended = reason
     session.expiry.at = Math.min(session.expiry.at, at)
     this.endings.put(session.expiry)
+    session.usage.endedSessions++
+    this.#placeBySize(session)
+  }
+
+  #placeBySize(session: Session): void {
+    if (session.ended === '') return
+    const { id, claims, placeBySize } = session
+    if (placeBySize !== undefined) this.endedBySize.remove(placeBySize)
+    session.placeBySize = claims.size === 0 ? undefined : this.endedBySize.add('session', id, claims.size)
   }
 
   /**
@@ -237,6 +251,7 @@ export class Sessions {
     this.#heldBytes -= sessionBytes(session)
     this.#dirtyRecords.remove(session)
     this.#byId.delete(session.id)
+    session.usage.endedSessions--
     this.usages.leave(session.principal.name)
   }
 
@@ -284,8 +299,10 @@ export class Sessions {
 
   /** The claim waits at first. */
   addClaim(claim: Claim): void {
-    const { claims, usage, principal } = this.get(claim.session)!
+    const session = this.get(claim.session)!
+    const { claims, usage, principal } = session
     claims.append(claim)
+    this.#placeBySize(session)
     this.#promisedBytes += promisedBytes(claim, principal.name)
     usage.names += claim.names.length
     usage.waiters++
@@ -302,10 +319,12 @@ export class Sessions {
   }
 
   dropClaim(claim: Claim): void {
-    const { claims, usage, slots, principal } = this.get(claim.session)!
+    const session = this.get(claim.session)!
+    const { claims, usage, slots, principal } = session
     if ((claim.permitNumbers?.length ?? 0) > LIMITS.permitsRememberedMax)
       this.#forgetGrant(slots.get(claim.slot)!, claim)
     claims.remove(claim)
+    this.#placeBySize(session)
     this.#promisedBytes -= promisedBytes(claim, principal.name)
     usage.names -= claim.names.length
     if (claim.token === undefined) usage.waiters--
@@ -329,6 +348,7 @@ export class Sessions {
       openedAt,
       expiry: deadlines.add('session', id, expiry.at),
       ended,
+      placeBySize: undefined,
       slots: new PagedMap(),
       claims: new SessionClaims(),
       losses,
@@ -341,6 +361,7 @@ export class Sessions {
     this.#byId.add(id, session)
     // This takes the key from an older session that is over.
     if (ended === '') this.#byKey.set(String(key), session)
+    else session.usage.endedSessions++
     this.#heldBytes += sessionBytes(session)
     return session
   }

@@ -24,9 +24,9 @@ export class MachineRestorer {
   readonly #machine: Machine
   #isEmpty = true
 
-  /** `hashSeed`: see `Machine`. One that serves no clients needs none. */
-  constructor(hashSeed?: number) {
-    this.#machine = new Machine(undefined, undefined, hashSeed)
+  /** See `Machine` for both. One that serves no clients needs no `hashSeed`. */
+  constructor(hashSeed?: number, workMax?: number) {
+    this.#machine = new Machine(workMax, undefined, hashSeed)
   }
 
   /** Throws a RangeError if this version does not understand a record. */

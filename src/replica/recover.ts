@@ -27,8 +27,9 @@ export async function recover(
   config: RaftConfig,
   firstMembers: Configuration,
   random: () => number,
+  workMax?: number,
 ): Promise<Recovery> {
-  const restorer = new MachineRestorer(Math.floor(random() * 2 ** 32))
+  const restorer = new MachineRestorer(Math.floor(random() * 2 ** 32), workMax)
   const { hardState, start, entries, checkpoint } = await disk.load((records) =>
     orLaterFormat(() => restorer.take(records)),
   )

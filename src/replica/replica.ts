@@ -465,7 +465,8 @@ export class Replica {
 
   /** Builds the machine of a checkpoint. Undefined if this node stops before it is done. */
   async #restore(staging: Staging): Promise<Machine | undefined> {
-    const restorer = new MachineRestorer(this.#applier.machine.hashSeed)
+    const { hashSeed, workMax } = this.#applier.machine
+    const restorer = new MachineRestorer(hashSeed, workMax)
     await staging.load(restorer.take)
     return await restorer.finishInTurns(this.#parts.clock, () => this.#stopped)
   }

@@ -57,6 +57,23 @@ describe('a watch by a fake clock', () => {
     frontEnd.stop()
   })
 
+  it('begins with a state from which no claim leaves that it does not have', async () => {
+    const node = await leading()
+    const member = { key: 7, names: ['gate'], mode: { kind: 'member' } } as const
+    for (let slot = 0; slot < 3_000; slot++) node.submit(claim(1, { ...member, slot }))
+    await node.clock.pass(SECOND_MS)
+    node.submit({ op: 'closeSession', session: 1, key: 7 })
+    await node.clock.turn()
+    assert.ok(node.machine.hasLeftovers('gate'))
+    const { frontEnd, parts } = watching(node, 'gate')
+    await node.clock.pass(SECOND_MS)
+    assert.deepEqual(
+      parts.map(({ state, changes }) => [state?.memberCount, changes.length]),
+      [[0, 0]],
+    )
+    frontEnd.stop()
+  })
+
   it('is reminded in its turn among those of other names, however often they are due meanwhile', async (t) => {
     const node = await leading({ workBudgetMs: 0 })
     const { frontEnd } = node

@@ -7,6 +7,7 @@ import type { RecordChange } from '../../src/machine/records/dirty-records.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 import { acquire, CheckedMachine, machineWith, options, release } from './commands.js'
+import { crowdedEntriesWith } from './crowded-stories.js'
 import { entriesWith, portrait } from './stories.js'
 import { appliedInWords } from './twin-words.js'
 
@@ -39,12 +40,14 @@ function checkpoint(machine: Machine): readonly RecordChange[] {
   return changes
 }
 
+const storiesWith = (workMax: number) => fc.oneof(entriesWith(workMax), crowdedEntriesWith(workMax))
+
 /** What one entry does of what nobody asked for in it: all, or so little that much is left to the next. */
 for (const workMax of [LIMITS.workMax, 1, 3])
   describe(`a checkpoint, if an entry does ${workMax} of what is due`, () => {
     it('has the state at its beginning, however slices and entries alternate', () => {
       const slices = fc.infiniteStream(fc.integer({ min: 0, max: 5 }))
-      const property = fc.property(entriesWith(workMax), slices, (story, sizes) => {
+      const property = fc.property(storiesWith(workMax), slices, (story, sizes) => {
         const machine = new CheckedMachine(workMax)
         const shelf = new Shelf(workMax)
         let pending: { changes: RecordChange[]; portrait: object; replayed: Machine | undefined } | undefined
@@ -74,7 +77,7 @@ for (const workMax of [LIMITS.workMax, 1, 3])
     })
 
     it('restores a machine that continues exactly like the original (fault 23)', () => {
-      const property = fc.property(entriesWith(workMax), fc.nat(40), (story, cut) => {
+      const property = fc.property(storiesWith(workMax), fc.nat(40), (story, cut) => {
         const machine = new CheckedMachine(workMax)
         const shelf = new Shelf(workMax)
         for (const entry of story.slice(0, cut)) machine.apply(entry)

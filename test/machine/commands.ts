@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type {
   Acquire,
   AcquireOptions,
@@ -16,6 +17,8 @@ import { type EntryResult, Machine } from '../../src/machine/machine.js'
 /** Short ways to write commands. By habit of these tests, session n was opened with key 100 + n. */
 export const EXCLUSIVE = { kind: 'exclusive' } as const
 export const SHARED = { kind: 'shared' } as const
+
+export const RAISE: Command = { op: 'raiseFeatureLevel', level: FEATURE_LEVEL }
 
 export function open(key: number, ttlMs = 10_000): Command {
   return { op: 'openSession', key, ttlMs, label: `client ${key}`, principal: DEFAULT_PRINCIPAL }
@@ -99,8 +102,11 @@ export class CheckedMachine extends Machine {
 }
 
 /** A machine at 1000 ms with sessions 1 to `count`, each with a TTL of ten seconds. */
-export function machineWith(count: number): CheckedMachine {
+export function machineWith(count: number, level = FEATURE_LEVEL): CheckedMachine {
   const machine = new CheckedMachine()
-  machine.apply({ at: 1_000, commands: Array.from({ length: count }, (_, i) => open(101 + i)) })
+  machine.apply({
+    at: 1_000,
+    commands: [{ op: 'raiseFeatureLevel', level }, ...Array.from({ length: count }, (_, i) => open(101 + i))],
+  })
   return machine
 }

@@ -95,8 +95,8 @@ describe('work that is done once', () => {
     assert.deepEqual([machine.nameAttributes.size, scans.mock.callCount()], [0, 0])
   })
 
-  it('counts its result in the limit of data while it is stored', () => {
-    const machine = machineWith(1)
+  it('counts its result in the limit of data while it is stored, at level 1', () => {
+    const machine = machineWith(1, 1)
     const data = 'x'.repeat(LIMITS.dataBytesMax)
     const count = LIMITS.dataHeapBytesMax / data.length
     const keys = Array.from({ length: count }, (_, i) => [`k${i}`])
@@ -123,13 +123,12 @@ describe('the quota of stored results', () => {
 
   function machineWithQuota(quotaBytes: number) {
     const machine = machineWith(2)
-    machine.do({ op: 'raiseFeatureLevel', level: 2 })
     assert.equal(outcome(machine.do(quota(quotaBytes))), 'accepted')
     return machine
   }
 
   it('cannot be set at level 1', () => {
-    assert.equal(outcome(machineWith(1).do(quota(1_000))), 'UNSUPPORTED')
+    assert.equal(outcome(machineWith(1, 1).do(quota(1_000))), 'UNSUPPORTED')
   })
 
   it('refuses work before it starts, but neither a replay nor a claim with data', () => {

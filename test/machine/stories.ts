@@ -16,14 +16,14 @@ import { Twin } from './twin.js'
 import { isHeld, type TwinClaim } from './twin-names.js'
 
 /** A command once it is known what it refers to. */
-type Wish = (twin: Twin) => Command
+export type Wish = (twin: Twin) => Command
 
-const SESSIONS = 5
-const SLOTS = 4
+export const SESSIONS = 5
+export const SLOTS = 4
 const seldom = fc.integer({ min: 0, max: 19 }).map((n) => n === 0)
 const pick = fc.nat(1_000)
 
-const opens = fc
+export const opens = fc
   .record({ key: fc.integer({ min: 101, max: 100 + SESSIONS }), ttlMs: fc.constantFrom(300, 1_000, 3_000) })
   .map(
     (it): Wish =>
@@ -47,7 +47,7 @@ const requester: fc.Arbitrary<Requester> = fc.record({
 })
 
 /** Mostly of a session that lives, with the next number of a slot that is free. */
-function requestOf({ session, who, slot, turn }: Requester, twin: Twin): RequestId {
+export function requestOf({ session, who, slot, turn }: Requester, twin: Twin): RequestId {
   const live = who === 'the past' ? undefined : among(twin.sessions, session)
   const id = live?.id ?? session + 1
   const known = twin.answers.filter((each) => each.session === id)
@@ -92,7 +92,7 @@ const rests = fc.record({
 type Asked = Pick<Acquire, 'names' | 'mode'> & Partial<Pick<Acquire, 'data' | 'options'>>
 
 const plain = names.map((several): Asked => ({ names: several, mode: { kind: 'exclusive' } }))
-const withOptions = fc
+export const withOptions = fc
   .record({
     names,
     mode: lock,
@@ -112,7 +112,7 @@ const withOptions = fc
       options: optionsOf({ ...resting, ...other, reentrant: isReentrant }),
     }
   })
-const readers = fc
+export const readers = fc
   .record({ names, owner })
   .map(
     (it): Asked => ({ names: it.names, mode: { kind: 'shared' }, options: optionsOf({ owner: it.owner }) }),
@@ -124,7 +124,7 @@ const thieves = fc.record({ names, rests }).map(
     options: optionsOf({ ...it.rests, steal: true }),
   }),
 )
-const permits = fc
+export const permits = fc
   .record({
     permits: fc.integer({ min: 1, max: 3 }),
     otherCapacity: seldom,
@@ -139,14 +139,14 @@ const permits = fc
       options: optionsOf({ ...it.rests, owner: it.owner }),
     }),
   )
-const once = fc.record({ other: seldom, rests }).map(
+export const once = fc.record({ other: seldom, rests }).map(
   (it): Asked => ({
     names: ['k'],
     mode: { kind: 'exclusive' },
     options: optionsOf({ ...it.rests, fingerprint: it.other ? 'other' : 'work' }),
   }),
 )
-const members = fc
+export const members = fc
   .constantFrom('g', 'a', 's', 'k')
   .map((name): Asked => ({ names: [name], mode: { kind: 'member' } }))
 /** Uses that do not go together. */
@@ -164,7 +164,7 @@ const asked = fc.oneof(
   { weight: 1, arbitrary: members },
   { weight: 1, arbitrary: mixed },
 )
-const acquires = fc
+export const acquires = fc
   .record({ by: requester, asked, waitMs, label })
   .map(({ by, asked: what, ...it }): Wish => {
     const isMember = what.mode.kind === 'member'
@@ -358,7 +358,7 @@ const nodes = fc.oneof(
   ),
 )
 
-const wish = fc.oneof(
+export const wish = fc.oneof(
   { weight: 2, arbitrary: nodes },
   { weight: 2, arbitrary: opens },
   { weight: 3, arbitrary: speaks },
@@ -380,20 +380,24 @@ const FIRST: readonly Command[] = [101, 102, 103, 104].map((key) => ({
   label: '',
   principal: DEFAULT_PRINCIPAL,
 }))
-const step = fc.record({
+export const step = fc.record({
   afterMs: fc.constantFrom(0, 0, 1, 50, 100, 300),
   wishes: fc.array(wish, { maxLength: 8 }),
 })
+
 /**
- * Random logs, with time passing between entries. `workMax`: how much one entry does of what nobody asked for
- * in it.
+ * Random logs, with time passing between entries. Some begin at level 1, and may rise. `workMax`: how much one entry
+ * does of what nobody asked for in it.
  */
-export const entriesWith = (workMax: number): fc.Arbitrary<EntryCommands[]> =>
-  fc.array(step, { maxLength: 40 }).map((steps) => {
+export const entriesWith = (
+  workMax: number,
+  steps = fc.array(step, { maxLength: 40 }),
+): fc.Arbitrary<EntryCommands[]> =>
+  fc.tuple(steps, fc.constantFrom(FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL, 1)).map(([all, level]) => {
     const twin = new Twin(workMax)
-    const story: EntryCommands[] = [{ at: 10, commands: FIRST }]
+    const story: EntryCommands[] = [{ at: 10, commands: [{ op: 'raiseFeatureLevel', level }, ...FIRST] }]
     twin.apply(story[0]!)
-    for (const { afterMs, wishes } of steps) {
+    for (const { afterMs, wishes } of all) {
       twin.at += afterMs
       twin.begin()
       const commands = wishes.map((each) => fulfilled(each, twin))

@@ -7,7 +7,7 @@ import { isHeld, type TwinClaim, type TwinNames } from './twin-names.js'
 /** Whether this claim, which waits or, being free, is about to be granted, keeps its own task waiting. */
 export function waitsForItself(origin: TwinClaim, isFree: boolean, names: TwinNames): boolean {
   const waiting = names.claims.filter(
-    (claim) => !isHeld(claim) && !names.isOfThePast(claim) && !(isFree && claim === origin),
+    (claim) => !isHeld(claim) && !names.hasEnded(claim) && !(isFree && claim === origin),
   )
   const stuck = new Set(waiting)
   const becauseOfIt = new Set<TwinClaim>()
@@ -30,6 +30,7 @@ export function waitsForItself(origin: TwinClaim, isFree: boolean, names: TwinNa
           token !== claim.options.upgradeToken && (claim.kind !== 'shared' || kind !== 'shared'),
       )
       .concat(line.slice(0, line.indexOf(claim)))
+      .filter((other) => !names.hasEnded(other))
   }
 
   function stays(claim: TwinClaim): boolean {

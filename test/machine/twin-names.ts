@@ -21,6 +21,8 @@ export interface TwinClaim {
   token: number | undefined
   since: number
   deadline: number
+  /** It was taken by force, and is yet to be removed. */
+  isLost: boolean
 }
 
 export interface TwinAttribute {
@@ -38,6 +40,7 @@ export interface TwinAttribute {
 export const FIRST = 1_000
 
 export class TwinNames {
+  level = 1
   at = 0
   ids = 0
   tokens = 0
@@ -49,6 +52,8 @@ export class TwinNames {
   group: TwinClaim[] = []
   /** Earlier heads, once there were as many as one group may have. */
   fullGroups: TwinClaim[][] = []
+  /** From level 2 on, a piece of work looks at the heads that it has stirred by itself: in rounds, as with groups. */
+  own: { stirred: Set<TwinClaim>; round: TwinClaim[] } | undefined
   /** After a change of the access policy, names after this one are still to be looked at. */
   recheckedUpTo: string | undefined
   /** How much may still be done in this entry. */
@@ -104,6 +109,7 @@ export class TwinNames {
   }
 
   addHead(claim: TwinClaim): void {
+    if (this.own !== undefined) return void this.own.stirred.add(claim)
     if ([...this.fullGroups.flat(), ...this.heads].includes(claim)) return
     if (this.heads.push(claim) < this.workMax) return
     this.fullGroups.push(this.heads.splice(0))
@@ -126,30 +132,45 @@ export class TwinNames {
   }
 
   /** In groups: the first waiters of the names in which something has changed, the oldest claim first. */
-  grantAll(onGrant: (claim: TwinClaim) => void): void {
+  grantAll(): void {
     while (this.budget > 0 && this.hasHeads) {
       if (this.group.length === 0)
         this.group = (this.fullGroups.shift() ?? this.heads.splice(0)).sort((a, b) => a.id - b.id)
       const claim = this.group.shift()!
-      const result = this.found(claim.names[0]!, 'storedResult')
-      if (!this.claims.includes(claim) || isHeld(claim)) this.budget -= 1 / 16
-      else if (this.isOver(claim)) this.giveUp(claim)
-      else if (this.isDenied(claim)) {
-        this.spendOn(claim)
-        this.saw('denied while it waited')
-        this.answer(claim, 'PERMISSION_DENIED', 'cancelled')
-      } else if (result !== undefined && claim.options.fingerprint !== undefined) {
-        this.spendOn(claim)
-        this.saw('found while it waited')
-        this.answer(claim, `storedResult ${result.token} '${result.data}'`, 'storedResult')
-      } else if (this.mayHold(claim)) {
-        this.spendOn(claim)
-        const waitedMs = this.at - claim.since
-        this.hold(claim)
-        onGrant(claim)
-        this.granted(claim, waitedMs)
-      } else this.budget -= claim.names.length / 4
+      if (this.waits(claim)) this.examine(claim)
+      else this.budget -= 1 / 16
     }
+  }
+
+  waits(claim: TwinClaim): boolean {
+    return this.claims.includes(claim) && !isHeld(claim)
+  }
+
+  examine(claim: TwinClaim): void {
+    const result = this.found(claim.names[0]!, 'storedResult')
+    if (this.isOver(claim)) this.expire(claim)
+    else if (this.isDenied(claim)) {
+      this.spendOn(claim)
+      this.saw('denied while it waited')
+      this.answer(claim, 'PERMISSION_DENIED', 'cancelled')
+    } else if (result !== undefined && claim.options.fingerprint !== undefined) {
+      this.spendOn(claim)
+      this.saw('found while it waited')
+      this.answer(claim, `storedResult ${result.token} '${result.data}'`, 'storedResult')
+    } else if (this.mayHold(claim)) {
+      this.spendOn(claim)
+      const waitedMs = this.at - claim.since
+      this.hold(claim)
+      this.decide(claim, this.grantOf(claim))
+      this.granted(claim, waitedMs)
+    } else {
+      this.budget -= claim.names.length / 4
+      this.clearNames(claim.names)
+    }
+  }
+
+  grantOf({ id, token, permitNumbers }: TwinClaim): string {
+    return `granted ${id} token ${token} permit numbers ${permitNumbers.join()}`
   }
 
   /** Sixteen names cost as much as one that is granted. */
@@ -166,13 +187,25 @@ export class TwinNames {
     this.recheckedUpTo = undefined
   }
 
-  isOver(claim: TwinClaim): boolean {
-    return claim.deadline <= this.at || this.isOfThePast(claim)
+  isOver(claim: TwinClaim, at = this.at): boolean {
+    return claim.deadline <= at || this.hasEnded(claim, at)
   }
 
   /** Overridden by the class that has sessions. */
-  isOfThePast(_claim: TwinClaim): boolean {
+  hasEnded(_claim: TwinClaim, _at = this.at): boolean {
     return false
+  }
+
+  /** The claims that count: from level 2 on, not those that have ended. */
+  live(claims: readonly TwinClaim[]): TwinClaim[] {
+    return claims.filter((claim) => this.level < 2 || !this.hasEnded(claim))
+  }
+
+  /** Overridden by the class that has the backlog, as is the next. */
+  clearNames(_names: readonly string[]): void {}
+
+  expire(claim: TwinClaim): void {
+    this.giveUp(claim)
   }
 
   /** Overridden by the class that has the access policy. */
@@ -202,6 +235,7 @@ export class TwinNames {
       token: undefined,
       since: this.at,
       deadline: waitMs === undefined ? Infinity : this.at + waitMs,
+      isLost: false,
     }
     this.claims.push(claim)
     return claim
@@ -257,10 +291,14 @@ export class TwinNames {
     this.claims = this.claims.filter((each) => each !== claim)
   }
 
-  /** Overridden by the class that stores replies. */
   answer(claim: TwinClaim, outcome: string, reason: string): void {
-    this.events.push(`claim ${claim.id}: ${outcome}`)
+    this.decide(claim, outcome)
     this.leave(claim, reason)
+  }
+
+  /** Overridden by the class that stores replies. */
+  decide(claim: TwinClaim, outcome: string): void {
+    this.events.push(`claim ${claim.id}: ${outcome}`)
   }
 
   startCooldown(name: string, until: number): boolean {

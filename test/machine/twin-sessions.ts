@@ -1,6 +1,5 @@
 /**
- * The part of the naive model that knows sessions: what falls due, what follows from it or was left by earlier entries, and who
- * loses a claim by force.
+ * The part of the naive model that knows sessions: what falls due, what follows from it, and who loses a claim by force.
  */
 import type { Command, Principal } from '../../src/machine/commands/command.js'
 import { isAllowed, NO_POLICY } from './twin-access.js'
@@ -49,36 +48,6 @@ export class TwinSessions extends TwinNames {
   interventions: string[] = []
   evictions: TwinEviction[] = []
 
-  /** What comes before the commands of an entry. */
-  begin(): void {
-    let spent = 0
-    for (const part of [this.expireSessions, this.endDeadlines, this.removeEndedSessions]) {
-      const share = Math.max(this.workMax - spent, Math.ceil(this.workMax / 4))
-      this.budget = share
-      part.call(this)
-      spent += share - this.budget
-    }
-    this.budget = this.workMax
-    this.continueGrants()
-    this.budget = this.workMax
-    if (this.isBehind()) this.saw('left to the next entry')
-  }
-
-  isBehind(): boolean {
-    return this.hasHeads || this.sessions.some(({ ended }) => ended !== '')
-  }
-
-  continueGrants(): void {
-    while (this.evictions.length > 0 && this.budget > 0)
-      if (this.isEvicted(this.evictions[0]!)) {
-        this.budget--
-        this.evictions.shift()
-      }
-    this.giveOut()
-    this.recheckSome()
-    this.giveOut()
-  }
-
   due(): { at: number; kind: string; id: number }[] {
     const alive = this.sessions.filter(({ ended }) => ended === '')
     const due = [
@@ -89,65 +58,19 @@ export class TwinSessions extends TwinNames {
     return due.sort((a, b) => a.at - b.at || (a.kind < b.kind ? -1 : a.kind > b.kind ? 1 : a.id - b.id))
   }
 
-  expireSessions(): void {
-    const next = () => this.due().find(({ kind }) => kind === 'session')
-    for (let first = next(); first !== undefined && this.budget > 0; first = next()) {
-      const { id } = first
-      this.saw('session is over')
-      this.budget--
-      this.endSession(this.sessions.find((session) => session.id === id)!, 'expired')
-    }
-  }
-
-  endDeadlines(): void {
-    const next = () => this.due().find(({ kind }) => kind !== 'session')
-    for (let first = next(); first !== undefined && this.budget > 0; first = next()) {
-      const { kind, id } = first
-      this.saw(`${kind} is over`)
-      if (kind === 'wait') this.giveUp(this.claims.find((claim) => claim.id === id)!)
-      else {
-        this.budget--
-        this.end(this.nameAttributes.find((each) => each.id === id)!)
-      }
-    }
-  }
-
   endSession(session: TwinSession, reason: 'expired' | 'closed'): void {
     session.ended = reason
     session.deadline = Math.min(session.deadline, this.at)
     this.events.push(`session ${session.id} ${reason}`)
-    this.removeSession(session)
-  }
-
-  removeEndedSessions(): void {
-    while (this.budget > 0) {
-      const ended = this.sessions.filter((session) => session.ended !== '')
-      const [first] = ended.sort((a, b) => a.deadline - b.deadline || a.id - b.id)
-      if (first === undefined) return
-      this.removeSession(first)
-    }
-  }
-
-  /** A claim at a time, then the answers, eight of which cost as much as a name. */
-  removeSession(session: TwinSession): void {
-    while (this.budget > 0 && this.sessions.includes(session)) {
-      const [oldest] = this.claims.filter((claim) => claim.session === session.id).sort((a, b) => a.id - b.id)
-      if (oldest !== undefined) this.giveUp(oldest)
-      else {
-        const others = this.answers.filter((each) => each.session !== session.id)
-        this.budget -= Math.max(1, (this.answers.length - others.length) / 8)
-        this.answers = others
-        this.sessions = this.sessions.filter((each) => each !== session)
-      }
-    }
   }
 
   isPast({ ended, deadline }: TwinSession): boolean {
     return ended !== '' || deadline <= this.at
   }
 
-  override isOfThePast(claim: TwinClaim): boolean {
-    return this.isPast(this.sessions.find(({ id }) => id === claim.session)!)
+  override hasEnded(claim: TwinClaim, at = this.at): boolean {
+    const { deadline } = this.sessions.find(({ id }) => id === claim.session)!
+    return deadline <= at || (this.level >= 2 && claim.isLost)
   }
 
   override isDenied({ session, names }: TwinClaim): boolean {
@@ -160,6 +83,10 @@ export class TwinSessions extends TwinNames {
 
   /** What passed first is why it goes; at the same moment, its session. */
   override giveUp(claim: TwinClaim): void {
+    if (this.level >= 2 && claim.isLost) {
+      this.spendOn(claim)
+      return this.force(claim, this.evictionOf(claim))
+    }
     const session = this.sessions.find(({ id }) => id === claim.session)!
     if (claim.deadline < session.deadline) return super.giveUp(claim)
     if (claim.deadline <= this.at) this.saw('over in two ways')
@@ -169,25 +96,11 @@ export class TwinSessions extends TwinNames {
     else this.answer(claim, 'SESSION_EXPIRED', reason)
   }
 
-  /** An acquire does not meet claims of sessions that are over, at least not the first of each queue, unless very much was done already. */
-  clear(names: readonly string[]): void {
-    for (const name of names)
-      for (const line of [() => this.waiters(name), () => this.holders(name)]) {
-        if (this.budget <= -this.workMax) {
-          this.saw('too much to clear')
-          continue
-        }
-        for (let [first] = line(); first !== undefined && this.isOfThePast(first); [first] = line()) {
-          this.saw('cleared by who asked')
-          this.giveUp(first)
-          if (this.budget <= 0) break
-        }
-      }
-    this.giveOut()
-  }
-
-  giveOut(): void {
-    this.grantAll((claim) => this.decide(claim, this.grantOf(claim)))
+  /** That of its first name that has one; a steal before a force-release. */
+  evictionOf({ names, token }: TwinClaim): TwinEviction {
+    const covering = this.evictions.filter(({ upTo }) => token! <= upTo)
+    const inOrder = covering.sort((a, b) => b.kind.localeCompare(a.kind))
+    return names.flatMap((name) => inOrder.filter((each) => each.name === name))[0]!
   }
 
   /** An entry that has done twice its work ends no more upgrades. Those of a request, except the first, count as work already done. */
@@ -199,8 +112,9 @@ export class TwinSessions extends TwinNames {
   }
 
   evict(eviction: TwinEviction): void {
-    if (this.isEvicted(eviction)) return
+    if (this.isEvicted(eviction)) return this.endCooldown(eviction)
     const { kind, name, upTo } = eviction
+    for (const holder of this.holders(name)) holder.isLost = true
     const known = this.evictions.find((each) => each.kind === kind && each.name === name)
     if (known === undefined) this.evictions.push(eviction)
     else known.upTo = upTo
@@ -211,22 +125,24 @@ export class TwinSessions extends TwinNames {
       }
   }
 
-  isEvicted({ kind, name, upTo, session, note }: TwinEviction): boolean {
+  isEvicted(eviction: TwinEviction): boolean {
     for (;;) {
-      const [first] = this.holders(name)
-      if (first === undefined || first.token! > upTo) break
+      const [first] = this.holders(eviction.name)
+      if (first === undefined || first.token! > eviction.upTo) return true
       if (this.budget <= 0) return false
       this.spendOn(first)
-      if (kind === 'steal') this.saw('stolen')
-      this.intervene(kind, name, first.token!, session, note)
-      this.force(first, note)
+      this.force(first, eviction)
     }
-    const cooldown = this.found(name, 'cooldown')
-    if (kind === 'steal' && cooldown !== undefined) this.end(cooldown)
-    return true
   }
 
-  force(claim: TwinClaim, note: string): void {
+  endCooldown({ kind, name }: TwinEviction): void {
+    const cooldown = this.found(name, 'cooldown')
+    if (kind === 'steal' && cooldown !== undefined) this.end(cooldown)
+  }
+
+  force(claim: TwinClaim, { kind, name, session, note }: Omit<TwinEviction, 'upTo'>): void {
+    if (kind === 'steal') this.saw('stolen')
+    this.intervene(kind, name, claim.token!, session, note)
     this.events.push(`session ${claim.session} lost ${claim.token} '${note}'`)
     const { losses } = this.sessions.find(({ id }) => id === claim.session)!
     losses.push(`${claim.token} '${note}'`)
@@ -237,17 +153,8 @@ export class TwinSessions extends TwinNames {
     this.interventions.push(`${this.at} ${kind} ${name} ${token} by ${session}: ${note}`)
   }
 
-  override answer(claim: TwinClaim, outcome: string, reason: string): void {
-    this.decide(claim, outcome)
-    this.leave(claim, reason)
-  }
-
-  decide(claim: TwinClaim, outcome: string): void {
+  override decide(claim: TwinClaim, outcome: string): void {
     for (const each of this.answers) if (each.claim === claim.id) each.answer = outcome
-    this.events.push(`claim ${claim.id}: ${outcome}`)
-  }
-
-  grantOf({ id, token, permitNumbers }: TwinClaim): string {
-    return `granted ${id} token ${token} permit numbers ${permitNumbers.join()}`
+    super.decide(claim, outcome)
   }
 }

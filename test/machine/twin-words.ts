@@ -3,7 +3,8 @@
 import type { CommandReply, MachineEvent } from '../../src/machine/commands/command.js'
 import type { EntryResult, Machine } from '../../src/machine/machine.js'
 import type { NameChange } from '../../src/machine/name-change.js'
-import type { TwinApplied } from './twin.js'
+import { namesQuery } from './commands.js'
+import type { Twin, TwinApplied } from './twin.js'
 
 /** All that came of an entry. */
 export function appliedInWords({ replies, events, changes }: EntryResult): TwinApplied {
@@ -46,6 +47,44 @@ function changeInWords(change: NameChange): string {
   const { revision, kind, name, claim, reason, tookMs } = change
   const { id, session, token = 0, mode, data } = claim
   return `${revision} ${kind} ${name}: ${id} of ${session}, token ${token}, ${mode.kind} '${data}' ${reason} ${tookMs}`
+}
+
+/** What reads show: each name in use, with its holders, waiters, members and attributes. */
+export function namesInWords(machine: Machine): string[] {
+  return [...machine.names(namesQuery('', '', 1_000)).views].map((view) => {
+    const { name, holders, waiters, members, cooldownUntil, suspension, storedResult } = view
+    const counts = [view.holderCount, view.waiterCount, view.memberCount]
+    return nameInWords(name, [holders, waiters, members], counts, [cooldownUntil, suspension, storedResult])
+  })
+}
+
+export function twinNamesInWords(twin: Twin): string[] {
+  const claims = twin.live(twin.claims)
+  const attributes = twin.nameAttributes.filter(({ until }) => twin.level < 2 || until > twin.at)
+  const names = new Set([...claims.flatMap(({ names }) => names), ...attributes.map(({ name }) => name)])
+  return [...names].sort().map((name) => {
+    const members = claims.filter(({ kind, names }) => kind === 'member' && names.includes(name))
+    const lists = [twin.live(twin.holders(name)), twin.live(twin.waiters(name)), members]
+    const own = ['cooldown', 'suspension', 'storedResult'].map((kind) =>
+      attributes.find((each) => each.name === name && each.kind === kind),
+    )
+    return nameInWords(
+      name,
+      lists,
+      lists.map(({ length }) => length),
+      own,
+    )
+  })
+}
+
+function nameInWords(
+  name: string,
+  lists: readonly (readonly { readonly id: number }[])[],
+  counts: readonly number[],
+  attributes: readonly unknown[],
+): string {
+  const ids = lists.map((list) => list.map(({ id }) => id))
+  return JSON.stringify([name, ids, counts, attributes.map((each) => each !== undefined)])
 }
 
 export function interventionsInWords(machine: Machine): string[] {

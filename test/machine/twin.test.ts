@@ -3,9 +3,10 @@ import { describe, it } from 'node:test'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
 import fc from '../fast-check.js'
 import { CheckedMachine, outcome } from './commands.js'
+import { crowdedEntriesWith } from './crowded-stories.js'
 import { disksOf, entries, entriesWith, membersOf, portrait } from './stories.js'
 import { Twin } from './twin.js'
-import { appliedInWords, interventionsInWords } from './twin-words.js'
+import { appliedInWords, interventionsInWords, namesInWords, twinNamesInWords } from './twin-words.js'
 
 /** What the stories must have come across, and how often in a thousand of them: a twin that is never asked agrees always. */
 const OFTEN_ENOUGH: readonly (readonly [what: string, times: number])[] = [
@@ -56,6 +57,16 @@ const OFTEN_ENOUGH: readonly (readonly [what: string, times: number])[] = [
   ['no room for a result', 5],
 ]
 
+const WITH_LEFTOVERS = [
+  'left to the next entry at level 1',
+  'level rose with work left',
+  'cleared by who asked',
+  'a request met its leftover',
+  'tried, and waits for the backlog',
+  'wait limit extended',
+  'acquire: BUSY',
+]
+
 /** How often a command came to something, and a rule decided. */
 const tally = new Map<string, number>()
 
@@ -72,6 +83,8 @@ function play(story: readonly EntryCommands[], workMax?: number): void {
     assert.deepEqual(membersOf(machine), twin.membersById())
     assert.deepEqual(disksOf(machine), twin.disksByNode())
     assert.equal(machine.founding.id, twin.foundingId)
+    if (machine.hasWorkLeft || entry === story.at(-1))
+      assert.deepEqual(namesInWords(machine), twinNamesInWords(twin))
     applied.replies.forEach((reply, k) => {
       count(`${entry.commands[k]!.op}: ${outcome(reply)}`)
     })
@@ -104,10 +117,23 @@ describe('the machine', () => {
     it(`replies like the model with a budget of ${workMax} for each entry`, () => {
       fc.assert(
         fc.property(entriesWith(workMax), (story) => play(story, workMax)),
-        { numRuns: 400 },
+        { numRuns: 300 },
       )
-      assert.ok(tally.get('left to the next entry')! > 100, 'entries leave something to the next')
+      assert.ok(tally.get('left to the next entry at level 2')! > 100, 'entries leave something to the next')
     })
+
+  it('replies like the model when many claims end at once and commands meet what is left of them', () => {
+    tally.clear()
+    for (const workMax of [1, 2])
+      fc.assert(
+        fc.property(crowdedEntriesWith(workMax), (story) => play(story, workMax)),
+        { numRuns: 200 },
+      )
+    assert.deepEqual(
+      WITH_LEFTOVERS.filter((what) => !tally.has(what)),
+      [],
+    )
+  })
 
   it('has the same state however the log is divided into entries', () => {
     const property = fc.property(entries, (story) => {

@@ -7,19 +7,18 @@ import type {
   Cancel,
   Command,
   EntryCommands,
-  ForceRelease,
   OpenSession,
   RegisterDisk,
   Release,
-  RequestRelease,
-  Resume,
   SetAccessPolicy,
-  Suspend,
 } from '../../src/machine/commands/command.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
 import { isAllowed, rolesOf, verbsFor } from './twin-access.js'
 import { waitsForItself } from './twin-deadlock.js'
-import { FIRST, isHeld, NOTHING, type TwinClaim } from './twin-names.js'
-import { type Spoken, type TwinAnswer, TwinSessions } from './twin-sessions.js'
+import { TwinInterventions } from './twin-interventions.js'
+import { FIRST, isHeld, type TwinClaim } from './twin-names.js'
+import { brokenPromise, wouldHold } from './twin-promises.js'
+import type { Spoken, TwinAnswer } from './twin-sessions.js'
 
 export interface TwinApplied {
   replies: string[]
@@ -27,12 +26,11 @@ export interface TwinApplied {
   changes: string[]
 }
 
-export class Twin extends TwinSessions {
+export class Twin extends TwinInterventions {
   members: { id: number; peer: string; client: string }[] = []
   disks: { node: number; disk: number }[] = []
   foundingId = 0
   resultQuota = 64 * 1024 * 1024
-  level = 1
   sessionIds = 0
 
   apply({ at, commands }: EntryCommands): TwinApplied {
@@ -54,10 +52,12 @@ export class Twin extends TwinSessions {
 
   /** One command, after all that is due by now. */
   perform(command: Command): string {
-    const reply = this.obey(command)
-    this.budget++
-    this.continueGrants()
-    return reply
+    return this.withBudget(() => this.obey(command))
+  }
+
+  /** Overridden by the simulation. */
+  broken(promise: string, facts: Record<string, unknown>): void {
+    throw new Error(`${promise}: ${JSON.stringify(facts)}`)
   }
 
   obey(command: Command): string {
@@ -75,6 +75,7 @@ export class Twin extends TwinSessions {
         this.disks = this.disks.filter(({ node }) => node !== command.node)
         return 'accepted'
       case 'raiseFeatureLevel':
+        if (command.level > this.level && this.hasWorkLeft()) this.saw('level rose with work left')
         this.level = Math.max(this.level, command.level)
         return 'accepted'
       case 'registerDisk':
@@ -85,7 +86,10 @@ export class Twin extends TwinSessions {
       case 'endSession': {
         if (!isAllowed(this.policy, command.by, 'admin', '')) return 'PERMISSION_DENIED'
         const open = this.sessions.filter((each) => each.id === command.id && !this.isPast(each))
-        for (const session of open) this.endSession(session, 'expired')
+        for (const session of open) {
+          this.endSession(session, 'expired')
+          this.removeSession(session)
+        }
         return `done ${open.length}`
       }
       case 'setResultQuota':
@@ -149,6 +153,7 @@ export class Twin extends TwinSessions {
     }
     if (command.op === 'closeSession') {
       this.endSession(session, 'closed')
+      this.removeSession(session)
       return 'closed'
     }
     return this.request(command)
@@ -167,11 +172,26 @@ export class Twin extends TwinSessions {
     }
     if (known !== undefined && command.seq < known.seq) return 'STALE_REQUEST'
     if (known !== undefined && this.isBusy(known, command)) return 'INVALID'
-    const answer = this.mayAsk(command) ? this.answerTo(command) : 'PERMISSION_DENIED'
+    const answer = this.answerNew(command)
+    if (answer === 'BUSY') return answer
     // Claims are numbered, and the answer that speaks of one says its number.
     const [, number] = /^(?:granted|queued) (\d+)/.exec(answer) ?? []
     this.remember(command, answer, number === undefined ? undefined : Number(number), payload)
     return answer
+  }
+
+  answerNew(command: Exclude<Spoken, Cancel>): string {
+    const ended = this.claims.flatMap((claim) =>
+      isHeld(claim) && this.hasEnded(claim) ? [claim.token!] : [],
+    )
+    const token =
+      command.op === 'acquire' ? command.options.upgradeToken : 'token' in command ? command.token : 0
+    this.removeIfEnded(this.claims.find((claim) => claim.token === token))
+    const answer = this.mayAsk(command) ? this.answerTo(command) : 'PERMISSION_DENIED'
+    if (this.level < 2) return answer
+    const promise = brokenPromise(command, answer, ended, this)
+    if (promise !== undefined) this.broken(promise, { command, answer })
+    return answer === 'LIMIT' && this.isBehind() ? 'BUSY' : answer
   }
 
   mayAsk(command: Spoken): boolean {
@@ -207,6 +227,10 @@ export class Twin extends TwinSessions {
   }
 
   answerTo(command: Exclude<Spoken, Cancel>): string {
+    if ('name' in command) {
+      this.clearNames([command.name])
+      this.grantOwn()
+    }
     switch (command.op) {
       case 'acquire':
         return this.acquire(command)
@@ -245,8 +269,25 @@ export class Twin extends TwinSessions {
   }
 
   acquire(command: Acquire): string {
-    const { names, mode, session, options } = command
-    this.clear(names)
+    const { names, mode, session } = command
+    const membersOf = (name: string): TwinClaim[] =>
+      this.claims.filter((claim) => claim.kind === 'member' && claim.names.includes(name))
+    if (this.level < 2) this.clearAtLevel1(names)
+    else if (mode.kind !== 'member') this.clearNames(names)
+    else if (!names.every((name) => this.clear(() => membersOf(name)))) return 'BUSY'
+    this.grantOwn()
+    const answer = this.answerAtOnce(command)
+    if (answer === undefined) return this.stand(this.enter(session, command), command.waitMs)
+    if (this.level < 2 || (answer !== 'CONFLICT' && answer !== 'DEADLOCK')) return answer
+    const first = names.flatMap((name) => [
+      ...this.holders(name).slice(0, 1),
+      ...this.waiters(name).slice(0, 1),
+    ])
+    return first.some((claim) => this.isOver(claim)) ? 'BUSY' : answer
+  }
+
+  answerAtOnce(command: Acquire): string | undefined {
+    const { names, mode, options } = command
     const inEarnest = this.claims.filter(({ kind }) => kind !== 'member')
     const met = inEarnest.filter((claim) => claim.names.some((name) => names.includes(name)))
     const use = useOf(mode.kind === 'permits' ? mode.capacity : 0, options.fingerprint)
@@ -268,15 +309,22 @@ export class Twin extends TwinSessions {
     }
     if (options.steal) {
       if (names.some((name) => this.found(name, 'suspension') !== undefined)) return 'CONFLICT'
+      const mayBeLate = this.level >= 2 && (this.evictions.length > 0 || this.hasHeads)
+      if (mayBeLate && names.some((name) => this.isStealFirst(name))) return 'BUSY'
       if (!this.mayEvict(names)) return 'LIMIT'
       this.rob(command)
     }
-    return this.stand(this.enter(session, command), command.waitMs)
+    return undefined
   }
 
   stand(claim: TwinClaim, waitMs: number | undefined): string {
     const isFree = this.mayHold(claim)
-    const isRefused = waitMs === 0 && !isFree
+    const isExtended = waitMs === 0 && !isFree && this.level >= 2 && wouldHold(claim, this.at, this)
+    if (isExtended) {
+      this.saw('tried, and waits for the backlog')
+      claim.deadline = this.at + LIMITS.waitExtensionMs
+    }
+    const isRefused = waitMs === 0 && !isFree && !isExtended
     // A steal has taken the names by now. A claim that is free, with nobody behind it, blocks nobody.
     const isHarmless =
       claim.options.steal || (isFree && claim.names.every((name) => this.isLast(claim, name)))
@@ -336,7 +384,7 @@ export class Twin extends TwinSessions {
   }
 
   heldAlready({ session, names, mode }: Acquire, owner: string): TwinClaim | undefined {
-    return this.holders(names[0]!).find(
+    return this.live(this.holders(names[0]!)).find(
       (claim) =>
         claim.session === session &&
         claim.options.owner === owner &&
@@ -346,21 +394,6 @@ export class Twin extends TwinSessions {
           ({ token, options }) => token === undefined && options.upgradeToken === claim.token,
         ),
     )
-  }
-
-  rob({ session, names, label }: Acquire): void {
-    const note = `stolen by session ${session}${label === '' ? '' : `, ${label}`}`
-    for (const name of names) this.evict({ kind: 'steal', name, upTo: this.tokens, session, note })
-  }
-
-  ask(claims: readonly TwinClaim[], note: string): string {
-    let count = 0
-    for (const claim of claims) {
-      this.events.push(`session ${claim.session} releaseRequested ${claim.token} '${note}'`)
-      count++
-      if (--this.budget <= 0) break
-    }
-    return `done ${count}`
   }
 
   release(command: Release): string {
@@ -423,43 +456,6 @@ export class Twin extends TwinSessions {
     this.stir([name])
   }
 
-  forceRelease({ session, name, token, note }: ForceRelease): string {
-    if (token === 0 && !this.mayEvict([name])) return 'LIMIT'
-    const claims = this.concerned(name, token)
-    if (token === 0) this.evict({ kind: 'forceRelease', name, upTo: this.tokens, session, note })
-    else
-      for (const claim of claims) {
-        this.intervene('forceRelease', name, claim.token!, session, note)
-        this.force(claim, note)
-      }
-    return claims.length === 0 ? 'NOT_HELD' : `done ${claims.length}`
-  }
-
-  requestRelease({ name, token, note }: RequestRelease): string {
-    const claims = this.concerned(name, token)
-    return claims.length === 0 ? 'NOT_HELD' : this.ask(claims, note)
-  }
-
-  suspend({ session, name, forMs, note }: Suspend): string {
-    this.keep({ ...NOTHING, kind: 'suspension', name, until: this.at + (forMs ?? Infinity), note })
-    this.intervene('suspend', name, 0, session, note)
-    return this.ask(this.holders(name), note === '' ? 'suspended' : `suspended (${note})`)
-  }
-
-  resume({ session, name, note }: Resume): string {
-    const suspension = this.found(name, 'suspension')
-    if (suspension === undefined) return 'NOT_HELD'
-    this.saw('resumed')
-    this.end(suspension)
-    this.intervene('resume', name, 0, session, note)
-    return 'done 1'
-  }
-
-  concerned(name: string, token: number): TwinClaim[] {
-    if (token === 0) return this.holders(name)
-    return this.claims.filter((claim) => claim.token === token && claim.names.includes(name))
-  }
-
   cancel(command: Cancel, known: TwinAnswer | undefined): string {
     if (known === undefined || command.seq > known.seq) {
       if (known !== undefined && this.isBusy(known, command)) return 'INVALID'
@@ -467,6 +463,7 @@ export class Twin extends TwinSessions {
       return 'cancelled'
     }
     if (command.seq < known.seq || !/^(queued|granted|storedResult)/.test(known.answer)) return 'cancelled'
+    this.removeIfEnded(this.claims.find(({ id }) => id === known.claim))
     const claim = this.claims.find(({ id }) => id === known.claim)
     known.answer = 'CANCELLED'
     known.claim = undefined

@@ -104,7 +104,9 @@ export class ClientChecks implements FrameObserver {
 
   released(label: string, token: number, outcome: ReleaseOutcome): void {
     const claim = this.#log.byToken.get(token)
-    if (outcome === 'released' && claim?.end === undefined)
+    // The client also reports the claims of a session that it has closed as released.
+    const hasEnded = claim !== undefined && (claim.end !== undefined || this.#log.hasEnded(claim))
+    if (outcome === 'released' && !hasEnded)
       this.#history.broken('P5 exactly once: a release was acknowledged that is not in the log', {
         label,
         claim,

@@ -36,6 +36,7 @@ import { type SimulatedNode, startNode } from './node.js'
 import { NodeChecks } from './node-checks.js'
 import { Repairs } from './repairs.js'
 import type { CrashPoint, Effect, Site, SyncMs } from './site.js'
+import type { Upgrade } from './upgrade.js'
 
 export interface ClusterParts {
   readonly world: SimulatedWorld
@@ -44,6 +45,7 @@ export interface ClusterParts {
   readonly peers: PeerNetwork
   readonly clients: ClientNetwork
   readonly tuning: NodeTuning
+  readonly upgrade: Upgrade
   readonly busyness: number
   /** For every disk that no fault slows down. */
   readonly syncMs: SyncMs
@@ -231,6 +233,7 @@ export class Cluster {
       random: own,
       tuning,
       observer: this.checks,
+      upgrade: this.#parts.upgrade,
     }).then(
       (node) => {
         // It has crashed meanwhile, because its disk was full.

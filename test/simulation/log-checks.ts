@@ -66,15 +66,10 @@ export interface Calm {
 }
 
 /** Sessions must not expire later than promised. */
-export function checkNotLate(
-  entry: EntryTimes,
-  nowMs: number,
-  { sinceMs, pausedMs }: Calm,
-  history: History,
-): void {
+export function checkNotLate(entry: EntryTimes, { sinceMs, pausedMs }: Calm, history: History): void {
   for (const session of entry.sessionsEnded) {
     if (session.end !== 'expired') continue
-    const lateMs = nowMs - Math.max(session.renewedAtMs, sinceMs) - session.ttlMs - pausedMs
+    const lateMs = session.overAtMs! - Math.max(session.renewedAtMs, sinceMs) - session.ttlMs - pausedMs
     if (lateMs > latenessMsMax(session.ttlMs))
       history.broken('P7 honest TTL: expired late', { lateMs, session })
   }

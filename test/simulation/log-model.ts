@@ -20,6 +20,8 @@ export interface LoggedSession {
   readonly ttlMs: number
   /** True time at which its newest renewal was first applied anywhere. */
   renewedAtMs: number
+  /** True time from which on it was over. With a small budget, its end is reported later. */
+  overAtMs?: number
   end: 'expired' | 'closed' | undefined
 }
 
@@ -28,7 +30,7 @@ export interface EntryTimes {
   readonly at: number
   readonly granted: readonly LoggedClaim[]
   readonly sessionsEnded: readonly LoggedSession[]
-  /** The deadlines that this entry handled, by the cluster's clock; for sessions, see `sessionsEnded`. */
+  /** The deadlines that passed with this entry, by the cluster's clock; for sessions, see `sessionsEnded`. */
   readonly due: readonly number[]
 }
 
@@ -62,8 +64,8 @@ export class LogModel extends Twin {
   readonly #ended = new Set<string>()
   #granted: LoggedClaim[] = []
 
-  constructor(contradiction: Contradiction) {
-    super()
+  constructor(workMax: number | undefined, contradiction: Contradiction) {
+    super(workMax)
     this.#contradiction = contradiction
   }
 
@@ -72,15 +74,18 @@ export class LogModel extends Twin {
     this.newestIndex = index
     this.applied.set(index, applied)
     this.#granted = []
+    const before = this.at
     this.at = entry.at
-    const due = this.due().flatMap(({ at, kind }) => (kind === 'session' ? [] : [at]))
+    const passed = this.due().filter(({ at }) => at > before)
+    const due = passed.flatMap(({ at, kind }) => (kind === 'session' ? [] : [at]))
+    for (const { kind, id } of passed) if (kind === 'session') this.everySession.get(id)!.overAtMs = nowMs
     this.#compare(index, entry, applied)
     this.#checkWaits()
     if (this.policy !== this.#policies.at(-1)!.policy) this.#policies.push({ index, policy: this.policy })
     for (const change of applied.changes) this.#changes.get(change.name)?.push(change)
     for (const [name, versions] of this.versions) this.#addVersion(name, versions)
     this.#renew(entry, applied, nowMs)
-    return { at: entry.at, granted: this.#granted, sessionsEnded: this.#endSessions(applied), due }
+    return { at: entry.at, granted: this.#granted, sessionsEnded: this.#endSessions(applied, nowMs), due }
   }
 
   changesOf(name: string): EntryResult['changes'] {
@@ -97,6 +102,10 @@ export class LogModel extends Twin {
   /** The caller knows that it has no claim. */
   callEnded(label: string): void {
     this.#ended.add(label)
+  }
+
+  override broken(promise: string, facts: Record<string, unknown>): void {
+    this.#contradiction(`P4 work of several entries: ${promise}`, facts)
   }
 
   override enter(session: number, command: Acquire): LoggedClaim {
@@ -157,8 +166,8 @@ export class LogModel extends Twin {
   }
 
   #addVersion(name: string, versions: NameVersion[]): void {
-    const tokens = this.holders(name).map(({ token }) => token)
-    const labels = (this.waiters(name) as LoggedClaim[]).map(({ label }) => label)
+    const tokens = this.live(this.holders(name)).map(({ token }) => token)
+    const labels = (this.live(this.waiters(name)) as LoggedClaim[]).map(({ label }) => label)
     const state = nameState(tokens, labels)
     if (versions.at(-1)?.state !== state) versions.push({ index: this.newestIndex, state })
   }
@@ -174,11 +183,12 @@ export class LogModel extends Twin {
     })
   }
 
-  #endSessions({ events }: EntryResult): LoggedSession[] {
+  #endSessions({ events }: EntryResult, nowMs: number): LoggedSession[] {
     return events.flatMap((event) => {
       if (event.kind !== 'sessionEnded') return []
       const session = this.everySession.get(event.session)!
       session.end = event.reason
+      session.overAtMs ??= nowMs
       return [session]
     })
   }
@@ -187,4 +197,8 @@ export class LogModel extends Twin {
 /** The state of one name: who holds it, and who waits, in order. */
 export function nameState(tokens: readonly (number | undefined)[], waitingLabels: readonly string[]): string {
   return `held ${tokens.join()} waiting ${waitingLabels.join()}`
+}
+
+export function describeApplied({ replies, events }: EntryResult): string {
+  return JSON.stringify([replies, events], (key, value) => (key === 'message' ? undefined : value))
 }

@@ -42,7 +42,7 @@ export class MachineChecks {
   /** The checkpoint on a node's disk, and the log after it, must lead to the machine that the node has at `index`. */
   leadsTo(node: NodeId, checkpoint: MemoryCheckpoint, index: LogIndex, machine: Machine): void {
     const { start } = checkpoint
-    const restorer = new MachineRestorer()
+    const restorer = new MachineRestorer(undefined, machine.workMax)
     restorer.take(recordsOf(checkpoint))
     const twin = restorer.finish()
     checkMachine(twin)

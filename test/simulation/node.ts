@@ -13,6 +13,7 @@ import { createSimulatedNode, type NodeEnvironment } from '../../src/simulated/c
 import { hostOf } from '../../src/simulated/peer-link.js'
 import type { Process } from '../../src/simulated/process.js'
 import { observeReplica } from '../suites/observed-replica.js'
+import type { Upgrade } from './upgrade.js'
 
 /** Observes the parts of a node. */
 export interface NodeObserver {
@@ -44,6 +45,7 @@ export interface LoggedError {
 
 export interface SimulatedNodeParts extends Omit<NodeEnvironment, 'wallMs' | 'logger' | 'onFatal'> {
   readonly observer: NodeObserver
+  readonly upgrade: Upgrade
 }
 
 /** The wall clock when a simulation begins. */
@@ -107,6 +109,7 @@ export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNod
   })
   const { raft, replica } = node.parts
   observeRaft(raft, observer)
+  const continueUpgrade = parts.upgrade.holdBack(node, process.clock)
   observeReplica(replica, (ofNode) => ({
     ...ofNode,
     // Before any client gets its reply.
@@ -114,6 +117,7 @@ export async function startNode(parts: SimulatedNodeParts): Promise<SimulatedNod
       const entry = { at: replica.machine.at, commands: commandsOf(applied, replica.machine.level) }
       observer.applied(self, applied.index, entry, asOfMachine(applied), replica.machine)
       ofNode.onApplied(applied)
+      continueUpgrade()
     },
     onStatus: (status) => {
       observer.leads(self, status.term, status.serving ? self : 0)

@@ -1,4 +1,5 @@
 import { RAFT_DEFAULTS } from '../../raft/index.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
 import { PROPOSAL_LIMITS, type ProposalLimits } from '../../src/proposals/proposals.js'
 import type { NodeTuning } from '../../src/simulated/create-node.js'
 import type { Weather } from '../../src/simulated/paths.js'
@@ -30,6 +31,8 @@ export interface Scenario {
   readonly busyness: number
   readonly syncMs: SyncMs
   readonly tuning: NodeTuning
+  /** The part of the faults for which the cluster stays at feature level 1: see `Upgrade`. */
+  readonly level1Share: number
 }
 
 interface Workload {
@@ -55,8 +58,11 @@ const DISKS: readonly SyncMs[] = [
   { min: 5, max: 60 },
 ]
 
-/** `company`: decides on the other programs; it does not influence what the clients do. */
-export function drawScenario(random: Random, company: Random): Scenario {
+/** With the small ones, a few claims take several entries. */
+const WORK_BUDGETS = [1, 1, 2, 4, LIMITS.workMax, LIMITS.workMax]
+
+/** `company` decides on the other programs, and `machine` on the budget and the level; neither influences what the clients do. */
+export function drawScenario(random: Random, company: Random, machine: Random): Scenario {
   const scenario = {
     nodes: random.pick([1, 3, 3, 3, 3, 5]),
     clients: random.integer(2, 5),
@@ -81,7 +87,9 @@ export function drawScenario(random: Random, company: Random): Scenario {
   const drawnLimits = company.pick([SMALL_LIMITS, PROPOSAL_LIMITS])
   const proposalLimits = isReplicationSlow(scenario) ? SMALL_LIMITS : drawnLimits
   const heapBytes = company.pick([SMALL_HEAP_BYTES, Number.MAX_SAFE_INTEGER])
-  return { ...scenario, tuning: { ...scenario.tuning, proposalLimits, heapBytes } }
+  const workMax = machine.pick(WORK_BUDGETS)
+  const level1Share = machine.chance(0.25) ? machine.between(0.1, 0.7) : 0
+  return { ...scenario, level1Share, tuning: { ...scenario.tuning, proposalLimits, heapBytes, workMax } }
 }
 
 /**

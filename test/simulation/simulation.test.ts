@@ -32,6 +32,11 @@ const WAYS_TO_COORDINATE = [
   'watched',
   'denied while it waited',
   'acquire: PERMISSION_DENIED',
+  'left to the next entry at level 1',
+  'left to the next entry at level 2',
+  'level rose with work left',
+  'cleared by who asked',
+  'wait limit extended',
 ]
 
 /** Events of clients and nodes. */

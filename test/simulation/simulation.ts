@@ -28,7 +28,7 @@ import {
   checkSame,
   type Stamped,
 } from './log-checks.js'
-import { LogModel } from './log-model.js'
+import { describeApplied, LogModel } from './log-model.js'
 import { describeMachine, MachineChecks } from './machine-checks.js'
 import { NameReader } from './name-reader.js'
 import type { SimulatedNode } from './node.js'
@@ -37,6 +37,7 @@ import { type ClusterOperator, startOperators } from './operator.js'
 import { Participant } from './participant.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { PARTICIPANTS_NAMES, story } from './stories.js'
+import { Upgrade } from './upgrade.js'
 
 /** Where a test may inject a defect, to see that it is detected. */
 export interface Seams {
@@ -114,6 +115,7 @@ export class Simulation {
   readonly #peerWeather: Weather
   readonly #clientWeather: Weather
   readonly #scenario: Scenario
+  readonly #upgrade: Upgrade
   /** Clients that have been replaced. */
   readonly #past: Client[] = []
   #calm: Calm = { sinceMs: Number.POSITIVE_INFINITY, pausedMs: 0 }
@@ -126,14 +128,14 @@ export class Simulation {
     const random = new Random(options.seed)
     this.#random = random
     this.#history = new History(this.#world, options.print)
-    this.#log = new LogModel((promise, facts) => this.#history.broken(promise, facts))
+    const company = new Random(options.seed, 1)
+    const scenario = drawScenario(random, company, new Random(options.seed, 3))
+    this.#scenario = scenario
+    this.#upgrade = new Upgrade(scenario.level1Share * options.troubleMs)
+    this.#log = new LogModel(scenario.tuning.workMax, this.#history.broken.bind(this.#history))
     this.#checks = new ClientChecks(this.#world, this.#log, this.#history)
     this.#access = new AccessChecks(this.#log, this.#history)
-    const world = this.#world
-    const paths = this.#paths
-    const company = new Random(options.seed, 1)
-    const scenario = drawScenario(random, company)
-    this.#scenario = scenario
+    const [world, paths] = [this.#world, this.#paths]
     this.#peerWeather = { ...scenario.weather }
     this.#clientWeather = { ...scenario.weather }
     this.#clientNetwork = new ClientNetwork({
@@ -161,6 +163,7 @@ export class Simulation {
       peers: this.#peers,
       clients: this.#clientNetwork,
       tuning: scenario.tuning,
+      upgrade: this.#upgrade,
       busyness: scenario.busyness,
       syncMs: scenario.syncMs,
       createDisk: this.#seams.createDisk,
@@ -187,6 +190,7 @@ export class Simulation {
     await this.#until(this.#options.troubleMs, () => false)
     if (this.#history.breach === undefined) {
       faults.end()
+      this.#upgrade.finish()
       for (const weather of [this.#peerWeather, this.#clientWeather]) Object.assign(weather, FAIR)
       Object.assign(this.#scenario.wild ?? {}, { lost: 0, doubled: 0, belated: 0 })
       this.#history.note('all', 'faults are over')
@@ -196,10 +200,9 @@ export class Simulation {
   }
 
   #trouble(): Faults {
-    const random = this.#random
     return new Faults({
       world: this.#world,
-      random: random.fork(),
+      random: this.#random.fork(),
       history: this.#history,
       cluster: this.#cluster,
       paths: this.#paths,
@@ -211,7 +214,7 @@ export class Simulation {
       holders: () => this.#checks.holders,
       replaceClient: (client) => this.#replaceClient(client),
       onAwake: (process) => this.#checks.awoke(process),
-      pauseMs: random.pick([300, 1_000, 3_000]),
+      pauseMs: this.#random.pick([300, 1_000, 3_000]),
     })
   }
 
@@ -379,12 +382,13 @@ export class Simulation {
     this.#history.note('log', `${index} at ${entry.at}: ${describeApplied(applied)}`)
     checkDueInTime(times, nowMs, this.#calm, this.#history)
     checkNotEarlyInTrueTime(times, nowMs, (id) => this.#checks.renewalSentMs(id), this.#history)
-    checkNotLate(times, nowMs, this.#calm, this.#history)
+    checkNotLate(times, this.#calm, this.#history)
     const stamped = { at: entry.at, stamp: this.#cluster.checks.stampOf(index) }
     checkLiveTime(this.#newest, stamped, this.#scenario.tuning.tickMs, this.#history)
     this.#newest = stamped
     for (const claim of times.granted) this.#checks.passedOn(claim)
     this.#access.applied(index, entry, applied)
+    this.#upgrade.applied(nowMs, log)
   }
 
   #startClient(
@@ -493,8 +497,4 @@ export class Simulation {
       counts,
     }
   }
-}
-
-function describeApplied({ replies, events }: EntryResult): string {
-  return JSON.stringify([replies, events], (key, value) => (key === 'message' ? undefined : value))
 }

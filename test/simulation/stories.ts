@@ -184,6 +184,26 @@ const intervene: Story = async (participant) => {
   if (forMs === 0 || random.chance(0.5)) await participant.do(operation('resume', { name, note }))
 }
 
+/** Several claims on one name end at once, by force or with their session, and requests follow at the same moment. */
+const crowd: Story = async (participant) => {
+  const { random } = participant
+  const [use, fields] = random.pick([
+    ['locks', { mode: ClaimMode.SHARED, ...waiting(0) }],
+    ['semaphores', { mode: ClaimMode.PERMITS, permits: 1, capacity: CAPACITY, ...waiting(0) }],
+    ['groups', { mode: ClaimMode.MEMBER }],
+  ] as const)
+  const names = [random.pick(NAMES[use])]
+  const all = await Promise.all(Array.from({ length: 6 }, () => participant.acquire(names, fields)))
+  const held = all.filter((each) => each !== undefined)
+  if (use === 'groups' || random.chance(0.3)) return void (await participant.do(operation('closeSession')))
+  const upgradeToken = use === 'locks' && random.chance(0.5) ? (held.at(-1)?.token ?? 0) : 0
+  const [, next] = await Promise.all([
+    participant.do(operation('forceRelease', { name: names[0]!, note: 'all of them' })),
+    participant.acquire(names, use === 'locks' ? { ...waiting(0), upgradeToken } : fields),
+  ])
+  await Promise.all([...held, next].map((each) => each && participant.release(each)))
+}
+
 const STORIES: readonly Story[] = [
   readOrWrite,
   readOrWrite,
@@ -202,6 +222,7 @@ const STORIES: readonly Story[] = [
   runOnSchedule,
   steal,
   intervene,
+  crowd,
 ]
 
 /** A random story. */

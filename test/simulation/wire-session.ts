@@ -71,6 +71,7 @@ export class WireSession {
   readonly #connector: Connector
   readonly #attached: OpenLink[] = []
   readonly #pending = new Set<OpenRequest>()
+  readonly #postponed = new Set<OpenRequest>()
   /** By slot; slot 0 is for renewals. */
   readonly #seqs: number[] = [0]
   readonly #free: number[] = []
@@ -212,11 +213,13 @@ export class WireSession {
     if (result.$case === 'refusal' && ENDED.has(result.value.code)) return this.abandon()
     const pending = [...this.#pending].find((it) => it.slot === slot && it.seq === seq)
     if (isPassing(result)) {
-      if (pending === undefined) return
-      process.clock.after(
-        random.between(0, PAUSE_MS_MAX),
-        () => this.#pending.has(pending) && this.#send(pending),
-      )
+      // One repetition at a time: each may be doubled, and the copies would multiply for as long as they are refused.
+      if (pending === undefined || this.#postponed.has(pending)) return
+      this.#postponed.add(pending)
+      process.clock.after(random.between(0, PAUSE_MS_MAX), () => {
+        this.#postponed.delete(pending)
+        if (this.#pending.has(pending)) this.#send(pending)
+      })
       return
     }
     if (pending?.operation.$case === 'cancel' && result.$case !== 'cancel') return

@@ -3,6 +3,8 @@ import { LinearHashMap } from '../../collections/linear-hash-map.js'
 /** What one user has in the cluster: see `UserQuota`. */
 export interface UserUsage {
   sessions: number
+  /** Those of `sessions` that have ended and are being removed. */
+  endedSessions: number
   /** Of claims, and of the cooldowns and stored results that they have left, which outlast the sessions. */
   names: number
   waiters: number
@@ -37,7 +39,7 @@ export class UserUsages {
   }
 
   #add(user: string, what: 'sessions' | 'names', count: number): UserUsage {
-    const usage = this.#byUser.get(user) ?? { sessions: 0, names: 0, waiters: 0 }
+    const usage = this.#byUser.get(user) ?? { sessions: 0, endedSessions: 0, names: 0, waiters: 0 }
     usage[what] += count
     if (usage.sessions + usage.names === 0) this.#byUser.delete(user)
     else this.#byUser.set(user, usage)

@@ -116,6 +116,11 @@ const LEVEL_2 = {
   resultQuotaBytesMax: 4 * 1024 * 1024 * 1024,
   /** A result counts as at least this much, which also limits their number. Each claim for work that is done once reserves it. */
   resultBytesMin: 64,
+  /** Claims looked at in search of leftovers in one log entry; then each sweep looks at the minimum only. */
+  sweepLooksPerEntryMax: 20_000,
+  sweepLooksMin: 64,
+  /** A wait limit is extended by this much at a time while its claim waits only for the backlog. */
+  waitExtensionMs: 10,
 } as const
 
 export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2 } as const

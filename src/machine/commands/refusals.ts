@@ -16,7 +16,7 @@ export const REFUSAL_CODES = [
   'INVALID', // makes no sense
   'CONFLICT', // the name is in other use: another capacity, another fingerprint, suspended
   'DEADLOCK', // the owner would wait for itself
-  'BUSY', // a restored cluster has no founding id yet; to be repeated
+  'BUSY', // a restored cluster has no founding id yet, or leftovers are in the way; to be repeated
   'UNSUPPORTED', // not on this feature level, or in no version
   'PERMISSION_DENIED', // the access policy does not allow it
 ] as const
@@ -61,6 +61,10 @@ export const UNSUPPORTED = refuse('UNSUPPORTED', 'this version does not know the
 export const NOT_FOUNDED = refuse(
   'BUSY',
   'the cluster was restored from a backup and is still starting; repeat the request',
+)
+export const LEFTOVERS_IN_THE_WAY = refuse(
+  'BUSY',
+  'not performed, because claims that have ended are still being removed; send the same request again in a moment',
 )
 export const TOKEN_NEVER_GRANTED = refuse(
   'NOT_HELD',

@@ -196,6 +196,12 @@ function checkSession(machine: Machine, session: Session): void {
   assert(isScheduled, 'each session will expire, or is being removed', { id })
   assert(expiry.at <= machine.at + session.ttlMs, 'no session lives longer than its TTL from now', { id })
   const claims = [...session.claims]
+  const { placeBySize } = session
+  const size = placeBySize !== undefined && sessions.endedBySize.has(placeBySize) ? placeBySize.at : 0
+  assert(size === (session.ended === '' ? 0 : claims.length), 'ended sessions are ordered by size', {
+    id,
+    size,
+  })
   assert(session.claims.size === claims.length, 'the number of claims of a session is right', { id })
   const holding = claims.filter(({ token }) => token !== undefined).length
   assert(session.claims.heldCount === holding, 'the number of claims that a session holds is right', {
@@ -252,8 +258,9 @@ function checkUsages({ sessions, nameAttributes }: Machine): void {
   const expected = new UserUsages(0)
   for (const each of nameAttributes.values())
     if (each.kind !== 'suspension') expected.countAttribute(each.user, 1)
-  for (const { principal, claims } of sessions.values()) {
+  for (const { principal, claims, ended } of sessions.values()) {
     const usage = expected.join(principal.name)
+    if (ended !== '') usage.endedSessions++
     for (const { names, token } of claims) {
       usage.names += names.length
       if (token === undefined) usage.waiters++
@@ -265,8 +272,12 @@ function checkUsages({ sessions, nameAttributes }: Machine): void {
       assert(isCounted, 'what a user has left counts as its names', { user: each.user })
     }
   for (const { principal, usage } of sessions.values()) {
-    const { names, waiters, sessions: count } = expected.get(principal.name)!
-    const isRight = usage.names === names && usage.waiters === waiters && usage.sessions === count
+    const { names, waiters, sessions: count, endedSessions } = expected.get(principal.name)!
+    const isRight =
+      usage.names === names &&
+      usage.waiters === waiters &&
+      usage.sessions === count &&
+      usage.endedSessions === endedSessions
     assert(isRight, 'the usage of a user is that of its sessions, and of what they have left', {
       user: principal.name,
       names,

@@ -1,11 +1,30 @@
-/** What people and tools see of the machine. Views are copies, which never change. */
-import type { AccessRules } from '../access/access-rules.js'
+/** What people and tools see of the machine. Views are copies, which never change. They have no leftovers. */
 import { workOfName } from '../budget.js'
+import type { ClaimLifecycle } from '../claim-lifecycle.js'
 import { type ClaimValues, valuesOf } from '../claim-values.js'
 import type { Principal, SessionId, Token } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
-import { type Claim, claimsFrom, type LinkedClaims, type Queue, type Queues } from '../queues.js'
+import { isDue } from '../leftovers.js'
+import {
+  type Claim,
+  claimsFrom,
+  type LinkedClaims,
+  type NameAttribute,
+  type Queue,
+  type Queues,
+} from '../queues.js'
 import { isOver, type Session, type Sessions } from '../sessions.js'
+
+/** What views are made from. */
+type State = Readonly<
+  Pick<
+    ClaimLifecycle,
+    'access' | 'at' | 'claims' | 'evictions' | 'hasEnded' | 'level' | 'mayHaveLeftovers' | 'sessions'
+  >
+>
+
+/** Skipping this many leftovers takes as long as skipping a hidden name. */
+const LEFTOVERS_PER_NAME = 32
 
 export interface ClaimView extends ClaimValues {
   readonly sessionLabel: string
@@ -51,17 +70,18 @@ export interface SessionView {
   readonly heldCount: number
 }
 
-export function viewName(queue: Queue, sessions: Sessions): NameView {
-  const { name, granted, waiting, members, cooldown, suspension, storedResult } = queue
-  const view = viewIn(sessions)
+export function viewName(queue: Queue, state: State): NameView {
+  const { name, granted, waiting, members } = queue
+  const [cooldown, suspension, storedResult] = attributesOf(queue, state)
+  const view = viewIn(state.sessions)
   return {
     name,
-    holders: firstOf(granted, view),
-    holderCount: granted.count,
-    waiters: firstOf(waiting, view),
-    waiterCount: waiting.count,
-    members: members === undefined ? [] : firstOf(members, view),
-    memberCount: members?.count ?? 0,
+    holders: firstOf(live(granted, state), view),
+    holderCount: countLive(granted, state),
+    waiters: firstOf(live(waiting, state), view),
+    waiterCount: countLive(waiting, state),
+    members: firstOf(live(members, state), view),
+    memberCount: countLive(members, state),
     cooldownUntil: cooldown?.untilAt,
     suspension: suspension && { until: suspension.untilAt, note: suspension.note },
     storedResult: storedResult && {
@@ -72,15 +92,53 @@ export function viewName(queue: Queue, sessions: Sessions): NameView {
   }
 }
 
-export function viewSession(session: Session): SessionView {
+export function hasLeftovers(queue: Queue, state: State): boolean {
+  return state.mayHaveLeftovers && someClaim(queue, (claim) => state.hasEnded(claim))
+}
+
+function isInUse(queue: Queue, state: State): boolean {
+  if (queue.count > 0 && !state.mayHaveLeftovers) return true
+  return attributesOf(queue, state).some(Boolean) || someClaim(queue, (claim) => !state.hasEnded(claim))
+}
+
+function someClaim({ granted, waiting, members }: Queue, isWanted: (claim: Claim) => boolean): boolean {
+  for (const list of [granted, waiting, members])
+    for (const claim of list ?? []) if (isWanted(claim)) return true
+  return false
+}
+
+/** Without those that are due. */
+function attributesOf({ cooldown, suspension, storedResult }: Queue, { level, at }: State) {
+  const unlessDue = <T extends NameAttribute>(attribute: T | undefined): T | undefined =>
+    attribute !== undefined && level >= 2 && isDue(attribute, at) ? undefined : attribute
+  return [unlessDue(cooldown), unlessDue(suspension), unlessDue(storedResult)] as const
+}
+
+function* live(claims: Iterable<Claim> | undefined, state: State): Generator<Claim, void> {
+  const { mayHaveLeftovers } = state
+  for (const claim of claims ?? []) if (!mayHaveLeftovers || !state.hasEnded(claim)) yield claim
+}
+
+function countLive(claims: LinkedClaims | undefined, state: State): number {
+  if (claims === undefined || !state.mayHaveLeftovers) return claims?.count ?? 0
+  let count = 0
+  for (let place = claims.first; place !== undefined; place = place.next)
+    if (!state.hasEnded(place.claim)) count++
+  return count
+}
+
+export function viewSession(session: Session, state: State): SessionView {
+  let lost = 0
+  if (state.mayHaveLeftovers && state.evictions.size > 0)
+    for (const claim of session.claims) if (state.hasEnded(claim)) lost++
   return {
     session: session.id,
     label: session.label,
     ttlMs: session.ttlMs,
     openedAt: session.openedAt,
     expiresAt: session.expiry.at,
-    claimCount: session.claims.size,
-    heldCount: session.claims.heldCount,
+    claimCount: session.claims.size - lost,
+    heldCount: session.claims.heldCount - lost,
   }
 }
 
@@ -116,23 +174,25 @@ export interface NamesPage extends ViewPage<NameView> {
 }
 
 /** A client may have thousands of rules with hidden names between them: beyond `LIMITS.namesSkippedMax`, the search ends. */
-export function viewNames(
-  queues: Queues,
-  sessions: Sessions,
-  query: NamesQuery,
-  rules: AccessRules,
-): NamesPage {
+export function viewNames(state: State, query: NamesQuery): NamesPage {
+  const { queues } = state.claims
   const shown: Queue[] = []
-  const views = viewsOf(shown, (queue) => viewName(queue, sessions))
+  const views = viewsOf(shown, (queue) => viewName(queue, state))
   let shownWork = 0
   let skippedWork = 0
-  for (const { name, isHidden } of namesAfter(queues, query, rules.readableBy(query.principal))) {
-    if (isHidden) skippedWork += workOfName(name)
+  for (const { name, isReadable } of namesAfter(
+    queues,
+    query,
+    state.access.rules.readableBy(query.principal),
+  )) {
+    const queue = isReadable ? queues.get(name) : undefined
+    const isHidden = queue === undefined || !isInUse(queue, state)
+    if (isHidden) skippedWork += workOfName(name) + (queue?.count ?? 0) / LEFTOVERS_PER_NAME
     else shownWork += workOfName(name)
     const isFull = shownWork > LIMITS.pageMax || (!isHidden && shown.length === query.limit)
     if (isFull || skippedWork > LIMITS.namesSkippedMax)
       return { views, more: true, skippedTo: shown.length === 0 ? name : undefined }
-    if (!isHidden) shown.push(queues.get(name)!)
+    if (!isHidden) shown.push(queue)
   }
   return { views, more: false, skippedTo: undefined }
 }
@@ -142,36 +202,37 @@ export function viewNames(
  * entries: beyond `LIMITS.sessionsSkippedMax` of them, the page ends. Undefined if it would be empty.
  */
 export function viewSessions(
-  sessions: Sessions,
-  at: number,
+  state: State,
   after: SessionId,
   limit: number,
 ): ViewPage<SessionView> | undefined {
+  const { sessions, at } = state
+  const view = (session: Session): SessionView => viewSession(session, state)
   const count = Math.min(limit, LIMITS.pageMax)
-  const live: Session[] = []
+  const open: Session[] = []
   let skipped = 0
   for (const session of sessions.values(after + 1)) {
     const isLive = !isOver(session, at)
-    if (isLive && live.length < count) live.push(session)
+    if (isLive && open.length < count) open.push(session)
     else if (isLive || ++skipped > LIMITS.sessionsSkippedMax)
-      return live.length === 0 ? undefined : { views: viewsOf(live, viewSession), more: true }
+      return open.length === 0 ? undefined : { views: viewsOf(open, view), more: true }
   }
-  return { views: viewsOf(live, viewSession), more: false }
+  return { views: viewsOf(open, view), more: false }
 }
 
 /** Claims of one list after the claim `after`, or from the first. Undefined if `after` is not in the list. */
 export function viewClaims(
   queue: Queue | undefined,
   list: ClaimListKind,
-  sessions: Sessions,
+  state: State,
   after: Claim | undefined,
   limit: number,
 ): ViewPage<ClaimView> | undefined {
   const claims = queue && claimsOf(queue, list)
-  if (after === undefined) return pageOf(claims ?? [], limit, viewIn(sessions))
+  if (after === undefined) return pageOf(live(claims, state), limit, viewIn(state.sessions))
   const place = after.places.find((each) => each.queue === queue)
   if (place === undefined || queue?.listOf(after) !== claims) return undefined
-  return pageOf(claimsFrom(place.next), limit, viewIn(sessions))
+  return pageOf(live(claimsFrom(place.next), state), limit, viewIn(state.sessions))
 }
 
 /** Of the hidden names that follow each other, only the first. */
@@ -179,7 +240,7 @@ function* namesAfter(
   queues: Queues,
   { prefix, after }: NamesQuery,
   nextReadable: (name: string) => string | undefined,
-): Generator<{ readonly name: string; readonly isHidden: boolean }, void> {
+): Generator<{ readonly name: string; readonly isReadable: boolean }, void> {
   let from: string | undefined = after > prefix ? after : prefix
   while (from !== undefined) {
     const start: string = from
@@ -187,7 +248,7 @@ function* namesAfter(
     for (const name of queues.names.from(start)) {
       if (!name.startsWith(prefix)) return
       const readable = nextReadable(name)
-      if (name !== after) yield { name, isHidden: readable !== name }
+      if (name !== after) yield { name, isReadable: readable === name }
       if (readable === name) continue
       from = readable
       break
