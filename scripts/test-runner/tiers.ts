@@ -32,7 +32,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     lint: 'tidy tidy/ scripts/',
   },
   cluster: {
-    cluster: 'cluster/',
+    cluster: 'cluster/ releases/format-0/programs',
     examples: 'examples/',
   },
   faults: {
