@@ -12,7 +12,7 @@ import { heapBytesOf, quotaBytesOf } from './held-bytes.js'
 import type { NameAttributes } from './name-attributes.js'
 
 /** Stored in place of a result for which there is no room. It is part of the contract: see `StoredResult` in lockkeeper.proto. */
-export const DONE_MARKER = '(done)'
+const DONE_MARKER = '(done)'
 
 export class ResultQuota {
   /** What an operator has set, in bytes; 0: nothing. */

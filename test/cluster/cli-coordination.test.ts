@@ -132,6 +132,17 @@ describe('the command line', { timeout: 120_000 }, () => {
     assert.match(stderr, /--keep.* must be from 1ms to 31d/)
   })
 
+  it('once --at-most-once repeats a command that failed, but not one whose caller was killed', async () => {
+    const flags = ['once', 'careful', '--at-most-once', '--fingerprint', 'v1', '--ttl', '3s'] as const
+    assert.equal((await run(...flags, ...SH, 'exit 9')).code, 9)
+    await using killed = start(...flags, ...SH, 'echo in; sleep 60')
+    await killed.line(/^in$/)
+    killed.signal('SIGKILL')
+    const next = await run(...flags, ...SH, 'echo again')
+    assert.deepEqual([next.code, next.stdout], [EXIT.conflict, ''])
+    assert.match(next.stderr, /outcome is unknown/)
+  })
+
   it('once replays output that is not text byte for byte', async () => {
     const args = ['once', 'binary', ...SH, 'printf "\\377\\000\\342\\202"'] as const
     await run(...args)

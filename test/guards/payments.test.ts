@@ -201,7 +201,9 @@ const WRAPPERS = {
             return end(...args)
           }
           const reply = (status, body = '') => response.headersSent || response.writeHead(status).end(body)
-          void merchant.sleep(merchant.random.pick([300, 60_000]), host).then(() => reply(503))
+          void merchant
+            .sleep(merchant.random.pick([300, 60_000, 60_000, 60_000]), host)
+            .then(() => reply(503))
           idempotencyMiddleware(host, { scope: () => 'pay', onError: ignore })(request, response, (error) =>
             error
               ? reply(500)
@@ -214,7 +216,7 @@ const WRAPPERS = {
     ),
 
   async 'a cron schedule'(merchant, account) {
-    const due = new Date(merchant.t.now.getTime() + 2_000)
+    const due = new Date(merchant.t.now.getTime() + 1_001)
     const cron = `${due.getUTCSeconds()} ${due.getUTCMinutes()} ${due.getUTCHours()} * * *`
     for (const host of merchant.hosts)
       host.schedule(`pay/${account}`, { cron, onError: ignore }, async (run) => {
@@ -239,7 +241,7 @@ async function play(name: string, seed: number) {
       unfinished++
       void WRAPPERS[name](merchant, accounts++).then(() => unfinished--)
     }
-    await merchant.pass(random.pick([3, 20, 400, 2_200]))
+    await merchant.pass(random.pick([3, 20, 400, 1_100]))
     story.push(random.pick(faults))
     await FAULTS[story.at(-1)](merchant, (ms) => merchant.pass(ms))
   }

@@ -100,9 +100,15 @@ async function runOnce(
   { keep, fingerprint = digestOf(command), label = command[0]!, atMostOnce = false }: OnceFlags,
 ): Promise<number> {
   let hasRun = false
-  const work = (held: Held): Promise<StoredOutput> => {
+  const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
-    return resultOf(held, command, session)
+    try {
+      return await resultOf(held, command, session)
+    } catch (error) {
+      // Closing releases the key, and waits less for an unavailable cluster. With `atMostOnce` it would leave the outcome unknown.
+      if (!atMostOnce) await session.keeper.close()
+      throw error
+    }
   }
   try {
     const result = await acquire(session, [key], (waiting) =>
@@ -132,11 +138,7 @@ async function resultOf(held: Held, command: readonly string[], session: CliSess
     if (bytes <= OUTPUT_BYTES_MAX) chunks.push(chunk)
     bytes += chunk.length
   })
-  if (code !== 0) {
-    // Releases the key, and waits less for an unavailable cluster than a release does.
-    await session.keeper.close()
-    throw new CommandFailed(code)
-  }
+  if (code !== 0) throw new CommandFailed(code)
   return toStored(Buffer.concat(chunks))
 }
 
