@@ -52,7 +52,8 @@ export class Backlog extends BacklogSteps {
   }
 
   beforeCommand(): void {
-    const { level, budget, claims } = this.lifecycle
+    const { level, budget, claims, at } = this.lifecycle
+    this.lifecycle.unchangedSince = at
     if (level < 2) return
     this.#reserved = budget.reserveHalf()
     claims.newWaiters.open()
@@ -63,6 +64,8 @@ export class Backlog extends BacklogSteps {
     const { level, budget, claims } = this.lifecycle
     budget.allow(1)
     if (level < 2) return level1.continueGrants(this)
+    // A change of the access policy begins to check the waiters itself.
+    if (this.lifecycle.recheckedUpTo === '') this.lifecycle.recheckWaiters()
     this.lifecycle.grantNewWaiters()
     claims.newWaiters.close()
     budget.allow(this.#reserved)

@@ -47,6 +47,8 @@ export class ClaimLifecycle {
   recheckedUpTo: string | undefined
   /** The feature level of the cluster. It may rise between two commands of an entry, and only `Machine` raises it. */
   level = 1
+  /** Nothing has been released after this time: the `at` of the entry before, until the commands of an entry begin. */
+  unchangedSince = 0
   #at = 0
 
   constructor(
@@ -82,6 +84,7 @@ export class ClaimLifecycle {
   advanceTo(at: number): void {
     const isLater = Number.isSafeInteger(at) && at >= this.#at
     assert(isLater, 'the clock of the log never goes back', { from: this.#at, to: at })
+    this.unchangedSince = this.#at
     this.#at = at
   }
 
@@ -157,10 +160,11 @@ export class ClaimLifecycle {
 
   /**
    * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked only when
-   * they could be granted, and so are all if the budget is spent: the grant queue would grow without limit.
+   * they could be granted, and so are all if there is a backlog: the grant queue would grow without limit.
    */
   recheckWaitersOf({ claims }: Session): void {
     if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
+    if (this.level >= 2 && this.claims.grantQueue.isLong) return
     let left: number = LIMITS.recheckedAtOnceMax
     for (const claim of claims) {
       if (left-- === 0) return
@@ -235,9 +239,11 @@ export class ClaimLifecycle {
     this.claims.newWaiters.add(claim)
   }
 
+  /** A limit that is handled late must not profit from a release after it. Only leftovers justify the doubt. */
   #deservesExtension(claim: Claim): boolean {
     if (this.level < 2 || this.hasEnded(claim)) return false
-    return waitsOnlyForBacklog(this, claim, claim.waitLimit!.at - 1)
+    const { at } = claim.waitLimit!
+    return (at > this.unchangedSince || this.mayHaveLeftovers) && waitsOnlyForBacklog(this, claim, at - 1)
   }
 
   #remove(claim: Claim): void {

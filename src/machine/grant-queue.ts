@@ -40,6 +40,11 @@ export class GrantQueue {
     return this.#current.length + this.#full.size + this.#newest.length === 0
   }
 
+  /** It has at least one full group. */
+  get isLong(): boolean {
+    return this.#full.size > 0
+  }
+
   get heldBytes(): number {
     return this.#full.size * this.#groupMax * BYTES.queuedId
   }

@@ -260,7 +260,7 @@ describe('a claim whose session is over', () => {
     const locks = Array.from({ length: MANY }, (_, slot) => acquire(2, { slot, names: [`lock/${slot}`] }))
     const wide = acquire(3, { names: Array.from({ length: 60 }, (_, k) => `next/${k}`) })
     const reopen = { ...open(103), principal: named('ann') } as Command
-    const { replies } = machine.apply({ at: 1_000, commands: [RAISE, ...locks, close(2), reopen, wide] })
+    const { replies } = machine.apply({ at: 1_000, commands: [...locks, close(2), reopen, wide] })
     assert.deepEqual(replies.slice(-2).map(outcome), ['opened', 'BUSY'])
     while (machine.hasWorkLeft) machine.pass(1_000)
     assert.equal(outcome(machine.do(wide)), 'granted')
@@ -275,6 +275,15 @@ describe('while many deadlines are due', () => {
     cluster.pass(100)
     assert.equal(cluster.name(`job/${MANY - 1}`)!.cooldownUntil, undefined)
     assert.deepEqual(cluster.all(cluster.claim(OPERATOR, `job/${MANY - 1}`, { waitMs: 0 })), ['granted'])
+  })
+
+  it('a waiter whose limit has passed is not granted a name that is released after that', () => {
+    const cluster = new Cluster()
+    cluster.all(cluster.claim(OPERATOR, 'door'))
+    cluster.many(() => cluster.claim(OTHER, 'door', { waitMs: 100 }))
+    cluster.apply({ at: 100, commands: [release(OPERATOR, 1)] })
+    assert.deepEqual([...new Set(cluster.drain())], ['TIMEOUT'])
+    assert.equal(cluster.name('door'), undefined)
   })
 
   it('a stored result reaches all who waited for it, however soon it expires', () => {

@@ -8,6 +8,9 @@ export class TwinBacklog extends TwinSessions {
   /** How far below zero the budget may go for the first leftover of a list. */
   overdraft = 0
 
+  /** The time of the entry before; from its first command on, that of this entry. */
+  previousAt = 0
+
   /** What comes before the commands of an entry. */
   begin(): void {
     const byEnd = (a: TwinSession, b: TwinSession): number => a.deadline - b.deadline || a.id - b.id
@@ -35,6 +38,7 @@ export class TwinBacklog extends TwinSessions {
       this.budget = 2 * this.workMax
     }
     this.overdraft = this.workMax
+    this.previousAt = this.at
     if (this.hasWorkLeft()) this.saw(`left to the next entry at level ${this.level}`)
   }
 
@@ -45,6 +49,7 @@ export class TwinBacklog extends TwinSessions {
     const reply = obey()
     this.budget++
     if (this.level < 2) this.continueAtLevel1()
+    else if (this.recheckedUpTo === '') this.recheckSome()
     this.grantOwn()
     this.leaveOwn()
     this.budget += later
@@ -161,7 +166,10 @@ export class TwinBacklog extends TwinSessions {
   }
 
   override expire(claim: TwinClaim): void {
-    if (this.level < 2 || this.hasEnded(claim) || !wouldHold(claim, claim.deadline - 1, this))
+    const isExpiring = this.due().some(({ kind }) => kind === 'session')
+    const mayHaveLeftovers = isExpiring || this.evictions.length + this.smallestFirst().length > 0
+    const mayExtend = this.level >= 2 && (claim.deadline > this.previousAt || mayHaveLeftovers)
+    if (!mayExtend || this.hasEnded(claim) || !wouldHold(claim, claim.deadline - 1, this))
       return this.giveUp(claim)
     this.saw('wait limit extended')
     this.budget -= claim.names.length / 4

@@ -110,7 +110,8 @@ export class Twin extends TwinInterventions {
       if (session.principal.name !== principal.name) return 'SESSION_FOREIGN'
       const all = this.claims.filter((each) => each.session === session!.id).sort((a, b) => a.id - b.id)
       const waiting = all.slice(0, 100).filter(({ token }) => token === undefined)
-      if (this.policy.isEnabled && this.budget > 0) for (const claim of waiting) this.addHead(claim)
+      const hasRoom = this.budget > 0 && (this.level < 2 || this.fullGroups.length === 0)
+      if (this.policy.isEnabled && hasRoom) for (const claim of waiting) this.addHead(claim)
     } else {
       if (this.policy.isEnabled && rolesOf(this.policy, principal).length === 0) return 'PERMISSION_DENIED'
       session = { id: ++this.sessionIds, key, ttlMs, principal, deadline: Infinity, losses: [], ended: '' }
