@@ -117,6 +117,7 @@ describe('a data directory of format 0', () => {
       if (count > 0) mkdirSync(join(directory, 'quarantine'))
       for (const [from, to] of renames.slice(0, count))
         renameSync(join(directory, from!), join(directory, to!))
+      assert.match(JSON.stringify(await verifyDisk(directory)), /"sound"|lockkeeper migrate/)
       assert.equal(await migrateDirectory(directory), true)
       assert.deepEqual(await figuresOf(directory), FIGURES[roles.follower], `after ${count} renames`)
       assert.deepEqual(filesIn(join(directory, 'format-0')), killed[roles.follower])
