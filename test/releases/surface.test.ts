@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { RECORDED, ROOT, releases } from './recordings.js'
 import { surfaceOfBuild } from './surface/surface.js'
 
@@ -18,12 +18,25 @@ for (const release of releases())
       assert.equal(status, 0, error ?? stdout + stderr)
     })
 
-    it('finds every export, type, command, flag, exit code, JSON key, setting and metric', async () => {
-      const recorded = readFileSync(join(RECORDED, release, 'surface.txt'), 'utf8')
-        .trim()
-        .split('\n')
-      const present = await surfaceOfBuild((name) => recorded.includes(name))
-      const lost = recorded.filter((line) => !present.has(line))
+    const recorded = readFileSync(join(RECORDED, release, 'surface.txt'), 'utf8')
+      .trim()
+      .split('\n')
+    let present: Awaited<ReturnType<typeof surfaceOfBuild>>
+    before(async () => {
+      present = await surfaceOfBuild((name) => recorded.includes(name))
+    })
+
+    it('finds every export, type, command, flag, exit code, JSON key, setting and metric', () => {
+      const lost = recorded.filter((line) => !present.lines.has(line))
       assert.ok(lost.length === 0, `these are gone; add and deprecate instead:\n${lost.join('\n')}`)
+    })
+
+    it('need not add a member to the options and mocks that it makes', () => {
+      const paths = new Set(recorded.map((line) => line.split(': ')[0]!))
+      const owners = new Set([...paths].flatMap((path) => /^(.*)\.[^.]*$/.exec(path)?.[1] ?? []))
+      // It lists the calls of the contract: no value has this type.
+      owners.delete('lockkeeper Reads')
+      const added = present.required.filter(([path, owner]) => owners.has(owner) && !paths.has(path))
+      assert.ok(added.length === 0, `make these optional:\n${added.map(([path]) => path).join('\n')}`)
     })
   })

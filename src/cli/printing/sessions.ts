@@ -2,7 +2,7 @@ import type { SessionState } from '../../client/index.js'
 import { formatDuration } from './durations.js'
 import { type Column, renderTable } from './table.js'
 
-export const SESSIONS: readonly Column<Omit<SessionState, 'openMs' | 'holding' | 'waiting'>>[] = [
+export const SESSIONS: readonly Column<SessionState>[] = [
   { title: 'SESSION', align: 'right', cell: ({ id }) => String(id) },
   { title: 'CLIENT', cell: ({ label }) => label },
   { title: 'OPEN FOR', align: 'right', cell: ({ ageMs }) => formatDuration(ageMs) },

@@ -6,13 +6,19 @@ import type {
   NameState,
   NameUsage,
   SessionState,
-  StoredResult,
   Topology,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 
+/**
+ * The type of each such field. The field is optional, so that a mock need not have it. With any other type, a program that
+ * reads it would then have to check for `undefined`.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: see above
+type Alias = any
+
 export interface DeprecatedExpiry {
   /** @deprecated Use `remainingMs`. */
-  readonly expiresInMs: number
+  readonly expiresInMs?: Alias
 }
 
 export const DEPRECATED_PERMITS = 'seats'
@@ -21,7 +27,7 @@ export const DEPRECATED_PERMITS_VARIABLE = 'LOCKKEEPER_SEATS'
 
 export interface DeprecatedPermits {
   /** @deprecated Use `permitNumbers`. */
-  readonly seats: readonly number[]
+  readonly seats?: Alias
 }
 
 export interface DeprecatedReleaseOptions {
@@ -40,11 +46,11 @@ export function toCurrentReleaseOptions(
 
 export interface DeprecatedClaimFields extends DeprecatedPermits {
   /** @deprecated Use `sessionId`. */
-  readonly session: number
+  readonly session?: Alias
   /** @deprecated Use `elapsedMs`. */
-  readonly sinceMs: number
+  readonly sinceMs?: Alias
   /** @deprecated Use `holdCount`. */
-  readonly holds: number
+  readonly holds?: Alias
 }
 
 export function deprecatedOfClaim(claim: ClaimState): DeprecatedClaimFields {
@@ -54,7 +60,7 @@ export function deprecatedOfClaim(claim: ClaimState): DeprecatedClaimFields {
 
 export interface DeprecatedInterventionFields {
   /** @deprecated Use `sessionId`. */
-  readonly session: number
+  readonly session?: Alias
 }
 
 export function deprecatedOfIntervention({ sessionId }: NameIntervention): DeprecatedInterventionFields {
@@ -63,19 +69,19 @@ export function deprecatedOfIntervention({ sessionId }: NameIntervention): Depre
 
 export interface DeprecatedNameFields {
   /** @deprecated Use `holderCount`. */
-  readonly holding: number
+  readonly holding?: Alias
   /** @deprecated Use `waiterCount`. */
-  readonly waiting: number
+  readonly waiting?: Alias
   /** @deprecated Use `memberCount`. */
-  readonly joined: number
+  readonly joined?: Alias
   /** @deprecated Use `cooldownLeftMs`. */
-  readonly restMs: number
+  readonly restMs?: Alias
   /** @deprecated Use `storedResult` and `storedResultLeftMs`. */
-  readonly kept: (StoredResult & { readonly leftMs: number }) | undefined
+  readonly kept?: Alias
   readonly usage:
     | (NameUsage & {
         /** @deprecated Use `releases`. */
-        readonly leaves: number
+        readonly leaves?: Alias
       })
     | undefined
 }
@@ -95,11 +101,11 @@ export function deprecatedOfName(state: NameState): DeprecatedNameFields {
 /** A session, as `sessions()` lists it. */
 export interface ListedSession extends SessionState {
   /** @deprecated Use `ageMs`. */
-  readonly openMs: number
+  readonly openMs?: Alias
   /** @deprecated Use `heldCount`. */
-  readonly holding: number
+  readonly holding?: Alias
   /** @deprecated Use `waitingCount`. */
-  readonly waiting: number
+  readonly waiting?: Alias
 }
 
 export function toListedSession(session: SessionState): ListedSession {
@@ -109,7 +115,7 @@ export function toListedSession(session: SessionState): ListedSession {
 /** The members of the cluster and its leader, as one node knows them. */
 export interface TopologyInfo extends Topology {
   /** @deprecated Use `leaderId`. */
-  readonly leader: number
+  readonly leader?: Alias
 }
 
 export function withDeprecatedLeader<Known extends { readonly leaderId: number }>(
@@ -120,9 +126,9 @@ export function withDeprecatedLeader<Known extends { readonly leaderId: number }
 
 export interface DeprecatedNodeFields {
   /** @deprecated Use `sessionCount`. */
-  readonly sessions: number
+  readonly sessions?: Alias
   /** @deprecated Use `nameCount`. */
-  readonly names: number
+  readonly names?: Alias
   readonly topology: TopologyInfo | undefined
 }
 
@@ -130,6 +136,6 @@ export function deprecatedOfNode({
   sessionCount,
   nameCount,
   topology,
-}: GetStatusResponse): DeprecatedNodeFields {
+}: Pick<GetStatusResponse, 'sessionCount' | 'nameCount' | 'topology'>): DeprecatedNodeFields {
   return { sessions: sessionCount, names: nameCount, topology: topology && withDeprecatedLeader(topology) }
 }

@@ -3,7 +3,6 @@
 import {
   ClaimMode,
   type ClaimState,
-  type GetStatusResponse,
   InterventionKind,
   type NameIntervention,
   type NameState,
@@ -21,6 +20,9 @@ import {
   deprecatedOfName,
   deprecatedOfNode,
 } from '../deprecated/fields.js'
+import type { Reads } from '../ports.js'
+
+type NodeStatus = Reads['getStatus']['response']
 
 const MODES = {
   [ClaimMode.UNSPECIFIED]: 'unknown',
@@ -80,9 +82,7 @@ export interface ReserveInfo extends Omit<ResourceReserve, 'resource'> {
 }
 
 /** What a node knows of itself and of the cluster. */
-export interface NodeInfo
-  extends Omit<GetStatusResponse, 'role' | 'reserves' | 'topology'>,
-    DeprecatedNodeFields {
+export interface NodeInfo extends Omit<NodeStatus, 'role' | 'reserves' | 'topology'>, DeprecatedNodeFields {
   readonly role: (typeof ROLES)[NodeRole]
   readonly reserves: readonly ReserveInfo[]
 }
@@ -106,7 +106,7 @@ export function toNameInfo(state: NameState): NameInfo {
   }
 }
 
-export function toNodeInfo(status: GetStatusResponse): NodeInfo {
+export function toNodeInfo(status: NodeStatus): NodeInfo {
   return {
     ...status,
     ...deprecatedOfNode(status),

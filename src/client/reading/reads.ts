@@ -67,7 +67,7 @@ export class Reader {
   /** Which names with this prefix `list` leaves out, because this client may not read them. */
   async hiddenNames(prefix: string): Promise<'none' | 'some' | 'all'> {
     const { hidden } = await this.#call('listNames', { prefix, after: '', pageSize: 1 })
-    if (hidden === HiddenNames.UNSPECIFIED) return 'none'
+    if (hidden === undefined || hidden === HiddenNames.UNSPECIFIED) return 'none'
     return hidden === HiddenNames.ALL ? 'all' : 'some'
   }
 

@@ -16,14 +16,18 @@ import {
 } from 'typescript/unstable/sync'
 import { ROOT } from '../recordings.js'
 
+/** The path of a member of a type, and that of the type. */
+export type Member = readonly [path: string, owner: string]
+
 /**
+ * `required`: the members that a program must give a value which it makes itself, such as a mock. Classes have none.
  * `isListed`: whether the recorded surface has this export. Such a type is described once, under its name; any other is
  * described wherever it occurs. `directory` is for a temporary file.
  */
 export async function librarySurface(
   directory: string,
   isListed: (name: string) => boolean,
-): Promise<string[]> {
+): Promise<{ lines: string[]; required: Member[] }> {
   const { name, exports, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const entries = Object.keys(exports).map((path) => join(name, path))
   const files = entries.map((entry) => fileURLToPath(import.meta.resolve(entry)).replace(/js$/, 'd.ts'))
@@ -41,7 +45,8 @@ export async function librarySurface(
         .map((symbol) => [`${entries[k]} ${symbol.name}`, symbol, symbol.name in modules[k]] as const),
     )
     const programs = Object.entries(bin).map(([command, path]) => `program ${command}: ${path}`)
-    return [...programs, ...new TypeLister(checker, all, isListed).lines]
+    const { lines, required } = new TypeLister(checker, all, isListed)
+    return { lines: [...programs, ...lines], required }
   } finally {
     api.close()
   }
@@ -49,6 +54,7 @@ export async function librarySurface(
 
 class TypeLister {
   readonly lines: string[] = []
+  readonly required: Member[] = []
   readonly #checker: Checker
   /** Ids of the types that are described under their own names, and of those on the way to the present path. */
   readonly #described = new Set<number>()
@@ -78,10 +84,17 @@ class TypeLister {
 
   #visit(path: string, type: Type): void {
     if (type.isIntrinsicType() || type.isLiteralType()) return this.#describe(path, type)
-    if (this.#described.has(type.id)) return void (type.isUnionType() || this.lines.push(`${path}: object`))
+    if (this.#described.has(type.id)) return this.#mention(path, type)
     this.#described.add(type.id)
     this.#describe(path, type)
     this.#described.delete(type.id)
+  }
+
+  /** Without the members of its objects. */
+  #mention(path: string, type: Type): void {
+    for (const part of type.isUnionType() ? type.getTypes() : [type])
+      if (part.isObjectType() || part.isIntersectionType()) this.lines.push(`${path}: object`)
+      else this.#describe(path, part)
   }
 
   #describe(path: string, type: Type): void {
@@ -102,9 +115,13 @@ class TypeLister {
       const [first] = type.isTypeReference() ? checker.getTypeArguments(type) : []
       return first && this.#visit(`${path}<0>`, first)
     }
-    for (const property of checker.getPropertiesOfType(type))
-      if (isOurs(property) && !property.name.includes('#'))
-        this.#visit(`${path}.${property.name.replace(/^__(@\w+)@\d+$/, '$1')}`, this.#typeOf(property))
+    const isClass = symbol !== undefined && (symbol.flags & SymbolFlags.Class) !== 0
+    for (const property of checker.getPropertiesOfType(type)) {
+      if (!isOurs(property) || property.name.includes('#')) continue
+      const member = `${path}.${property.name.replace(/^__(@\w+)@\d+$/, '$1')}`
+      if (!isClass && (property.flags & SymbolFlags.Optional) === 0) this.required.push([member, path])
+      this.#visit(member, this.#typeOf(property))
+    }
     for (const kind of [SignatureKind.Call, SignatureKind.Construct])
       for (const signature of checker.getSignaturesOfType(type, kind)) {
         for (const [k, parameter] of signature.getParameters().entries())
