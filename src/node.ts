@@ -351,10 +351,10 @@ function createMembership(
   firstNumber: number,
 ): MemberParts {
   const { identity, transport, clock, wallMs, logger } = ports
-  const { disk } = identity.facts
+  const { disk, contacts = [] } = identity.facts
   const onFatal = (error: unknown): void => fail(ports, error)
   const loggedDisks = new LoggedDisks(raft, replica)
-  const directory = new Directory(self, [...nodes, ...loggedAddresses], replica)
+  const directory = new Directory(self, [...contacts, ...nodes, ...loggedAddresses], replica)
   const clusterStart = new ClusterStart({ foundingId: randomKey(ports), wallMs, onClockBehind: onFatal })
   const shared = { self, replica, proposals, directory }
   const membership = new MembershipService({ ...shared, connected: () => transport.connected() })

@@ -24,7 +24,8 @@ const UNKNOWN: Addresses = { peer: '', client: '' }
 
 /**
  * The members with their addresses. Raft has the members, the machine their addresses. Until an address is registered there, the one
- * that was known at the start is used: from the configuration file, or from the end of the log, which may not be committed.
+ * that was known at the start is used: from the node's contacts, the configuration file, or the end of the log, which may not be
+ * committed.
  */
 export class Directory {
   readonly #self: NodeId
