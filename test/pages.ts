@@ -16,7 +16,6 @@ export interface CodeBlock {
 /** The text from one heading to the next one, of any level. */
 export interface PageSection {
   readonly heading: string
-  readonly hasSteps: boolean
   readonly blocks: readonly CodeBlock[]
 }
 
@@ -32,15 +31,13 @@ const FILE = /^(?:\/\/|#) ([\w.-]+\.\w+)\n/
 
 /** @param page the path from the root of the repository */
 export function sectionsOf(page: string): PageSection[] {
-  const sections: { heading: string; hasSteps: boolean; blocks: CodeBlock[] }[] = []
+  const sections: { heading: string; blocks: CodeBlock[] }[] = []
   let lastStep: number | undefined
   for (const { groups } of readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8').matchAll(PART)) {
     const { indent, language, code, heading, step } = groups!
-    if (heading !== undefined) sections.push({ heading, hasSteps: false, blocks: [] })
-    else if (step !== undefined) {
-      sections.at(-1)!.hasSteps = true
-      lastStep = Number(step)
-    } else
+    if (heading !== undefined) sections.push({ heading, blocks: [] })
+    else if (step !== undefined) lastStep = Number(step)
+    else
       sections.at(-1)!.blocks.push({
         language: language!,
         code: code!.replace(new RegExp(`^${indent}`, 'gm'), ''),
