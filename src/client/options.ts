@@ -18,7 +18,8 @@ export interface ConnectOptions {
   readonly tls?: string
   /**
    * A JSON web token or a static token, which takes precedence over the certificate; or a function that is asked for
-   * one for each connection and each read, so that it can be replaced before it expires. By default the environment
+   * one for each connection and each read, so that it can be replaced before it expires. With `maxStallMs`
+   * it is also asked every few seconds. By default the environment
    * names a file (LOCKKEEPER_AUTH_TOKEN_FILE) or a token (LOCKKEEPER_AUTH_TOKEN); '': without a token.
    */
   readonly token?: BearerToken

@@ -5,7 +5,8 @@ import { after, before, describe, it } from 'node:test'
 import { credentials, Metadata, status } from '@grpc/grpc-js'
 import { stringify } from 'yaml'
 import { addClientCertificate, initCertificates } from '../../src/cli/certificates/certificates.js'
-import { type ConnectOptions, connect } from '../../src/client/index.js'
+import { processPorts } from '../../src/client/connect.js'
+import { type ConnectOptions, connect, connectWith } from '../../src/client/index.js'
 import {
   LockkeeperClient,
   type SessionCredentials,
@@ -78,6 +79,24 @@ describe('the identity of clients', { timeout: 60_000 }, () => {
     await using keeper = await connect(node.address, { token, maxStallMs: 20_000 })
     assert.equal(keeper.session.state, 'held')
     assert.ok(asked >= 2)
+  })
+
+  it('gives the background renewer the newest token before the owner stalls', async () => {
+    let asked = 0
+    let isStalled = false
+    // An owner that is stalled gives no token, so it cannot attach again when its own has expired.
+    const unlessStalled = (token) => () => (isStalled ? new Promise(() => undefined) : token())
+    const rotating = unlessStalled(() => (++asked === 1 ? expiringToken() : issuer.token()))
+    const { startBackgroundRenewer } = processPorts({ token: rotating })
+    const ports = { ...processPorts({ token: unlessStalled(expiringToken) }), startBackgroundRenewer }
+    const options = { ttlMs: 4_000, maxStallMs: 60_000, connectTimeoutMs: 30_000 }
+    await using keeper = await connectWith(ports, node.address, options)
+    await until(() => asked > 1)
+    isStalled = true
+    await until(() => keeper.session.address === undefined)
+    const lapsedMs = performance.now() + options.ttlMs
+    await until(() => performance.now() > lapsedMs)
+    assert.notEqual(keeper.session.state, 'lost')
   })
 
   it('asks a function once more for a token that is refused, and then gives up', async () => {

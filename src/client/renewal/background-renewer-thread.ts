@@ -8,14 +8,15 @@ export interface RenewerThreadData {
   readonly config: RenewalConfig
   /** See `ConnectOptions`. */
   readonly tls: string | undefined
-  /** `ask`: the owner has a function for it. */
-  readonly token: string | undefined | { readonly ask: true }
+  /** `isSent`: the owner has a function for it, and sends what that returns. */
+  readonly token: string | undefined | { readonly isSent: true }
 }
 
 /** Sent to the thread. */
 export type RenewerMessage = Heartbeat | { readonly token: string }
-/** Sent by the thread. */
-export type RenewerReport = 'ready' | 'ask for a token'
+
+/** How old the token of the thread may be, in ms. Nodes accept a token for ten seconds beyond its expiry. */
+const TOKEN_AGE_MS_MAX = 5_000
 
 /** Runs it in a worker thread, with an event loop and connections of its own, which starts even if the event loop here is blocked. */
 export function startBackgroundRenewer(
@@ -37,7 +38,7 @@ export function startBackgroundRenewer(
       workerData: {
         config,
         tls,
-        token: typeof token === 'function' ? { ask: true } : token,
+        token: typeof token === 'function' ? { isSent: true } : token,
       } satisfies RenewerThreadData,
       execArgv: [],
     })
@@ -50,19 +51,29 @@ export function startBackgroundRenewer(
       },
     }
   }
-  // If this fails, the thread continues with the token that it has.
-  const sendToken = async (): Promise<void> => {
-    if (typeof token === 'function') worker.postMessage({ token: await token() } satisfies RenewerMessage)
+  let tokenDueMs = Number.NEGATIVE_INFINITY
+  // A blocked owner cannot be asked, so the thread gets each token before it needs one.
+  const sendToken = async (nowMs: number): Promise<void> => {
+    if (typeof token !== 'function' || nowMs < tokenDueMs) return
+    tokenDueMs = nowMs + Math.min(config.ttlMs / 3, TOKEN_AGE_MS_MAX)
+    try {
+      worker.postMessage({ token: await token() } satisfies RenewerMessage)
+    } catch {
+      // The thread keeps the token that it has, and the next heartbeat tries again.
+      tokenDueMs = nowMs
+    }
   }
-  worker.on('message', (report: RenewerReport) => {
-    if (isOver) return
-    if (report === 'ready') owner.renewerReady()
-    else sendToken().catch(() => undefined)
+  // Its only message says that it is ready.
+  worker.on('message', () => {
+    if (!isOver) owner.renewerReady()
   })
   worker.on('error', (error) => ended(String(error)))
   worker.on('exit', (code) => ended(`exit code ${code}`))
   return {
-    send: (heartbeat) => worker.postMessage(heartbeat),
+    send: (heartbeat) => {
+      worker.postMessage(heartbeat)
+      void sendToken(heartbeat.sentMs)
+    },
     stop: () => {
       isOver = true
       void worker.terminate()
