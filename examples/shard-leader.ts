@@ -11,11 +11,9 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { hostname } from 'node:os'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Candidate, connect, type Leadership } from 'lockkeeper'
 
 const ADDRESSES = process.env.LOCKKEEPER_ADDRESSES ?? '127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103'
-const LOOK_MS = 50
 
 const [host = hostname()] = process.argv.slice(2)
 const stopping = new AbortController()
@@ -37,38 +35,31 @@ const url = await new Promise<string>((resolve) => {
 })
 console.log(`${host} listens at ${url}`)
 
+const onError = (error: unknown) => console.error(`${host}: ${error}`)
+// Both the subscription and the campaign outlast every outage of the cluster.
 const unfollow = election.onLeader({
   onNext: (seen) => {
     leader = seen.leader
     console.log(`${host} sees ${leader === undefined ? 'nobody lead' : `${leader.label} lead`}`)
   },
-  onError: (error) => console.error(`${host}: ${error}`),
+  onError,
 })
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stopping.abort())
 
-while (!stopping.signal.aborted) {
-  try {
-    leadership = await election.campaign(url, { signal: stopping.signal })
-    await lead(leadership)
-  } catch (error) {
-    if (stopping.signal.aborted) break
-    console.error(`${host}: ${error}`)
-    await sleep(1_000)
-  }
-}
+await election.lead(serve, { value: url, signal: stopping.signal, onError })
 unfollow()
 server.close()
 await keeper.close()
 
-/** Leads until the leadership is lost, somebody asks for it, or this host stops. */
-async function lead(leadership: Leadership): Promise<void> {
-  let askedFor: string | undefined
-  leadership.onReleaseRequested((note) => {
-    askedFor = note
-  })
-  while (leadership.isLeader && askedFor === undefined && !stopping.signal.aborted) await sleep(LOOK_MS)
-  const successor = (await election.candidates()).find(({ label }) => label === askedFor)
-  if (successor === undefined) await leadership.resign()
+/** Called for each term, which lasts until the leadership is lost, somebody asks for it, or this host stops. */
+function serve(term: Leadership): void {
+  leadership = term
+  term.onReleaseRequested((note) => handOver(term, note).catch(onError))
+}
+
+async function handOver(term: Leadership, to: string): Promise<void> {
+  const successor = (await election.candidates()).find(({ label }) => label === to)
+  if (successor === undefined) await term.resign()
   // If that candidate has left meanwhile, the first in the queue is the next leader.
-  else await leadership.handOver(successor).catch(() => leadership.resign())
+  else await term.handOver(successor).catch(() => term.resign())
 }

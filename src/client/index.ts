@@ -54,7 +54,7 @@ export type { ArrivalOptions } from './primitives/arrivals.js'
 export type { Barrier, EnterOptions } from './primitives/barrier.js'
 export type { ClaimOptions } from './primitives/claim-options.js'
 export type { CountDown } from './primitives/count-down.js'
-export type { CampaignOptions, Candidate, Election, LeaderEvent, Leadership } from './primitives/election.js'
+export type { CampaignOptions, Election, LeaderEvent } from './primitives/election.js'
 export type { ExportedLock, ExportOptions } from './primitives/exported-lock.js'
 export type {
   Group,
@@ -68,6 +68,8 @@ export type {
 export type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './primitives/held.js'
 export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/interventions.js'
 export type { Jsonified } from './primitives/jsonified.js'
+export type { LeadOptions } from './primitives/lead.js'
+export type { Candidate, Leadership } from './primitives/leadership.js'
 export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/lock.js'
 export type { Mutex, MutexKey } from './primitives/mutex.js'
 export type { OnceOptions } from './primitives/once.js'

@@ -159,7 +159,7 @@ describe('watching', () => {
     await waits
   })
 
-  it('ends with what was tried when no node replies for too long', async () => {
+  it('ends with what was tried if it cannot begin in time', async () => {
     const world = new World()
     const keeper = await world.connect()
     const seen = keeper.watch('e').next()

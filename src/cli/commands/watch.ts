@@ -5,7 +5,7 @@ import { validName } from '../parsers.js'
 import { modeText, ownerText } from '../printing/claims.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { nameText } from '../printing/name.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
 import { printable } from '../printing/table.js'
 import { withReaders } from '../reader.js'
 import { onEndSignal } from '../running/signals.js'
@@ -47,7 +47,7 @@ export async function watchName(
   const stopListening = onEndSignal(() => interrupted.abort())
   try {
     await withReaders(addresses, async ({ watcher }) => {
-      for await (const event of watcher.watch(name, { signal: interrupted.signal }))
+      for await (const event of watcher.watch(name, { signal: interrupted.signal, onOutage }))
         if (event.kind === 'state' || wanted(event)) print(json ? JSON.stringify(event) : eventText(event))
     })
   } catch (error) {
@@ -55,6 +55,10 @@ export async function watchName(
   } finally {
     stopListening()
   }
+}
+
+function onOutage({ message }: Error): void {
+  printError(`the watch keeps trying: ${message}`)
 }
 
 function eventText(event: WatchEvent): string {

@@ -5,23 +5,12 @@ import type { ChangeEvent, WatchOptions } from '../reading/watch.js'
 import type { ClientContext } from '../session/context.js'
 import { heldOf } from './acquire.js'
 import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from './claim-options.js'
-import { type Held, HeldClaim, type ReleaseOutcome } from './held.js'
+import { type LeadOptions, lead } from './lead.js'
+import { type Candidate, HeldLeadership, type Leadership } from './leadership.js'
 
 export interface CampaignOptions extends Omit<ClaimOptions, 'data'> {
   /** If this leader is lost, nobody leads for this long, in ms: time for its work in progress to end. */
   readonly lockDelayMs?: number
-}
-
-/** A candidate that leads, or waits to. */
-export interface Candidate {
-  /** To hand over to it. Orders candidates by arrival. */
-  readonly id: number
-  /** The value it campaigned with, or has proclaimed since. */
-  readonly value: string
-  /** Its fencing token if it leads; otherwise 0. */
-  readonly token: number
-  readonly session: number
-  readonly label: string
 }
 
 /** The leader from now on. */
@@ -32,21 +21,6 @@ export interface LeaderEvent {
   readonly gap: boolean
   /** To continue after this event. */
   readonly revision: number
-}
-
-/** Held by the leader. `release()` and `resign()` are the same. */
-export interface Leadership extends Held {
-  /** By the clock at this moment: false before anyone else can lead, unless leadership was taken by force. Check it before a write that matters. */
-  readonly isLeader: boolean
-  /** Replaces the value that others can see. */
-  proclaim(value: string): Promise<void>
-  /** The first of the other candidates leads next. */
-  resign(): Promise<ReleaseOutcome>
-  /**
-   * Makes this candidate the next leader, whatever its place. Rejects with a `RefusedError` `INVALID` if it is not a candidate any more;
-   * this program then still leads.
-   */
-  handOver(to: Candidate | number): Promise<ReleaseOutcome>
 }
 
 /** One candidate leads, the others wait: a lock whose holder has a value that everybody can read. */
@@ -73,6 +47,20 @@ export class Election {
     return heldOf(await this.#context.acquire(HeldLeadership, request, options))
   }
 
+  /**
+   * Campaigns, and calls `work` each time this program becomes the leader. It campaigns again after each loss, through outages of any
+   * length, but only when the work has ended.
+   *
+   * The signal of the leadership is aborted when the term ends for any reason: the work must end then. This program keeps leading after
+   * the work has returned, until it resigns. If the work throws, it resigns.
+   *
+   * Resolves when `signal` is aborted or the keeper is closed, and the work has ended. Rejects with a `RefusedError` `INVALID` for invalid
+   * options; without `onError`, also with a refusal of the cluster and with what the work throws while this program leads.
+   */
+  lead(work: (leadership: Leadership) => unknown, options: LeadOptions = {}): Promise<void> {
+    return lead(this.#context, this.name, work, options)
+  }
+
   /** The candidates that wait to lead, the next one first. */
   async candidates(): Promise<Candidate[]> {
     const candidates: Candidate[] = []
@@ -87,8 +75,8 @@ export class Election {
   }
 
   /**
-   * The leader, and then every other one, in order, until the loop is left; `undefined` while there is none. When a node fails, it
-   * continues at another one, and sets `gap` if leaders may have been missed.
+   * The leader, and then every other one, in order, until the loop is left; `undefined` while there is none. It continues through outages as
+   * `keeper.watch()` does, and sets `gap` if leaders may have been missed.
    */
   async *observe(options: WatchOptions = {}): AsyncGenerator<LeaderEvent, void, undefined> {
     /** Of the leader; undefined as long as only the caller knows who led at `afterRevision`. */
@@ -111,26 +99,7 @@ export class Election {
 
   /** The same with a callback. Returns a function that ends it. */
   onLeader(subscriber: Subscriber<LeaderEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
-    return subscribe((signal) => this.observe({ ...options, signal }), subscriber)
-  }
-}
-
-class HeldLeadership extends HeldClaim implements Leadership {
-  get isLeader(): boolean {
-    return this.isHeld
-  }
-
-  async proclaim(value: string): Promise<void> {
-    await this.update(value)
-  }
-
-  resign(): Promise<ReleaseOutcome> {
-    return this.release()
-  }
-
-  handOver(to: Candidate | number): Promise<ReleaseOutcome> {
-    const successor = typeof to === 'number' ? to : to.id
-    return this.releaseWith({ successor })
+    return subscribe((signal) => this.observe({ ...options, signal }), subscriber, options.onOutage)
   }
 }
 

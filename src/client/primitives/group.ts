@@ -1,4 +1,5 @@
 import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { ConnectError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import type { ClaimInfo } from '../reading/info.js'
 import { type Subscriber, subscribe } from '../reading/subscribe.js'
@@ -86,8 +87,8 @@ export class Group {
   }
 
   /**
-   * The members, and then each change, in order, until the loop is left; with `afterRevision` only the changes. When a node fails, it
-   * continues at another one.
+   * The members, and then each change, in order, until the loop is left; with `afterRevision` only the changes. It continues
+   * through outages as `keeper.watch()` does.
    */
   async *watch(options: WatchOptions = {}): AsyncGenerator<GroupEvent, void, undefined> {
     /** Undefined as long as only the caller knows the members at `afterRevision`. */
@@ -96,7 +97,9 @@ export class Group {
       if (event.kind === 'state') {
         const { state, gap, revision } = event
         const members =
-          state.members.length < state.memberCount ? await this.members() : state.members.map(toMember)
+          state.members.length < state.memberCount
+            ? await this.#allMembers(options)
+            : state.members.map(toMember)
         known = new Set(members.map(({ token }) => token))
         yield { kind: 'members', members, gap, revision }
       } else {
@@ -108,7 +111,19 @@ export class Group {
 
   /** The same with a callback. Returns a function that ends it. */
   onChange(subscriber: Subscriber<GroupEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
-    return subscribe((signal) => this.watch({ ...options, signal }), subscriber)
+    return subscribe((signal) => this.watch({ ...options, signal }), subscriber, options.onOutage)
+  }
+
+  /** An outage in the middle of the list does not end the watch. */
+  async #allMembers({ signal }: WatchOptions): Promise<GroupMember[]> {
+    for (;;) {
+      try {
+        return await this.members()
+      } catch (error) {
+        signal?.throwIfAborted()
+        if (!(error instanceof ConnectError)) throw error
+      }
+    }
   }
 }
 

@@ -1,17 +1,18 @@
-import { KeeperClosedError } from '../errors.js'
+import { ConnectError, KeeperClosedError } from '../errors.js'
 import { callSafely } from '../primitives/held.js'
 
 /** Gets what an iterator yields. */
 export interface Subscriber<T> {
   readonly onNext: (item: T) => void
-  /** There will be no more items: a `ConnectError`, or a refusal. */
+  /** There will be no more items, because the cluster has refused the watch. An outage is not reported here: see `onOutage`. */
   readonly onError: (error: unknown) => void
 }
 
-/** Passes each item to the subscriber until the returned function is called. */
+/** Passes each item to the subscriber until the returned function is called. A watch that cannot begin during an outage is tried again. */
 export function subscribe<T>(
   iterate: (signal: AbortSignal) => AsyncIterable<T>,
   { onNext, onError }: Subscriber<T>,
+  onOutage: ((error: ConnectError) => void) | undefined,
 ): () => void {
   const stopping = new AbortController()
   const run = async (): Promise<void> => {
@@ -20,9 +21,12 @@ export function subscribe<T>(
       callSafely(() => onNext(item))
     }
   }
-  run().catch((error: unknown) => {
+  const onFailed = (error: unknown): void => {
     if (stopping.signal.aborted || error instanceof KeeperClosedError) return
-    callSafely(() => onError(error))
-  })
+    if (!(error instanceof ConnectError)) return callSafely(() => onError(error))
+    callSafely(() => onOutage?.(error))
+    run().catch(onFailed)
+  }
+  run().catch(onFailed)
   return () => stopping.abort()
 }

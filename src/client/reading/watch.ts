@@ -4,6 +4,7 @@ import {
   LeaveReason,
   type WatchResponse,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { ConnectError } from '../errors.js'
 import { type ClaimInfo, type NameInfo, toClaimInfo, toNameInfo } from './info.js'
 
 export interface WatchOptions {
@@ -11,6 +12,8 @@ export interface WatchOptions {
   readonly afterRevision?: number
   /** Ends the watch: the iterator then throws the signal's reason. */
   readonly signal?: AbortSignal
+  /** Called each time no node could be used for `connectTimeoutMs`: the last event may be out of date. The watch keeps trying. */
+  readonly onOutage?: (error: ConnectError) => void
 }
 
 /** What a watch yields: the state of the name, and then each change of it, in order and without a gap. */

@@ -3,6 +3,7 @@ import { ConnectError, UnreachableError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { pause } from '../pause.js'
 import type { ReaderPorts } from '../ports.js'
+import { callSafely } from '../primitives/held.js'
 import { backoffMs } from '../session/backoff.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
@@ -25,7 +26,7 @@ export class Watcher {
   readonly #closed: AbortSignal
 
   /**
-   * @param timeoutMs how long to try while no node can be used
+   * @param timeoutMs after how long without a usable node an outage is reported
    * @param closed ends all watches, with its reason
    */
   constructor(
@@ -43,22 +44,24 @@ export class Watcher {
   }
 
   /**
-   * Ends only with an error: a refusal that is final; a `ConnectError` when no node could be used for too long, after which the caller can
-   * continue from the last revision; the reason of the signal, or of `closed`.
+   * Ends only with an error: a refusal that is final; a `ConnectError` if it could not begin in time; the reason of the signal, or
+   * of `closed`. Once it has begun, it outlasts every outage.
    */
   async *watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined> {
-    assertKnown(options, { afterRevision: true, signal: true })
+    assertKnown(options, { afterRevision: true, signal: true, onOutage: true })
     const { clock, random } = this.#ports
     using ending = new AnySignal(this.#closed, options.signal)
     const over = ending.signal
     const failures = new Failures()
     let revision = options.afterRevision
+    let hasBegun = false
     for (;;) {
       over.throwIfAborted()
       const address = failures.count === 0 ? this.#first() : this.#route.next(failures.last)
       try {
         for await (const response of this.#responses(address, name, revision, over)) {
           failures.clear()
+          hasBegun = true
           yield* eventsIn(response, revision)
           revision = response.revision
         }
@@ -67,8 +70,12 @@ export class Watcher {
         over.throwIfAborted()
         failures.add(address, error, clock.nowMs())
       }
-      if (clock.nowMs() - failures.sinceMs >= this.#timeoutMs)
-        throw new ConnectError(this.#timeoutMs, failures.tried)
+      if (clock.nowMs() - failures.sinceMs >= this.#timeoutMs) {
+        const outage = new ConnectError(this.#timeoutMs, failures.tried)
+        if (!hasBegun) throw outage
+        failures.sinceMs = clock.nowMs()
+        callSafely(() => options.onOutage?.(outage))
+      }
       if (failures.count > 0)
         await pause(clock, backoffMs(failures.count - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random), over)
     }

@@ -1,0 +1,49 @@
+import { type ErrorCode, KeeperClosedError, LockkeeperError } from '../errors.js'
+import { pause } from '../pause.js'
+import { backoffMs } from '../session/backoff.js'
+import type { ClientContext } from '../session/context.js'
+
+const RETRY_FIRST_MS = 100
+const RETRY_MAX_MS = 10_000
+
+const OUTAGES: ReadonlySet<ErrorCode> = new Set([
+  'NOT_CONNECTED',
+  'SESSION_LOST',
+  'NO_LEADER',
+  'STOPPING',
+  'BUSY',
+])
+
+/** True if the error only says that the cluster could not be used for a while. */
+export function isOutage(error: unknown): boolean {
+  return error instanceof LockkeeperError && OUTAGES.has(error.code)
+}
+
+/** True if work has thrown `error` because `signal` was aborted. The functions of Node.js wrap the reason of a signal. */
+export function isAbort(error: unknown, signal: AbortSignal): boolean {
+  return signal.aborted && [error, (error as Error | undefined)?.cause].includes(signal.reason)
+}
+
+/**
+ * The loop of schedules and leaders: runs `step` until `signal` is aborted, which must happen when the keeper is closed. A step that
+ * fails is reported, and tried again after a pause. Rejects only with what `report` throws.
+ */
+export async function repeat(
+  { clock, random }: ClientContext,
+  signal: AbortSignal,
+  step: () => Promise<void>,
+  report: (error: unknown) => void,
+): Promise<void> {
+  for (let failures = 0; !signal.aborted; ) {
+    try {
+      await step()
+      failures = 0
+    } catch (error) {
+      if (signal.aborted && (error === signal.reason || error instanceof KeeperClosedError)) return
+      report(error)
+      // A failed connection has taken its time. However long the outage was, this host is back as soon as the cluster is.
+      if (error instanceof LockkeeperError && error.code === 'NOT_CONNECTED') failures = 0
+      await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), signal)
+    }
+  }
+}
