@@ -147,6 +147,19 @@ export class ScheduleOverrunError extends LockkeeperError {
   }
 }
 
+/** A scheduled run was skipped, or is held up for longer than its schedule explains. */
+export class ScheduleMissedError extends LockkeeperError {
+  override readonly name = 'ScheduleMissedError'
+  /** The time of `cron` that was skipped. Undefined if the run is only held up. */
+  readonly due: Date | undefined
+
+  constructor(name: string, due: Date | undefined, reason: string) {
+    const what = due === undefined ? 'cannot start' : `at ${due.toISOString()} was skipped`
+    super('TIMEOUT', `the run of ${quote([name])} ${what}: ${reason}`)
+    this.due = due
+  }
+}
+
 /** The session is over, and with it everything that it held or waited for. The next `lock()` opens a new session. */
 export class SessionLostError extends LockkeeperError {
   override readonly name = 'SessionLostError'

@@ -28,6 +28,7 @@ export {
   LockTimeoutError,
   type RefusalName,
   RefusedError,
+  ScheduleMissedError,
   ScheduleOverrunError,
   SessionLostError,
   type Tried,

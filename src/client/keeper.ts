@@ -131,6 +131,7 @@ export class Keeper implements AsyncDisposable {
         return new Escrow(ports, this.#route, hello, connectTimeoutMs, this.#closed.signal)
       },
       perform: (operation) => this.#currentSession().perform(operation),
+      get: (name) => this.#reader.get(name),
       claims: (name, list) => this.#reader.claims(name, list),
       watch: (name, options) => this.#watcher.watch(name, options),
     }
@@ -253,9 +254,9 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
-   * The state of the name, and then each change of it, in order and without a gap, until the loop is left. When a node fails, it continues
-   * at another one, and sets `gap` if changes may have been missed. Throws a `ConnectError` when no node could be used for
-   * `connectTimeoutMs`; continue later with `afterRevision`.
+   * The state of the name, and then each change of it, in order and without a gap, until the loop is left. It continues through failures of nodes
+   * and outages of any length, and sets `gap` if changes may have been missed. Throws a `ConnectError` only if it cannot begin within
+   * `connectTimeoutMs`.
    */
   watch(name: string, options: WatchOptions = {}): AsyncGenerator<WatchEvent, void, undefined> {
     return this.#watcher.watch(name, options)

@@ -5,6 +5,12 @@ import type { Held } from './primitives/held.js'
 /** What work needs of the lock that protects it. Every handle has this. */
 export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
 
+/** A plain object for the lock, which can be spread and destructured, and cannot release it. */
+export function toCurrentLock(lock: CurrentLock, signal = lock.signal): CurrentLock {
+  const { name, names, token } = lock
+  return { name, names, token, signal, assertHeld: () => lock.assertHeld() }
+}
+
 interface LockScope {
   readonly lock: CurrentLock
   isOver: boolean

@@ -17,7 +17,9 @@ describe('a cron schedule', () => {
   /** Its wall clock stands just before the time of the run, until the test sets it. */
   class Host implements AsyncDisposable {
     wallMs = DUE_MS - 10
-    readings = 0
+    readonly errors: unknown[] = []
+    /** The keys of the times that it has announced. */
+    readonly announced: string[] = []
     keeper!: Keeper
 
     static async start(
@@ -26,20 +28,23 @@ describe('a cron schedule', () => {
       options: Partial<ScheduleOptions> = {},
     ): Promise<Host> {
       const host = new Host()
-      const wallMs = (): number => {
-        host.readings++
-        return host.wallMs
-      }
+      const wallMs = (): number => host.wallMs
       host.keeper = await connectWith({ ...processPorts({}), wallMs }, served.address, { ttlMs: 3_000 })
-      host.keeper.schedule(name, { ...NIGHTLY, ...options }, work)
+      host.keeper.onAcquire(({ names }) => names[0].endsWith('#due') && host.announced.push(names[0]))
+      host.keeper.schedule(
+        name,
+        { ...NIGHTLY, onError: (error) => host.errors.push(error), ...options },
+        work,
+      )
+      await host.reach(host.wallMs)
       return host
     }
 
-    /** Resolves when it has handled that time: it reads the clock before and after. */
+    /** Resolves when it has handled that time, and waits for the next. */
     async reach(wallMs: number): Promise<void> {
-      const { readings } = this
       this.wallMs = wallMs
-      await until(() => this.readings >= readings + 2)
+      const next = new Date(DUE_MS + (Math.floor((wallMs - DUE_MS) / DAY_MS) + 1) * DAY_MS)
+      await until(() => this.announced.some((key) => key.includes(next.toISOString())))
     }
 
     [Symbol.asyncDispose](): Promise<void> {
@@ -55,7 +60,7 @@ describe('a cron schedule', () => {
     assert.equal(runs.length, 0)
     await ahead.reach(DUE_MS)
     await behind.reach(DUE_MS)
-    assert.deepEqual(runs, ['ahead'])
+    assert.deepEqual([runs, ahead.errors, behind.errors], [['ahead'], [], []])
   })
 
   it('is taken over by another host if its own ends during the run', async () => {
@@ -93,7 +98,8 @@ describe('a cron schedule', () => {
     await waiting(skips.keeper, 'queues', 1)
     await lock.release()
     await until(async () => (await skips.keeper.get(`queues@${DUE}`)).storedResult !== undefined)
-    assert.deepEqual(runs, ['queues'])
+    assert.deepEqual([runs, queues.errors], [['queues'], []])
+    assert.match(skips.errors.join(), /^ScheduleMissedError: .* was skipped: its lock is taken/)
   })
 
   it('makes up only for the latest time that it has missed, and only within an hour', async () => {
@@ -102,7 +108,8 @@ describe('a cron schedule', () => {
     await using tooLate = await Host.start('too late', () => runs.push('too late'))
     await late.reach(DUE_MS + 3 * DAY_MS)
     await tooLate.reach(DUE_MS + DAY_MS / 24)
-    assert.deepEqual(runs, ['late'])
+    assert.deepEqual([runs, late.errors], [['late'], []])
+    assert.match(tooLate.errors.join(), /^ScheduleMissedError: .* within an hour/)
     assert.ok((await late.keeper.get('late@2030-01-04T17:00:00.000Z')).storedResult)
   })
 

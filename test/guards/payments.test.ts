@@ -144,6 +144,15 @@ const throughOnce = (options) => (merchant, account) =>
     ),
   )
 
+const throughSchedule = (timesAt) => async (merchant, account) => {
+  const options = { ...timesAt(merchant.t.now), onError: ignore }
+  for (const host of merchant.hosts)
+    host.schedule(`pay/${account}`, options, async (run) => {
+      await merchant.pay(host, account, run)
+      merchant.paid.add(account)
+    })
+}
+
 const WRAPPERS = {
   'withLock and a guard': (merchant, account) =>
     merchant.retry(account, (host) =>
@@ -215,17 +224,14 @@ const WRAPPERS = {
         }),
     ),
 
-  async 'a cron schedule'(merchant, account) {
-    const due = new Date(merchant.t.now.getTime() + 1_001)
-    const cron = `${due.getUTCSeconds()} ${due.getUTCMinutes()} ${due.getUTCHours()} * * *`
-    for (const host of merchant.hosts)
-      host.schedule(`pay/${account}`, { cron, onError: ignore }, async (run) => {
-        await merchant.pay(host, account, run)
-        merchant.paid.add(account)
-      })
-  },
+  'a cron schedule': throughSchedule((now) => {
+    const due = new Date(now.getTime() + 1_001)
+    return { cron: `${due.getUTCSeconds()} ${due.getUTCMinutes()} ${due.getUTCHours()} * * *` }
+  }),
+
+  'a schedule with a period': throughSchedule(() => ({ every: '24h' })),
 }
-const TAKE_OVER = ['once', 'a cron schedule']
+const TAKE_OVER = ['once', 'a cron schedule', 'a schedule with a period']
 
 async function play(name: string, seed: number) {
   const random = new Random(seed)

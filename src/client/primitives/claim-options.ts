@@ -52,6 +52,10 @@ function isList(names: string | readonly string[]): names is readonly string[] {
   return typeof names === 'object' && names !== null && Symbol.iterator in names
 }
 
+export function toNames(names: string | readonly string[]): string[] {
+  return isList(names) ? [...names] : [names]
+}
+
 /** Without the numbers, which the session gives it. @throws RefusedError `INVALID` or `LIMIT` for what could not be sent */
 export function toAcquireRequest(
   names: string | readonly string[],
@@ -63,7 +67,7 @@ export function toAcquireRequest(
     session: undefined,
     slot: 0,
     seq: 0,
-    names: isList(names) ? [...names] : [names],
+    names: toNames(names),
     mode: kind.mode ?? ClaimMode.EXCLUSIVE,
     waitMs: waitMs === undefined || ifAvailable ? 0 : toWholeMs('waitMs', waitMs),
     ifAvailable: ifAvailable || waitMs === 0,

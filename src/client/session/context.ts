@@ -4,7 +4,7 @@ import type { Operation } from '../../protocol/operations.js'
 import type { AcquireOutcome } from '../primitives/acquire.js'
 import type { HandleClass, HeldClaim } from '../primitives/held.js'
 import type { WaitOptions } from '../primitives/wait-options.js'
-import type { ClaimInfo } from '../reading/info.js'
+import type { ClaimInfo, NameInfo } from '../reading/info.js'
 import type { ClaimList } from '../reading/reads.js'
 import type { WatchEvent, WatchOptions } from '../reading/watch.js'
 import type { Escrow } from './escrow.js'
@@ -33,6 +33,7 @@ export interface ClientContext {
   perform(operation: Operation): Promise<number>
   /** Opens or resumes an escrow session. @throws KeeperClosedError */
   escrow(hello: ClientHello): Escrow
+  get(name: string): Promise<NameInfo>
   claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined>
   watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined>
 }
