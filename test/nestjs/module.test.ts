@@ -26,7 +26,7 @@ async function start(t: TestCluster, ...providers: Provider[]) {
   })
     .overrideProvider(KEEPER)
     .useValue(await t.connect())
-    .setLogger({ log: ignore, warn: ignore, error: (error) => errors.push(error) })
+    .setLogger({ log: ignore, warn: (warning) => errors.push(warning), error: (error) => errors.push(error) })
     .compile()
   return Object.assign(await app.init(), { errors })
 }
@@ -199,3 +199,95 @@ describe('@Elected', () => {
     assert.equal(app.errors.length, 3)
   })
 })
+
+const JOBS = {
+  '@Scheduled with every': () => Scheduled('job', { every: '1h' }),
+  '@Scheduled with cron': () => Scheduled('job', { cron: '1 0 0 * * *' }),
+  '@Elected': () => Elected('job'),
+}
+
+for (const [kind, Job] of Object.entries(JOBS))
+  describe(`a method with ${kind}`, () => {
+    const Traced = (_owner, _key, descriptor) => {
+      const inner = descriptor.value
+      descriptor.value = function (...args) {
+        return inner.apply(this, args)
+      }
+    }
+    const Bound = (_owner, _key, { value }) => ({
+      get() {
+        return value.bind(this)
+      },
+    })
+
+    /** The topmost decorator comes first. */
+    function decorated(...decorators) {
+      class Jobs {
+        runs = 0
+
+        async run() {
+          assertHeld('job')
+          this.runs++
+        }
+      }
+      const descriptor = Object.getOwnPropertyDescriptor(Jobs.prototype, 'run')
+      Object.defineProperty(
+        Jobs.prototype,
+        'run',
+        Reflect.decorate(decorators, Jobs.prototype, 'run', descriptor),
+      )
+      return Jobs
+    }
+
+    async function outcome(Jobs) {
+      await using t = await testCluster({ nodes: 1 })
+      const app = await start(t, Jobs)
+      await t.advance('2s')
+      await t.advanceUntil(app.close())
+      return [app.get(Jobs).runs, app.errors]
+    }
+
+    const shapes = {
+      'below a decorator that wraps it': () => decorated(Traced, Job()),
+      'above a decorator that wraps it': () => decorated(Job(), Traced),
+      'below a decorator that makes it a getter': () => decorated(Bound, Job()),
+      'in a class that inherits it': () => class extends decorated(Traced, Job()) {},
+      'above @Lock with the same name': () => decorated(Job(), Lock('job')),
+      'below @Lock with the same name and another': () => decorated(Lock(['other', 'job']), Job()),
+    }
+    for (const [shape, make] of Object.entries(shapes))
+      it(`runs ${shape}`, async () => assert.deepEqual(await outcome(make()), [1, []]))
+
+    it('is reported if a subclass overrides it without the decorator', async () => {
+      class Override extends decorated(Job()) {
+        async run() {}
+      }
+      assert.match((await outcome(Override))[1].join(), /Override.run\(\) does not run/)
+    })
+
+    it('shares its lock with the @Lock methods that it calls, one at a time and until they have ended', async () => {
+      await using t = await testCluster({ nodes: 1 })
+      const ends = []
+      class Jobs {
+        @Job()
+        run() {
+          void this.write()
+          void this.write()
+        }
+
+        @Lock('job')
+        async write() {
+          await new Promise((end) => ends.push(end))
+        }
+      }
+      const app = await start(t, Jobs)
+      await t.advance('2s')
+      const closed = app.close()
+      for (const count of [1, 2]) {
+        assert.deepEqual([ends.length, (await (await t.connect()).get('job')).holderCount], [count, 1])
+        ends.at(-1)()
+        await t.advance('100ms')
+      }
+      await closed
+    })
+  })

@@ -1,8 +1,10 @@
-import { once } from 'node:events'
-import { AnySignal } from '../any-signal.js'
+import { Logger } from '@nestjs/common'
+import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
-import { runInLockContext } from '../lock-context.js'
-import type { ScheduledRun, ScheduleOptions } from '../primitives/schedule.js'
+import type { CurrentLock } from '../lock-context.js'
+import { untilAborted } from '../pause.js'
+import type { ScheduleOptions } from '../primitives/schedule.js'
+import { runAsJob } from './job-lock.js'
 
 /** As for `keeper.schedule()`. Without `onError`, errors go to the logger of Nest. */
 export type ScheduledOptions = Partial<ScheduleOptions>
@@ -12,20 +14,26 @@ export interface ElectedOptions extends Pick<ScheduledOptions, 'label' | 'onErro
   readonly value?: string
 }
 
-type JobMethod = (run: ScheduledRun) => unknown
+/** Starts to call a decorated method. `stop()` resolves when the call in progress has ended. */
+type StartJob = (
+  keeper: Keeper,
+  method: (lock: CurrentLock) => unknown,
+  log: (error: unknown) => void,
+) => RunningJob
 
-/** What the module runs for a decorated method. */
-export interface DeclaredJob {
-  readonly name: string
-  readonly options: ScheduledOptions
-  readonly work: (method: JobMethod, run: ScheduledRun, shutdown: AbortSignal) => unknown
+export interface RunningJob {
+  stop(): Promise<void>
 }
 
 const JOBS = 'lockkeeper:jobs'
 
 /** Calls the method on one instance of the application, once per period or at each time of `cron`, with its `ScheduledRun`. */
 export function Scheduled(name: string, options: ScheduledOptions): MethodDecorator {
-  return declare({ name, options, work: (method, run) => method(run) })
+  return declare((keeper, method, log) =>
+    keeper.schedule(name, { ...options, onError: options.onError ?? log }, (run) =>
+      runAsJob(keeper, run, method),
+    ),
+  )
 }
 
 /**
@@ -35,31 +43,64 @@ export function Scheduled(name: string, options: ScheduledOptions): MethodDecora
  */
 export function Elected(name: string, options: ElectedOptions = {}): MethodDecorator {
   assertKnown(options, { value: true, label: true, onError: true })
-  const { value = '', ...others } = options
-  // A term is a run without an end. The period limits a method that keeps failing to one attempt per second.
-  return declare({ name, options: { ...others, data: value, every: '1s', whenLate: 'queue' }, work: lead })
+  return declare((keeper, method, log) => {
+    const shutdown = new AbortController()
+    const { onError = log } = options
+    const serve = async (lock: CurrentLock): Promise<void> => {
+      await method(lock)
+      await untilAborted(lock.signal)
+    }
+    const ended = keeper
+      .election(name)
+      .lead((term) => runAsJob(keeper, term, serve), { ...options, onError, signal: shutdown.signal })
+      .catch(log)
+    return {
+      stop: () => {
+        shutdown.abort()
+        return ended
+      },
+    }
+  })
 }
 
-export function jobsOf(method: object): readonly DeclaredJob[] {
-  return Reflect.getMetadata(JOBS, method) ?? []
+/** The jobs of an object by their methods, inherited ones included. It warns of those that an override has switched off. */
+export function jobsOf(instance: object): ReadonlyMap<string | symbol, readonly StartJob[]> {
+  const jobs = new Map<string | symbol, readonly StartJob[]>()
+  for (let owner = Object.getPrototypeOf(instance); owner !== null; owner = Object.getPrototypeOf(owner))
+    for (const key of Reflect.ownKeys(owner)) {
+      const declared = declaredAt(owner, key)
+      if (!jobs.has(key)) jobs.set(key, declared)
+      else if (declared.length > 0 && jobs.get(key)?.length === 0)
+        warn(
+          instance.constructor.name,
+          key,
+          'it overrides the method that has the decorator; repeat that here',
+        )
+    }
+  return jobs
 }
 
-function declare(job: DeclaredJob): MethodDecorator {
-  return (_prototype, _key, { value }) => Reflect.defineMetadata(JOBS, [...jobsOf(value!), job], value!)
-}
-
-async function lead(method: JobMethod, run: ScheduledRun, shutdown: AbortSignal): Promise<void> {
-  const failed = new AbortController()
-  using term = new AnySignal(run.signal, shutdown, failed.signal)
-  const { signal } = term
-  try {
-    await runInLockContext({ ...run, signal }, method)
-    if (!signal.aborted) await once(signal, 'abort')
-  } catch (error) {
-    // The functions of Node.js wrap the reason of a signal.
-    if (signal.aborted && [error, (error as Error | undefined)?.cause].includes(signal.reason)) return
-    // Stops what the method has started, before another instance leads.
-    failed.abort(error)
-    throw error
+/**
+ * A job is declared for the method's name, because a decorator above may replace the function. It is also declared on the function,
+ * which a mixin copies to another class.
+ */
+function declare(job: StartJob): MethodDecorator {
+  return (owner, key, { value }) => {
+    if (typeof owner === 'function') warn(owner.name, key, 'it is static; make it a method of a provider')
+    const jobs = [...(Reflect.getOwnMetadata(JOBS, owner, key) ?? []), job]
+    Reflect.defineMetadata(JOBS, jobs, owner, key)
+    if (typeof value === 'function') Reflect.defineMetadata(JOBS, jobs, value)
   }
+}
+
+function declaredAt(owner: object, key: string | symbol): readonly StartJob[] {
+  const method: unknown = Object.getOwnPropertyDescriptor(owner, key)?.value
+  const copied = typeof method === 'function' ? Reflect.getOwnMetadata(JOBS, method) : undefined
+  return Reflect.getOwnMetadata(JOBS, owner, key) ?? copied ?? []
+}
+
+function warn(className: string, key: string | symbol, reason: string): void {
+  new Logger('Lockkeeper').warn(
+    `${className}.${String(key)}() does not run as @Scheduled or @Elected: ${reason}`,
+  )
 }
