@@ -45,7 +45,10 @@ export async function seedNodeDisk(
 }
 
 async function assertUnused(directory: string, expected: readonly string[]): Promise<void> {
+  // What has the name of a node's own files would be deleted with them.
   const isExpected = (name: string): boolean =>
+    name !== QUARANTINE &&
+    !isRecordsName(name) &&
     expected.some((path) => (resolve(path) + sep).startsWith(resolve(directory, name) + sep))
   const names = await readdir(directory)
   const other = names.filter((name) => name !== LOST_AND_FOUND && !isOfNewDisk(name) && !isExpected(name))
@@ -56,7 +59,8 @@ async function assertUnused(directory: string, expected: readonly string[]): Pro
 /** What a node writes at its first start, and what an interrupted restore leaves. */
 function isOfNewDisk(name: string): boolean {
   const finished = name.replace(/\.unfinished$/, '')
-  return [LOG_DATABASE, WRITE_COUNTER, IDENTITY_FILE, UNFINISHED].includes(finished) || isRecordsName(name)
+  const isRecords = isRecordsName(finished) && /^\D+\d+$/.test(finished)
+  return isRecords || [LOG_DATABASE, WRITE_COUNTER, IDENTITY_FILE, UNFINISHED].includes(finished)
 }
 
 async function hasData(directory: string, names: readonly string[]): Promise<boolean> {

@@ -181,6 +181,16 @@ describe('a backup', () => {
     assert.ok(!(await readdir(place(9))).includes('quarantine'))
   })
 
+  it('deletes no expected file that lies where a node keeps its own', async () => {
+    await (await openNodeDisk(place(11), { clusterId: 'old', nodeId: 11 })).close()
+    for (const name of ['quarantine', 'records-1.backup']) {
+      const path = join(place(11), name)
+      await mkdir(path)
+      await assert.rejects(restoreBackup(file, target(11, { expected: [path] })), /so it is not empty/)
+      await rm(path, { recursive: true })
+    }
+  })
+
   it('does not replace a disk with data whose write counter is behind', async () => {
     await restoreBackup(file, target(10))
     await (await WriteCounter.create(place(10))).close()
