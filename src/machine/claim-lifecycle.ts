@@ -385,10 +385,18 @@ export class ClaimLifecycle {
     this.leave(base, 'upgraded')
   }
 
+  /** For a restored cluster: the holders in the backup are lost, so their lock delays and minimum holds apply. */
+  startCooldownsOf(backup: ClaimLifecycle): void {
+    for (const claim of backup.claims.values()) {
+      const isClosed = backup.#reasonToExpire(claim) === 'closed' && !backup.evictions.covers(claim)
+      this.#startCooldowns(claim, cooldownEndOf(claim, isClosed ? 'closed' : 'expired', this.at), backup)
+    }
+  }
+
   /** The names of the claim are granted to nobody until then. A cooldown that lasts longer stays as it is. */
-  #startCooldowns(claim: Claim, untilAt: number): void {
+  #startCooldowns(claim: Claim, untilAt: number, origin: ClaimLifecycle = this): void {
     if (untilAt <= this.at) return
-    const user = this.#userOf(claim)
+    const user = origin.#userOf(claim)
     for (const name of claim.names)
       if (untilAt > (this.claims.queues.get(name)?.cooldown?.untilAt ?? 0))
         this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt, user })

@@ -234,8 +234,9 @@ export class Machine {
     for (const intervention of this.interventions.all) restored.interventions.add(intervention)
     for (const attribute of finish(sortedById([...this.nameAttributes.values()])))
       restored.nameAttributes.set(attribute)
-    const { nextId: nextClaim, nextToken } = this.claims
-    restored.claims.nextId = nextClaim
+    restored.claims.nextId = this.claims.nextId
+    restored.#lifecycle.startCooldownsOf(this.#lifecycle)
+    const [nextClaim, nextToken] = [restored.claims.nextId, this.claims.nextToken]
     const counters = [this.sessions.nextId, nextClaim, nextToken, this.revision, this.founding.awaitedAfter]
     const newest = Math.max(...counters, firstTokenAt(takenAtMs))
     restored.founding.awaitedAfter = newest

@@ -2,18 +2,21 @@ import type { MachineRecord } from './generated.js'
 
 /**
  * What becomes of each kind of record when a backup is restored. Everything is kept unless it belongs to a session or
- * describes the nodes of the old cluster. `Machine.restoredCluster` copies what is kept.
+ * describes the nodes of the old cluster. `Machine.restoredCluster` copies what is kept. What has `ended` is dropped too,
+ * but leaves the cooldowns of a holder that is lost.
  */
-export const AFTER_RESTORE: Readonly<Record<MachineRecord['kind'], 'kept' | 'dropped' | 'derived'>> = {
+export const AFTER_RESTORE: Readonly<
+  Record<MachineRecord['kind'], 'kept' | 'ended' | 'dropped' | 'derived'>
+> = {
   summary: 'derived',
   access: 'kept',
   storedResult: 'kept',
   suspension: 'kept',
   cooldown: 'kept',
   interventions: 'kept',
-  session: 'dropped',
+  session: 'ended',
+  claim: 'ended',
   slot: 'dropped',
-  claim: 'dropped',
   waiterGroup: 'dropped',
   members: 'dropped',
   disks: 'dropped',

@@ -21,7 +21,7 @@ export interface VerifiedBackup {
 }
 
 export interface ReadBackup extends VerifiedBackup {
-  /** With its counters, its clock, and all that a restore keeps: see `AFTER_RESTORE`. */
+  /** With its counters, its clock, and all that a restore needs: see `AFTER_RESTORE`. */
   readonly machine: Machine
 }
 

@@ -11,6 +11,7 @@ import { RECORD } from '../../../src/machine/records/definitions.js'
 import { readMachineRecord } from '../../../src/machine/records/generated.js'
 import { AFTER_RESTORE } from '../../../src/machine/records/kept-records.js'
 import { type Restored, restoreBackup } from '../../../src/recovery/backup/restore.js'
+import { verifyDisk } from '../../../src/recovery/verify-disk.js'
 import { unpack } from '../../../src/replica/msgpack.js'
 import type { StateRecord, StateRecordChange } from '../../../src/replica/ports/state-record.js'
 import { MachineRestorer } from '../../../src/replica/record-codec.js'
@@ -102,7 +103,7 @@ describe('a restore', () => {
       const [before, after] = [ofKind(saved), ofKind(restored)]
       assert.ok(before.size > 0, 'add such a record to machineWithEverything()')
       if (AFTER_RESTORE[kind] === 'kept') assert.deepEqual(after, before)
-      else if (AFTER_RESTORE[kind] === 'dropped') assert.equal(after.size, 0)
+      else if (AFTER_RESTORE[kind] !== 'derived') assert.equal(after.size, 0)
       else assert.deepEqual([kind, after.size], ['summary', 1], 'say in AFTER_RESTORE whether it is kept')
     })
   }
@@ -121,6 +122,31 @@ describe('a restore', () => {
       assert.ok(before[field] > 0, `set ${field} in machineWithEverything()`)
       assert.equal(after[field], before[field], field)
     }
+  })
+
+  it('leaves the lock delays and minimum holds of the holders that it drops', async () => {
+    const machine = new Machine()
+    const delayed = options({ lockDelayMs: 60_000 })
+    const commands = [
+      open(101),
+      acquire(1, { names: ['charge#running'], options: delayed }),
+      acquire(1, { seq: 2, names: ['report'], options: options({ minHoldMs: 30_000 }) }),
+      acquire(1, { seq: 3, names: ['plain'] }),
+      open(102),
+      acquire(2, { names: ['plain', 'awaited'], options: delayed }),
+    ]
+    machine.apply({ at: 1_000, commands })
+    machine.apply({ at: 2_000, commands: [] })
+    assert.equal(machine.claims.size, 4)
+    const [file, data] = [join(directory, 'held'), join(directory, 'held-data')]
+    await writeBackup(machine, file, TAKEN_AT)
+    await restoreBackup(file, { clusterId: 'new', nodeId: 1, voters: [1], directory: data, nowMs: NOW_MS })
+    let cooldowns: unknown
+    const { kind } = await verifyDisk(data, async ({ machine }) => {
+      cooldowns = [...machine.nameAttributes.values()].map(({ name, untilAt }) => `${name} ${untilAt}`)
+    })
+    assert.equal(kind, 'sound')
+    assert.deepEqual(cooldowns, ['charge#running 62000', 'report 31000'])
   })
 
   it('reports what it has kept', () => {

@@ -21,7 +21,8 @@ describe('a backup of format 0', () => {
   it('is restored with all that a restore keeps', async () => {
     const { from, kept } = await restoreBackup(BACKUP, target('whole'))
     const { storedResults, suspensions, cooldowns, interventions } = kept
-    assert.deepEqual([from, storedResults, suspensions, cooldowns, interventions], ['old', 4, 4, 4, 12])
+    // Four of the cooldowns are the lock delays of holders.
+    assert.deepEqual([from, storedResults, suspensions, cooldowns, interventions], ['old', 4, 4, 8, 12])
     const { machine } = await readBackup(BACKUP)
     const { fingerprint, data } = machine.claims.queues.get('b/charge')!.storedResult!
     assert.deepEqual([fingerprint, data, machine.level], ['card', '{"charged":42}', 1])
