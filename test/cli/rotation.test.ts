@@ -118,6 +118,20 @@ describe('the replacement of the authorities', () => {
     await refuses('retire', /elsewhere has a certificate of the old authority/, [elsewhere])
   })
 
+  it('takes along directories that the first two steps have left out, and leaves none without an authority', async () => {
+    await init()
+    const [forgotten, tokenOnly] = [join(root, 'forgotten'), join(root, 'token')]
+    await rename(await addClientCertificate('forgotten', certs), forgotten)
+    await mkdir(tokenOnly)
+    await writeFile(join(tokenOnly, 'ca.crt'), filesIn(forgotten).ca)
+    for (const step of ['trust', 'issue'] as const) await rotate(step, certs)
+    await assert.rejects(rotate('retire', certs, [tokenOnly]), /token does not trust the new authority/)
+    for (const step of STEPS) await rotate(step, certs, [forgotten, tokenOnly])
+    assert.ok(await connects(filesIn(at('nodes/1/client')), filesIn(forgotten)))
+    assert.deepEqual(readFileSync(join(tokenOnly, 'ca.crt')), filesIn(forgotten).ca)
+    await assert.rejects(rotate('retire', certs), /either this step is done/)
+  })
+
   it('goes on after an interruption, and keeps links, modes and foreign authorities', async () => {
     await init()
     const foreign = await certificate('CN=foreign')

@@ -55,9 +55,11 @@ export function rotate(step: RotationStep, root: string, others: readonly string
 
 const STEPS = { trust, issue, retire }
 
-async function trust(rotations: readonly Rotation[]): Promise<void> {
-  if (rotations.some(({ isIssuing }) => isIssuing))
-    throw outOfOrder('the new authorities issue certificates already', 'retire')
+/** After `issue`, it is only for directories that were left out. */
+async function trust(all: readonly Rotation[]): Promise<void> {
+  const isLate = all.some(({ isIssuing }) => isIssuing)
+  const rotations = isLate ? all.filter((each) => distrustingIn(each) !== undefined) : all
+  if (rotations.length === 0) throw outOfOrder('the new authorities issue certificates already', 'retire')
   for (const { directory, old, successor, holdings } of rotations) {
     const { certificate } = successor ?? (await Authority.create(`${directory}.next`, old.name))
     for (const holding of holdings)
@@ -66,11 +68,9 @@ async function trust(rotations: readonly Rotation[]): Promise<void> {
 }
 
 async function issue(rotations: readonly Rotation[]): Promise<void> {
-  for (const { successor, holdings } of rotations) {
-    if (successor === undefined) throw outOfOrder('there are no new authorities', 'trust')
-    const behind = holdings.find((each) => !trusts(each, successor.certificate))
-    if (behind !== undefined)
-      throw outOfOrder(`${behind.directory} does not trust the new authority`, 'trust')
+  for (const rotation of rotations) {
+    if (rotation.successor === undefined) throw outOfOrder('there are no new authorities', 'trust')
+    assertTrusted(rotation)
   }
   for (const { directory, old, successor, isIssuing, holdings } of rotations) {
     if (!isIssuing) renameSync(directory, `${directory}.previous`)
@@ -81,7 +81,12 @@ async function issue(rotations: readonly Rotation[]): Promise<void> {
 
 async function retire(rotations: readonly Rotation[]): Promise<void> {
   const begun = rotations.filter(({ successor }) => successor !== undefined)
-  if (begun.length === 0) throw outOfOrder('no authority is being replaced', 'trust')
+  if (begun.length === 0)
+    throw new CliError(
+      EXIT.conflict,
+      'nothing was changed, because no authority is being replaced: either this step is done, or "lockkeeper certs rotate trust" must come first',
+    )
+  begun.forEach(assertTrusted)
   for (const { old, isIssuing, holdings } of begun) {
     if (!isIssuing) throw outOfOrder('the new authorities have issued nothing', 'issue')
     const behind = holdings.find((each) => isOf(old, each))
@@ -96,6 +101,15 @@ async function retire(rotations: readonly Rotation[]): Promise<void> {
       )
     rmSync(`${directory}.previous`, { recursive: true })
   }
+}
+
+function distrustingIn({ successor, holdings }: Rotation): Holding | undefined {
+  return successor && holdings.find((each) => !trusts(each, successor.certificate))
+}
+
+function assertTrusted(rotation: Rotation): void {
+  const behind = distrustingIn(rotation)
+  if (behind !== undefined) throw outOfOrder(`${behind.directory} does not trust the new authority`, 'trust')
 }
 
 async function rotationOf(directory: string, all: readonly Holding[]): Promise<Rotation> {
