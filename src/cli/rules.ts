@@ -1,13 +1,15 @@
 /**
  * Rules and roles as people type them. A rule that matches nothing denies nothing, so text that looks like a list or a
- * pattern is refused. A backslash makes a comma, an asterisk or a space literal.
+ * pattern is refused. A backslash makes an asterisk or a separator literal.
  */
 import { InvalidArgumentError } from 'commander'
 import { type AccessRule, parseVerb, ruleOf, VERB_NAMES, verbName } from '../client/reading/policy.js'
 
 /** These are checked without a name, so a rule with a prefix never applies. */
 const WITHOUT_NAME = ['admin', 'backup', 'members']
-const ESCAPED = /\\([,* ])/g
+const ESCAPED = /\\([,;|* ])/g
+/** A comma, or another separator after what looks like a whole prefix. */
+const LIST = /,|\/\s*[;|]|\/\s+\S/
 /** They are part of some names, but also of lists, patterns and quotations. */
 const DOUBTFUL = /[,*\s;|?^$"'[\]{}]/
 
@@ -30,9 +32,9 @@ export function parseRules(isDenied: boolean, text: string): AccessRule[] {
 
 function parsePrefix(typed: string): string {
   const unescaped = typed.replace(ESCAPED, '_')
-  if (unescaped.includes(','))
+  if (LIST.test(unescaped))
     throw new InvalidArgumentError(
-      'A rule has one prefix: repeat the option for each. For a comma in a name, write "\\,".',
+      'A rule has one prefix: repeat the option for each. For a comma or another separator in a name, put a backslash before it: "\\,".',
     )
   if (unescaped.includes('*'))
     throw new InvalidArgumentError(
@@ -55,6 +57,8 @@ export function oneRole(typed: string): string {
 export function ruleWarnings(role: string, rules: readonly AccessRule[]): string[] {
   const warnings = rules.flatMap((rule) => {
     if (neverApplies(rule)) return `"${verbName(rule.verb)}" has no effect with a prefix`
+    const verb = VERB_NAMES.find((each) => rule.prefix.startsWith(`${each}:`))
+    if (verb !== undefined) return `"${verb}:" is part of the prefix; verbs are separated by commas`
     return DOUBTFUL.test(rule.prefix) ? `"${rule.prefix}" is one literal prefix, not a list or a pattern` : []
   })
   return [...new Set(warnings)].map((warning) => `warning: in the role "${role}", ${warning}`)

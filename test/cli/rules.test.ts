@@ -13,6 +13,7 @@ describe('a rule on the command line', () => {
       backup: ['deny backup'],
       'read:app:locks:': ['deny read:app:locks:'],
       'read:a\\,b\\*\\ ': ['deny read:a,b* '],
+      'read:my jobs/\\;a/\\ b': ['deny read:my jobs/;a/ b'],
       'read:CORP\\jobs': ['deny read:CORP\\jobs'],
     }
     for (const [typed, rules] of Object.entries(cases))
@@ -23,6 +24,10 @@ describe('a rule on the command line', () => {
     const cases = {
       'acquire:payroll/,hr/': /one prefix: repeat the option/,
       'acquire:payroll/,read:hr/': /one prefix/,
+      'acquire:payroll/ hr/': /one prefix/,
+      'acquire:payroll/\nhr/': /one prefix/,
+      'acquire:payroll/;hr/': /one prefix/,
+      'acquire:payroll/ | hr/': /one prefix/,
       'acquire:{payroll,hr}/': /one prefix/,
       'acquire:payroll/*': /not a pattern/,
       'acquire:*/payroll': /not a pattern/,
@@ -44,6 +49,7 @@ describe('a rule on the command line', () => {
     for (const prefix of ['payroll/,hr/', 'payroll/ hr/', 'a;b', 'a|b', '^a', '"a"', 'a[0-9]'])
       assert.match(warningsOf('read', prefix).join(), /is one literal prefix/, prefix)
     assert.match(warningsOf('backup', 'a').join(), /has no effect with a prefix/)
+    assert.match(warningsOf('acquire', 'read:payroll/').join(), /verbs are separated by commas/)
     assert.deepEqual(warningsOf('read', 'eu-1.app:orders/ü_'), [])
   })
 
