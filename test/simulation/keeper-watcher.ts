@@ -63,7 +63,7 @@ export class KeeperWatcher {
     const { name, process, history, onSeen } = this.#parts
     try {
       const options = this.#revision === undefined ? {} : { afterRevision: this.#revision }
-      for await (const seen of keeper.watch(name, options)) {
+      for await (const seen of keeper.watch(name, { ...options, onOutage: this.#parts.onNotConnected })) {
         history.note(process.name, `sees ${seen.kind} of ${name} at ${seen.revision}`)
         if (seen.kind === 'state') this.#checkState(seen)
         else this.#checkChange(seen)
