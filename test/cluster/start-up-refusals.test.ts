@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
@@ -134,7 +134,12 @@ describe('a node that cannot start says why, and what to do, if', { timeout: 120
     ['middle', LOCKS / 2],
   ] as const) {
     it(`it has no peers, and a byte has changed near the ${where} of its last write`, async () => {
-      const { code, stderr } = await startDamaged((directory) => flipByteOf(nameOf(k), directory))
+      const { code, stderr } = await startDamaged(async (directory) => {
+        await flipByteOf(nameOf(k), directory)
+        // A checkpoint that happens to cover the entry would restore the disk.
+        for (const name of await readdir(directory))
+          if (name.startsWith('records-')) await rm(join(directory, name), { recursive: true })
+      })
       assert.equal(code, EXIT.fatal, stderr)
       assert.match(stderr, DAMAGED)
     })
