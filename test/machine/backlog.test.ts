@@ -1,3 +1,4 @@
+/** The order of work at feature level 1, where a new machine begins. That of level 2 is in `leftovers.test.ts`. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'

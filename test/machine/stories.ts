@@ -317,14 +317,15 @@ const cancels = fc.record({ by: requester, pick, strange: seldom }).map(
     },
 )
 
-/** The newest of a slot as it was; or with the same numbers what a newer version knows; or what was refused because it waited. */
+/** The newest of a slot as it was; or with the same numbers what a newer version knows; or what was refused because it waited; or an unknown request. */
 const repeats = fc
-  .record({ by: requester, pick, how: fc.constantFrom('same', 'same', 'unknown', 'unknown', 'next') })
+  .record({ by: requester, pick, how: fc.constantFrom('same', 'same', 'unknown', 'unknown', 'next', 'new') })
   .map(
     (it): Wish =>
       (twin) => {
         const known = among(twin.answers, it.pick)
-        if (known === undefined) return { op: 'unknownRequest', ...requestOf(it.by, twin) }
+        if (known === undefined || it.how === 'new')
+          return { op: 'unknownRequest', ...requestOf(it.by, twin) }
         const { session, key, slot, seq } = known.command
         if (it.how === 'unknown') return { op: 'unknownRequest', session, key, slot, seq }
         if (it.how === 'next') return { ...known.command, seq: seq + 1 }
