@@ -45,14 +45,24 @@ export function withOutcome<E>(error: E, outcome: Outcome, result?: unknown): E 
  */
 export function thrownByWork<E>(error: E): E {
   if (!isReport(error)) return error
-  define(error, 'innerOutcome', error.innerOutcome ?? error.outcome)
+  const inner = error.innerOutcome ?? error.outcome
+  define(error, 'innerOutcome', inner === 'notDone' && mayHaveTakenEffect(error) ? 'unknown' : inner)
   define(error, 'outcome', 'unknown')
   return error
 }
 
-/** True if a guard or a wrapper reports that the step that threw `error` has taken effect, or cannot rule it out. */
+/**
+ * True if a guard or a wrapper reports that the step that threw `error` has taken effect, or cannot rule it out. Applications wrap errors
+ * in their own, so the report may be in a `cause`, or in an `AggregateError`.
+ */
 export function mayHaveTakenEffect(error: unknown): boolean {
-  return isReport(error) && (error.innerOutcome ?? error.outcome) !== 'notDone'
+  const found = new Set([error])
+  for (const each of found) {
+    if (isReport(each) && (each.innerOutcome ?? each.outcome) !== 'notDone') return true
+    const { cause, errors } = Object(each)
+    for (const inner of [cause, ...(Array.isArray(errors) ? errors : [])]) found.add(inner)
+  }
+  return false
 }
 
 function isReport(error: unknown): error is OutcomeReport {

@@ -1,8 +1,11 @@
 /** The contract of all wrappers: an error says what became of the work, and work that is done is not repeated. */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
-import { bullmqProcessor, consumeOnce } from '../../src/client/guards/index.js'
+import { bullmqProcessor, consumeOnce, fencedFetch } from '../../src/client/guards/index.js'
 import { cronTask, LockLostError, outcomeOf } from '../../src/client/index.js'
+import { jobLockOn, runAsJob } from '../../src/client/nestjs/job-lock.js'
 import { withOutcome } from '../../src/client/outcome.js'
 import { testCluster } from '../../src/testing/index.js'
 
@@ -203,5 +206,79 @@ describe('bullmqProcessor', () => {
       run(world.ann, () => Promise.reject(cause)),
       { name: 'UnrecoverableError', cause },
     )
+  })
+})
+
+describe('a step that may have taken effect', () => {
+  const unconfirmed = () => withOutcome(new Error('connection lost'), 'unknown')
+  const WRAPPED = {
+    'the cause of the error': () => new Error('payment failed', { cause: unconfirmed() }),
+    'one of several errors': () => new AggregateError([new Error('declined'), unconfirmed()]),
+    'the cause of an error that says notDone': () =>
+      withOutcome(new Error('payment failed', { cause: unconfirmed() }), 'notDone'),
+  }
+  for (const [how, wrapped] of Object.entries(WRAPPED))
+    it(`is not repeated if it is ${how}`, async () => {
+      await using world = await start()
+      const fail = () => Promise.reject(wrapped())
+      assert.notEqual((await errorOf(world.ann.once('pay', fail, HOUR))).innerOutcome, 'notDone')
+      await assert.rejects(world.bob.once('pay', never, HOUR), { code: 'NO_RESULT', outcome: 'unknown' })
+      const job = bullmqProcessor(world.ann, { name: () => 'job' }, fail)
+      await assert.rejects(job({}), { name: 'UnrecoverableError' })
+    })
+
+  it('is not assumed of an error that is its own cause', async () => {
+    await using world = await start()
+    const error = new Error('declined')
+    error.cause = new AggregateError([error, error])
+    await errorOf(world.ann.once('pay', () => Promise.reject(error), HOUR))
+    assert.equal(await world.bob.once('pay', () => 'paid', HOUR), 'paid')
+  })
+
+  it('is not hidden by a @Lock method that shares the lock of its job', async () => {
+    await using world = await start()
+    const { ann, bob } = world
+    await bob.lock('taken')
+    const method = () => ann.withLock('taken', { waitMs: 0 }, never)
+    const error = await errorOf(
+      runAsJob(ann, await ann.lock('job'), () => jobLockOn(ann, ['job']).run(method)),
+    )
+    assert.deepEqual([error.outcome, error.innerOutcome], ['unknown', 'notDone'])
+  })
+})
+
+describe('the outcome of fencedFetch', () => {
+  async function serve(onRequest) {
+    const server = createServer(onRequest).listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    const close = () => new Promise((resolve) => server.close(resolve).closeAllConnections())
+    return { url: `http://127.0.0.1:${server.address().port}`, [Symbol.asyncDispose]: close }
+  }
+  const pay = (keeper, url, method = 'POST') =>
+    errorOf(keeper.once('pay', (claim) => fencedFetch(claim, url, { method }), HOUR))
+
+  it('is unknown if the signal of a lost lock aborts a request that has arrived', async () => {
+    await using world = await start()
+    const lock = await world.ann.lock('pay')
+    await using service = await serve(() => world.bob.forceRelease('pay'))
+    const error = await errorOf(fencedFetch(lock, service.url, { method: 'POST', signal: lock.signal }))
+    assert.ok(error instanceof LockLostError)
+    assert.equal(error.outcome, 'unknown')
+  })
+
+  it('keeps once() from repeating a write whose reply was lost', async () => {
+    await using world = await start()
+    await using service = await serve((request) => request.socket.destroy())
+    await pay(world.ann, service.url)
+    await assert.rejects(world.bob.once('pay', never, HOUR), { code: 'NO_RESULT', outcome: 'unknown' })
+  })
+
+  it('lets once() repeat a read, and a write that could not connect', async () => {
+    await using world = await start()
+    const service = await serve((request) => request.socket.destroy())
+    await pay(world.ann, service.url, 'GET')
+    await service[Symbol.asyncDispose]()
+    assert.equal((await pay(world.ann, service.url)).cause.code, 'ECONNREFUSED')
+    assert.equal(await world.bob.once('pay', () => 'paid', HOUR), 'paid')
   })
 })

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { describe, it } from 'node:test'
 import { ScheduleMissedError } from '../../src/client/index.js'
+import { withOutcome } from '../../src/client/outcome.js'
 import { CronTimes } from '../../src/client/primitives/cron-times.js'
 import { testCluster } from '../../src/testing/index.js'
 
@@ -85,6 +86,23 @@ for (const [kind, options] of Object.entries(KINDS))
       await w.host(options)
       await w.t.advance('15s')
       assert.deepEqual([w.completed, w.errors.map(({ message }) => message)], [[], ['declined']])
+    })
+
+    it('is not repeated if an outage has aborted a step that may have taken effect', async () => {
+      await using w = await world()
+      let runs = 0
+      await w.host(options, async ({ signal }) => {
+        runs++
+        await once(new EventTarget(), 'x', { signal }).catch((error) => {
+          throw withOutcome(error, 'unknown')
+        })
+      })
+      await w.t.advance('3s')
+      await w.t.killLeader()
+      await w.t.advance('15s')
+      await w.t.restartNodes()
+      await w.t.advance('40s')
+      assert.equal(runs, 1)
     })
 
     it('says once that its name is suspended', async () => {

@@ -1,6 +1,7 @@
 /** A job holds the lock on its name. A `@Lock` method with that name would wait for it for ever, so the job shares its lock. */
 import type { Keeper } from '../keeper.js'
 import { type CurrentLock, currentLock, runInLockContext, toCurrentLock } from '../lock-context.js'
+import { thrownByWork } from '../outcome.js'
 
 /** The lock of a job in progress. The calls that share it run one at a time, and the job ends after them. */
 class JobLock {
@@ -19,9 +20,13 @@ class JobLock {
   }
 
   run<T>(work: () => Promise<T>): Promise<T> {
-    const call = this.#last.then(() => {
+    const call = this.#last.then(async () => {
       this.#lock.assertHeld()
-      return runInLockContext(toCurrentLock(this.#lock), work)
+      try {
+        return await runInLockContext(toCurrentLock(this.#lock), work)
+      } catch (error) {
+        throw thrownByWork(error)
+      }
     })
     this.#last = call.catch(() => undefined)
     return call

@@ -19,8 +19,15 @@ const SKEW_MS_MAX = 10 * 60_000
 /** A time is announced this long before it, and remembered this long after it, at most. The cluster stores a result for 31 days. */
 const KEPT_MS_MAX = 15 * 24 * 60 * 60_000
 
-/** Frees the key of a time that is still to be run. It keeps `cause` from `once`, which would take that for an error of the work. */
-class StillDue extends Error {}
+/** Frees the key of a time that is still to be run. It hides `problem` from `once`, which would take that for an error of the work. */
+class StillDue extends Error {
+  readonly problem: unknown
+
+  constructor(message: string, problem?: unknown) {
+    super(message)
+    this.problem = problem
+  }
+}
 
 /**
  * Runs a job at the times of a cron expression. Each time is work that is done once, with the key `name@time`: a host whose clock is
@@ -102,8 +109,8 @@ export class CronTurns {
       endedMs = await once(context, this.#keyOf(dueMs), () => this.#runOrSkip(dueMs, nowMs), options)
     } catch (error) {
       if (error instanceof StillDue) {
-        if (error.cause === undefined) return false
-        throw error.cause
+        if (error.problem === undefined) return false
+        throw error.problem
       }
       // If the result is done but not yet stored, the keeper goes on trying to store it.
       if (!(error instanceof NoResultError) && outcomeOf(error) !== 'done') throw error
@@ -119,8 +126,8 @@ export class CronTurns {
     const job = this.#job
     const turn =
       this.#reasonToSkip(dueMs, nowMs) ??
-      (await (job.settings.whenLate === 'queue' ? job.wait(0) : job.take()).catch((cause: unknown) => {
-        throw new StillDue('the lock was not granted', { cause })
+      (await (job.settings.whenLate === 'queue' ? job.wait(0) : job.take()).catch((problem: unknown) => {
+        throw new StillDue('the lock was not granted', problem)
       }))
     if (typeof turn === 'string') {
       job.settings.report(new ScheduleMissedError(job.name, new Date(dueMs), turn))

@@ -2,7 +2,7 @@ import type { AcquireRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { AnySignal } from '../any-signal.js'
 import { LockLostError, RefusedError, ScheduleMissedError, ScheduleOverrunError } from '../errors.js'
 import { type CurrentLock, runInLockContext, toCurrentLock } from '../lock-context.js'
-import { outcomeOf, thrownByWork, withOutcome } from '../outcome.js'
+import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../outcome.js'
 import { pause } from '../pause.js'
 import type { NameInfo } from '../reading/info.js'
 import type { ClientContext } from '../session/context.js'
@@ -107,7 +107,7 @@ export class ScheduledJob {
       return 'returned'
     } catch (error) {
       const isAborted = isAbort(error, signal)
-      const hasGivenUp = isAborted || outcomeOf(error) === 'notDone'
+      const hasGivenUp = (isAborted || outcomeOf(error) === 'notDone') && !mayHaveTakenEffect(error)
       if (!isAborted) report(thrownByWork(error))
       return hasGivenUp && hasLostSession(held) ? 'interrupted' : 'failed'
     } finally {

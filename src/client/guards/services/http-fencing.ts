@@ -1,5 +1,6 @@
 import { RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
+import { withOutcome } from '../../outcome.js'
 import { type FencedClaim, StaleTokenError } from '../fence.js'
 import {
   FENCING_OPTIONS,
@@ -13,6 +14,8 @@ import { type Middleware, type MiddlewareRequest, sendProblem } from './middlewa
 
 /** Distinguishes a stale token from the other conflicts of a service. Its value is the name, percent-encoded. */
 const STALE_HEADER = 'stale-fence'
+/** `fetch` has these codes in the cause of its error if it has found nobody to send to. */
+const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT|ERR_INVALID_URL)$/
 
 /**
  * Runs the handler only if the `Fencing-Token` header is at least as great as every earlier one for the name, and only after the handlers
@@ -48,7 +51,10 @@ export function fencingMiddleware<Request extends MiddlewareRequest>(
   }
 }
 
-/** `fetch` with the `Fencing-Token` header. Rejects with a `StaleTokenError` if the token is refused, or a `LockLostError` before it is sent. */
+/**
+ * `fetch` with the `Fencing-Token` header. Rejects with a `StaleTokenError` if the token is refused, or a `LockLostError` before it is sent.
+ * If a request that can write is aborted or gets no reply, the outcome of the error is `unknown`.
+ */
 export async function fencedFetch(
   claim: FencedClaim,
   input: string | URL | Request,
@@ -56,9 +62,20 @@ export async function fencedFetch(
 ): Promise<Response> {
   const headers = new Headers(init?.headers ?? (input instanceof Request ? input.headers : {}))
   headers.set(TOKEN_HEADER, fencingHeaders(claim)[TOKEN_HEADER])
-  const response = await fetch(input, { ...init, headers })
+  const request = input instanceof Request ? input : undefined
+  const signal = init?.signal ?? request?.signal
+  const mayWrite = !/^(GET|HEAD|OPTIONS)$/i.test(init?.method ?? request?.method ?? 'GET') && !signal?.aborted
+  const response = await fetch(input, { ...init, headers }).catch((error: unknown) => {
+    throw mayWrite && !NOT_SENT.test(Object(error).cause?.code) ? unconfirmed(error) : error
+  })
   const fence = response.headers.get(STALE_HEADER)
   if (fence === null) return response
   await response.body?.cancel()
   throw new StaleTokenError(decodeURIComponent(fence), claim.token)
+}
+
+/** The reason of a lock's signal is copied. As the cause of its copy, it still shows that the signal has ended the work. */
+function unconfirmed(error: unknown): unknown {
+  const marked = withOutcome(error, 'unknown')
+  return marked === error ? error : Object.assign(marked as Error, { cause: error })
 }
