@@ -1,7 +1,7 @@
 /** Runs the tiers that are its arguments, after scripts/test has installed and built what they need. */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { type JobResult, runJob } from './job.js'
 import { jobsOf } from './plan.js'
 import { runAll } from './pool.js'
@@ -21,6 +21,8 @@ for (const name of Object.keys(process.env))
   if (/^(XDG_|LOCKKEEPER_|FORCE_COLOR$)/.test(name)) delete process.env[name]
 // Node.js would parse the extra certificates at the start of every process, and tests connect only to this machine.
 Object.assign(process.env, { HOME: home, NODE_EXTRA_CA_CERTS: '' })
+// The shims of version managers need the real home directory to find Node.js.
+process.env.PATH = [dirname(process.execPath), process.env.PATH].join(delimiter)
 mkdirSync(LOGS, { recursive: true })
 
 for (const tier of tiers) await runTier(tier)
