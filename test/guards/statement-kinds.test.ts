@@ -36,6 +36,8 @@ const CASES = {
       'create table a (b int)',
       'lock tables a write',
       'set @a = 1, autocommit = 1',
+      'set `autocommit`=1',
+      'SET @@session.`AUTOCOMMIT` = 1',
       '/*!50000 commit */',
       '# a\ntruncate a',
       'select 1--1; commit',

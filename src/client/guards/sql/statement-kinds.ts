@@ -54,10 +54,13 @@ const SYNTAXES: Readonly<Record<DialectName, Syntax>> = {
 /** The body of a trigger or a function, whose semicolons and `end` are part of one statement. */
 const BODY = /\b(begin atomic|create (temp\w* )?trigger\b[^;]*\bbegin)\b.*?; ?end\b/g
 
+/** A quoted name is skipped, except for this one: MySQL commits when the variable is set. */
+const QUOTED_AUTOCOMMIT = /^[`"]autocommit[`"]$/i
+
 /** The statements of a text in lower case, with single spaces, and without comments, strings and leading parentheses. */
 export function statementsOf(dialect: DialectName, sql: string): string[] {
   return sql
-    .replace(SYNTAXES[dialect].skipped, ' ')
+    .replace(SYNTAXES[dialect].skipped, (text) => (QUOTED_AUTOCOMMIT.test(text) ? ' autocommit ' : ' '))
     .toLowerCase()
     .replace(/\s+/g, ' ')
     .replace(BODY, 'create')
