@@ -27,7 +27,8 @@ describe('a command in a process group of its own', () => {
 
   it('has one exit code if it does not exist, and another if it is not executable', async () => {
     const failure = (file: string) =>
-      startProcessGroup([file], {}).then(
+      // The search would also fail with "not executable" at a directory of PATH that this user may not read.
+      startProcessGroup([file], { PATH: '/usr/bin' }).then(
         () => 0,
         (error: CliError) => error.exitCode,
       )
