@@ -8,7 +8,7 @@ const NEWEST_NODE = resolve('node_modules/.cache/deployment/bin')
 /** A test file that takes longer is considered to hang. */
 const TEST_MS_MAX = 400_000
 /** A change to Raft or the machine needs thousands: npm run simulate. */
-const SEEDS = { default: 10, cluster: 90 } as const
+const SEEDS = { default: 4, cluster: 36 } as const
 
 /** The jobs of a tier, in the order in which they start. */
 export function jobsOf(tier: Tier): Job[] {

@@ -28,12 +28,22 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     client: 'client/ testing/',
     cli: 'cli/',
     releases: 'releases/',
-    simulation: 'simulation/',
     lint: 'tidy tidy/ scripts/',
   },
   cluster: {
     cluster: 'cluster/ releases/format-0/programs',
     examples: 'examples/',
+    // These need nothing but Node.js, and take too long for the default tier.
+    overload: `
+      platform/port/turns platform/port/pieces platform/port/handshakes platform/garbage-collection admin/limits
+      api/slow-reader api/backups api/real-client api/identity`,
+    'large state': `
+      machine/held-bytes machine/name-attributes-limit machine/budget machine/permit-numbers
+      replica/snapshots replica/checkpoints replica/slow-followers`,
+    'random runs': `
+      machine/twin machine/checkpoints replica/chaos storage/node-disk-damage storage/power-cuts
+      recovery/restore-disk testing/test-cluster`,
+    simulation: 'simulation/',
   },
   faults: {
     disks: 'faults/ cluster/failing-disk cluster/full-disk cluster/system-calls',
