@@ -28,7 +28,10 @@ export function isFree(port: number): Promise<boolean> {
   })
 }
 
-/** The UDP port with the same number serves as a lock, which the system releases when the process ends. */
+/**
+ * A UDP port serves as a lock, which the system releases when the process ends. It is one above the range, because a
+ * server may listen on its port with both protocols.
+ */
 function reserve(port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = createSocket('udp4').unref()
@@ -37,6 +40,6 @@ function reserve(port: number): Promise<boolean> {
       if (error.code === 'EADDRINUSE') resolve(false)
       else reject(error)
     })
-    socket.bind(port, HOST, () => resolve(true))
+    socket.bind(port + LAST_PORT - FIRST_PORT, HOST, () => resolve(true))
   })
 }
