@@ -67,7 +67,7 @@ export class NodeProcess {
     this.#started = [env, main]
     const log = openSync(logFile, 'a')
     const from = readFileSync(logFile).length
-    const args = ['--enable-source-maps', main, 'serve', '--config', configFile, '--node', String(id)]
+    const args = [main, 'serve', '--config', configFile, '--node', String(id)]
     args.push('--log-level', logLevel)
     if (joins) args.push('--join')
     const limited = ['-c', `ulimit -n ${descriptorsMax} && exec "$0" "$@"`, process.execPath, ...args]
