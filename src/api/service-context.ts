@@ -32,7 +32,7 @@ export interface ServiceContext {
   readonly lateRenewals: LateRenewals
   /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<number>
-  /** Of the cluster; 0 if it is not known yet. */
+  /** The founding id of the cluster; 0 if it is not known yet. */
   readonly foundingId: () => number
   /** Why this node is fenced off; '' if it is not. */
   readonly fencedOff: () => string

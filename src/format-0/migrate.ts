@@ -63,7 +63,10 @@ async function convert(directory: string): Promise<void> {
   }
 }
 
-/** That of an interrupted migration. It is renamed first, because a part of it would be taken for one that is half in place. */
+/**
+ * Removes the replacement that an interrupted migration has left. It is renamed first, because a part of it would be
+ * taken for one that is half in place.
+ */
 async function discardReplacement(directory: string): Promise<void> {
   const discarded = join(directory, `${REPLACEMENT}.discarded`)
   await rm(discarded, { recursive: true, force: true })

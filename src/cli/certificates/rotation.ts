@@ -30,7 +30,7 @@ interface Rotation {
   /** Undefined before the first step. */
   readonly successor: Authority | undefined
   readonly isIssuing: boolean
-  /** Those that trust either. */
+  /** The holdings that trust either authority. */
   readonly holdings: readonly Holding[]
 }
 

@@ -19,7 +19,7 @@ export interface ClientContext {
   /** Aborted just before that, while releases can still be sent. */
   readonly closing: AbortSignal
   readonly connectTimeoutMs: number
-  /** Of the keeper's sessions. */
+  /** The TTL of the keeper's sessions. */
   readonly ttlMs: number
   /** At least 0, less than 1. */
   readonly random: () => number

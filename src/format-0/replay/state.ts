@@ -64,7 +64,7 @@ export class OldState {
   readonly claims = new Map<number, OldClaim>()
   readonly claimsByToken = new Map<number, OldClaim>()
   readonly attributes = new Map<number, OldAttribute>()
-  /** Those that were moved or removed stay here until they are due. */
+  /** Deadlines that were moved or removed stay here until they are due. */
   readonly deadlines = new Deadlines()
   members: MembersRecord = { kind: 'members', all: [] }
   disks: DisksRecord = { kind: 'disks', registered: [] }
