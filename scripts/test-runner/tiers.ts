@@ -31,7 +31,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     lint: 'tidy tidy/ scripts/',
   },
   cluster: {
-    cluster: 'cluster/ releases/format-0/programs',
+    cluster: 'cluster/ client/process-end storage/install-snapshot releases/format-0/programs',
     examples: 'examples/',
     // These need nothing but Node.js, and take too long for the default tier.
     overload: `
