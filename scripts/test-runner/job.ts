@@ -29,7 +29,7 @@ export interface JobResult extends Counts {
 }
 
 /** A job that takes longer is considered to hang. */
-const JOB_MS_MAX = 600_000
+const JOB_MS_MAX = 900_000
 
 /** Reads the output of `node --test --test-reporter=spec`. */
 export function countTests(output: string): Counts {

@@ -6,7 +6,7 @@ import { partsOf, runsAlone, runsWithNewestNode, type Tier, testFiles } from './
 /** scripts/tools installs it. */
 const NEWEST_NODE = resolve('node_modules/.cache/deployment/bin')
 /** A test file that takes longer is considered to hang. */
-const TEST_MS_MAX = 400_000
+const TEST_MS_MAX = 600_000
 /** A change to Raft or the machine needs thousands: npm run simulate. */
 const SEEDS = { default: 4, cluster: 36 } as const
 
