@@ -38,7 +38,7 @@ export function membersIn(payload: Uint8Array): readonly MemberAddresses[] {
 
 /** Applies migrated entries by building a new machine, so it is best given all of them at once. */
 export class MigratedEntries {
-  /** Of all calls: there may have been no checkpoint between them. */
+  /** All calls add to this list, because there may have been no checkpoint between them. */
   readonly #removed: Recorded[] = []
 
   /** Returns the machine after these entries. Its next checkpoint writes all its records. */

@@ -92,7 +92,7 @@ function dateProblem({ validFrom, validTo }: X509Certificate): string | undefine
   return Date.parse(validTo) < Date.now() ? `expired on ${validTo}` : undefined
 }
 
-/** Of a subject or an issuer. Node.js has undefined for an empty one. */
+/** Returns a subject or an issuer as one line. Node.js has undefined for an empty one. */
 export function oneLine(name = ''): string {
   return name.replaceAll('\n', ', ')
 }

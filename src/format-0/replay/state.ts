@@ -69,7 +69,7 @@ export class OldState {
   members: MembersRecord = { kind: 'members', all: [] }
   disks: DisksRecord = { kind: 'disks', registered: [] }
   interventions: InterventionsRecord = { kind: 'interventions', all: [] }
-  /** Of the data of all claims and stored results. */
+  /** This is the total length of the data of all claims and stored results. */
   dataLength = 0
   readonly #queues = new Map<string, OldQueue>()
   readonly #changed = new Map<string, MachineRecord | undefined>()

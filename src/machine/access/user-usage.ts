@@ -3,7 +3,7 @@ import { LinearHashMap } from '../../collections/linear-hash-map.js'
 /** What one user has in the cluster: see `UserQuota`. */
 export interface UserUsage {
   sessions: number
-  /** Those of `sessions` that have ended and are being removed. */
+  /** This many of `sessions` have ended and are being removed. */
   endedSessions: number
   /** Of claims, and of the cooldowns and stored results that they have left, which outlast the sessions. */
   names: number
