@@ -1,4 +1,5 @@
 // The native add-on, as in the nodes that wrote the data: without it, msgpackr drops byte order marks.
+import { withDisk } from '../storage/node-disk/restore.js'
 import 'msgpackr'
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -10,13 +11,7 @@ import type { RecoveredDisk } from '../replica/ports/node-disk.js'
 import { MachineRestorer } from '../replica/record-codec.js'
 import { inDirectory } from '../storage/leveldb/errors.js'
 import { exists, syncDirectory } from '../storage/leveldb/files.js'
-import {
-  IdentityFile,
-  type LevelNodeDisk,
-  openNodeDisk,
-  openReadOnlyCopy,
-  QUARANTINE,
-} from '../storage/node-disk/index.js'
+import { IdentityFile, type LevelNodeDisk, openReadOnlyCopy, QUARANTINE } from '../storage/node-disk/index.js'
 import { finishReplacement, REPLACEMENT, replaceNodeDisk } from '../storage/node-disk/replace.js'
 import { BUFFER_BYTES_MAX, FRAME_BYTES } from '../transport/limits.js'
 import { isOldDirectory, WITNESS } from './directory.js'
@@ -122,19 +117,6 @@ async function check(disk: LevelNodeDisk): Promise<void> {
   checkMachine(machine)
   const payloads = entries.map(({ payload }) => payload).filter(isMigrated)
   if (payloads.length > 0) checkMachine(new MigratedEntries().apply(machine, payloads))
-}
-
-async function withDisk(
-  directory: string,
-  { identity }: OldDisk,
-  work: (disk: LevelNodeDisk) => Promise<void>,
-): Promise<void> {
-  const disk = await openNodeDisk(directory, identity)
-  try {
-    await work(disk)
-  } finally {
-    await disk.close()
-  }
 }
 
 /** The replacement has put the old databases in quarantine, which the next repair would overwrite. */

@@ -29,9 +29,10 @@ export async function restoreNodeDisk(directory: string, content: DiskContent): 
   })
 }
 
-async function withDisk(
+/** Opens the disk in `directory` for `work`, and closes it afterwards. */
+export async function withDisk(
   directory: string,
-  { identity }: DiskContent,
+  { identity }: Pick<DiskContent, 'identity'>,
   work: (disk: LevelNodeDisk) => Promise<void>,
 ): Promise<void> {
   const disk = await openNodeDisk(directory, identity)
