@@ -17,7 +17,7 @@ import {
   text,
   type Union,
   union,
-} from '../src/schema/kinds.js'
+} from '../src/protocol/schema/kinds.js'
 import { readText } from './tidy/files.js'
 
 for (const { path, text } of generated())

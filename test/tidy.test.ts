@@ -15,7 +15,7 @@ import { datedPages, longPages, missingPages } from './tidy/manual.js'
 
 /** Style sheets; and what has to name the files, fields and types of format 0. */
 const HAS_OTHER_WORDS =
-  /\.css$|^(src|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
+  /\.css$|^(src\/cluster|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
 
 function none(breaches: readonly string[]): void {
   assert.ok(breaches.length === 0, `\n${breaches.join('\n')}`)

@@ -1,6 +1,6 @@
+import { FrameSocket } from '../../src/cluster/transport/frame-socket.js'
+import { PeerIdentity } from '../../src/cluster/transport/index.js'
 import { systemClock } from '../../src/platform/clock.js'
-import { FrameSocket } from '../../src/transport/frame-socket.js'
-import { PeerIdentity } from '../../src/transport/index.js'
 
 /** Connects to the peer port of node 1, or without TLS of any node, and sends any frames. `ended` has the reason. */
 export function rawPeer(

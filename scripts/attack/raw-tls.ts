@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
-import { expandLabel } from '../../src/tls/record-decryptor.js'
+import { expandLabel } from '../../src/platform/tls/record-decryptor.js'
 import { openSocket } from './raw-http2.js'
 
 /** The message KeyUpdate, and the types of records: RFC 8446, sections 4.6.3 and 5.2. */

@@ -1,4 +1,4 @@
-import type { Kind, List } from '../../src/schema/kinds.js'
+import type { Kind, List } from '../../src/protocol/schema/kinds.js'
 import { defaultName } from './defaults.js'
 import type { ObjectType, UnionType } from './model.js'
 

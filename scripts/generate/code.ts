@@ -1,4 +1,4 @@
-import type { Struct, Union } from '../../src/schema/kinds.js'
+import type { Struct, Union } from '../../src/protocol/schema/kinds.js'
 import { checkObject, checkUnion } from './checking.js'
 import { declareObject, declareUnion } from './declarations.js'
 import { defaultsIn } from './defaults.js'

@@ -1,4 +1,4 @@
-import type { Kind } from '../../src/schema/kinds.js'
+import type { Kind } from '../../src/protocol/schema/kinds.js'
 import type { ObjectType, TupleField, UnionType } from './model.js'
 
 /** The TypeScript type of a field. */

@@ -1,5 +1,5 @@
 /** Rare fields are not written while all of them have their defaults, and readers then fill these in. */
-import type { Kind } from '../../src/schema/kinds.js'
+import type { Kind } from '../../src/protocol/schema/kinds.js'
 import { isUnion, type NamedType, type ObjectType, pathOf, type TupleField } from './model.js'
 
 /** Shared constants for the objects and unions that are rare fields. */

@@ -1,9 +1,4 @@
 import { execFileSync } from 'node:child_process'
-import { COMMAND } from '../../src/machine/commands/definitions.js'
-import * as fields from '../../src/machine/commands/fields.js'
-import * as hashing from '../../src/machine/commands/hashing.js'
-import { RECORD } from '../../src/machine/records/definitions.js'
-import * as readers from '../../src/schema/readers.js'
 import {
   CHECKPOINT_RESPONSE,
   CHUNK_RESPONSE,
@@ -13,7 +8,12 @@ import {
   MESSAGE,
   NODE_ITEM,
   RECOVERY_REQUEST,
-} from '../../src/transport/definitions.js'
+} from '../../src/cluster/transport/definitions.js'
+import { COMMAND } from '../../src/machine/commands/definitions.js'
+import * as fields from '../../src/machine/commands/fields.js'
+import * as hashing from '../../src/machine/commands/hashing.js'
+import { RECORD } from '../../src/machine/records/definitions.js'
+import * as readers from '../../src/protocol/schema/readers.js'
 import { codeOf } from './code.js'
 import { hashesOf } from './hashing.js'
 import { importsOf } from './imports.js'
@@ -31,7 +31,7 @@ export function generated(): readonly GeneratedFile[] {
   return [
     { path: 'src/machine/commands/generated.ts', text: commands() },
     { path: 'src/machine/records/generated.ts', text: records() },
-    { path: 'src/transport/generated.ts', text: peerMessages() },
+    { path: 'src/cluster/transport/generated.ts', text: peerMessages() },
   ]
 }
 
@@ -51,7 +51,7 @@ function commands(): string {
     code,
     { declared, generated: {} },
     {
-      '../../schema/readers.js': readers,
+      '../../protocol/schema/readers.js': readers,
       './fields.js': fields,
       './hashing.js': hashing,
     },
@@ -63,7 +63,9 @@ function records(): string {
     declared: { '../commands/command.js': ['CommandReply', 'Notice'] },
     generated: { '../commands/generated.js': ['AcquireOptions', 'Mode', 'Policy', 'Principal'] },
   }
-  return fileOf(codeOf([RECORD], 'not checked', elsewhere), elsewhere, { '../../schema/readers.js': readers })
+  return fileOf(codeOf([RECORD], 'not checked', elsewhere), elsewhere, {
+    '../../protocol/schema/readers.js': readers,
+  })
 }
 
 function peerMessages(): string {
@@ -78,15 +80,15 @@ function peerMessages(): string {
     CHUNK_RESPONSE,
   ]
   const declared = {
-    '../../raft/index.js': ['Configuration', 'Entry', 'LogStart', 'Message'],
-    '../replica/ports/log-store.js': ['LogPosition'],
-    '../replica/ports/member-requests.js': ['MemberProgress', 'MemberReply', 'MemberRequest'],
-    '../replica/ports/proposal-batch.js': ['ProposalBatch'],
-    '../replica/ports/transport.js': ['NodeItem'],
+    '../../../raft/index.js': ['Configuration', 'Entry', 'LogStart', 'Message'],
+    '../../replica/ports/log-store.js': ['LogPosition'],
+    '../../replica/ports/member-requests.js': ['MemberProgress', 'MemberReply', 'MemberRequest'],
+    '../../replica/ports/proposal-batch.js': ['ProposalBatch'],
+    '../../replica/ports/transport.js': ['NodeItem'],
   }
   const elsewhere = { declared, generated: {} }
   const code = `${codeOf(roots, 'checked by readers', elsewhere)}\n\n${levelsOf([MESSAGE, NODE_ITEM])}`
-  return fileOf(code, elsewhere, { '../schema/readers.js': readers })
+  return fileOf(code, elsewhere, { '../../protocol/schema/readers.js': readers })
 }
 
 /** Formatted. `functions`: what the code may call, by module. */

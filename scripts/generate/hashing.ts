@@ -1,4 +1,4 @@
-import type { Kind } from '../../src/schema/kinds.js'
+import type { Kind } from '../../src/protocol/schema/kinds.js'
 import { areDefaults } from './defaults.js'
 import { isUnion, type NamedType, type ObjectType, pathOf, type UnionType } from './model.js'
 

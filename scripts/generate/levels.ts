@@ -1,5 +1,5 @@
 /** Tables by which nodes hold back, or refuse, what is above the feature level of the cluster. */
-import type { Kind, Union } from '../../src/schema/kinds.js'
+import type { Kind, Union } from '../../src/protocol/schema/kinds.js'
 import { kindsIn, type UnionType } from './model.js'
 
 /** Of the commands: nodes refuse a tuple that is longer than the cluster's feature level allows. */

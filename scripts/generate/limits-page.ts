@@ -1,6 +1,6 @@
 import { COMMAND } from '../../src/machine/commands/definitions.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import type { Kind, Shape, Variant } from '../../src/schema/kinds.js'
+import type { Kind, Shape, Variant } from '../../src/protocol/schema/kinds.js'
 import { type Cells, count, table } from './markdown.js'
 import { ownFields } from './model.js'
 

@@ -1,4 +1,4 @@
-import type { Fields, Kind, Shape, Struct, Union } from '../../src/schema/kinds.js'
+import type { Fields, Kind, Shape, Struct, Union } from '../../src/protocol/schema/kinds.js'
 
 /** A field in the tuple of an object. */
 export interface TupleField {

@@ -1,4 +1,4 @@
-import type { Integer, Kind } from '../../src/schema/kinds.js'
+import type { Integer, Kind } from '../../src/protocol/schema/kinds.js'
 import { numeral } from './checking.js'
 import { typeOf } from './declarations.js'
 import { defaultName, defaultOf, isDefault } from './defaults.js'

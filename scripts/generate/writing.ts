@@ -1,4 +1,4 @@
-import type { Kind } from '../../src/schema/kinds.js'
+import type { Kind } from '../../src/protocol/schema/kinds.js'
 import { typeOf } from './declarations.js'
 import { areDefaults } from './defaults.js'
 import { type ObjectType, pathOf, type TupleField, type UnionType } from './model.js'

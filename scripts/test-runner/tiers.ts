@@ -24,7 +24,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     storage: 'storage/ recovery/',
     peers: 'transport/ membership/ tls/ dns/',
     platform: 'platform/',
-    api: 'api/ admin/ attachments/ audit/ metrics/ protocol/',
+    api: 'service/ gateway/ attachments/ audit/ metrics/ protocol/',
     client: 'client/ testing/',
     cli: 'cli/',
     releases: 'releases/',
@@ -35,8 +35,8 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     examples: 'examples/',
     // These need nothing but Node.js, and take too long for the default tier.
     overload: `
-      platform/port/turns platform/port/pieces platform/port/handshakes platform/garbage-collection admin/limits
-      api/slow-reader api/backups api/real-client api/identity`,
+      platform/port/turns platform/port/pieces platform/port/handshakes platform/garbage-collection gateway/admin/limits
+      service/slow-reader service/backups service/real-client service/identity`,
     'large state': `
       machine/held-bytes machine/name-attributes-limit machine/budget machine/permit-numbers
       replica/snapshots replica/checkpoints replica/slow-followers`,
@@ -67,7 +67,7 @@ const ALONE = /-timing$|^cluster\/(failover|small-heap)$/
 
 /** These depend on the internals of Node.js, its HTTP/2 and TLS, its heap or its signals, and run again with the newest one. */
 const NEWEST_NODE = `
-  admin/ api/identity api/sockets api/stop api/unique-strings
+  gateway/admin/ service/identity service/sockets service/stop service/unique-strings
   platform/port/internals platform/port/handshakes platform/port/hellos platform/port/buffers platform/port/connections
   platform/port/kernel-buffers platform/port/paced-output platform/port/pieces platform/port/tls-input platform/port/turns
   platform/buffer-garbage platform/garbage-collection platform/heap transport/tls-dialer transport/transport

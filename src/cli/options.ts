@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { srvNameOf } from '../dns/names.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import { parseAddress } from '../platform/address.js'
 import { LOG_LEVELS, type LogLevel } from '../platform/debugging.js'
+import { srvNameOf } from '../platform/dns/names.js'
 import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** Options that several commands have. */

@@ -1,4 +1,4 @@
-import { srvNameOf } from '../dns/names.js'
+import { srvNameOf } from '../platform/dns/names.js'
 import { type Duration, parseDuration } from './durations.js'
 import { RefusedError } from './errors.js'
 import type { KeeperLogger } from './events.js'

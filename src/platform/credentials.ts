@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import { trustProblem, usageProblem } from '../tls/certificate-chain.js'
-import { otherNodeProblem } from '../tls/certificate-names.js'
-import { CredentialFiles } from '../tls/credential-files.js'
 import type { NodeConfig } from './config.js'
 import type { Logger } from './logger.js'
+import { trustProblem, usageProblem } from './tls/certificate-chain.js'
+import { otherNodeProblem } from './tls/certificate-names.js'
+import { CredentialFiles } from './tls/credential-files.js'
 
 /**
  * What a node shows to its peers or to clients, and as a client of other nodes; undefined if it is configured without

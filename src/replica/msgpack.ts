@@ -4,7 +4,7 @@
  * after a space.
  */
 import { addExtension, Packr } from 'msgpackr/pack'
-import { shapeProblem } from '../schema/msgpack-shape.js'
+import { shapeProblem } from '../protocol/schema/msgpack-shape.js'
 
 const BYTE_ORDER_MARK = 0xfeff
 /** Part of the formats of the log and of checkpoints. */

@@ -1,6 +1,6 @@
 import type { Ports } from '../client/ports.js'
-import { backgroundRenewerIn } from '../simulated/background-renewer.js'
-import type { Process } from '../simulated/process.js'
+import { backgroundRenewerIn } from './simulated/background-renewer.js'
+import type { Process } from './simulated/process.js'
 import type { TestNodes } from './test-nodes.js'
 
 /** A timer of a client up to this length is a pause within a request, and runs by itself. Renewals are at least 33 ms apart. */

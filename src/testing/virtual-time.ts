@@ -1,6 +1,6 @@
 import { durationText } from '../client/durations.js'
-import { SimulatedWorld } from '../simulated/world.js'
 import { TestClusterError } from './errors.js'
+import { SimulatedWorld } from './simulated/world.js'
 
 /** Longer than any step of a request (a packet, a disk write, a turn of an event loop), and shorter than any timeout. */
 const STEP_MS_MAX = 0.5

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { CHANGES_MAX, ChangeHistory, DATA_LENGTH_MAX } from '../../src/attachments/history.js'
 import type { Command } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { Machine } from '../../src/machine/machine.js'
 import type { NameChange } from '../../src/machine/name-change.js'
+import { CHANGES_MAX, ChangeHistory, DATA_LENGTH_MAX } from '../../src/service/attachments/history.js'
 import { acquire } from '../machine/commands.js'
 
 const SESSION = { session: 1, key: 7, slot: 0 } as const

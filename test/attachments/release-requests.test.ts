@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { FORGOTTEN_PER_REPLY_MAX, ReleaseRequests } from '../../src/attachments/release-requests.js'
+import { FORGOTTEN_PER_REPLY_MAX, ReleaseRequests } from '../../src/service/attachments/release-requests.js'
 
 /** Requests to session 1 to release the claims with the tokens from 1 to `count`. */
 function requestsFor(count: number): ReleaseRequests {

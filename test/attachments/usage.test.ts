@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { UNUSED, UsageStatistics } from '../../src/attachments/usage.js'
 import { Machine } from '../../src/machine/machine.js'
+import { UNUSED, UsageStatistics } from '../../src/service/attachments/usage.js'
 import { acquire, open, release } from '../machine/commands.js'
 
 describe('the statistics of a name', () => {

@@ -11,9 +11,9 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import { AuditFiles } from '../../src/audit/audit-files.js'
-import { hashOf, recordOf } from '../../src/audit/chain.js'
-import { verifyAuditLog } from '../../src/audit/verify.js'
+import { AuditFiles } from '../../src/service/audit-log/audit-files.js'
+import { hashOf, recordOf } from '../../src/service/audit-log/chain.js'
+import { verifyAuditLog } from '../../src/service/audit-log/verify.js'
 
 const ONE_FILE = { maxFileBytes: 1_000_000, maxFiles: 10 }
 /** Room for three lines. */

@@ -3,10 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import { AuditFiles } from '../../src/audit/audit-files.js'
-import { AuditLog } from '../../src/audit/audit-log.js'
-import { verifyAuditLog } from '../../src/audit/verify.js'
 import { createLogger } from '../../src/platform/logger.js'
+import { AuditFiles } from '../../src/service/audit-log/audit-files.js'
+import { AuditLog } from '../../src/service/audit-log/audit-log.js'
+import { verifyAuditLog } from '../../src/service/audit-log/verify.js'
 import { FakeClock } from '../fake-clock.js'
 
 const LIMITS = { maxFileBytes: 100_000_000, maxFiles: 10 }

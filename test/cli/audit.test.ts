@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { AuditFiles } from '../../src/audit/audit-files.js'
-import { hashOf, recordOf } from '../../src/audit/chain.js'
+import { AuditFiles } from '../../src/service/audit-log/audit-files.js'
+import { hashOf, recordOf } from '../../src/service/audit-log/chain.js'
 import { runCli } from '../cluster/cli.js'
 
 it('lockkeeper audit verify says whether lines are missing, and prints the last hash', async () => {

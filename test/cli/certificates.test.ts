@@ -17,8 +17,8 @@ import {
 } from '../../src/cli/certificates/certificates.js'
 import { CliError, EXIT } from '../../src/cli/exit-codes.js'
 import { ConfigError } from '../../src/platform/config-error.js'
-import { otherNodeProblem, ownerOf } from '../../src/tls/certificate-names.js'
-import { CredentialFiles } from '../../src/tls/credential-files.js'
+import { otherNodeProblem, ownerOf } from '../../src/platform/tls/certificate-names.js'
+import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
 
 describe('certificates', () => {
   let root: string

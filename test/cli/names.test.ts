@@ -4,7 +4,7 @@ import { locksTable } from '../../src/cli/commands/locks.js'
 import { blockingReason, nameText } from '../../src/cli/printing/name.js'
 import type { ClaimInfo, NameInfo } from '../../src/client/index.js'
 import { toClaimInfo, toNameInfo } from '../../src/client/reading/info.js'
-import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../api/plain.js'
+import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
 
 const PLAIN_CLAIM_INFO = toClaimInfo(PLAIN_CLAIM_STATE)
 const PLAIN_NAME_INFO = toNameInfo(PLAIN_NAME_STATE)

@@ -10,8 +10,8 @@ import { connect, createServer } from 'node:tls'
 import { addClientCertificate, initCertificates } from '../../src/cli/certificates/certificates.js'
 import { rotate } from '../../src/cli/certificates/rotation.js'
 import { EXIT } from '../../src/cli/exit-codes.js'
-import { ownerOf } from '../../src/tls/certificate-names.js'
-import { CredentialFiles } from '../../src/tls/credential-files.js'
+import { ownerOf } from '../../src/platform/tls/certificate-names.js'
+import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
 import { certificate, writeCredentials } from '../tls/pki.js'
 
 const STEPS = ['trust', 'issue', 'retire'] as const

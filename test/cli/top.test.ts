@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { topText } from '../../src/cli/printing/top.js'
 import { type NameInfo, toNameInfo } from '../../src/client/reading/info.js'
-import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../api/plain.js'
+import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
 
 function name(text: string, heldMs: number, ...waitedMs: readonly number[]): NameInfo {
   const claim = (elapsedMs: number) => ({ ...PLAIN_CLAIM_STATE, sessionLabel: 'ada', elapsedMs })

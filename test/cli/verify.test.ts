@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { verifiedJson, verifiedText } from '../../src/cli/commands/verify.js'
-import type { VerifiedDisk } from '../../src/recovery/verify-disk.js'
+import type { VerifiedDisk } from '../../src/cluster/recovery/verify-disk.js'
 
 const DISK: VerifiedDisk = {
   kind: 'sound',

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { whyText } from '../../src/cli/printing/why.js'
 import { type NameInfo, toNameInfo } from '../../src/client/reading/info.js'
 import { ClaimMode, type ClaimState } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../api/plain.js'
+import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
 
 /** By session number. */
 const CLIENTS = ['', 'ada', 'ben', 'cleo']

@@ -21,8 +21,8 @@ import {
   LockkeeperService,
   SessionEndReason,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { until } from '../api/one-node.js'
-import { PLAIN_NAME_STATE } from '../api/plain.js'
+import { until } from '../service/one-node.js'
+import { PLAIN_NAME_STATE } from '../service/plain.js'
 
 type ServerStream = ServerDuplexStream<AttachRequest, AttachResponse>
 

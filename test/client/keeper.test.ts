@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { KeeperClosedError, LockLostError, UnreachableError } from '../../src/client/errors.js'
 import type { Keeper } from '../../src/client/keeper.js'
-import { PLAIN_NAME_STATE } from '../api/plain.js'
+import { PLAIN_NAME_STATE } from '../service/plain.js'
 import type { NodeLink } from './peer.js'
 import { World } from './peer.js'
 

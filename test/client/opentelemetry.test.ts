@@ -11,7 +11,7 @@ import {
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base'
 import { connect } from '../../src/client/index.js'
 import { instrument, traceParent } from '../../src/client/opentelemetry.js'
-import { OneNode, until } from '../api/one-node.js'
+import { OneNode, until } from '../service/one-node.js'
 import { World } from './peer.js'
 
 it('instrument() reports waits, holds and losses to OpenTelemetry', async () => {

@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
-import { noLeader } from '../../src/api/refusal.js'
 import {
   ConnectError,
   connect,
@@ -12,6 +11,7 @@ import {
   liveness,
   RefusedError,
 } from '../../src/client/index.js'
+import { noLeader } from '../../src/service/refusal.js'
 import { led, TTL_MS, World } from './peer.js'
 
 async function granted(world: World, keeper: Keeper): Promise<Lock> {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EXIT } from '../../src/cli/exit-codes.js'
-import { OneNode } from '../api/one-node.js'
 import { Cli, runCli } from '../cluster/cli.js'
 import type { Program } from '../cluster/program.js'
+import { OneNode } from '../service/one-node.js'
 import { script } from './script.js'
 import { Served, until } from './served.js'
 

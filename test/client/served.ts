@@ -1,6 +1,6 @@
 import { after, before } from 'node:test'
 import { type ConnectOptions, connect, type Keeper } from '../../src/client/index.js'
-import { OneNode, until } from '../api/one-node.js'
+import { OneNode, until } from '../service/one-node.js'
 
 export { until }
 

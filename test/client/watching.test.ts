@@ -10,7 +10,7 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../api/plain.js'
+import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
 import { World } from './peer.js'
 
 const claimOf = (token: number, data: string): ClaimState => ({

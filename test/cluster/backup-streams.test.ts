@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { saveBackup } from '../../src/cli/running/backup-file.js'
 import { connect } from '../../src/client/index.js'
-import { verifyBackup } from '../../src/recovery/backup/read.js'
+import { verifyBackup } from '../../src/cluster/recovery/backup/read.js'
 import { Cli, MAIN } from './cli.js'
 import { Program } from './program.js'
 

@@ -4,7 +4,7 @@ import { it } from 'node:test'
 import { openSocket } from '../../scripts/attack/raw-http2.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
-import { portOf } from '../../src/dns/names.js'
+import { portOf } from '../../src/platform/dns/names.js'
 import { eventually } from './eventually.js'
 
 /** When Node.js starts, it opens all files of the program at once, more than 150. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
-import { readBackup } from '../../src/recovery/backup/read.js'
+import { readBackup } from '../../src/cluster/recovery/backup/read.js'
 import { Cli, runCli } from './cli.js'
 import { eventually } from './eventually.js'
 

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { credentials } from '@grpc/grpc-js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
+import { verifyDisk } from '../../src/cluster/recovery/verify-disk.js'
 import { LockkeeperClient } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { verifyDisk } from '../../src/recovery/verify-disk.js'
-import { acquire, RawStream } from '../api/raw-stream.js'
+import { acquire, RawStream } from '../service/raw-stream.js'
 import { assertNothingLost, Load } from './load.js'
 
 test('an orderly stop of one node after the other fails no request', {

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { credentials } from '@grpc/grpc-js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { LockkeeperClient, type SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { PLAIN_CLAIM, PLAIN_RELEASE } from '../api/plain.js'
 import { blocksOf } from '../pages.js'
+import { PLAIN_CLAIM, PLAIN_RELEASE } from '../service/plain.js'
 import { ask, type Call, UnaryError } from './unary-session.js'
 
 const WORKERS = 8

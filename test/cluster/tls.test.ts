@@ -9,6 +9,9 @@ import { Authority } from '../../src/cli/certificates/authority.js'
 import { addClientCertificate } from '../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { ConnectError, connect } from '../../src/client/index.js'
+import { encodeHello, type Hello } from '../../src/cluster/transport/hello.js'
+import { PeerIdentity } from '../../src/cluster/transport/index.js'
+import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
 import {
   type KeepAliveRequest,
   type KeepAliveResponse,
@@ -16,9 +19,6 @@ import {
   type OpenSessionRequest,
   type OpenSessionResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { CredentialFiles } from '../../src/tls/credential-files.js'
-import { encodeHello, type Hello } from '../../src/transport/hello.js'
-import { PeerIdentity } from '../../src/transport/index.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
 import { runCli } from './cli.js'
 import { assertNothingLost, Load } from './load.js'

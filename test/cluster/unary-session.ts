@@ -7,7 +7,7 @@ import {
   status,
 } from '@grpc/grpc-js'
 import { LockkeeperClient, type SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { PLAIN_CLAIM, PLAIN_RELEASE } from '../api/plain.js'
+import { PLAIN_CLAIM, PLAIN_RELEASE } from '../service/plain.js'
 
 const DEADLINE_MS = 5_000
 

@@ -8,8 +8,8 @@ import {
   type ClaimChange,
   LockkeeperClient,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { until } from '../api/one-node.js'
-import { RawWatch } from '../api/raw-watch.js'
+import { until } from '../service/one-node.js'
+import { RawWatch } from '../service/raw-watch.js'
 import { eventually } from './eventually.js'
 import { churn, SMALL, snapshots } from './log-growth.js'
 

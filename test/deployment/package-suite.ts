@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, it } from 'node:test'
 import { build } from 'esbuild'
-import { OneNode } from '../api/one-node.js'
+import { OneNode } from '../service/one-node.js'
 import { run } from './installing.js'
 
 const TOOLS = resolve('test/deployment/tools/node_modules')

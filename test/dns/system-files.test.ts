@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { listedAddresses, searchNames } from '../../src/dns/system-files.js'
+import { listedAddresses, searchNames } from '../../src/platform/dns/system-files.js'
 
 test('a host has all addresses that the hosts file lists for it, in any case and as an alias', () => {
   const hosts = '10.0.0.1\tOne one.example # two\n#10.0.0.9 one\n  ::2 other one\r\nwrong one\n'

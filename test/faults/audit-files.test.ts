@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { AuditFiles } from '../../src/audit/audit-files.js'
-import { recordOf } from '../../src/audit/chain.js'
-import { verifyAuditLog } from '../../src/audit/verify.js'
+import { AuditFiles } from '../../src/service/audit-log/audit-files.js'
+import { recordOf } from '../../src/service/audit-log/chain.js'
+import { verifyAuditLog } from '../../src/service/audit-log/verify.js'
 import { NO_SMALL_DISKS, SmallDisk } from '../cluster/mounts.js'
 
 test('an audit log has each record once after a full disk has room again', {

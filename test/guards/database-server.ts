@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
-import { until } from '../api/one-node.js'
+import { until } from '../service/one-node.js'
 
 /** PostgreSQL refuses to run as root. */
 const NOBODY = 65_534

@@ -17,8 +17,8 @@ import {
 } from '../../src/client/guards/index.js'
 import { outcomeOf } from '../../src/client/index.js'
 import { withOutcome } from '../../src/client/outcome.js'
-import { Random } from '../../src/simulated/random.js'
 import { testCluster } from '../../src/testing/index.js'
+import { Random } from '../../src/testing/simulated/random.js'
 
 const { PAYMENT_SEED, PAYMENT_SEEDS = 12 } = process.env
 const SEEDS = PAYMENT_SEED

@@ -1,4 +1,4 @@
-import type { Fields, Kind, Shape, Text, Union } from '../../src/schema/kinds.js'
+import type { Fields, Kind, Shape, Text, Union } from '../../src/protocol/schema/kinds.js'
 import fc from '../fast-check.js'
 
 /** As readers make them. */

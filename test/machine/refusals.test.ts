@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { API_LIMITS } from '../../src/api/limits.js'
 import type { Acquire, Command } from '../../src/machine/commands/command.js'
 import { utf8Bytes } from '../../src/machine/commands/fields.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { permissionDenied, quoted } from '../../src/machine/commands/refusals.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
 import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
+import { API_LIMITS } from '../../src/service/limits.js'
 import fc from '../fast-check.js'
 import {
   acquire,

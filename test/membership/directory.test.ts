@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Configuration, Status } from '../../raft/index.js'
+import { Directory } from '../../src/cluster/membership/directory.js'
 import { Machine } from '../../src/machine/machine.js'
-import { Directory } from '../../src/membership/directory.js'
 
 const FIRST = [1, 2].map((id) => ({ id, peer: `peer-${id}:1`, client: `client-${id}:1` }))
 const MEMBERS: Configuration = { voters: [1, 2], outgoing: [], learners: [] }

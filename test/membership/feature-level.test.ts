@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Configuration, RAFT_DEFAULTS, RaftNode } from '../../raft/index.js'
+import { ClusterStart } from '../../src/cluster/membership/cluster-start.js'
+import { FeatureLevel } from '../../src/cluster/membership/feature-level.js'
 import type { Command } from '../../src/machine/commands/command.js'
 import { Machine } from '../../src/machine/machine.js'
-import { ClusterStart } from '../../src/membership/cluster-start.js'
-import { FeatureLevel } from '../../src/membership/feature-level.js'
 
 const ALONE: Configuration = { voters: [1], outgoing: [], learners: [] }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { FencedOffError } from '../../src/membership/fencing.js'
+import { FencedOffError } from '../../src/cluster/membership/fencing.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 
 it('a node that has just started ignores a report of another disk if its log has the present one, but not one of an earlier copy (faults 17, 26)', async () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Status } from '../../raft/index.js'
+import { Fencing, noteMember } from '../../src/cluster/membership/fencing.js'
 import { Machine } from '../../src/machine/machine.js'
-import { Fencing, noteMember } from '../../src/membership/fencing.js'
-import { MemoryDisk } from '../../src/simulated/memory-disk.js'
+import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 
 const OWN_DISK = 1
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NodeId } from '../../raft/index.js'
-import type { MembershipService } from '../../src/membership/membership.js'
+import type { MembershipService } from '../../src/cluster/membership/membership.js'
 import type { HandDrivenNode } from '../replica/hand-driven.js'
 import { HandDrivenCluster } from '../replica/hand-driven-cluster.js'
 

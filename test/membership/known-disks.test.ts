@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { KnownDisks } from '../../src/membership/known-disks.js'
-import { MemoryDisk } from '../../src/simulated/memory-disk.js'
+import { KnownDisks } from '../../src/cluster/membership/known-disks.js'
+import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 
 it('the disk of a peer is the one in the log, or else the one that it first connected with, also after a restart (fault 17)', async () => {
   const syncs: (() => void)[] = []

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { knownFoundingId, saveFoundingId } from '../../src/cluster/membership/known-founding-id.js'
 import { Machine } from '../../src/machine/machine.js'
-import { knownFoundingId, saveFoundingId } from '../../src/membership/known-founding-id.js'
 import type { IdentityFacts } from '../../src/replica/ports/identity-store.js'
 
 /** Counts the calls of `save`. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemberCalls } from '../../src/api/member-calls.js'
-import { StateReads } from '../../src/api/state-reads.js'
-import { anonymousCaller } from '../api/anonymous-caller.js'
+import { MemberCalls } from '../../src/service/member-calls.js'
+import { StateReads } from '../../src/service/state-reads.js'
 import { HandDrivenCluster } from '../replica/hand-driven-cluster.js'
+import { anonymousCaller } from '../service/anonymous-caller.js'
 
 async function atFollower() {
   const cluster = await HandDrivenCluster.start(3)

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { lossInHello, type OwnView } from '../../src/membership/loss-in-hello.js'
-import { foundByHello } from '../../src/recovery/existing-cluster.js'
-import { pack, unpack } from '../../src/transport/frame.js'
-import { decodeHello, encodeHello, type Hello } from '../../src/transport/hello.js'
+import { lossInHello, type OwnView } from '../../src/cluster/membership/loss-in-hello.js'
+import { foundByHello } from '../../src/cluster/recovery/existing-cluster.js'
+import { pack, unpack } from '../../src/cluster/transport/frame.js'
+import { decodeHello, encodeHello, type Hello } from '../../src/cluster/transport/hello.js'
 
 const [OWN_DISK, OLD_DISK] = [10, 11]
 const [OURS, THEIRS] = [50, 51]

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import { it } from 'node:test'
 import { Registry } from 'prom-client'
-import { addProcessMetrics } from '../../src/metrics/process-metrics.js'
+import { addProcessMetrics } from '../../src/server/metrics/process-metrics.js'
 
 function processRegistry(): Registry {
   const registry = new Registry()

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
 import { parse } from 'yaml'
-import { ask } from '../admin/operator.js'
-import { OneNode } from '../api/one-node.js'
+import { ask } from '../gateway/admin/operator.js'
+import { OneNode } from '../service/one-node.js'
 import { NO_PROMETHEUS } from './prometheus.js'
 
 const ALERTS = readFileSync('cluster-configs/monitoring/alerts.yaml', 'utf8')

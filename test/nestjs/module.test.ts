@@ -14,7 +14,7 @@ import {
   withKeeper,
 } from '../../src/client/nestjs/index.js'
 import { type TestCluster, testCluster } from '../../src/testing/index.js'
-import { OneNode } from '../api/one-node.js'
+import { OneNode } from '../service/one-node.js'
 
 /** One instance of an application, and the errors that it has logged. */
 async function start(t: TestCluster, ...providers: Provider[]) {

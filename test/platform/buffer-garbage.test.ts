@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { observeFullCollections, tuneGarbageCollection } from '../../src/platform/garbage-collection.js'
 import { openLevel } from '../../src/storage/leveldb/database.js'
 import { readRows } from '../../src/storage/leveldb/read-rows.js'
-import { until } from '../api/one-node.js'
 import { heapBytes } from '../heap-bytes.js'
+import { until } from '../service/one-node.js'
 
 const MIB = 1024 * 1024
 

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { afterEach, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { openSocket, RawHttp2 } from '../../scripts/attack/raw-http2.js'
-import { parseBounded } from '../../src/api/bounded-json.js'
 import { observeFullCollections, tuneGarbageCollection } from '../../src/platform/garbage-collection.js'
-import { until } from '../api/one-node.js'
+import { parseBounded } from '../../src/service/bounded-json.js'
 import { heapBytes } from '../heap-bytes.js'
+import { until } from '../service/one-node.js'
 import { TestPort } from './port/test-port.js'
 
 const MIB = 1024 * 1024

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process'
 import { it } from 'node:test'
 import { observeFullCollections } from '../../src/platform/garbage-collection.js'
 import { Heap } from '../../src/platform/heap.js'
-import { until } from '../api/one-node.js'
 import { heapBytes } from '../heap-bytes.js'
+import { until } from '../service/one-node.js'
 
 const HEAP_MODULE = new URL('../../src/platform/heap.js', import.meta.url)
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, CommandReply } from '../../src/machine/commands/command.js'
-import { BATCHES_MAX_WITH_WORK_LEFT } from '../../src/proposals/proposals.js'
 import { decodeCommands } from '../../src/replica/payload.js'
+import { BATCHES_MAX_WITH_WORK_LEFT } from '../../src/replica/proposals/proposals.js'
 import { acquire, release } from '../machine/commands.js'
 import { HandDrivenNode, keepAlive, open } from '../replica/hand-driven.js'
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
-import { PROPOSAL_LIMITS } from '../../src/proposals/proposals.js'
 import { decodePayload, encodeCommands } from '../../src/replica/payload.js'
 import { BATCH_BYTES_MAX } from '../../src/replica/ports/proposal-batch.js'
+import { PROPOSAL_LIMITS } from '../../src/replica/proposals/proposals.js'
 import { acquire } from '../machine/commands.js'
 import { HandDrivenNode, heartbeat, keepAlive, open } from '../replica/hand-driven.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { LeaderView } from '../../src/client/reading/operator.js'
-import { nextIncarnationOf } from '../../src/recovery/next-incarnation.js'
+import { nextIncarnationOf } from '../../src/cluster/recovery/next-incarnation.js'
 
 const THREE = { id: 3, clusterId: 'blue' }
 

@@ -6,7 +6,7 @@ import {
   type RestoredLog,
   restoreLog,
   UnrestorableError,
-} from '../../src/recovery/from-peers/restoration.js'
+} from '../../src/cluster/recovery/from-peers/restoration.js'
 import type { LogPosition } from '../../src/replica/ports/log-store.js'
 import type { IntactParts } from '../../src/replica/ports/node-disk.js'
 import type { SnapshotSource } from '../../src/replica/ports/snapshot.js'

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import type { VerifiedAuditLog } from '../../src/audit/verify.js'
-import type { ReadBackup } from '../../src/recovery/backup/read.js'
-import { verifyDisk } from '../../src/recovery/verify-disk.js'
+import type { ReadBackup } from '../../src/cluster/recovery/backup/read.js'
+import { verifyDisk } from '../../src/cluster/recovery/verify-disk.js'
+import type { VerifiedAuditLog } from '../../src/service/audit-log/verify.js'
 import { stateOf } from './replay.js'
 
 export const CLUSTER_ID = 'recorded'

@@ -7,8 +7,8 @@ import type { Clock } from '../../src/platform/clock.js'
 import { Checkpointer } from '../../src/replica/checkpointer.js'
 import type { Backup } from '../../src/replica/ports/snapshot.js'
 import { MachineRestorer } from '../../src/replica/record-codec.js'
-import { MemoryDisk, type MemoryNodeDisk } from '../../src/simulated/memory-disk.js'
 import { SnapshotUnpacker } from '../../src/storage/checkpoints/index.js'
+import { MemoryDisk, type MemoryNodeDisk } from '../../src/testing/simulated/memory-disk.js'
 import { HandDrivenNode, open } from './hand-driven.js'
 
 /** Longer than the slices of a small checkpoint take. */

@@ -1,4 +1,3 @@
-import { ANONYMOUS, type ClientIdentity } from '../../src/api/client-identity.js'
 import { LockkeeperError } from '../../src/client/errors.js'
 import {
   AccessEffect,
@@ -7,9 +6,10 @@ import {
   AccessVerb,
   type GetAccessPolicyResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { ClientNetwork } from '../../src/simulated/client-network.js'
-import type { Process } from '../../src/simulated/process.js'
-import type { Random } from '../../src/simulated/random.js'
+import { ANONYMOUS, type ClientIdentity } from '../../src/service/client-identity.js'
+import type { ClientNetwork } from '../../src/testing/simulated/client-network.js'
+import type { Process } from '../../src/testing/simulated/process.js'
+import type { Random } from '../../src/testing/simulated/random.js'
 import { Actor } from './actor.js'
 import type { History } from './history.js'
 

@@ -1,25 +1,25 @@
 import { isJoint, type LogIndex, membersOf, type NodeId, type Status } from '../../raft/index.js'
+import { FencedOffError } from '../../src/cluster/membership/fencing.js'
+import { CannotRejoinError } from '../../src/cluster/recovery/next-incarnation.js'
+import type { Hello } from '../../src/cluster/transport/hello.js'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
-import { FencedOffError } from '../../src/membership/fencing.js'
 import { incarnationOf, numberOf } from '../../src/platform/member-id.js'
-import { CannotRejoinError } from '../../src/recovery/next-incarnation.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
-import { addressOf, type ClientNetwork } from '../../src/simulated/client-network.js'
-import type { NodeTuning } from '../../src/simulated/create-node.js'
+import { addressOf, type ClientNetwork } from '../../src/testing/simulated/client-network.js'
+import type { NodeTuning } from '../../src/testing/simulated/create-node.js'
 import {
   type DiskChange,
   FullDiskError,
   type MemoryDisk,
   type MemoryDiskOptions,
-} from '../../src/simulated/memory-disk.js'
-import { hostOf } from '../../src/simulated/peer-link.js'
-import type { PeerNetwork } from '../../src/simulated/peer-network.js'
-import { DRIFT_MAX, Process } from '../../src/simulated/process.js'
-import type { Random } from '../../src/simulated/random.js'
-import { peerAddressOf, type SimulatedTransport } from '../../src/simulated/simulated-transport.js'
-import type { SimulatedWorld } from '../../src/simulated/world.js'
-import type { Hello } from '../../src/transport/hello.js'
+} from '../../src/testing/simulated/memory-disk.js'
+import { hostOf } from '../../src/testing/simulated/peer-link.js'
+import type { PeerNetwork } from '../../src/testing/simulated/peer-network.js'
+import { DRIFT_MAX, Process } from '../../src/testing/simulated/process.js'
+import type { Random } from '../../src/testing/simulated/random.js'
+import { peerAddressOf, type SimulatedTransport } from '../../src/testing/simulated/simulated-transport.js'
+import type { SimulatedWorld } from '../../src/testing/simulated/world.js'
 import {
   copyOf,
   type DiskCopy,

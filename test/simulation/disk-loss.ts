@@ -10,8 +10,8 @@ import {
   type NodeId,
   type Status,
 } from '../../raft/index.js'
-import type { MemoryDisk } from '../../src/simulated/memory-disk.js'
-import type { Hello } from '../../src/transport/hello.js'
+import type { Hello } from '../../src/cluster/transport/hello.js'
+import type { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { isOn } from './quorum-checks.js'
 
 /** The content of a disk at one moment. */

@@ -1,5 +1,5 @@
 import { createHash, type Hash } from 'node:crypto'
-import type { SimulatedWorld } from '../../src/simulated/world.js'
+import type { SimulatedWorld } from '../../src/testing/simulated/world.js'
 
 /** A promise that was broken, with the figures. */
 export interface Breach {

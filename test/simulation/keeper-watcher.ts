@@ -1,7 +1,7 @@
 import { LockkeeperError } from '../../src/client/errors.js'
 import type { Keeper } from '../../src/client/keeper.js'
 import type { ChangeEvent, StateEvent } from '../../src/client/reading/watch.js'
-import type { Process } from '../../src/simulated/process.js'
+import type { Process } from '../../src/testing/simulated/process.js'
 import type { History } from './history.js'
 import type { LogModel } from './log-model.js'
 

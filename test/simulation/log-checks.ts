@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { EntryResult } from '../../src/machine/machine.js'
 import { TURN_MS_MAX } from '../../src/replica/cluster-clock.js'
-import { DRIFT_MAX } from '../../src/simulated/process.js'
+import { DRIFT_MAX } from '../../src/testing/simulated/process.js'
 import type { History } from './history.js'
 import type { EntryTimes, LogModel } from './log-model.js'
 import type { Stamp } from './site.js'

@@ -6,7 +6,7 @@ import type { Claim, LinkedClaims } from '../../src/machine/queues.js'
 import type { ReadonlyMachine } from '../../src/machine/readonly-machine.js'
 import { changeOf } from '../../src/machine/records/records.js'
 import { MachineRestorer } from '../../src/replica/record-codec.js'
-import { type MemoryCheckpoint, recordsOf } from '../../src/simulated/memory-records.js'
+import { type MemoryCheckpoint, recordsOf } from '../../src/testing/simulated/memory-records.js'
 import type { History } from './history.js'
 
 /** Compares the machines of all nodes. After the same entry they must be equal. */

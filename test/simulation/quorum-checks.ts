@@ -7,7 +7,7 @@ import {
   type Output,
   type Term,
 } from '../../raft/index.js'
-import type { MemoryDisk } from '../../src/simulated/memory-disk.js'
+import type { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import type { History } from './history.js'
 
 type DiskContents = Pick<MemoryDisk, 'start' | 'entries'>

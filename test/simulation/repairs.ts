@@ -2,12 +2,12 @@ import type { NodeId } from '../../raft/index.js'
 import { LockkeeperError, UnreachableError } from '../../src/client/errors.js'
 import type { LeaderCalls } from '../../src/client/ports.js'
 import type { LeaderView } from '../../src/client/reading/operator.js'
+import { nextIncarnationOf } from '../../src/cluster/recovery/next-incarnation.js'
+import { Rejoin } from '../../src/cluster/recovery/rejoin.js'
 import { numberOf } from '../../src/platform/member-id.js'
-import { nextIncarnationOf } from '../../src/recovery/next-incarnation.js'
-import { Rejoin } from '../../src/recovery/rejoin.js'
-import { addressOf, type ClientNetwork } from '../../src/simulated/client-network.js'
-import type { Process } from '../../src/simulated/process.js'
-import { CLUSTER_ID, peerAddressOf } from '../../src/simulated/simulated-transport.js'
+import { addressOf, type ClientNetwork } from '../../src/testing/simulated/client-network.js'
+import type { Process } from '../../src/testing/simulated/process.js'
+import { CLUSTER_ID, peerAddressOf } from '../../src/testing/simulated/simulated-transport.js'
 
 export interface RepairsParts {
   readonly network: ClientNetwork
@@ -22,7 +22,7 @@ const QUESTION_MS = 2_000
 const CHANGE_MS = 10_000
 
 /**
- * What `lockkeeper serve` does for a node that has lost its disk, with the logic of `src/recovery`: the node restarts as its next
+ * What `lockkeeper serve` does for a node that has lost its disk, with the logic of `src/cluster/recovery`: the node restarts as its next
  * incarnation, and becomes a member.
  */
 export class Repairs {

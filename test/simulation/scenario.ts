@@ -1,10 +1,10 @@
 import { RAFT_DEFAULTS } from '../../raft/index.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import { PROPOSAL_LIMITS, type ProposalLimits } from '../../src/proposals/proposals.js'
-import type { NodeTuning } from '../../src/simulated/create-node.js'
-import type { Weather } from '../../src/simulated/paths.js'
-import type { WildNetwork } from '../../src/simulated/peer-link.js'
-import type { Random } from '../../src/simulated/random.js'
+import { PROPOSAL_LIMITS, type ProposalLimits } from '../../src/replica/proposals/proposals.js'
+import type { NodeTuning } from '../../src/testing/simulated/create-node.js'
+import type { Weather } from '../../src/testing/simulated/paths.js'
+import type { WildNetwork } from '../../src/testing/simulated/peer-link.js'
+import type { Random } from '../../src/testing/simulated/random.js'
 import type { SyncMs } from './site.js'
 
 /** The cluster, clients and surroundings of a seed, without faults. */

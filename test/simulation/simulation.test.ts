@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { NO_MEMBERS } from '../../raft/index.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
-import { type DiskChange, MemoryDisk } from '../../src/simulated/memory-disk.js'
+import { type DiskChange, MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { type Seams, Simulation, type SimulationResult } from './simulation.js'
 
 const TROUBLE_MS = 8_000

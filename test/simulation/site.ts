@@ -1,6 +1,6 @@
 import type { NodeId } from '../../raft/index.js'
-import type { DiskChange, MemoryDisk } from '../../src/simulated/memory-disk.js'
-import type { Process } from '../../src/simulated/process.js'
+import type { DiskChange, MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
+import type { Process } from '../../src/testing/simulated/process.js'
 import type { DiskLoss } from './disk-loss.js'
 import type { SimulatedNode } from './node.js'
 

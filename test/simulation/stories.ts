@@ -1,6 +1,6 @@
 import { ClaimMode } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { Random } from '../../src/simulated/random.js'
-import { operation, waiting } from '../api/plain.js'
+import type { Random } from '../../src/testing/simulated/random.js'
+import { operation, waiting } from '../service/plain.js'
 import type { ClaimFields, GrantedClaim, Participant } from './participant.js'
 
 type Story = (participant: Participant) => Promise<void>

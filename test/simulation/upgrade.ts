@@ -1,6 +1,6 @@
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
-import type { Node } from '../../src/node.js'
 import type { Clock } from '../../src/platform/clock.js'
+import type { Node } from '../../src/server/node.js'
 
 /**
  * Keeps a cluster at feature level 1, as a member with the first release would. From `earliestMs` on, it lets the level

@@ -9,10 +9,10 @@ import {
   RefusalCode,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../src/protocol/operations.js'
-import type { ClientNetwork } from '../../src/simulated/client-network.js'
-import type { Process } from '../../src/simulated/process.js'
-import type { Random } from '../../src/simulated/random.js'
-import { operation } from '../api/plain.js'
+import type { ClientNetwork } from '../../src/testing/simulated/client-network.js'
+import type { Process } from '../../src/testing/simulated/process.js'
+import type { Random } from '../../src/testing/simulated/random.js'
+import { operation } from '../service/plain.js'
 import type { History } from './history.js'
 
 export type WireResult = NonNullable<NumberedReply['result']>

@@ -9,7 +9,6 @@ import { Level } from 'level'
 import type { Entry } from '../../raft/index.js'
 import { DamagedLogError, FailedDiskError } from '../../src/replica/ports/disk-errors.js'
 import type { LogStore, RecoveredLog } from '../../src/replica/ports/log-store.js'
-import { MemoryDisk } from '../../src/simulated/memory-disk.js'
 import {
   ForeignDataError,
   LockedDirectoryError,
@@ -17,6 +16,7 @@ import {
 } from '../../src/storage/leveldb/errors.js'
 import { encodeEntry, encodeHardState } from '../../src/storage/log/format.js'
 import { type Identity, openLevelLog } from '../../src/storage/log/index.js'
+import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { entry, logStoreSuite, plain, run, startAt, write } from '../suites/log-store-suite.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }

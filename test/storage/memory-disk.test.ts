@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FullDiskError, MemoryDisk } from '../../src/simulated/memory-disk.js'
+import { FullDiskError, MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 
 test('a change that a full disk refused is decided before the next process reads, not at a later crash', async () => {
   const disk = new MemoryDisk({ sync: (done) => done(), random: () => 0 })

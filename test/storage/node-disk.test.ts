@@ -3,8 +3,8 @@ import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { MemoryDisk } from '../../src/simulated/memory-disk.js'
 import { openNodeDisk } from '../../src/storage/node-disk/index.js'
+import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { nodeDiskSuite } from '../suites/node-disk-suite.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }

@@ -8,7 +8,7 @@ import { loadRecords } from '../../src/storage/checkpoints/load.js'
 import { BATCH_BYTES_MAX } from '../../src/storage/checkpoints/pending.js'
 import { NO_RECORDS, plus } from '../../src/storage/checkpoints/totals.js'
 import { checksumOf } from '../../src/storage/leveldb/checksum.js'
-import { until } from '../api/one-node.js'
+import { until } from '../service/one-node.js'
 import { startAt } from '../suites/log-store-suite.js'
 import { testDatabase } from './test-database.js'
 

@@ -3,7 +3,7 @@ import type { Machine } from '../../src/machine/machine.js'
 import type { RecordStore } from '../../src/replica/ports/record-store.js'
 import type { StateRecordChange } from '../../src/replica/ports/state-record.js'
 import { encodeChange } from '../../src/replica/record-codec.js'
-import { MemoryDisk } from '../../src/simulated/memory-disk.js'
+import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 
 /** Writes a complete checkpoint. */
 export async function writeCheckpoint(

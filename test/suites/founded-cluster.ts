@@ -2,7 +2,7 @@ import type { NodeId } from '../../raft/index.js'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { Machine } from '../../src/machine/machine.js'
 import { encodeChange } from '../../src/replica/record-codec.js'
-import type { MemoryDisk } from '../../src/simulated/memory-disk.js'
+import type { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { writeCheckpoint } from './checkpoint.js'
 
 const FOUNDING_ID = 7

@@ -1,7 +1,7 @@
 /** What must not be written, and what to do instead. Applies to all files, or to those whose path matches `where`. */
 export type Ban = readonly [pattern: RegExp, instead: string, where?: RegExp]
 
-const CORES = /^(raft|src\/(collections|machine|schema))\/.*\.ts$/
+const CORES = /^(raft|src\/(collections|machine|protocol\/schema))\/.*\.ts$/
 const TYPESCRIPT = /\.ts$/
 
 /** Most shortcuts are found by biome, and most impurities by the compiler: the cores are built without Node's types. */

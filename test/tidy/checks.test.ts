@@ -23,14 +23,14 @@ describe('the checks find', () => {
     const files = plant({
       'raft/node.ts': `import { x } from '../src/machine/machine.js'`,
       'src/replica/replica.ts': `import {\n  type A,\n  RaftNode,\n} from '../../raft/node.js'`,
-      'src/proposals/lanes.ts': `export * from '../machine/machine.js'`,
+      'src/replica/proposals/lanes.ts': `export * from '../../platform/clock.js'`,
       'src/client/keeper.ts': `import type { Clock } from '../replica/ports.js'`,
       'src/platform/clock.ts': `const main = await import('../main.js')`,
       'src/elsewhere/a.ts': '',
       'test/a.test.ts': `import { x } from '../raft/node.js'`,
       // All well:
       'test/raft/a.test.ts': `import { x } from '../../raft/node.js'`,
-      'src/proposals/proposals.ts': `import type { Machine } from '../machine/machine.js'`,
+      'src/replica/proposals/proposals.ts': `import type { Clock } from '../../platform/clock.js'`,
       'src/machine/machine.ts': `import { Queue } from './queues.js'`,
     })
     assert.deepEqual(
@@ -42,13 +42,13 @@ describe('the checks find', () => {
   it('time, chance and dependencies in the cores, and shortcuts anywhere', () => {
     const files = plant({
       'raft/a.ts': `import fs from 'node:fs'\nexport async function now() {\n  return Date.now()\n}`,
-      'src/main.ts': `import fs from 'node:fs'\nexport const now = Date.now() // ${'TODO'}: later`,
+      'src/server/start-node.ts': `import fs from 'node:fs'\nexport const now = Date.now() // ${'TODO'}: later`,
     })
     assert.deepEqual(places(bannedText(files, SHORTCUTS)), [
       'raft/a.ts:3',
       'raft/a.ts:2',
       'raft/a.ts:1',
-      'src/main.ts:2',
+      'src/server/start-node.ts:2',
     ])
   })
 

@@ -7,49 +7,25 @@ import type { TextFile } from './files.js'
  */
 const LAYERS = `
   raft/
-  src/schema/
-  src/collections/      raft/assert.ts
-  src/machine/          raft/assert.ts src/schema/ src/collections/
-  src/tls/
-  src/dns/
-  src/platform/         src/collections/ src/tls/ src/dns/names.ts
+  src/protocol/schema/
   src/protocol/
-  src/audit/            src/collections/ | src/platform/
-  src/replica/          raft/index.ts src/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
+  src/collections/      raft/assert.ts
+  src/machine/          raft/assert.ts src/protocol/schema/ src/collections/
+  src/platform/         src/collections/
+  src/replica/          raft/index.ts src/protocol/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
                         src/platform/data-error.ts src/platform/other-format-error.ts | src/platform/clock.ts
-  src/storage/          raft/index.ts src/replica/ports/ src/platform/member-id.ts src/platform/data-error.ts
-                        src/platform/garbage-collection.ts src/platform/other-format-error.ts | src/platform/clock.ts
-  src/format-0/wire.ts
-  src/transport/        src/format-0/wire.ts raft/index.ts src/schema/ src/tls/ src/dns/ src/platform/ src/replica/ports/
-  src/proposals/        raft/index.ts src/collections/ src/replica/ src/platform/work-queue.ts
-                        src/machine/commands/limits.ts src/machine/budget.ts | src/machine/ src/platform/clock.ts
-  src/membership/       raft/index.ts src/machine/ src/platform/ | src/proposals/ src/replica/ src/transport/
-  src/reserves/         raft/index.ts src/machine/ | src/platform/clock.ts src/replica/
-  src/attachments/      src/collections/ | src/machine/
-  src/metrics/          src/platform/ | raft/index.ts src/machine/ src/replica/ src/reserves/
-  src/format-0/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/limits.ts
-  src/recovery/backup/  src/format-0/backup.ts src/machine/ src/platform/ src/replica/ src/storage/
-  src/api/              src/collections/ src/machine/ src/platform/ src/protocol/ src/membership/ src/recovery/backup/
-                        src/format-0/wire.ts
-                        | src/tls/ src/audit/ src/proposals/ src/replica/ src/reserves/ src/attachments/
-  src/admin/            src/api/ src/platform/ | src/tls/ src/replica/ src/reserves/
-  src/node.ts           raft/index.ts src/platform/ src/replica/ src/proposals/ src/membership/ src/reserves/ src/attachments/
-                        src/api/ src/metrics/ | src/storage/ src/transport/
-  src/main.ts           raft/index.ts src/
-  src/client/           src/protocol/ src/tls/ src/dns/ src/platform/random.ts src/collections/linked-list.ts
-                        | src/platform/clock.ts
-  src/simulated/        raft/index.ts src/node.ts src/machine/ src/platform/ src/protocol/ src/replica/ports/ src/storage/
-                        src/transport/ src/api/ src/client/
-  src/testing/          raft/index.ts src/simulated/ src/client/ src/api/client-identity.ts src/proposals/ src/replica/
-                        | src/node.ts
-  src/recovery/         raft/index.ts src/machine/ src/platform/ src/replica/ src/storage/ src/transport/
-                        src/membership/ src/client/ src/format-0/directory.ts
-  src/cli/              src/machine/commands/ src/tls/ src/audit/ src/client/ src/platform/ src/recovery/ src/main.ts
-                        src/machine/records/records.ts
-                        src/machine/cluster/feature-level.ts src/dns/names.ts src/admin/page-files.ts src/format-0/migrate.ts
-                        src/replica/ports/disk-errors.ts | src/admin/
-  src/page/             src/protocol/ src/client/reading/info.ts src/cli/printing/ src/cli/sale/sale-limits.ts
-                        | src/admin/ src/cli/sale/
+  src/storage/          raft/index.ts src/replica/ports/ src/platform/
+  src/client/           src/protocol/ src/collections/ src/platform/
+  src/cluster/          raft/index.ts src/protocol/ src/platform/ src/machine/ src/replica/ src/storage/ src/client/
+  src/service/          raft/index.ts src/protocol/ src/collections/ src/platform/ src/machine/ src/replica/ src/cluster/
+  src/gateway/          src/protocol/ src/collections/ src/platform/ src/service/ | src/replica/
+  src/server/           raft/index.ts src/
+  src/testing/          raft/index.ts src/
+  src/cli/page/         src/protocol/ src/client/reading/info.ts src/cli/printing/ src/cli/sale/sale-limits.ts
+                        | src/gateway/admin/ src/cli/sale/
+  src/cli/              src/protocol/ src/platform/ src/client/ src/cluster/ src/server/ src/service/audit-log/
+                        src/machine/commands/ src/machine/records/records.ts src/machine/cluster/feature-level.ts
+                        src/gateway/admin/page-files.ts src/replica/ports/disk-errors.ts | src/gateway/admin/
   examples/
   scripts/              raft/index.ts src/
   test/fast-check.ts
@@ -78,12 +54,13 @@ export function forbiddenImports(files: readonly TextFile[]): string[] {
     const layer = layers.findIndex(({ place }) => path.startsWith(place))
     if (layer < 0) return [`${path} is in no layer; move it, or add its folder to layering.ts`]
     const { place, mayImport, mayImportTypes } = layers[layer]!
-    const above = layers.slice(0, layer + 1).map((it) => it.place)
+    const isAbove = (target: string): boolean =>
+      layers.slice(0, layer + 1).some((it) => target.startsWith(it.place)) ||
+      (place === 'src/cli/page/' && target.startsWith('src/cli/'))
     return [...text.matchAll(IMPORT)].flatMap(([, isType, written, dynamic]) => {
       const target = posix.join(posix.dirname(path), written ?? dynamic!).replace(/\.js$/, '.ts')
       const named = isType === undefined ? mayImport : [...mayImport, ...mayImportTypes]
-      const isIn = (places: readonly string[]): boolean => places.some((start) => target.startsWith(start))
-      if (isIn(named) && isIn(above)) return []
+      if (named.some((start) => target.startsWith(start)) && isAbove(target)) return []
       return [`${path} imports ${target}; see in layering.ts what ${place} may import`]
     })
   })

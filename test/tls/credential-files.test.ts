@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { copyFile, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it, mock, type TestContext } from 'node:test'
-import { boundKey } from '../../src/api/session-key.js'
-import { nodeName, otherNodeProblem, ownerOf } from '../../src/tls/certificate-names.js'
-import { CredentialFiles, CredentialsError } from '../../src/tls/credential-files.js'
+import { nodeName, otherNodeProblem, ownerOf } from '../../src/platform/tls/certificate-names.js'
+import { CredentialFiles, CredentialsError } from '../../src/platform/tls/credential-files.js'
+import { boundKey } from '../../src/service/session-key.js'
 import { TestCertificates } from './certificates.js'
 
 describe('the files of a certificate', () => {

@@ -6,7 +6,7 @@ import {
   recoveryRefusal,
   refusal,
   rollback,
-} from '../../src/transport/hello.js'
+} from '../../src/cluster/transport/hello.js'
 
 const HELLO: Hello = {
   purpose: 'replication',

@@ -3,14 +3,19 @@ import { EventEmitter, once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
 import { pino } from 'pino'
 import { rawPeer } from '../../scripts/attack/raw-peer.js'
+import { pack } from '../../src/cluster/transport/frame.js'
+import { writeRecoveryRequest } from '../../src/cluster/transport/generated.js'
+import { EMPTY_PEER_DIRECTORY, encodeHello } from '../../src/cluster/transport/hello.js'
+import {
+  PeerIdentity,
+  RecoveryPeer,
+  RecoveryPeerError,
+  RecoveryServer,
+} from '../../src/cluster/transport/index.js'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
 import type { LogPosition } from '../../src/replica/ports/log-store.js'
 import type { IntactParts } from '../../src/replica/ports/node-disk.js'
 import type { SnapshotChunk } from '../../src/replica/ports/snapshot.js'
-import { pack } from '../../src/transport/frame.js'
-import { writeRecoveryRequest } from '../../src/transport/generated.js'
-import { EMPTY_PEER_DIRECTORY, encodeHello } from '../../src/transport/hello.js'
-import { PeerIdentity, RecoveryPeer, RecoveryPeerError, RecoveryServer } from '../../src/transport/index.js'
 import { addressesFor, Station, stopStations } from './station.js'
 
 const PLAIN = new PeerIdentity(undefined, 'blue')

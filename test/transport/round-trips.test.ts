@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { afterEach, it } from 'node:test'
-import { PING_MS } from '../../src/transport/limits.js'
-import { SLOW_IN_A_ROW } from '../../src/transport/round-trips.js'
+import { PING_MS } from '../../src/cluster/transport/limits.js'
+import { SLOW_IN_A_ROW } from '../../src/cluster/transport/round-trips.js'
 import { FakeClock } from '../fake-clock.js'
 import { addressesFor, Station, stopStations } from './station.js'
 

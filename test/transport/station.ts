@@ -1,13 +1,13 @@
 import { EventEmitter, once } from 'node:events'
 import { createServer } from 'node:net'
 import type { NodeId } from '../../raft/index.js'
+import type { LEVELS } from '../../src/cluster/transport/generated.js'
+import { EMPTY_PEER_DIRECTORY } from '../../src/cluster/transport/hello.js'
+import { PeerTransport } from '../../src/cluster/transport/index.js'
 import type { Clock } from '../../src/platform/clock.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { createLogger, type Logger } from '../../src/platform/logger.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
-import type { LEVELS } from '../../src/transport/generated.js'
-import { EMPTY_PEER_DIRECTORY } from '../../src/transport/hello.js'
-import { PeerTransport } from '../../src/transport/index.js'
 
 /** The transport of one node, and what it has reported so far. */
 export class Station {

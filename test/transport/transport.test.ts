@@ -5,22 +5,22 @@ import { connect, createServer, type Socket } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
 import type { Message, NodeId } from '../../raft/index.js'
 import { rawPeer } from '../../scripts/attack/raw-peer.js'
-import { portOf } from '../../src/dns/names.js'
-import type { Clock } from '../../src/platform/clock.js'
-import { systemClock } from '../../src/platform/clock.js'
-import { ListenError } from '../../src/platform/port/index.js'
-import type { PeerItem } from '../../src/replica/ports/transport.js'
-import { encodeItems } from '../../src/transport/codec.js'
-import { pack } from '../../src/transport/frame.js'
-import { FRAME_TYPE, FrameReader, withHeader } from '../../src/transport/frame-reader.js'
-import { encodeHello, encodeWelcome } from '../../src/transport/hello.js'
+import { encodeItems } from '../../src/cluster/transport/codec.js'
+import { pack } from '../../src/cluster/transport/frame.js'
+import { FRAME_TYPE, FrameReader, withHeader } from '../../src/cluster/transport/frame-reader.js'
+import { encodeHello, encodeWelcome } from '../../src/cluster/transport/hello.js'
 import {
   BUFFER_BYTES_MAX,
   FRAME_BYTES,
   FRAME_BYTES_MAX,
   PING_MS,
   SILENT_PINGS_MAX,
-} from '../../src/transport/limits.js'
+} from '../../src/cluster/transport/limits.js'
+import type { Clock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/clock.js'
+import { portOf } from '../../src/platform/dns/names.js'
+import { ListenError } from '../../src/platform/port/index.js'
+import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'
 
 /** All tests use real loopback sockets, and wait for events only. */
@@ -426,8 +426,8 @@ function peerProcess(addresses: ReadonlyMap<NodeId, string>) {
   const module = (path: string) => JSON.stringify(new URL(path, import.meta.url).href)
   const script = `
     import { pino } from 'pino'
-    import { EMPTY_PEER_DIRECTORY } from ${module('../../src/transport/hello.js')}
-    import { PeerTransport } from ${module('../../src/transport/index.js')}
+    import { EMPTY_PEER_DIRECTORY } from ${module('../../src/cluster/transport/hello.js')}
+    import { PeerTransport } from ${module('../../src/cluster/transport/index.js')}
     import { systemClock } from ${module('../../src/platform/clock.js')}
     const peers = new Map(${JSON.stringify([...addresses])})
     const logger = pino({ level: 'silent' })

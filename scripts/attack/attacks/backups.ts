@@ -1,12 +1,12 @@
 import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { API_LIMITS } from '../../../src/api/limits.js'
 import {
   LockkeeperService,
   type NumberedRequest,
   ReleaseRequest,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { API_LIMITS } from '../../../src/service/limits.js'
 import { AttackStream, acquire, GRPC_HEADERS, http2To, RENEWAL } from '../attached.js'
 import type { Attack } from '../attack.js'
 import { whole } from '../raw-http2.js'

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { GrpcConnector } from '../../../src/client/session/grpc-connector.js'
-import { FRAME_TYPE, withHeader } from '../../../src/transport/frame-reader.js'
+import { FRAME_TYPE, withHeader } from '../../../src/cluster/transport/frame-reader.js'
 import type { Attack } from '../attack.js'
 import { withSlowExtension, withSlowKeys } from './slow-certificates.js'
 

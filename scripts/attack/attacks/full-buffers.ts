@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { API_LIMITS } from '../../../src/api/limits.js'
 import { connect } from '../../../src/client/index.js'
 import { LockkeeperService } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { API_LIMITS } from '../../../src/service/limits.js'
 import type { Attack } from '../attack.js'
 import { dataFrames, END_STREAM, FRAME, frame, RawHttp2, whole } from '../raw-http2.js'
 

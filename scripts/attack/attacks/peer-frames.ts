@@ -1,6 +1,6 @@
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { encodeHello } from '../../../src/transport/hello.js'
-import { FRAME_BYTES_MAX } from '../../../src/transport/limits.js'
+import { encodeHello } from '../../../src/cluster/transport/hello.js'
+import { FRAME_BYTES_MAX } from '../../../src/cluster/transport/limits.js'
 import type { Attack } from '../attack.js'
 import { rawPeer } from '../raw-peer.js'
 

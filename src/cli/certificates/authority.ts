@@ -18,8 +18,8 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from '@peculiar/x509'
-import { COMMON_NAME_MAX } from '../../tls/certificate-names.js'
-import { CREDENTIAL_FILES, pemOf } from '../../tls/credential-files.js'
+import { COMMON_NAME_MAX } from '../../platform/tls/certificate-names.js'
+import { CREDENTIAL_FILES, pemOf } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { readCertificates, replaceFiles } from './credential-directory.js'
 

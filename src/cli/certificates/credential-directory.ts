@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { certificatesIn } from '../../tls/credential-files.js'
+import { certificatesIn } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 
 /** Throws a `CliError`. */

@@ -8,7 +8,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { CREDENTIAL_FILES, pemOf } from '../../tls/credential-files.js'
+import { CREDENTIAL_FILES, pemOf } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { Authority } from './authority.js'
 import { AUTHORITY_OF, withoutOverwriting } from './certificates.js'

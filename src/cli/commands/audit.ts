@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { verifyAuditLog } from '../../audit/verify.js'
+import { verifyAuditLog } from '../../service/audit-log/verify.js'
 import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { formatCount } from '../printing/count.js'

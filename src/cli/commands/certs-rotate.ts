@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command } from 'commander'
-import { FRESH_MS } from '../../tls/reloaded.js'
+import { FRESH_MS } from '../../platform/tls/reloaded.js'
 import { directoryOption } from '../certificates/certificates.js'
 import type { RotationStep } from '../certificates/rotation.js'
 import { formatCount } from '../printing/count.js'

@@ -8,9 +8,9 @@ import {
   chainProblem,
   oneLine,
   trustProblem,
-} from '../../tls/certificate-chain.js'
-import { ownerOf } from '../../tls/certificate-names.js'
-import { CREDENTIAL_FILES } from '../../tls/credential-files.js'
+} from '../../platform/tls/certificate-chain.js'
+import { ownerOf } from '../../platform/tls/certificate-names.js'
+import { CREDENTIAL_FILES } from '../../platform/tls/credential-files.js'
 import { readCertificates } from '../certificates/credential-directory.js'
 import { exitCodes } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'

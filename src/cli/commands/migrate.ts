@@ -31,8 +31,8 @@ export function addMigrate(program: Command): void {
     .requiredOption('--data <directory>', 'data directory of the node')
     .addHelpText('after', HELP)
     .action(async ({ data }: { readonly data: string }) => {
-      const { migrateDirectory, ORIGINAL } = await import('../../format-0/migrate.js')
-      const { verifyDisk } = await import('../../recovery/verify-disk.js')
+      const { migrateDirectory, ORIGINAL } = await import('../../cluster/format-0/migrate.js')
+      const { verifyDisk } = await import('../../cluster/recovery/verify-disk.js')
       const isMigrated = await migrateDirectory(data).catch((error: unknown) => refuse(data, error))
       const finding = await verifyDisk(data)
       assertSound(data, finding)

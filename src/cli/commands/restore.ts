@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { access, constants, stat } from 'node:fs/promises'
 import type { Command } from 'commander'
-import type { Kept } from '../../recovery/backup/restore.js'
+import type { Kept } from '../../cluster/recovery/backup/restore.js'
 import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { nodeNumber } from '../parsers.js'
@@ -52,7 +52,7 @@ export function addRestore(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (file: string, options: RestoreFlags) => {
       const { loadNodeConfig } = await import('../../platform/config.js')
-      const { restoreBackup } = await import('../../recovery/backup/restore.js')
+      const { restoreBackup } = await import('../../cluster/recovery/backup/restore.js')
       await assertReadable(file)
       const { id, clusterId, data, nodes, tls, audit, jwt } = loadNodeConfig(options.config, options.node)
       const voters = nodes.map((node) => node.id)

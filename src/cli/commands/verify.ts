@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
+import type { VerifiedDisk } from '../../cluster/recovery/verify-disk.js'
 import { memberName } from '../../platform/member-id.js'
-import type { VerifiedDisk } from '../../recovery/verify-disk.js'
 import { type JsonFlag, jsonOption } from '../options.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'
@@ -36,7 +36,7 @@ export function addVerify(program: Command): void {
     .addOption(jsonOption())
     .addHelpText('after', HELP)
     .action(async ({ data, json = false }: VerifyFlags) => {
-      const { verifyDisk } = await import('../../recovery/verify-disk.js')
+      const { verifyDisk } = await import('../../cluster/recovery/verify-disk.js')
       const finding = await verifyDisk(data)
       if (json && finding.kind === 'damaged') print(JSON.stringify({ sound: false, fault: finding.fault }))
       assertSound(data, finding)

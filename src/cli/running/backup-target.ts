@@ -2,7 +2,7 @@
 import { fstatSync, type Stats } from 'node:fs'
 import { open, readlink, realpath, rename, rm, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { type VerifiedBackup, verifyBackup } from '../../recovery/backup/read.js'
+import { type VerifiedBackup, verifyBackup } from '../../cluster/recovery/backup/read.js'
 import { CliError, EXIT } from '../exit-codes.js'
 
 export interface BackupTarget {

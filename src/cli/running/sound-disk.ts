@@ -1,4 +1,4 @@
-import type { Finding, VerifiedDisk } from '../../recovery/verify-disk.js'
+import type { Finding, VerifiedDisk } from '../../cluster/recovery/verify-disk.js'
 import { CliError, EXIT } from '../exit-codes.js'
 
 /** @throws CliError if the data directory is damaged, or could not be read */

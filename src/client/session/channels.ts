@@ -1,9 +1,13 @@
 import { checkServerIdentity } from 'node:tls'
 import { type ChannelCredentials, credentials as grpcCredentials } from '@grpc/grpc-js'
-import { grpcTarget } from '../../dns/grpc-target.js'
-import { hostOf } from '../../dns/names.js'
+import { grpcTarget } from '../../platform/dns/grpc-target.js'
+import { hostOf } from '../../platform/dns/names.js'
+import {
+  type ClientCredentials,
+  type Credentials,
+  clientCredentials,
+} from '../../platform/tls/credential-files.js'
 import { LockkeeperClient } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { type ClientCredentials, type Credentials, clientCredentials } from '../../tls/credential-files.js'
 
 /** Streams and calls on one connection. A node allows some hundreds. */
 const USERS_MAX = 64

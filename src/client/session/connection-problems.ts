@@ -1,5 +1,5 @@
-import { oneLine, trustProblem } from '../../tls/certificate-chain.js'
-import type { ClientCredentials } from '../../tls/credential-files.js'
+import { oneLine, trustProblem } from '../../platform/tls/certificate-chain.js'
+import type { ClientCredentials } from '../../platform/tls/credential-files.js'
 
 /** How gRPC reports a node that ends a connection on purpose. */
 const ENDED = /Bandwidth exhausted or memory limit exceeded/

@@ -6,7 +6,8 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js'
-import { KnownName } from '../../dns/known-names.js'
+import { KnownName } from '../../platform/dns/known-names.js'
+import type { ClientCredentials } from '../../platform/tls/credential-files.js'
 import {
   type AttachRequest,
   type AttachResponse,
@@ -15,7 +16,6 @@ import {
   type WatchRequest,
   type WatchResponse,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { ClientCredentials } from '../../tls/credential-files.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Connector, LeaderCalls, Link, LinkHandlers, Problem, Reads } from '../ports.js'
 import { type Channels, processChannels, type SharedChannel } from './channels.js'

@@ -17,7 +17,7 @@ import {
   struct,
   text,
   union,
-} from '../../schema/kinds.js'
+} from '../../protocol/schema/kinds.js'
 import { LIMITS } from './limits.js'
 import { POLICY_VERBS } from './policy.js'
 

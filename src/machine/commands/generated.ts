@@ -1,7 +1,7 @@
 // Written by `npm run generate` from definitions.ts. Do not edit.
 
 import type { Refused } from './refusals.js'
-import { isTexts, readList } from '../../schema/readers.js'
+import { isTexts, readList } from '../../protocol/schema/readers.js'
 import { checkData, checkEach, checkInteger, checkText, checkTexts } from './fields.js'
 import { hashAbsent, hashNumber, hashText, hashTexts } from './hashing.js'
 

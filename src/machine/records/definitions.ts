@@ -17,7 +17,7 @@ import {
   struct,
   text,
   union,
-} from '../../schema/kinds.js'
+} from '../../protocol/schema/kinds.js'
 import { MODE, OPTIONS, POLICY, PRINCIPAL } from '../commands/definitions.js'
 import { REFUSAL_CODES } from '../commands/refusals.js'
 

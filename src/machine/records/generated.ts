@@ -14,7 +14,7 @@ import {
   writePolicy,
   DEFAULT_PRINCIPAL,
 } from '../commands/generated.js'
-import { isNumbers, isTexts, readList } from '../../schema/readers.js'
+import { isNumbers, isTexts, readList } from '../../protocol/schema/readers.js'
 
 /** All holders of a name are to lose it whose token is not greater than this one. */
 export interface Eviction {

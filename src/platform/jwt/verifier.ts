@@ -1,8 +1,8 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
-import { Reloaded } from '../../tls/reloaded.js'
 import type { JwtConfig } from '../config-schema.js'
 import { countGarbage } from '../garbage-collection.js'
 import type { Logger } from '../logger.js'
+import { Reloaded } from '../tls/reloaded.js'
 import { claimAt, isObject, rolesIn } from './claims.js'
 import { type IssuerKeys, readKeys } from './key-file.js'
 

@@ -1,7 +1,7 @@
 import { randomBytes, type X509Certificate } from 'node:crypto'
 import { constants, type ServerHttp2Session } from 'node:http2'
 import type { Socket } from 'node:net'
-import { type CertificateOwner, ownerOf } from '../../tls/certificate-names.js'
+import { type CertificateOwner, ownerOf } from '../tls/certificate-names.js'
 import { UserConnection } from '../work-queue.js'
 import { setReading } from './internals.js'
 import type { PacedInput } from './paced-input.js'

@@ -12,8 +12,8 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js'
 import { Fifo } from '../../collections/fifo.js'
-import type { CredentialFiles } from '../../tls/credential-files.js'
 import { countGarbage } from '../garbage-collection.js'
+import type { CredentialFiles } from '../tls/credential-files.js'
 import { Acceptor } from './acceptor.js'
 import { AnonymousStreams } from './anonymous-streams.js'
 import { type CallHeaders, readHeaders } from './call-headers.js'

@@ -26,7 +26,7 @@ export interface RecoveredDisk extends RecoveredLog {
   readonly checkpoint: LogStart | undefined
 }
 
-/** What is intact on the disk of a node, whether the rest is damaged or not. Peers restore their disks with it: see `src/recovery/from-peers`. */
+/** What is intact on the disk of a node, whether the rest is damaged or not. Peers restore their disks with it: see `src/cluster/recovery/from-peers`. */
 export interface IntactParts {
   /**
    * The end of the log that ends with `last`, newest first, each entry with its checksum as on disk: down to the first that is

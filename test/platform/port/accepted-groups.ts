@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { connect } from 'node:tls'
 import { openSocket } from '../../../scripts/attack/raw-http2.js'
-import { CredentialFiles } from '../../../src/tls/credential-files.js'
+import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
 import { TestCertificates } from '../../tls/certificates.js'
 import { TestPort } from './test-port.js'
 

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { dataFrames, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
 import { closingOrder } from '../../../src/platform/port/buffer-shares.js'
 import { CALL_BYTES } from '../../../src/platform/port/limits.js'
-import { until } from '../../api/one-node.js'
+import { until } from '../../service/one-node.js'
 import { portsForTests, type TestPort, WITH_ADDRESSES } from './test-port.js'
 
 const portWith = portsForTests()

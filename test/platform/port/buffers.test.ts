@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import type { ServerDuplexStream } from '@grpc/grpc-js'
 import { FRAME, frame, RawHttp2, whole } from '../../../scripts/attack/raw-http2.js'
-import { until } from '../../api/one-node.js'
+import { until } from '../../service/one-node.js'
 import { portsForTests, type RawClient } from './test-port.js'
 
 const TIMEOUT = { timeout: 20_000 }

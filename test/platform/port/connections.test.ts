@@ -14,7 +14,7 @@ import {
   windowUpdate,
 } from '../../../scripts/attack/raw-http2.js'
 import { OVERFLOWING_STREAMS_MAX } from '../../../src/platform/port/window-scanner.js'
-import { until } from '../../api/one-node.js'
+import { until } from '../../service/one-node.js'
 import { portsForTests, roomFor } from './test-port.js'
 
 const TIMEOUT = { timeout: 20_000 }

@@ -6,7 +6,7 @@ import { FRAME, frame, invalidHeaders, RawHttp2, whole } from '../../../scripts/
 import { PortConnection } from '../../../src/platform/port/connection.js'
 import { type InputLane, InputQueue } from '../../../src/platform/port/input-queue.js'
 import { TURN_BUDGET_MS } from '../../../src/platform/work-queue.js'
-import { until } from '../../api/one-node.js'
+import { until } from '../../service/one-node.js'
 import { placesFor, portsForTests, roomFor } from './test-port.js'
 
 const LISTEN = '/test.Port/Listen'

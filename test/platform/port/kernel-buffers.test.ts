@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { FRAME, frame, openSocket, RawHttp2 } from '../../../scripts/attack/raw-http2.js'
 import { resetOnClose } from '../../../src/platform/port/internals.js'
-import { until } from '../../api/one-node.js'
+import { until } from '../../service/one-node.js'
 import { portsForTests, type TestPort } from './test-port.js'
 
 const REPLY_BYTES = 200_000

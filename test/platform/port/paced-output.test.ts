@@ -9,7 +9,7 @@ import { systemClock } from '../../../src/platform/clock.js'
 import { SLICE_BYTES, writeInSlices } from '../../../src/platform/port/paced-output.js'
 import { STREAMS_PER_TURN } from '../../../src/platform/port/session-end.js'
 import { WorkQueue } from '../../../src/platform/work-queue.js'
-import { until } from '../../api/one-node.js'
+import { until } from '../../service/one-node.js'
 import { placesFor, portsForTests, roomFor } from './test-port.js'
 
 async function socketPair(t: TestContext): Promise<{ writer: Socket; reader: Socket }> {

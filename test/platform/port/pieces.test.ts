@@ -15,14 +15,14 @@ import {
   repeatedNames,
   whole,
 } from '../../../scripts/attack/raw-http2.js'
-import { readingSwitch } from '../../../src/api/reading-switch.js'
 import { Connections } from '../../../src/platform/port/connections.js'
 import { FrameScanner, SMALL_PIECE } from '../../../src/platform/port/frame-scanner.js'
 import { GrpcConnections } from '../../../src/platform/port/grpc-connections.js'
 import { CALL_BYTES, READ_BYTES_MAX, WAITING_CALL_BYTES } from '../../../src/platform/port/limits.js'
-import { CredentialFiles } from '../../../src/tls/credential-files.js'
-import { until } from '../../api/one-node.js'
+import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
+import { readingSwitch } from '../../../src/service/reading-switch.js'
 import { heapBytes } from '../../heap-bytes.js'
+import { until } from '../../service/one-node.js'
 import { TestCertificates } from '../../tls/certificates.js'
 import { portsForTests, roomFor } from './test-port.js'
 

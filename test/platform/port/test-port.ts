@@ -16,8 +16,8 @@ import type { GrpcPortOptions } from '../../../src/platform/port/grpc-port.js'
 import { GrpcPort, type PortFigures, type PortLimits } from '../../../src/platform/port/index.js'
 import { CALL_BYTES } from '../../../src/platform/port/limits.js'
 import { STEPS_PER_TURN_MAX, TURN_BUDGET_MS, UserConnection } from '../../../src/platform/work-queue.js'
-import { until } from '../../api/one-node.js'
 import { FakeClock } from '../../fake-clock.js'
+import { until } from '../../service/one-node.js'
 
 /** For tests with clients at several addresses. */
 export const WITH_ADDRESSES = { skip: process.platform !== 'linux' && 'needs the address 127.0.0.2' }

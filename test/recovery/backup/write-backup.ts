@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
+import { backupFile } from '../../../src/cluster/recovery/backup/write.js'
 import type { Machine } from '../../../src/machine/machine.js'
-import { backupFile } from '../../../src/recovery/backup/write.js'
 import { encodeChange } from '../../../src/replica/record-codec.js'
 import { openNodeDisk } from '../../../src/storage/node-disk/index.js'
 import { writeCheckpoint } from '../../suites/checkpoint.js'

@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { readBackup } from '../../../src/recovery/backup/read.js'
-import { restoreBackup } from '../../../src/recovery/backup/restore.js'
+import { readBackup } from '../../../src/cluster/recovery/backup/read.js'
+import { restoreBackup } from '../../../src/cluster/recovery/backup/restore.js'
 import { BACKUP } from './fixtures.js'
 
 const root = mkdtempSync(join(tmpdir(), 'lockkeeper-format-0-'))

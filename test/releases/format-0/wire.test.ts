@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect, createServer } from 'node:http2'
 import * as net from 'node:net'
 import { describe, it } from 'node:test'
-import { FrameReader } from '../../../src/transport/frame-reader.js'
+import { FrameReader } from '../../../src/cluster/transport/frame-reader.js'
 
 async function listen(server) {
   await once(server.listen(0, '127.0.0.1'), 'listening')

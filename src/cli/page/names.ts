@@ -1,0 +1,31 @@
+import { type NameInfo, toNameInfo } from '../../client/reading/info.js'
+import { HiddenNames } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { CALLS } from './calls.js'
+import type { Nodes } from './nodes.js'
+
+const PAGE_SIZE = 1_000
+/** More would take too long to read every second. */
+export const NAMES_MAX = 10_000
+
+/** The names in use that begin with `prefix`, at most `NAMES_MAX`. */
+export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly NameInfo[]> {
+  const names: NameInfo[] = []
+  for (let hasMore = true; hasMore && names.length < NAMES_MAX; ) {
+    const after = names.at(-1)?.name ?? ''
+    const page = await nodes.call(CALLS.listNames, { prefix, after, pageSize: PAGE_SIZE })
+    names.push(...page.names.map(toNameInfo))
+    hasMore = page.hasMore
+  }
+  return names
+}
+
+/** Whether a listing leaves out names that the user may not read. */
+export async function isPartlyHidden(nodes: Nodes, prefix: string): Promise<boolean> {
+  const { hidden } = await nodes.call(CALLS.listNames, { prefix, after: '', pageSize: 1 })
+  return hidden !== HiddenNames.UNSPECIFIED
+}
+
+/** The address of the view of a name. */
+export function linkToName(name: string): string {
+  return `#/name/${encodeURIComponent(name)}`
+}

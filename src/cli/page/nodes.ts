@@ -1,0 +1,114 @@
+import { toNodeInfo } from '../../client/reading/info.js'
+import type { AdminNode } from '../../gateway/admin/admin-nodes.js'
+import type { Report } from '../printing/cluster.js'
+import { CALLS, type PageCall } from './calls.js'
+
+const SERVICE_PATH = '/lockkeeper.v1.Lockkeeper/'
+const REPLY_MS_MAX = 3_000
+const TOKEN_KEY = 'lockkeeper-token'
+
+/** A node has refused a request. */
+class HttpRefusalError extends Error {
+  override readonly name = 'HttpRefusalError'
+
+  constructor(
+    message: string,
+    /** Of the Connect protocol: `unauthenticated`. */
+    readonly code: string,
+  ) {
+    super(message)
+  }
+}
+
+/**
+ * The nodes, as the browser reaches them: first the one that the page comes from, and the others when it does not answer. So the
+ * page outlives its own node.
+ */
+export class Nodes {
+  #urls: readonly string[] = [location.origin]
+  /** The node that replied last. */
+  #current = location.origin
+  #isListed = false
+
+  /** Sent along with each request from now on, until the browser window is closed. */
+  signIn(token: string): void {
+    sessionStorage.setItem(TOKEN_KEY, token)
+  }
+
+  /** Rejects with a `HttpRefusalError`, or with an `Error` if no node answers. */
+  async call<Request, Response>(
+    { name, request, response }: PageCall<Request, Response>,
+    message: Request,
+  ): Promise<Response> {
+    const reply = await this.#ask(SERVICE_PATH + name, request.encode(message).finish())
+    return response.decode(new Uint8Array(await reply.arrayBuffer()))
+  }
+
+  async metrics(): Promise<string> {
+    return await (await this.#ask('/metrics')).text()
+  }
+
+  /** What each node says of itself. Rejects if the user has to sign in. */
+  async reports(): Promise<Report[]> {
+    if (!this.#isListed) {
+      const others = (await (await this.#ask('/other-nodes')).json()) as AdminNode[]
+      this.#urls = [location.origin, ...others.map(({ url }) => url)]
+      this.#isListed = true
+    }
+    return await Promise.all(this.#urls.map((url) => this.#report(url)))
+  }
+
+  async #report(url: string): Promise<Report> {
+    const { name, request, response } = CALLS.getStatus
+    try {
+      const reply = await this.#fetch(url, SERVICE_PATH + name, request.encode({}).finish())
+      const status = toNodeInfo(response.decode(new Uint8Array(await reply.arrayBuffer())))
+      const self = status.topology?.members.find(({ id }) => id === status.nodeId)
+      return { address: self?.clientAddress ?? url, status }
+    } catch (error) {
+      if (isUnauthenticated(error)) throw error
+      return { address: url, problem: (error as Error).message }
+    }
+  }
+
+  /** A refusal that another node might not repeat leads to the next node. */
+  async #ask(path: string, body?: Uint8Array): Promise<Response> {
+    const rest = this.#urls.filter((url) => url !== this.#current)
+    let problem: unknown
+    for (const url of [this.#current, ...rest])
+      try {
+        const reply = await this.#fetch(url, path, body)
+        this.#current = url
+        return reply
+      } catch (error) {
+        // A node that has no leader says more than one that does not answer.
+        if (!(problem instanceof HttpRefusalError)) problem = error
+        if (error instanceof HttpRefusalError && error.code !== 'unavailable') throw error
+      }
+    throw problem
+  }
+
+  async #fetch(url: string, path: string, body?: Uint8Array): Promise<Response> {
+    const token = sessionStorage.getItem(TOKEN_KEY)
+    const reply = await fetch(url + path, {
+      ...(body === undefined ? {} : { method: 'POST', body: body as BodyInit }),
+      headers: {
+        ...(body === undefined ? {} : { 'content-type': 'application/proto' }),
+        ...(token ? { authorization: `Bearer ${token}` } : {}),
+      },
+      // Certificates of clients.
+      credentials: 'include',
+      signal: AbortSignal.timeout(REPLY_MS_MAX),
+    }).catch(() => {
+      throw new Error(`${url} does not answer`)
+    })
+    if (reply.ok) return reply
+    const { message, code } = (await reply.json().catch(() => ({}))) as { message?: string; code?: string }
+    throw new HttpRefusalError(message ?? `${url} answered with status ${reply.status}`, code ?? 'unknown')
+  }
+}
+
+/** Whether the user has to sign in. */
+export function isUnauthenticated(error: unknown): boolean {
+  return error instanceof HttpRefusalError && error.code === 'unauthenticated'
+}

@@ -1,0 +1,49 @@
+/** A backup of format 0 has today's header, frames and chunks. Only its values and records differ. */
+import { DamagedSnapshotError } from '../../replica/ports/snapshot.js'
+import type { StateRecord } from '../../replica/ports/state-record.js'
+import { convertRecord } from './records.js'
+import { contentOf, isOldValue } from './values.js'
+
+/** After the checksum of a chunk: its number in 6 bytes, and whether it is the last. */
+const IS_LAST_AT = 6
+const ROW_HEADER_BYTES = 8
+
+/** Reads the chunks of a backup of format 0, and returns their records as this version stores them. */
+export class OldUnpacker {
+  readonly #id: string
+  #isComplete = false
+
+  private constructor(id: string) {
+    this.#id = id
+  }
+
+  /** Undefined unless `chunk`, the first of a backup with this header, is of format 0. */
+  static of({ index, term }: { index: number; term: number }, chunk: Buffer): OldUnpacker | undefined {
+    const id = `snapshot ${index}/${term}`
+    return isOldValue(id, chunk) ? new OldUnpacker(id) : undefined
+  }
+
+  /** The checksum of the file covers the order of the chunks, and their totals. */
+  take(chunk: Buffer): readonly StateRecord[] {
+    const data = verified(this.#id, chunk)
+    this.#isComplete = data[IS_LAST_AT] === 1
+    const records: StateRecord[] = []
+    for (let at = IS_LAST_AT + 1; !this.#isComplete && at < data.length; ) {
+      const keyAt = at + ROW_HEADER_BYTES
+      const valueAt = keyAt + data.readUInt32BE(at)
+      at = valueAt + data.readUInt32BE(at + 4)
+      const key = data.toString('utf8', keyAt, valueAt)
+      records.push(convertRecord({ key, value: verified(key, data.subarray(valueAt, at)) }))
+    }
+    return records
+  }
+
+  finish(): void {
+    if (!this.#isComplete) throw new DamagedSnapshotError('its last chunk is missing')
+  }
+}
+
+function verified(key: string, value: Buffer): Buffer {
+  if (isOldValue(key, value)) return contentOf(value)
+  throw new DamagedSnapshotError(`the checksum of '${key}' does not match`)
+}

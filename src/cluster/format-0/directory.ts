@@ -1,0 +1,34 @@
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { OtherFormatError } from '../../platform/other-format-error.js'
+import { exists } from '../../storage/leveldb/files.js'
+import { LOG_DATABASE, WRITE_COUNTER } from '../../storage/log/index.js'
+import { REPLACEMENT } from '../../storage/node-disk/replace.js'
+
+/** The write counter of format 0, which every such directory has from its first start. */
+export const WITNESS = 'witness'
+
+/** Whether a directory is of format 0, or its migration was interrupted before all new files were in place. */
+async function needsMigration(directory: string): Promise<boolean> {
+  // Whoever opens the directory next reports why it can't be read.
+  const names = await readdir(directory).catch((): string[] => [])
+  return names.includes(WITNESS) && !names.includes(WRITE_COUNTER)
+}
+
+/**
+ * Whether a directory is of format 0. It still is until a migration has begun to move its log away: the old version may have run
+ * on it after a migration was interrupted.
+ */
+export async function isOldDirectory(directory: string): Promise<boolean> {
+  if (!(await needsMigration(directory))) return false
+  const has = (...path: string[]): Promise<boolean> => exists(join(directory, ...path))
+  return !(await has(REPLACEMENT)) || ((await has(LOG_DATABASE)) && (await has(REPLACEMENT, LOG_DATABASE)))
+}
+
+/** Rejects with an `OtherFormatError` if the directory has to be migrated first. Changes nothing. */
+export async function refuseOldDirectory(directory: string): Promise<void> {
+  if (!(await needsMigration(directory))) return
+  throw new OtherFormatError(
+    `data directory ${directory} has format 0, of an earlier version: do not empty it; stop all nodes of the cluster, and run "lockkeeper migrate --data ${directory}" for each`,
+  )
+}

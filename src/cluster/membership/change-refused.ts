@@ -1,0 +1,13 @@
+import type { ChangeCode } from '../../replica/ports/member-requests.js'
+
+/** An operation is refused. `message` says what to do next. */
+export class ChangeRefused extends Error {
+  override readonly name = 'ChangeRefused'
+
+  constructor(
+    readonly code: ChangeCode,
+    message: string,
+  ) {
+    super(message)
+  }
+}

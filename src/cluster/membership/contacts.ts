@@ -1,0 +1,33 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { NodeId } from '../../../raft/index.js'
+import { numberOf } from '../../platform/member-id.js'
+import type { Contact, IdentityStore } from '../../replica/ports/identity-store.js'
+import type { Hello } from '../transport/index.js'
+import type { ClusterMember } from './directory.js'
+
+/** Saves the other members as the contacts of this node, in place of all earlier ones. */
+export async function saveMembers(
+  self: NodeId,
+  members: readonly ClusterMember[],
+  identity: IdentityStore,
+): Promise<void> {
+  const others = members.map(({ id, peer, client }) => ({ id: numberOf(id), peer, client }))
+  await save(
+    others.filter(({ id }) => id !== numberOf(self)),
+    identity,
+  )
+}
+
+/** Adds the sender of a hello to the contacts. A node with an empty disk may know of no other. */
+export async function saveSender({ from, address, client }: Hello, identity: IdentityStore): Promise<void> {
+  const { contacts = [] } = identity.facts
+  const id = numberOf(from)
+  if (contacts.every((contact) => contact.id !== id))
+    await save([...contacts, { id, peer: address, client }], identity)
+}
+
+async function save(nodes: readonly Contact[], identity: IdentityStore): Promise<void> {
+  const contacts = nodes.filter(({ peer, client }) => peer !== '' && client !== '')
+  if (!isDeepStrictEqual(contacts, identity.facts.contacts ?? []))
+    await identity.save({ ...identity.facts, contacts })
+}

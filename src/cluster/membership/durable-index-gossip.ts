@@ -1,0 +1,58 @@
+import { type LogIndex, membersOf, type NodeId } from '../../../raft/index.js'
+import type { Clock } from '../../platform/clock.js'
+import type { DurableIndexItem, Transport } from '../../replica/ports/transport.js'
+import type { Replica } from '../../replica/replica.js'
+
+export interface DurableIndexGossipParts {
+  readonly self: NodeId
+  readonly replica: Pick<Replica, 'status'>
+  readonly transport: Pick<Transport, 'send'>
+  readonly clock: Clock
+}
+
+/** Between two reports to all peers. The first one after a pause is sent at once. */
+const INTERVAL_MS = 100
+
+/**
+ * Nodes report to each other up to which entry they have the committed log on disk. Committed entries are never truncated, so a node
+ * whose log ends before that has restarted with an earlier copy of its disk (fault 26). It can't notice that by itself, because the
+ * copy is consistent. The peers that have its report refuse it: see `rollback` in `hello.ts`.
+ */
+export class DurableIndexGossip {
+  readonly #parts: DurableIndexGossipParts
+  readonly #byPeer = new Map<NodeId, LogIndex>()
+  #lastSent: LogIndex = 0
+  #dueMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: DurableIndexGossipParts) {
+    this.#parts = parts
+  }
+
+  /** The highest index that each peer has reported to this process. */
+  get byPeer(): ReadonlyMap<NodeId, LogIndex> {
+    return this.#byPeer
+  }
+
+  /** A report of a peer, which may be outdated. */
+  onReceived(from: NodeId, { index }: DurableIndexItem): void {
+    this.#byPeer.set(from, Math.max(index, this.#byPeer.get(from) ?? 0))
+  }
+
+  /** This node has the committed log on disk up to here. To be called regularly, also without a change. */
+  onPersisted(index: LogIndex): void {
+    const { self, replica, clock } = this.#parts
+    if (index <= this.#lastSent || clock.nowMs() < this.#dueMs) return
+    this.#dueMs = clock.nowMs() + INTERVAL_MS
+    this.#lastSent = index
+    for (const peer of membersOf(replica.status.config)) if (peer !== self) this.#send(peer)
+  }
+
+  /** This peer may not have any report yet. */
+  onConnected(peer: NodeId): void {
+    if (this.#lastSent > 0) this.#send(peer)
+  }
+
+  #send(peer: NodeId): void {
+    this.#parts.transport.send(peer, { kind: 'durable_index', index: this.#lastSent })
+  }
+}

@@ -1,0 +1,124 @@
+import type { NodeId } from '../../../raft/index.js'
+import type { Clock } from '../../platform/clock.js'
+import { memberName } from '../../platform/member-id.js'
+import type {
+  MemberReply,
+  MemberReplyItem,
+  MemberRequest,
+  MemberRequestItem,
+} from '../../replica/ports/member-requests.js'
+import type { Transport } from '../../replica/ports/transport.js'
+import type { Replica } from '../../replica/replica.js'
+import { ChangeRefused } from './change-refused.js'
+import type { MembershipService } from './membership.js'
+
+export interface LeaderRequestsParts {
+  readonly membership: MembershipService
+  readonly replica: Pick<Replica, 'status'>
+  readonly transport: Pick<Transport, 'send' | 'connected'>
+  readonly clock: Clock
+  /** Random, so that a reply to an earlier process of this node is not taken for one to this process. */
+  readonly firstNumber: number
+}
+
+/** Requests that wait for the leader; and on the leader, requests of peers in progress. */
+const PENDING_MAX = 64
+/** Then the request or its reply is considered lost. */
+const REPLY_MS = 10_000
+
+/** Not `BUSY`: any client can fill these places with lists, and operators and rejoining nodes must still reach the leader. */
+const TOO_MANY: MemberReply = {
+  kind: 'refused',
+  code: 'NOT_LEADER',
+  message: `${PENDING_MAX} requests about the members are being forwarded; ask the leader directly`,
+}
+
+type Success = Exclude<MemberReply, { kind: 'refused' }>
+
+/**
+ * Takes the requests of operators to the leader, because through a tunnel or a load balancer they can't choose their node. The node
+ * that received a request has authorized it. A request is forwarded once, and never sent again: that is up to the operator.
+ */
+export class LeaderRequests {
+  readonly #parts: LeaderRequestsParts
+  readonly #pending = new Map<
+    number,
+    { readonly leader: NodeId; readonly settle: (reply: MemberReply) => void }
+  >()
+  #nextNumber: number
+  #serving = 0
+
+  constructor(parts: LeaderRequestsParts) {
+    this.#parts = parts
+    this.#nextNumber = parts.firstNumber
+  }
+
+  /** Resolves and rejects as the operations of `MembershipService` do. `kind` is the reply that this request has. */
+  async ask<Kind extends Success['kind']>(
+    request: MemberRequest,
+    kind: Kind,
+  ): Promise<Extract<Success, { kind: Kind }>> {
+    const { replica, transport } = this.#parts
+    const { leader } = replica.status
+    const reply = await (transport.connected().has(leader)
+      ? this.#forward(leader, request)
+      : this.#perform(request))
+    if (reply.kind === kind) return reply as Extract<Success, { kind: Kind }>
+    const { code, message } = reply.kind === 'refused' ? reply : noReply(leader)
+    throw new ChangeRefused(code, message)
+  }
+
+  /** Rejects only because of a bug. */
+  async onRequest(from: NodeId, { number, request }: MemberRequestItem): Promise<void> {
+    this.#serving++
+    const reply = this.#serving > PENDING_MAX ? TOO_MANY : await this.#perform(request)
+    this.#serving--
+    this.#parts.transport.send(from, { kind: 'member_reply', number, reply })
+  }
+
+  onReply(from: NodeId, { number, reply }: MemberReplyItem): void {
+    const pending = this.#pending.get(number)
+    if (pending?.leader === from) pending.settle(reply)
+  }
+
+  onDisconnected(peer: NodeId): void {
+    for (const { leader, settle } of this.#pending.values()) if (leader === peer) settle(noReply(leader))
+  }
+
+  #forward(leader: NodeId, request: MemberRequest): Promise<MemberReply> {
+    if (this.#pending.size >= PENDING_MAX) return Promise.resolve(TOO_MANY)
+    const { transport, clock } = this.#parts
+    const number = this.#nextNumber++
+    return new Promise((resolve) => {
+      const timeout = clock.after(REPLY_MS, () => settle(noReply(leader)))
+      const settle = (reply: MemberReply): void => {
+        timeout.cancel()
+        this.#pending.delete(number)
+        resolve(reply)
+      }
+      this.#pending.set(number, { leader, settle })
+      transport.send(leader, { kind: 'member_request', number, request })
+    })
+  }
+
+  async #perform(request: MemberRequest): Promise<MemberReply> {
+    const { membership } = this.#parts
+    try {
+      if (request.op === 'list') return { kind: 'listed', ...(await membership.list()) }
+      const { op, id } = request
+      if (op === 'transfer') return { kind: 'transferred', leader: await membership.transfer(id) }
+      if (op === 'add' || op === 'update')
+        await membership[op](id, { peer: request.peer, client: request.client })
+      else await membership[op](id)
+      return { kind: 'changed' }
+    } catch (error) {
+      if (!(error instanceof ChangeRefused)) throw error
+      return { kind: 'refused', code: error.code, message: error.message }
+    }
+  }
+}
+
+function noReply(leader: NodeId): Extract<MemberReply, { kind: 'refused' }> {
+  const message = `the leader, node ${memberName(leader)}, did not reply; a change may still take effect: see "lockkeeper members"`
+  return { kind: 'refused', code: 'NO_LEADER', message }
+}

@@ -1,0 +1,413 @@
+import {
+  type IgnoredReason,
+  isJoint,
+  type MemberSet,
+  membersOf,
+  NOBODY,
+  type NodeId,
+  type Status,
+} from '../../../raft/index.js'
+import type { Command, CommandReply } from '../../machine/commands/command.js'
+import { memberName, otherIncarnation } from '../../platform/member-id.js'
+import type { MemberList } from '../../replica/ports/member-requests.js'
+import type { Proposals, ReplyListener } from '../../replica/proposals/proposals.js'
+import type { Replica } from '../../replica/replica.js'
+import { ChangeRefused } from './change-refused.js'
+import { checkAddresses } from './check-addresses.js'
+import type { Addresses, Directory } from './directory.js'
+
+export interface MembershipParts {
+  readonly self: NodeId
+  readonly replica: Replica
+  readonly proposals: Proposals
+  readonly directory: Directory
+  /** Peers with a live stream. */
+  readonly connected: () => ReadonlySet<NodeId>
+}
+
+/** A learner this close to the end of the leader's log can get a vote without delaying commits. */
+const BEHIND_MAX = 256
+
+/** For a command whose reply nobody needs. */
+const NO_LISTENER: ReplyListener = { onReply: () => undefined, isGone: false }
+
+/**
+ * The operations of operators on the cluster, which its leader performs one at a time: adding, moving, promoting and removing members, and
+ * transferring leadership. Each resolves when it is committed, and rejects with a `ChangeRefused`. If the leader changes before,
+ * an operation that has begun may still take effect.
+ */
+export class MembershipService {
+  readonly #parts: MembershipParts
+  /** Checks of pending conditions, to be repeated whenever something has changed. */
+  readonly #checks = new Set<() => void>()
+  /** An operation is in progress, although the configuration may not have changed yet. */
+  #changing = false
+
+  constructor(parts: MembershipParts) {
+    this.#parts = parts
+  }
+
+  /** To be called when the leader, the members, or a change in progress is another one. */
+  onStatus(): void {
+    this.#checkAgain()
+    this.forgetRemovedMembers()
+  }
+
+  /**
+   * The leader deletes the addresses and disks of nodes that are not members: they were removed, or their addition was not
+   * completed. So an operation may be interrupted at any step. To be called when addresses have been registered.
+   */
+  forgetRemovedMembers(): void {
+    const { replica, proposals } = this.#parts
+    const { serving, config } = this.#status
+    if (!serving || !replica.hasAppliedTerm || this.#isChanging()) return
+    const members = new Set(membersOf(config))
+    const { machine } = replica
+    const registered = new Set([...machine.members.all.map(({ id }) => id), ...machine.disks.all.keys()])
+    for (const node of registered)
+      if (!members.has(node)) proposals.proposeAsLeader({ op: 'forgetMember', node }, NO_LISTENER)
+  }
+
+  /** As of a moment between the call and its result. */
+  list(): Promise<MemberList> {
+    return this.#readAsLeader(() => this.#list())
+  }
+
+  #list(): MemberList {
+    const { self, replica, directory, connected } = this.#parts
+    const matches = new Map(replica.progress().map(({ id, match }) => [id, match]))
+    const streams = connected()
+    const { lastIndex } = replica.status
+    const members = directory.members().map((member) => ({
+      ...member,
+      match: member.id === self ? lastIndex : (matches.get(member.id) ?? 0),
+      connected: member.id === self || streams.has(member.id),
+    }))
+    return { leader: self, lastIndex, members, changing: this.#isChanging() }
+  }
+
+  /** Adds a node as a learner. Does nothing if it is a member with these addresses. */
+  async add(id: NodeId, addresses: Addresses): Promise<void> {
+    const { peer, client } = this.#parts.directory.addressesOf(id)
+    const isSame = peer === addresses.peer && client === addresses.client
+    if (isSame && (await this.#isDone(membersOf(this.#status.config).includes(id)))) return
+    this.#checkNew(id, addresses)
+    await this.#exclusively(async () => {
+      await this.#registerAddresses(id, addresses)
+      const { voters, learners } = this.#status.config
+      await this.#reconfigure({ voters, learners: [...learners, id] })
+    })
+  }
+
+  /** Changes the addresses of a member. */
+  async update(id: NodeId, addresses: Addresses): Promise<void> {
+    this.#mustLead()
+    this.#mustBeMember(id)
+    checkAddresses(id, addresses, this.#parts.directory.members())
+    await this.#exclusively(() => this.#propose({ op: 'setMemberAddresses', node: id, ...addresses }))
+  }
+
+  /** Gives a vote to a learner that has caught up. Does nothing if it has one. */
+  async promote(id: NodeId): Promise<void> {
+    if (await this.#isDone(this.#status.config.voters.includes(id))) return
+    this.#mustLead()
+    const { config, lastIndex } = this.#status
+    this.#mustBeMember(id)
+    this.#mustBeCaughtUp(id, lastIndex)
+    const voters = [...config.voters, id]
+    this.#mustReachMajority(voters)
+    const learners = config.learners.filter((learner) => learner !== id)
+    await this.#exclusively(() => this.#reconfigure({ voters, learners }))
+  }
+
+  /** Removes a member and its addresses. Does nothing if it is not a member. */
+  async remove(id: NodeId): Promise<void> {
+    if (await this.#isDone(!membersOf(this.#status.config).includes(id))) return
+    this.#mustLead()
+    const { config } = this.#status
+    const voters = config.voters.filter((voter) => voter !== id)
+    if (voters.length === 0) {
+      throw new ChangeRefused(
+        'INVALID',
+        `node ${memberName(id)} is the last voter; add and promote another one first`,
+      )
+    }
+    this.#mustReachMajority(voters)
+    const learners = config.learners.filter((learner) => learner !== id)
+    await this.#exclusively(() => this.#reconfigure({ voters, learners }))
+  }
+
+  /**
+   * Transfers leadership to this voter, or, with `NOBODY`, to the one with the longest log. Resolves with the new leader, which
+   * may be another voter that has won the election.
+   */
+  async transfer(to: NodeId): Promise<NodeId> {
+    this.#mustLead()
+    const { self } = this.#parts
+    const transferee = to === NOBODY ? this.#mostUpToDate() : to
+    if (transferee === self) return self
+    if (!this.#status.config.voters.includes(transferee)) throw this.#notA('voter', transferee)
+    return await this.#exclusively(() => this.#transferTo(transferee))
+  }
+
+  #transferTo(transferee: NodeId): Promise<NodeId> {
+    const { self, replica } = this.#parts
+    const { term: before } = this.#status
+    return this.#request(
+      (onIgnored) => replica.transferTo(transferee, onIgnored),
+      () => {
+        const { role, leader, term } = this.#status
+        if (leader === NOBODY || (role === 'leader' && term === before)) return undefined
+        if (leader === self) throw this.#ignored('transfer_failed')
+        return leader
+      },
+    )
+  }
+
+  get #status(): Status {
+    return this.#parts.replica.status
+  }
+
+  #isChanging(): boolean {
+    const { config, configCommitted } = this.#status
+    return this.#changing || !configCommitted || isJoint(config)
+  }
+
+  async #exclusively<T>(operation: () => Promise<T>): Promise<T> {
+    if (this.#isChanging() || this.#status.transferring) {
+      throw this.#ignored('change_in_progress')
+    }
+    this.#changing = true
+    try {
+      return await operation()
+    } finally {
+      this.#changing = false
+      this.forgetRemovedMembers()
+    }
+  }
+
+  /** With those of members that are not registered yet: a node that joins may not have their configuration file. */
+  async #registerAddresses(id: NodeId, addresses: Addresses): Promise<void> {
+    const { directory, replica } = this.#parts
+    const unknown = directory
+      .members()
+      .filter((member) => replica.machine.members.get(member.id) === undefined)
+    const missing = [...unknown, { id, ...addresses }]
+    await Promise.all(
+      missing
+        .filter(({ peer }) => peer !== '')
+        .map(({ id: node, peer, client }) => this.#propose({ op: 'setMemberAddresses', node, peer, client })),
+    )
+  }
+
+  async #propose(command: Command): Promise<void> {
+    let reply: CommandReply | undefined
+    let over = false
+    const listener: ReplyListener = {
+      onReply: (received) => {
+        reply = received
+        this.onStatus()
+      },
+      get isGone() {
+        return over
+      },
+    }
+    this.#parts.proposals.proposeAsLeader(command, listener)
+    try {
+      const result = await this.#until(() => reply ?? this.#keepWaiting())
+      if (result.kind === 'refused') throw new ChangeRefused('LIMIT', result.message)
+    } finally {
+      over = true
+    }
+  }
+
+  async #reconfigure(target: MemberSet): Promise<void> {
+    this.#mustLead()
+    await this.#request(
+      (onIgnored) => this.#parts.replica.reconfigure(target, onIgnored),
+      () => {
+        const { config, configCommitted } = this.#status
+        const isDone = configCommitted && !isJoint(config) && sameMembers(config, target)
+        return isDone || this.#keepWaiting()
+      },
+    )
+  }
+
+  /** Makes a request to Raft, and resolves with what `probe` returns once it has taken effect. Rejects if Raft ignores it. */
+  #request<T>(
+    make: (onIgnored: (reason: IgnoredReason) => void) => void,
+    probe: () => T | undefined,
+  ): Promise<T> {
+    let ignored: IgnoredReason | undefined
+    make((reason) => {
+      ignored = reason
+      this.#checkAgain()
+    })
+    return this.#until(() => {
+      if (ignored !== undefined) throw this.#ignored(ignored)
+      return probe()
+    })
+  }
+
+  #checkAgain(): void {
+    for (const check of [...this.#checks]) check()
+  }
+
+  /** Resolves with what `probe` returns, as soon as that is not undefined. Rejects with what it throws. */
+  #until<T>(probe: () => T | undefined): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        try {
+          const found = probe()
+          if (found === undefined) return
+          resolve(found)
+        } catch (error) {
+          reject(error)
+        }
+        this.#checks.delete(check)
+      }
+      this.#checks.add(check)
+      check()
+    })
+  }
+
+  /** Returns undefined, for `#until` to continue, as long as this node leads. */
+  #keepWaiting(): undefined {
+    if (this.#status.role === 'leader') return undefined
+    throw this.#notLeader('; the change may still take effect: see "lockkeeper members"')
+  }
+
+  /** Whether the effect of an operation is there already and committed, on the leader, as of now. */
+  async #isDone(isThere: boolean): Promise<boolean> {
+    if (!isThere || this.#isChanging()) return false
+    await this.#readAsLeader(() => undefined)
+    return true
+  }
+
+  /** Calls `read` in the step in which the leadership is confirmed: only that is measured, and hundreds may follow each other. */
+  #readAsLeader<T>(read: () => T): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#mustLead()
+      this.#parts.replica.confirmRead((isConfirmed) => {
+        try {
+          if (!isConfirmed) throw this.#notLeader()
+          this.#mustLead()
+          resolve(read())
+        } catch (error) {
+          reject(error)
+        }
+      })
+    })
+  }
+
+  #checkNew(id: NodeId, addresses: Addresses): void {
+    this.#mustLead()
+    const members = this.#parts.directory.members()
+    const member = members.find((each) => each.id === id)
+    if (member === undefined) return checkAddresses(id, addresses, members)
+    const what = member.isVoter ? 'voter' : 'learner; give it a vote with "lockkeeper members promote"'
+    throw new ChangeRefused(
+      'INVALID',
+      `node ${memberName(id)} is already a ${what}; a new node needs a number that was never used, and "lockkeeper members update" changes addresses`,
+    )
+  }
+
+  #mustBeMember(id: NodeId): void {
+    if (!membersOf(this.#status.config).includes(id)) throw this.#notA('member', id)
+  }
+
+  #notA(what: 'voter' | 'member', id: NodeId): ChangeRefused {
+    const now = otherIncarnation(id, membersOf(this.#status.config))
+    const remedy =
+      now === undefined
+        ? 'see "lockkeeper members"'
+        : `that node lost its disk, and is member ${memberName(now)} now`
+    return new ChangeRefused('INVALID', `node ${memberName(id)} is not a ${what}; ${remedy}`)
+  }
+
+  /** Without an acknowledged entry, a node may not even run: at the beginning of a log, it is still close to its end. */
+  #mustBeCaughtUp(id: NodeId, lastIndex: number): void {
+    const { replica, connected } = this.#parts
+    const match = replica.progress().find((follower) => follower.id === id)?.match ?? 0
+    const behind = lastIndex - match
+    const isReached = connected().has(id)
+    if (match > 0 && behind <= BEHIND_MAX && isReached) return
+    const remedy = 'check that it was started with --join and an empty directory, and that it can be reached'
+    if (match === 0 || !isReached)
+      throw new ChangeRefused('NOT_READY', `node ${memberName(id)} does not respond; ${remedy}`)
+    const figures = `${behind} entries behind, at most ${BEHIND_MAX} are allowed`
+    throw new ChangeRefused('NOT_READY', `node ${memberName(id)} has not caught up (${figures}); wait`)
+  }
+
+  #mustLead(): void {
+    const { role, serving } = this.#status
+    if (role !== 'leader') throw this.#notLeader()
+    if (!serving) throw this.#ignored('not_serving')
+  }
+
+  /** Otherwise the change would begin, never end, and block all others. */
+  #mustReachMajority(voters: readonly NodeId[]): void {
+    const { self, connected } = this.#parts
+    const streams = connected()
+    const reached = voters.filter((id) => id === self || streams.has(id)).length
+    if (reached > voters.length / 2) return
+    throw new ChangeRefused(
+      'NOT_READY',
+      `only ${reached} of the ${voters.length} voters of the new configuration are connected, which is not a majority; start the others, or remove those that are lost first`,
+    )
+  }
+
+  #ignored(reason: IgnoredReason): ChangeRefused {
+    switch (reason) {
+      case 'not_leader':
+        return this.#notLeader()
+      case 'not_serving':
+        return new ChangeRefused('NO_LEADER', 'this node has just been elected; retry in a moment')
+      case 'transferring':
+      case 'too_soon':
+        return new ChangeRefused('BUSY', 'leadership is being transferred; retry when that is done')
+      case 'change_in_progress':
+        return new ChangeRefused('BUSY', 'another change is in progress; retry when that is done')
+      case 'invalid':
+        return new ChangeRefused('INVALID', 'the members have changed meanwhile; see "lockkeeper members"')
+      case 'transfer_failed':
+        return new ChangeRefused(
+          'NOT_READY',
+          `the other node did not take over leadership in time, and node ${memberName(this.#parts.self)} continues; check that the other node runs and can be reached`,
+        )
+    }
+  }
+
+  #mostUpToDate(): NodeId {
+    const { self, replica } = this.#parts
+    const transferees = replica.progress().filter(({ id }) => this.#status.config.voters.includes(id))
+    return transferees.reduce((best, each) => (each.match > best.match ? each : best), {
+      id: self,
+      match: -1,
+    }).id
+  }
+
+  #notLeader(addition = ''): ChangeRefused {
+    const { self, directory } = this.#parts
+    const { leader } = this.#status
+    if (leader === NOBODY || leader === self) {
+      return new ChangeRefused(
+        'NO_LEADER',
+        `node ${memberName(self)} is not the leader, and knows of none${addition}`,
+      )
+    }
+    const { client } = directory.addressesOf(leader)
+    return new ChangeRefused(
+      'NOT_LEADER',
+      `node ${memberName(self)} is not the leader; ask node ${memberName(leader)} at ${client}${addition}`,
+    )
+  }
+}
+
+function sameMembers(one: MemberSet, other: MemberSet): boolean {
+  return sameIds(one.voters, other.voters) && sameIds(one.learners, other.learners)
+}
+
+function sameIds(one: readonly NodeId[], other: readonly NodeId[]): boolean {
+  return one.length === other.length && one.every((id) => other.includes(id))
+}

@@ -1,0 +1,91 @@
+import { firstTokenAt } from '../../../machine/founding.js'
+import type { Machine } from '../../../machine/machine.js'
+import { ClockBehindError } from '../../../platform/clock-behind-error.js'
+import { encodeChange } from '../../../replica/record-codec.js'
+import { seedNodeDisk } from '../../../storage/node-disk/index.js'
+import { type BackupSource, nameOf, readBackup } from './read.js'
+import { SameClusterError } from './same-cluster-error.js'
+
+/** One node of a new cluster that begins with a backup. */
+export interface RestoreTarget {
+  /** The name of the new cluster, which must not be that of the backup's. */
+  readonly clusterId: string
+  readonly nodeId: number
+  /** All voters of the new cluster. */
+  readonly voters: readonly number[]
+  /** Its data directory, which must be missing or unused: see `seedNodeDisk`. */
+  readonly directory: string
+  /** Paths that may lie in the directory, such as the backup itself. */
+  readonly expected?: readonly string[]
+  /** By the wall clock. */
+  readonly nowMs: number
+}
+
+export interface Restored {
+  /** The cluster that was backed up. */
+  readonly from: string
+  readonly takenAt: string
+  readonly index: number
+  /** A lower bound of the new cluster's tokens: the first one comes from the clock of its first leader, which starts later. */
+  readonly nextToken: number
+  readonly kept: Kept
+}
+
+/** How many of each the new cluster has. */
+export interface Kept {
+  readonly hasAccessControl: boolean
+  readonly roles: number
+  readonly users: number
+  readonly tokens: number
+  readonly storedResults: number
+  readonly suspensions: number
+  readonly cooldowns: number
+  readonly interventions: number
+}
+
+/**
+ * Makes the data directory of one node from a backup. All nodes of the new cluster begin with the same state, which has
+ * no sessions and no claims: see `Machine.restoredCluster`. Nothing is written unless the backup is intact.
+ * Its tokens are also greater than `tokensAfter`, which must be the same for all nodes.
+ * Rejects with a `DamagedBackupError`, a `SameClusterError`, a `ClockBehindError`, an `UnusableDirectoryError`, a
+ * `LockedDirectoryError`, or the system's error if the backup can't be read.
+ */
+export async function restoreBackup(
+  source: BackupSource,
+  target: RestoreTarget,
+  tokensAfter = 0,
+): Promise<Restored> {
+  const { header, machine } = await readBackup(source)
+  const { clusterId, index, term, takenAt } = header
+  if (clusterId === target.clusterId) {
+    throw new SameClusterError(
+      `${nameOf(source)} is a backup of cluster '${clusterId}', and the new cluster must have another name, so that their nodes and clients can't be mixed up: change cluster.id in the configuration`,
+    )
+  }
+  const successor = machine.restoredCluster(Date.parse(takenAt))
+  successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
+  const { earliestMs } = successor.founding
+  if (target.nowMs < earliestMs) throw new ClockBehindError(target.nowMs, earliestMs)
+  const nextToken = firstTokenAt(target.nowMs)
+  const voters = [...target.voters].sort((a, b) => a - b)
+  const start = { index, term, config: { voters, outgoing: [], learners: [] } }
+  const identity = { clusterId: target.clusterId, nodeId: target.nodeId }
+  const records = [successor.beginCheckpoint(), ...successor.dirtyRecords.take(Number.POSITIVE_INFINITY)]
+  await seedNodeDisk(target.directory, identity, start, records.map(encodeChange), target.expected)
+  return { from: clusterId, takenAt, index, nextToken, kept: keptIn(successor) }
+}
+
+function keptIn({ access: { policy }, nameAttributes, interventions }: Machine): Kept {
+  const counts = { storedResult: 0, suspension: 0, cooldown: 0 }
+  for (const { kind } of nameAttributes.values()) counts[kind]++
+  return {
+    hasAccessControl: policy.isEnabled,
+    roles: policy.roles.length,
+    users: policy.users.length,
+    tokens: policy.tokens.length,
+    storedResults: counts.storedResult,
+    suspensions: counts.suspension,
+    cooldowns: counts.cooldown,
+    interventions: interventions.all.length,
+  }
+}

@@ -1,0 +1,36 @@
+import { pause } from '../../client/pause.js'
+import { Operator } from '../../client/reading/operator.js'
+import { systemClock } from '../../platform/clock.js'
+import type { NodeConfig } from '../../platform/config.js'
+import type { Logger } from '../../platform/logger.js'
+import { othersOf, tlsOf } from './other-nodes.js'
+import { findLeader } from './repair.js'
+
+export interface FencedNode {
+  readonly isFencedOff: () => boolean
+  readonly othersLead: () => void
+}
+
+/** Long enough for all peers that know of the lost disk to report it first. */
+const INTERVAL_MS = 15_000
+
+/**
+ * Notifies a node that is fenced off when the other nodes have a leader. They elected it without this node, so everything that was
+ * committed is on their disks, and nothing depends on the disk of this one. Without this, the node would stay fenced off forever
+ * if too few peers remember what it acknowledged. Continues until `signal` is aborted.
+ */
+export async function watchFencedOff(
+  config: NodeConfig,
+  node: FencedNode,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    await pause(systemClock, INTERVAL_MS, signal)
+    const others = !signal.aborted && node.isFencedOff() ? await othersOf(config) : []
+    if (others.length === 0) continue
+    using operator = new Operator(others, tlsOf(config))
+    const seen = await findLeader(operator, logger)
+    if (seen !== undefined && !signal.aborted) node.othersLead()
+  }
+}

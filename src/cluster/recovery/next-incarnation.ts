@@ -1,0 +1,64 @@
+import { join } from 'node:path'
+import type { LeaderView } from '../../client/reading/operator.js'
+import type { NodeConfig } from '../../platform/config.js'
+import { DataError } from '../../platform/data-error.js'
+import type { Logger } from '../../platform/logger.js'
+import { memberName, nextIncarnation, numberOf } from '../../platform/member-id.js'
+import { QUARANTINE, reinitialiseNodeDisk } from '../../storage/node-disk/index.js'
+
+/** A node that has lost its data can't rejoin its cluster by itself. The message says what to do. */
+export class CannotRejoinError extends DataError {
+  override readonly name = 'CannotRejoinError'
+}
+
+/**
+ * Replaces the disk of this node by an empty one of its next incarnation. Resolves with false, and changes nothing, if the leader must
+ * be asked again. Rejects as `nextIncarnationOf` throws, or as `reinitialiseNodeDisk`.
+ */
+export async function beginNextIncarnation(
+  config: NodeConfig,
+  seen: LeaderView,
+  logger: Logger,
+): Promise<boolean> {
+  const { clusterId, data } = config
+  const next = nextIncarnationOf(config, seen)
+  if (next === undefined) return false
+  const { nodeId, votes } = next
+  await reinitialiseNodeDisk(data, { clusterId, nodeId, votes })
+  logger.warn(
+    { member: memberName(nodeId), quarantine: join(data, QUARANTINE) },
+    'the data of this node is lost: it restarts with an empty disk, as its next incarnation',
+  )
+  return true
+}
+
+/**
+ * The member that a node without its data continues as, by the members that the leader lists, and whether it is to have a vote.
+ * Undefined if the node is being removed: that may be undone. Throws a `CannotRejoinError`.
+ */
+export function nextIncarnationOf(
+  config: Pick<NodeConfig, 'id' | 'clusterId'>,
+  { clusterId, members, changing }: LeaderView,
+): { readonly nodeId: number; readonly votes: boolean } | undefined {
+  const { id } = config
+  if (clusterId !== config.clusterId) {
+    throw new CannotRejoinError(
+      `the configuration of node ${id} has cluster '${config.clusterId}', but the other nodes in it are of cluster '${clusterId}': correct it`,
+    )
+  }
+  const incarnations = members.filter((member) => numberOf(member.id) === id).sort((a, b) => a.id - b.id)
+  const last = incarnations.at(-1)
+  if (last === undefined) {
+    if (changing) return undefined
+    throw new CannotRejoinError(
+      `node ${id} is no longer a member: see "lockkeeper members", and add it as a new node with a new number`,
+    )
+  }
+  const next = nextIncarnation(last.id)
+  if (next === undefined) {
+    throw new CannotRejoinError(
+      `node ${id} has used all its incarnations: remove it, and add it as a new node with a new number`,
+    )
+  }
+  return { nodeId: next, votes: last.voter }
+}

@@ -1,0 +1,156 @@
+import type { Socket } from 'node:net'
+import type { Clock, Timer } from '../../platform/clock.js'
+import type { FenceReason } from '../../replica/ports/identity-store.js'
+import { decode, pack, unpack } from './frame.js'
+import { FrameError } from './frame-error.js'
+import { FRAME_TYPE, FrameReader, withHeader } from './frame-reader.js'
+import { readCloseReason, writeCloseReason } from './generated.js'
+import { HELLO_BYTES_MAX, LINGER_MS, OPEN_PINGS_MAX, PING_MS, SILENT_PINGS_MAX } from './limits.js'
+
+export interface FrameHandlers {
+  /** If it throws a `FrameError`, the connection is closed with that reason. */
+  readonly onFrame: (frame: Buffer) => void
+  /** Called once, whichever end closes. `fenceReason`: this node has lost acknowledged data. */
+  readonly onEnd: (reason: string, fenceReason?: FenceReason) => void
+  /** How long a ping took to the other end and back. */
+  readonly onRoundTrip?: (tookMs: number) => void
+}
+
+/** For the port that has accepted a socket. */
+export interface SocketObserver {
+  /** This many more bytes are kept than before, or fewer if it is negative. */
+  readonly onBuffered: (bytes: number) => void
+  /** This end has closed the connection, with a reason. */
+  readonly onRefused: (reason: string, kind: string) => void
+}
+
+const EMPTY = Buffer.alloc(0)
+/** Approximate memory of a write that waits, in addition to its bytes. */
+const WRITE_BYTES = 256
+
+/**
+ * One end of a TCP or TLS connection between nodes. Both ends send pings, so a time without any complete frame means that the other
+ * end is frozen or cut off. TCP alone would take minutes to notice.
+ */
+export class FrameSocket {
+  /** May be replaced at any time, also between two frames of one read. */
+  handlers: FrameHandlers
+  readonly #socket: Socket
+  readonly #clock: Clock
+  readonly #observer: SocketObserver | undefined
+  readonly #reader = new FrameReader(HELLO_BYTES_MAX)
+  #timer: Timer
+  #isOpen = true
+  /** Counted, and not measured: if this process was frozen, frames may wait in the socket. */
+  #silentPings = 0
+  /** Of the pings whose pongs are awaited, oldest first. */
+  readonly #pingedAtMs: number[] = []
+  #unsentPongs = 0
+
+  constructor(socket: Socket, clock: Clock, handlers: FrameHandlers, observer?: SocketObserver) {
+    this.handlers = handlers
+    this.#socket = socket
+    this.#clock = clock
+    this.#observer = observer
+    this.#timer = clock.after(PING_MS, () => this.#ping())
+    socket.on('data', (piece: Buffer) => this.#read(piece))
+    socket.on('error', (error) => this.#end(reasonOf(error)))
+    for (const event of ['end', 'close']) socket.on(event, () => this.#end('the peer closed the connection'))
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen
+  }
+
+  /** At first, frames may be no larger than a hello: the other end may be anybody. */
+  allowFrames(bytesMax: number): void {
+    this.#reader.bytesMax = bytesMax
+  }
+
+  /** `onWritten`: the operating system has accepted the frame, or the connection has ended. */
+  send(frame: Buffer, onWritten?: () => void): void {
+    if (this.#isOpen) this.#write(FRAME_TYPE.data, frame, onWritten)
+  }
+
+  /** Sends the reason to the other end. `kind`: reasons of one kind are logged rarely, though their details may differ. */
+  close(reason: string, fenceReason?: FenceReason, kind = reason): void {
+    if (!this.#isOpen) return
+    this.#isOpen = false
+    this.#observer?.onRefused(reason, kind)
+    this.#socket.end(withHeader(FRAME_TYPE.close, pack(writeCloseReason({ reason, fenceReason }))))
+    this.#timer.cancel()
+    this.#timer = this.#clock.after(LINGER_MS, () => this.destroy())
+    this.handlers.onEnd(reason)
+  }
+
+  /** Drops what the operating system has not accepted yet. */
+  destroy(): void {
+    this.#end('the connection was closed')
+  }
+
+  #end(reason: string, fenceReason?: FenceReason): void {
+    const wasOpen = this.#isOpen
+    this.#isOpen = false
+    this.#timer.cancel()
+    this.#socket.destroy()
+    if (wasOpen) this.handlers.onEnd(reason, fenceReason)
+  }
+
+  #write(type: number, payload: Buffer, onWritten?: () => void): void {
+    const bytes = payload.length + WRITE_BYTES
+    this.#observer?.onBuffered(bytes)
+    this.#socket.write(withHeader(type, payload), () => {
+      this.#observer?.onBuffered(-bytes)
+      onWritten?.()
+    })
+  }
+
+  #read(piece: Buffer): void {
+    if (!this.#isOpen) return
+    const bytesBefore = this.#reader.bufferedBytes
+    try {
+      this.#reader.read(piece, this.#receive)
+    } catch (error) {
+      if (!(error instanceof FrameError)) throw error
+      this.close(`malformed frame: ${error.message}`, undefined, 'malformed frame')
+    }
+    this.#observer?.onBuffered(this.#reader.bufferedBytes - bytesBefore)
+  }
+
+  readonly #receive = (type: number, payload: Buffer): void => {
+    if (!this.#isOpen) return
+    this.#silentPings = 0
+    if (type === FRAME_TYPE.data) return this.handlers.onFrame(payload)
+    if (type === FRAME_TYPE.ping) return this.#pong()
+    if (type === FRAME_TYPE.pong) return this.#onPong()
+    const { reason, fenceReason } = decode('reason', unpack(payload), readCloseReason)
+    this.#end(reason, fenceReason)
+  }
+
+  #ping(): void {
+    if (this.#silentPings++ === SILENT_PINGS_MAX)
+      return this.#end(`nothing was received for ${SILENT_PINGS_MAX * PING_MS} ms`)
+    if (this.#pingedAtMs.length === OPEN_PINGS_MAX)
+      return this.#end(`no reply to a ping within ${OPEN_PINGS_MAX * PING_MS} ms`)
+    this.#timer = this.#clock.after(PING_MS, () => this.#ping())
+    this.#pingedAtMs.push(this.#clock.nowMs())
+    this.#write(FRAME_TYPE.ping, EMPTY)
+  }
+
+  #pong(): void {
+    if (this.#unsentPongs++ === OPEN_PINGS_MAX) throw new FrameError('too many pings')
+    this.#write(FRAME_TYPE.pong, EMPTY, () => this.#unsentPongs--)
+  }
+
+  #onPong(): void {
+    const pingedAtMs = this.#pingedAtMs.shift()
+    if (pingedAtMs === undefined) throw new FrameError('a pong without a ping')
+    // Pings that have waited together are one measurement.
+    if (this.#pingedAtMs.length === 0) this.handlers.onRoundTrip?.(this.#clock.nowMs() - pingedAtMs)
+  }
+}
+
+/** OpenSSL adds its own file names to the message. If several addresses were tried, there is only a code. */
+function reasonOf({ reason, message, code }: NodeJS.ErrnoException & { readonly reason?: string }): string {
+  return reason === undefined ? message || `connect ${code}` : `TLS: ${reason}`
+}

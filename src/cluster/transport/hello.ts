@@ -1,0 +1,207 @@
+import type { LogIndex, NodeId } from '../../../raft/index.js'
+import { parseAddress } from '../../platform/address.js'
+import { memberName, numberOf } from '../../platform/member-id.js'
+import type { FenceReason } from '../../replica/ports/identity-store.js'
+import { decode, pack, unpack } from './frame.js'
+import { FrameError } from './frame-error.js'
+import { type Hello, readHello, writeHello } from './generated.js'
+import { HELLO_BYTES_MAX } from './limits.js'
+
+export type { Hello }
+
+/** To be raised when the version before can no longer decode a frame. */
+const PROTOCOL_VERSION = 1
+
+/** The fields that a hello may lack. */
+const UNSAID = { client: '', knownDisk: 0, leader: 0 }
+
+export function encodeHello(
+  hello: Omit<Hello, 'version' | 'purpose' | keyof typeof UNSAID> & Partial<typeof UNSAID>,
+  purpose: Hello['purpose'] = 'replication',
+): Buffer {
+  return pack(writeHello({ ...UNSAID, ...hello, version: PROTOCOL_VERSION, purpose }))
+}
+
+/** The response to a hello. From then on the receiver accepts items. */
+export function encodeWelcome(): Buffer {
+  return pack([PROTOCOL_VERSION])
+}
+
+/** Throws a `FrameError`. Ignores further fields, which a later version may send. */
+export function decodeHello(frame: Uint8Array): Hello {
+  if (frame.length > HELLO_BYTES_MAX) throw new FrameError(`a hello of ${frame.length} bytes`)
+  const hello = decode('hello', unpack(frame), readHello)
+  if ([hello.address, hello.client].some((address) => address !== '' && parseAddress(address) === undefined))
+    throw new FrameError('the address is not host:port')
+  return hello
+}
+
+/** The members of the cluster, as one node knows them. */
+export interface PeerDirectory {
+  /** 'host:port' of each member, '' if it is not known. */
+  readonly addresses: ReadonlyMap<NodeId, string>
+  /** The log entry with this configuration: the greater, the newer. */
+  readonly configIndex: LogIndex
+  /** This node leads or has a leader, from which it learns of new members. */
+  readonly isLed: boolean
+  /** That leader. */
+  readonly leader?: NodeId
+  /** As of now: the disk of each member, if it is known. */
+  readonly disks: Pick<ReadonlyMap<NodeId, number>, 'get'>
+  /** As of now: up to which entry each member has reported that it has the committed log on disk. */
+  readonly durableIndexes: ReadonlyMap<NodeId, LogIndex>
+  /** The feature level of the cluster. */
+  readonly level: number
+  /** The founding id of the cluster; 0 if it is not known yet. */
+  readonly foundingId: number
+}
+
+/** Of a node that does not know its cluster yet. */
+export const EMPTY_PEER_DIRECTORY: PeerDirectory = {
+  addresses: new Map(),
+  configIndex: 0,
+  isLed: false,
+  disks: new Map(),
+  durableIndexes: new Map(),
+  level: 1,
+  foundingId: 0,
+}
+
+/** The fields of a hello to `peer` that come from the directory. */
+export function knownTo(
+  { configIndex, foundingId, leader = 0, disks }: PeerDirectory,
+  peer: NodeId,
+): Pick<Hello, 'configIndex' | 'foundingId' | 'leader' | 'knownDisk'> {
+  return { configIndex, foundingId, leader, knownDisk: disks.get(peer) ?? 0 }
+}
+
+export interface Receiver {
+  readonly clusterId: string
+  readonly self: NodeId
+  readonly peerDirectory: PeerDirectory
+}
+
+export interface HelloRefusal {
+  /** Also says what to do about it. */
+  readonly reason: string
+  /** The sender is a member that has lost acknowledged data, and must not continue as this member. */
+  readonly fenceReason: FenceReason | undefined
+}
+
+/**
+ * Why the sender of this hello is refused; undefined if it is accepted. It need not be a member as far as this node
+ * knows: this node may be joining, or may have missed a change of the members. But a node with a leader learns of new
+ * members from that, and must not mix its log with that of another cluster of the same name. A cluster that was created
+ * or restored again has the same name and another founding id. Its terms and indexes are not comparable, and what its
+ * nodes know of disks is not used.
+ */
+export function refusal(
+  hello: Hello,
+  { clusterId, self, peerDirectory }: Receiver,
+): HelloRefusal | undefined {
+  const mismatch = identityMismatch(hello, clusterId, self)
+  if (mismatch !== undefined) return refused(mismatch)
+  const [from, to, own] = [hello.from, hello.to, self].map(memberName)
+  if (hello.from === self) return refused(sameNode(self))
+  const { addresses, configIndex, isLed, level, foundingId } = peerDirectory
+  if (hello.foundingId !== 0 && foundingId !== 0 && hello.foundingId !== foundingId) {
+    return refused(
+      `node ${from} belongs to another cluster with the name '${clusterId}': its founding id is ${hello.foundingId}, and that of node ${own} is ${foundingId}. One of the two was created or restored without the other. Keep the nodes with the state that you need, and start the others with an empty data directory`,
+    )
+  }
+  // This comes before all checks of what the sender can't know if its disk is empty.
+  const loss = lostDisk(hello, peerDirectory)
+  if (loss !== undefined) return loss
+  if (hello.to !== self)
+    return refused(`you look for member ${to}, and that node is now member ${own}: the leader will tell you`)
+  if (hello.level < level) {
+    return refused(
+      `the cluster is on feature level ${level}, and the version of node ${from} knows level ${hello.level}: upgrade it`,
+    )
+  }
+  if (addresses.has(hello.from) || !addresses.has(self)) return undefined
+  if (!isLed && hello.configIndex > configIndex) return undefined
+  return refused(
+    `node ${from} is not a member as far as node ${own} knows: stop it if it was removed; if it is new, start it with --join and add it with "lockkeeper members add"; otherwise use the same list of nodes everywhere`,
+  )
+}
+
+/**
+ * Why the sender of this hello is refused although it is a member: it had reported more entries on disk (fault 26). An
+ * earlier copy of its disk is back; or the disk is empty, which this node can't tell apart if it does not know the
+ * sender's disk. The sender's own log may have its disk in both cases, and proves nothing. To be checked only when a
+ * hello arrives: what a node reports is on its disk before it sends any later hello.
+ */
+export function rollback(
+  { from, disk, lastIndex }: Hello,
+  { disks, durableIndexes }: PeerDirectory,
+): HelloRefusal | undefined {
+  const reported = durableIndexes.get(from) ?? 0
+  if (lastIndex >= reported) return undefined
+  const reason = `node ${memberName(from)} had entry ${reported} on disk, and its log now ends with entry ${lastIndex}: its disk is an earlier copy, or empty; what it acknowledged since is lost, and it can't continue as the same member`
+  const known = disks.get(from)
+  return { reason, fenceReason: known !== undefined && known !== disk ? 'other_disk' : 'earlier_copy' }
+}
+
+/**
+ * Why the sender of this hello must not read the intact parts of this node's disk; undefined if it may. The sender may
+ * not know its incarnation, so nodes are identified by their numbers. A node without a leader may have missed the addition of the sender.
+ */
+export function recoveryRefusal(
+  hello: Hello,
+  { clusterId, self, peerDirectory }: Receiver,
+): HelloRefusal | undefined {
+  const mismatch = identityMismatch(hello, clusterId, self)
+  if (mismatch !== undefined) return refused(mismatch)
+  const from = numberOf(hello.from)
+  if (from === numberOf(self)) return refused(sameNode(self))
+  const { addresses, isLed } = peerDirectory
+  if (!isLed || [...addresses.keys()].some((id) => numberOf(id) === from)) return undefined
+  return refused(
+    `node ${from} is not a member as far as node ${numberOf(self)} knows: stop it if it was removed`,
+  )
+}
+
+/** Whether another node of a cluster with this name means this node, as whichever incarnation. */
+export function isMeantFor(hello: Hello, { clusterId, self }: Pick<Receiver, 'clusterId' | 'self'>): boolean {
+  return identityMismatch(hello, clusterId, self) === undefined && numberOf(hello.from) !== numberOf(self)
+}
+
+function identityMismatch({ version, clusterId, to }: Hello, own: string, self: NodeId): string | undefined {
+  const node = `node ${numberOf(self)}`
+  if (version !== PROTOCOL_VERSION)
+    return `you use peer protocol ${version}, and ${node} uses ${PROTOCOL_VERSION}: run versions that are compatible`
+  if (clusterId !== own)
+    return `you are of cluster '${clusterId}', and ${node} is of cluster '${own}': check cluster.id and the peer addresses`
+  if (numberOf(to) !== numberOf(self))
+    return `you look for node ${numberOf(to)}, and this is ${node}: check the peer addresses`
+  return undefined
+}
+
+function sameNode(self: NodeId): string {
+  return `both ends are node ${numberOf(self)}: give each node a number of its own`
+}
+
+function refused(reason: string): HelloRefusal {
+  return { reason, fenceReason: undefined }
+}
+
+/**
+ * The disk of the sender is known, and this is another: its data directory was emptied, or replaced by another (fault
+ * 17). Or its node has rejoined as a later incarnation. If the sender has a log then, it is a copy from before (fault 26).
+ * That log confirms the disk, so the sender would not believe a report of another one.
+ */
+function lostDisk(
+  { from, disk, lastIndex }: Hello,
+  { addresses, disks }: PeerDirectory,
+): HelloRefusal | undefined {
+  const later = [...addresses.keys()].find((id) => numberOf(id) === numberOf(from) && id > from)
+  if (later !== undefined && !addresses.has(from) && lastIndex > 0) {
+    const reason = `node ${memberName(from)} has rejoined as ${memberName(later)}, and this disk is a copy from before that: it can't continue as either member`
+    return { reason, fenceReason: 'earlier_copy' }
+  }
+  const known = disks.get(from)
+  if (known === undefined ? later === undefined : known === disk) return undefined
+  const reason = `node ${memberName(from)} was on another disk before: what it acknowledged there is lost, and it can't continue as the same member`
+  return { reason, fenceReason: 'other_disk' }
+}

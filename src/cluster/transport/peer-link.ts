@@ -1,0 +1,135 @@
+import type { Logger } from 'pino'
+import type { NodeId } from '../../../raft/index.js'
+import type { Clock, Timer } from '../../platform/clock.js'
+import { memberName } from '../../platform/member-id.js'
+import type { FenceReason } from '../../replica/ports/identity-store.js'
+import type { PeerItem } from '../../replica/ports/transport.js'
+import { Connection, type Dial } from './connection.js'
+import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS } from './limits.js'
+import type { OutboundLink } from './peer-table.js'
+
+export interface PeerLinkOptions {
+  readonly peer: NodeId
+  readonly address: string
+  /**
+   * Its address in the configuration file, which is tried in turn with `address`. When most nodes have moved, they must find each
+   * other before a new address can be committed.
+   */
+  readonly configured: string | undefined
+  /** Called for each attempt. */
+  readonly dial: (address: string) => Dial
+  readonly clock: Clock
+  /** Uniform in [0, 1). */
+  readonly random: () => number
+  readonly logger: Logger
+  readonly onConnected: (peer: NodeId) => void
+  readonly onDisconnected: (peer: NodeId) => void
+  readonly onFencedOff: (peer: NodeId, reason: string, fenceReason: FenceReason) => void
+}
+
+const MOVED =
+  'this peer is at the address in the configuration file, but the cluster has another: if it has moved, run "lockkeeper members update"'
+
+/** Keeps a connection to one peer, and reconnects until it is stopped. */
+export class PeerLink implements OutboundLink {
+  readonly #options: PeerLinkOptions
+  #connection: Connection | undefined
+  #welcomedAt: number | undefined
+  #attempts = 0
+  #retry: Timer | undefined
+  #address: string
+  /** The address of the present attempt, or of the next. */
+  #dialed: string
+  /** The last failure of each address. */
+  readonly #reported = new Map<string, string>()
+  #dropping = false
+
+  constructor(options: PeerLinkOptions) {
+    this.#options = options
+    this.#address = options.address
+    this.#dialed = options.address
+  }
+
+  adopt(address: string): boolean {
+    if (address === this.#dialed) this.#address = address
+    return address === this.#address
+  }
+
+  get connected(): boolean {
+    return this.#connection?.welcomed ?? false
+  }
+
+  dial(): void {
+    const { dial, clock } = this.#options
+    this.#connection = new Connection(dial(this.#dialed), clock, {
+      onWelcome: () => this.#welcomed(),
+      onEnd: (reason, fenceReason) => this.#ended(reason, fenceReason),
+    })
+  }
+
+  dialNow(): void {
+    if (this.#connection !== undefined) return
+    this.#retry?.cancel()
+    this.dial()
+  }
+
+  send(item: PeerItem): void {
+    if (!this.connected) return
+    const dropped = this.#connection?.send(item) === false
+    if (dropped && !this.#dropping)
+      this.#log().warn('the buffer for this peer is full: messages are dropped until it drains')
+    this.#dropping = dropped
+  }
+
+  stop(): void {
+    this.#retry?.cancel()
+    this.#connection?.close()
+    this.#connection = undefined
+  }
+
+  /** Closes the connection, drops everything that waits to be sent, and connects again. */
+  redial(): void {
+    this.stop()
+    this.#welcomedAt = undefined
+    this.dial()
+  }
+
+  #welcomed(): void {
+    this.#welcomedAt = this.#options.clock.nowMs()
+    this.#reported.clear()
+    this.#log().info('connected to this peer')
+    if (this.#dialed !== this.#address) this.#log().warn({ registered: this.#address }, MOVED)
+    this.#options.onConnected(this.#options.peer)
+  }
+
+  #ended(reason: string, fenceReason: FenceReason | undefined): void {
+    const { configured = this.#address, clock, peer, onDisconnected, onFencedOff } = this.#options
+    const welcomedAt = this.#welcomedAt
+    this.#connection = undefined
+    this.#welcomedAt = undefined
+    if (welcomedAt !== undefined && clock.nowMs() - welcomedAt > BACKOFF_MAX_MS) this.#attempts = 0
+    this.#retry = clock.after(this.#backoffMs(), () => this.dial())
+    this.#report(reason)
+    if (welcomedAt === undefined) this.#dialed = this.#dialed === this.#address ? configured : this.#address
+    else onDisconnected(peer)
+    if (fenceReason !== undefined) onFencedOff(peer, reason, fenceReason)
+  }
+
+  /** Doubles with each attempt; half of it is random, so that peers do not dial at the same moments. */
+  #backoffMs(): number {
+    const ceiling = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** this.#attempts++)
+    return (ceiling * (1 + this.#options.random())) / 2
+  }
+
+  /** Once for each reason, not for each attempt. */
+  #report(reason: string): void {
+    if (reason === this.#reported.get(this.#dialed)) return
+    this.#reported.set(this.#dialed, reason)
+    this.#log().warn({ reason }, "can't connect to this peer; retrying")
+  }
+
+  #log(): Logger {
+    const { logger, peer } = this.#options
+    return logger.child({ peer: memberName(peer), address: this.#dialed })
+  }
+}

@@ -1,0 +1,67 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Intervention } from '../../machine/records/generated.js'
+import type { Logger } from '../../platform/logger.js'
+import type { AppliedEntry } from '../../replica/applier.js'
+import type { Replica } from '../../replica/replica.js'
+
+/** In one line of the log. */
+const SESSIONS_MAX = 20
+/**
+ * Lines in one second of cluster time. One request can take a name from thousands of holders, and a client can repeat its requests until
+ * the lines fill the disk.
+ */
+const INTERVENTIONS_MAX = 32
+
+/** Logs what operators look for afterwards: sessions that expired, and interventions. Every node logs the same. */
+export class AppliedLog {
+  readonly #logger: Logger
+  readonly #replica: Pick<Replica, 'machine'>
+  #last: Intervention | undefined
+  /** The second of the last intervention, and how many there were in it. */
+  #counted = { second: 0, count: 0 }
+
+  constructor(logger: Logger, replica: Pick<Replica, 'machine'>) {
+    this.#logger = logger
+    this.#replica = replica
+    this.skip()
+  }
+
+  /** What has been applied so far is not news: an earlier process has logged it. */
+  skip(): void {
+    this.#last = this.#replica.machine.interventions.all.at(-1)
+  }
+
+  onApplied({ events }: AppliedEntry): void {
+    const expired = events.flatMap((event) =>
+      event.kind === 'sessionEnded' && event.reason === 'expired' ? [event.session] : [],
+    )
+    if (expired.length > 0) {
+      const sessions = expired.slice(0, SESSIONS_MAX)
+      this.#logger.info(
+        { count: expired.length, sessions },
+        'sessions expired: their clients did not renew them',
+      )
+    }
+    this.#logInterventions()
+  }
+
+  #logInterventions(): void {
+    const { all } = this.#replica.machine.interventions
+    const last = this.#last
+    if (all.at(-1) === last) return
+    this.skip()
+    // A snapshot of a peer has copies of them.
+    const known = all.findIndex((each) => last !== undefined && isDeepStrictEqual(each, last))
+    for (const intervention of all.slice(known + 1)) this.#logIntervention(intervention)
+  }
+
+  #logIntervention({ kind, name, token, session, note }: Intervention): void {
+    const second = Math.floor(this.#replica.machine.at / 1_000)
+    if (second !== this.#counted.second) this.#counted = { second, count: 0 }
+    const count = ++this.#counted.count
+    if (count <= INTERVENTIONS_MAX)
+      this.#logger.info({ intervention: kind, name, token, session, note }, 'somebody intervened in a lock')
+    else if (count === INTERVENTIONS_MAX + 1)
+      this.#logger.info('further interventions in this second are not logged')
+  }
+}

@@ -1,0 +1,99 @@
+import type { Registry } from 'prom-client'
+import type { EndReason, NameChange } from '../../machine/name-change.js'
+import { addDurations, Durations } from './durations.js'
+import { addMetric } from './metric.js'
+
+const SECOND = 1_000
+const WAIT_BOUNDS_MS = [
+  1,
+  5,
+  10,
+  50,
+  100,
+  500,
+  SECOND,
+  5 * SECOND,
+  10 * SECOND,
+  30 * SECOND,
+  60 * SECOND,
+  300 * SECOND,
+]
+const HOLD_BOUNDS_MS = [...WAIT_BOUNDS_MS, 1_800 * SECOND, 7_200 * SECOND, 86_400 * SECOND]
+
+/** Of the names with one prefix. */
+class LockFigures {
+  readonly waits = new Durations(WAIT_BOUNDS_MS)
+  readonly holds = new Durations(HOLD_BOUNDS_MS)
+  queued = 0
+  /** With 0 for what alerts look at: otherwise the first one would not count as an increase. */
+  readonly ended = {
+    held: new Map<EndReason, number>([
+      ['released', 0],
+      ['expired', 0],
+      ['forced', 0],
+    ]),
+    waiting: new Map<EndReason, number>([['timeout', 0]]),
+  }
+}
+
+/**
+ * How names are used: locks, semaphores, elections and work that is done once. Every node applies the same log, so each has
+ * the figures of the whole cluster: choose one, or the greatest, but do not add them.
+ */
+export class LockMetrics {
+  /** The longest prefix comes first. The last one is '', which all names have. */
+  readonly #byPrefix: readonly (readonly [prefix: string, figures: LockFigures])[]
+
+  /** `prefixes`: of names, each with figures of its own. */
+  constructor(registry: Registry, prefixes: readonly string[]) {
+    const descending = [...new Set(['', ...prefixes])].sort((a, b) => b.length - a.length)
+    this.#byPrefix = descending.map((prefix) => [prefix, new LockFigures()])
+    addDurations(registry, {
+      name: 'lockkeeper_lock_wait_seconds',
+      help: 'Time from the request for a lock until it was granted.',
+      read: () => this.#byPrefix.map(([prefix, { waits }]) => [{ prefix }, waits]),
+    })
+    addDurations(registry, {
+      name: 'lockkeeper_lock_hold_seconds',
+      help: 'Time for which a lock was held.',
+      read: () => this.#byPrefix.map(([prefix, { holds }]) => [{ prefix }, holds]),
+    })
+    addMetric(registry, {
+      name: 'lockkeeper_lock_queued_total',
+      help: 'Requests for a lock that had to wait.',
+      labelNames: ['prefix'],
+      read: () => this.#byPrefix.map(([prefix, { queued }]) => [{ prefix }, queued]),
+    })
+    addMetric(registry, {
+      name: 'lockkeeper_lock_ended_total',
+      help: 'Locks that are no longer held, and requests that no longer wait, by reason.',
+      labelNames: ['prefix', 'state', 'reason'],
+      read: () =>
+        this.#byPrefix.flatMap(([prefix, { ended }]) =>
+          Object.entries(ended).flatMap(([state, counts]) =>
+            [...counts].map(([reason, count]) => [{ prefix, state, reason }, count] as const),
+          ),
+        ),
+    })
+  }
+
+  onChanges(changes: readonly NameChange[]): void {
+    for (const { kind, name, claim, reason, tookMs } of changes) {
+      if (kind === 'updated' || claim.mode.kind === 'member') continue
+      const figures = this.#figuresOf(name)
+      if (kind === 'queued') figures.queued++
+      else if (kind === 'granted') figures.waits.add(tookMs)
+      else {
+        const wasHeld = claim.token !== undefined
+        if (wasHeld) figures.holds.add(tookMs)
+        const ended = wasHeld ? figures.ended.held : figures.ended.waiting
+        ended.set(reason, (ended.get(reason) ?? 0) + 1)
+      }
+    }
+  }
+
+  #figuresOf(name: string): LockFigures {
+    for (const [prefix, figures] of this.#byPrefix) if (name.startsWith(prefix)) return figures
+    throw new Error('every name has the prefix ""')
+  }
+}

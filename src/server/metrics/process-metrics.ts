@@ -1,0 +1,81 @@
+import { statSync } from 'node:fs'
+import { collectDefaultMetrics, type Registry } from 'prom-client'
+import type { PortFigures } from '../../platform/port/index.js'
+import { addMetric, type MetricSpec } from './metric.js'
+
+/** What the process of a node has open, apart from the node itself. */
+export interface ProcessFigures {
+  /** Undefined before it listens. */
+  readonly clientPort: PortFigures | undefined
+  readonly peerPort: PortFigures | undefined
+  readonly descriptorsMax: number
+  /** When the first certificate in the chains of this node expires, authorities included, in ms since 1970; 0 without TLS. */
+  readonly certificateExpiresMs: number
+}
+
+/** Figures of the ports, by name. */
+const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, help: string])[] = [
+  ['connections', 'connections', 'Open connections.'],
+  [
+    'connections_max',
+    'connectionsMax',
+    'Connections that this port accepts. A sixteenth of those for clients is kept for new ones.',
+  ],
+  ['calls', 'calls', 'Calls in progress, with open streams.'],
+  ['calls_max', 'callsMax', 'Calls that this port accepts at the same time.'],
+  ['buffered_bytes', 'bufferedBytes', 'Received and not processed, or not accepted by the receiver.'],
+  ['connections_refused_total', 'connectionsRefused', 'Connections that were not accepted.'],
+  ['connections_closed_total', 'connectionsClosed', 'Connections that exceeded a limit.'],
+  ['calls_refused_total', 'callsRefused', 'Calls that exceeded a limit.'],
+]
+
+/** Each of them goes through all connections, in one turn of the event loop. The ports count those themselves. */
+const SLOW_METRICS = ['handles', 'handles_total', 'resources', 'resources_total'].map(
+  (name) => `nodejs_active_${name}`,
+)
+
+const OPEN_DESCRIPTORS = 'process_open_fds'
+
+/** Adds the metrics of Node.js (event loop, heap, garbage collection, descriptors), and those of the ports. */
+export function addProcessMetrics(registry: Registry, figures: () => ProcessFigures): void {
+  collectDefaultMetrics({ register: registry })
+  for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
+  countDescriptorsWithoutListing(registry)
+  for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
+}
+
+/** prom-client lists them, which takes 40 ms with 8,000 connections. Since Linux 6.2, their number is the size of their directory. */
+function countDescriptorsWithoutListing(registry: Registry): void {
+  const read = (): number => statSync('/proc/self/fd', { throwIfNoEntry: false })?.size ?? 0
+  if (read() === 0) return
+  registry.removeSingleMetric(OPEN_DESCRIPTORS)
+  addMetric(registry, { name: OPEN_DESCRIPTORS, help: 'Number of open file descriptors.', read })
+}
+
+function portMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
+  return PORT_METRICS.map(([name, key, help]) => ({
+    name: `lockkeeper_port_${name}`,
+    help,
+    labelNames: ['port'],
+    read: () => {
+      const { clientPort, peerPort } = figures()
+      const ports = Object.entries({ clients: clientPort, peers: peerPort })
+      return ports.flatMap(([port, of]) => (of === undefined ? [] : [[{ port }, of[key]] as const]))
+    },
+  }))
+}
+
+function otherMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
+  return [
+    {
+      name: 'lockkeeper_descriptors_max',
+      help: 'Files and sockets that the process may have open.',
+      read: () => figures().descriptorsMax,
+    },
+    {
+      name: 'lockkeeper_certificate_expiry_timestamp_seconds',
+      help: 'When the first certificate of this node expires, in seconds since 1970; 0 without TLS.',
+      read: () => figures().certificateExpiresMs / 1_000,
+    },
+  ]
+}

@@ -1,0 +1,466 @@
+import { NO_MEMBERS, type NodeId, type RaftConfig, type RaftNode } from '../../raft/index.js'
+import { ClusterStart } from '../cluster/membership/cluster-start.js'
+import { type Addresses, Directory } from '../cluster/membership/directory.js'
+import { DiskRegistration } from '../cluster/membership/disk-registration.js'
+import { DurableIndexGossip } from '../cluster/membership/durable-index-gossip.js'
+import { FeatureLevel } from '../cluster/membership/feature-level.js'
+import { Fencing } from '../cluster/membership/fencing.js'
+import { KnownDisks } from '../cluster/membership/known-disks.js'
+import { knownFoundingId } from '../cluster/membership/known-founding-id.js'
+import { LeaderRequests } from '../cluster/membership/leader-requests.js'
+import { MembershipService } from '../cluster/membership/membership.js'
+import { MembershipReconciler } from '../cluster/membership/reconciler.js'
+import type { PeerHandlers, PeerTransport } from '../cluster/transport/index.js'
+import type { Clock } from '../platform/clock.js'
+import type { Heap } from '../platform/heap.js'
+import type { Logger } from '../platform/logger.js'
+import { incarnationOf } from '../platform/member-id.js'
+import { version } from '../platform/version.js'
+import { WorkQueue } from '../platform/work-queue.js'
+import type { ApplyBudget } from '../replica/applier.js'
+import type { ReplicaHandlers } from '../replica/handlers.js'
+import { LoggedDisks } from '../replica/logged-disks.js'
+import type { IdentityStore } from '../replica/ports/identity-store.js'
+import type { NodeDisk } from '../replica/ports/node-disk.js'
+import { type ProposalLimits, Proposals } from '../replica/proposals/proposals.js'
+import { recover } from '../replica/recover.js'
+import { Replica } from '../replica/replica.js'
+import { Attachments } from '../service/attachments/attachments.js'
+import { FrontEnd } from '../service/front-end.js'
+import { LateRenewals } from '../service/late-renewals.js'
+import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
+import { Reserves } from '../service/reserves/reserves.js'
+import type { ApiServer } from '../service/server.js'
+import type { DirectoryCheck } from '../storage/node-disk/index.js'
+import { AppliedLog } from './metrics/applied-log.js'
+import { NodeMetrics } from './metrics/node-metrics.js'
+
+/** Which node this is, and how it works. */
+export interface NodeSettings {
+  readonly clusterId: string
+  /** The member that the node runs as: see `member-id.ts`. */
+  readonly self: NodeId
+  /** The nodes in its configuration file. This one is among them, with `self` as its id. */
+  readonly nodes: readonly (Addresses & { readonly id: NodeId })[]
+  /** The node waits until a running cluster adds it. Otherwise, if its disk is empty, `nodes` are the voters of a new cluster. */
+  readonly joins: boolean
+  /** 'host:port' where it listens for clients. */
+  readonly clientAddress: string
+  readonly raft: Omit<RaftConfig, 'id'>
+  readonly tickMs: number
+  /** Bytes of log entries from one checkpoint to the next. */
+  readonly checkpointBytes: number
+  readonly applyBudget: ApplyBudget
+  readonly proposalLimits: ProposalLimits
+  /** Replaces `LIMITS.workMax` in a simulation. It decides results, so a server never sets it. */
+  readonly workMax?: number
+  /** Time for client requests in each turn of the event loop. */
+  readonly workBudgetMs: number
+  /** Prefixes of names that have metrics of their own. */
+  readonly metricsPrefixes: readonly string[]
+}
+
+/**
+ * Everything that differs between a server process, the simulation and tests. `main.ts` makes the real ports. A port that is
+ * picked from a class has the contract of that class.
+ */
+export interface NodePorts {
+  readonly clock: Clock
+  /** The wall clock, in ms since 1970. */
+  readonly wallMs: () => number
+  /** Uniform in [0, 1). On a server it must not be predictable. */
+  readonly random: () => number
+  readonly disk: NodeDisk
+  /** On the same disk as the log. */
+  readonly identity: IdentityStore
+  readonly directoryCheck: Pick<DirectoryCheck, 'watch'>
+  /** The free space of that disk. */
+  readonly freeDiskBytes: () => Promise<number>
+  readonly heap: Pick<Heap, 'limitBytes' | 'freeBytes' | 'start' | 'stop'>
+  readonly transport: Pick<
+    PeerTransport,
+    'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'
+  >
+  /** Creates the server that clients connect to. Every request enters through the front end, whatever the protocol. */
+  readonly createApi: (frontEnd: FrontEnd) => Pick<ApiServer, 'listen' | 'setServing' | 'stop'>
+  readonly logger: Logger
+  /** Called after a broken invariant, a failed disk or a diverged state machine. The node serves no more: end its process. */
+  readonly onFatal: (error: Error) => void
+}
+
+/** Clients move to a new leader within 50 ms, unless they have moved often recently. */
+const DRAIN_MS = 500
+
+/** A write to the log that takes longer is logged. A leader whose disk takes 600 ms steps down. */
+const SLOW_WRITE_MS = 400
+const SLOW_DISK = 'a write to the log took long: look for other programs that use this disk, or replace it'
+
+/** Creates a node from its parts. It does nothing before it is started. Rejects as `recover` does. */
+export async function createNode(settings: NodeSettings, ports: NodePorts): Promise<Node> {
+  const { self, proposalLimits: limits } = settings
+  const { clock, transport, identity } = ports
+  const consensus = await createConsensus(settings, ports)
+  const { replica } = consensus
+  // Random, so that a reply to an earlier process of this node is never taken for one to this process.
+  const firstNumber = randomKey(ports)
+  const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
+  const attachments = new Attachments(replica.machine.hashSeed)
+  const members = createMembership(settings, ports, consensus, proposals, firstNumber)
+  const reserves = createReserves(settings, ports, replica)
+  const served = { replica, proposals, attachments, reserves }
+  const frontEnd = createFrontEnd(settings, ports, served, members)
+  const reconciler = new MembershipReconciler({
+    ...members,
+    self,
+    replica,
+    transport,
+    identity,
+    onMembers: () => frontEnd.onMembers(),
+    onFailed: (error) => fail(ports, error),
+  })
+  const metrics = createMetrics(settings, ports, { replica, reserves, frontEnd }, members)
+  const api = ports.createApi(frontEnd)
+  const parts = { ...consensus, ...members, ...served, proposals, frontEnd, reconciler, metrics, api }
+  return new Node(parts, settings, ports)
+}
+
+export interface NodeParts extends Consensus, MemberParts {
+  readonly proposals: Proposals
+  readonly attachments: Attachments
+  readonly reserves: Reserves
+  readonly frontEnd: FrontEnd
+  readonly reconciler: MembershipReconciler
+  readonly metrics: NodeMetrics
+  readonly api: ReturnType<NodePorts['createApi']>
+}
+
+/** How a node starts and stops, and which part handles what the replica and the peers report. */
+export class Node {
+  readonly #settings: NodeSettings
+  readonly #ports: NodePorts
+  #stopDirectoryCheck: () => void = () => undefined
+
+  constructor(
+    readonly parts: NodeParts,
+    settings: NodeSettings,
+    ports: NodePorts,
+  ) {
+    this.#settings = settings
+    this.#ports = ports
+  }
+
+  /** Resolves when the node listens for peers and clients. Rejects if it can't: then only the disk is still open. */
+  async start(): Promise<void> {
+    const { replica, proposals, attachments, reserves, reconciler, fencing, api } = this.parts
+    const { clock, directoryCheck, heap, transport } = this.#ports
+    this.#stopDirectoryCheck = directoryCheck.watch(clock, (error) => fail(this.#ports, error))
+    heap.start(
+      () => replica.machine.heldBytes + proposals.heldBytes + attachments.heldBytes,
+      () => replica.machine.sessions.promisedBytes,
+    )
+    replica.start(this.#replicaHandlers())
+    // The transport dials and accepts peers by the directory, so it needs one before it starts.
+    reconciler.onApplied()
+    // A node that was fenced off stays so after a restart, and must not send anything.
+    fencing.begin()
+    try {
+      await transport.start(this.#peerHandlers())
+      // Measures the free space, which decides about the first request already.
+      await reserves.start()
+      // A sole voter could grant locks although it is fenced off, until it is stopped.
+      if (!fencing.isLost) await api.listen(this.#settings.clientAddress)
+    } catch (error) {
+      this.#stopGauges()
+      await replica.stop()
+      await transport.stop()
+      throw error
+    }
+  }
+
+  /** Stops in an order in which no request fails: each step uses the parts that are stopped after it. */
+  async stop(): Promise<void> {
+    const { replica, proposals, frontEnd, api } = this.parts
+    const { transport, disk } = this.#ports
+    const led = replica.status.role === 'leader'
+    this.#stopGauges()
+    await replica.transferLeadership()
+    // This node forwards its pending requests to the new leader and still answers them, while its clients move there.
+    if (led && replica.status.role !== 'leader') await frontEnd.untilDrained(DRAIN_MS)
+    // Tells the remaining clients to use another node.
+    await api.stop()
+    proposals.stop()
+    // Saves the next process from applying many entries again.
+    await replica.checkpoint()
+    await replica.stop()
+    await transport.stop()
+    await disk.close()
+  }
+
+  #stopGauges(): void {
+    this.#stopDirectoryCheck()
+    this.#ports.heap.stop()
+    this.parts.reserves.stop()
+  }
+
+  #replicaHandlers(): ReplicaHandlers {
+    const { replica, proposals, attachments, reconciler, frontEnd, metrics, api } = this.parts
+    const { logger, transport } = this.#ports
+    const lastIndexAtStart = replica.status.lastIndex
+    const appliedLog = new AppliedLog(logger, replica)
+    return {
+      // Replies come before events: a request whose claim was queued must listen before the claim is decided.
+      onApplied: (applied) => {
+        proposals.onApplied(applied)
+        attachments.onEvents(applied.events)
+        attachments.onChanges(applied.changes)
+        frontEnd.onApplied()
+        reconciler.onApplied()
+        // Entries that an earlier process has applied are not news.
+        if (applied.index <= lastIndexAtStart) return appliedLog.skip()
+        metrics.onApplied(applied)
+        appliedLog.onApplied(applied)
+      },
+      onStatus: (status) => {
+        const { role, term, leader, config: members } = status
+        logger.info({ role, term, leader, members }, 'status')
+        proposals.onStatus(status)
+        api.setServing(leader !== 0)
+        frontEnd.onStatus()
+        reconciler.onStatus()
+        metrics.onStatus(status)
+      },
+      onTermApplied: () => reconciler.onTermApplied(),
+      onRestored: () => {
+        logger.info({ index: replica.appliedIndex }, 'caught up by a snapshot')
+        frontEnd.onRestored()
+        metrics.onSnapshot()
+        proposals.onRestored()
+        reconciler.onApplied()
+      },
+      onStepped: (durableIndex) => reconciler.onStepped(durableIndex),
+      onLogWritten: (tookMs) => {
+        metrics.onLogWritten(tookMs)
+        if (tookMs > SLOW_WRITE_MS) logger.warn({ reason: 'slow disk', tookMs }, SLOW_DISK)
+      },
+      onCheckpoint: (checkpoint) => {
+        logger.debug(checkpoint, 'checkpoint written')
+        metrics.onCheckpoint(checkpoint)
+      },
+      onDifference: (difference) =>
+        logger.error(
+          difference,
+          'two nodes have computed different states from the same log, because of a bug or faulty hardware: a node that a majority contradicts stops by itself; if none stops, keep both data directories, and report it',
+        ),
+      onForbidden: (node, op) => {
+        logger.error(
+          { node, op },
+          'ignored a command that this sender may not propose: another program may be connected to a peer port; check who can reach it',
+        )
+        transport.closeInbound(node, `it sent '${op}'`)
+      },
+      onFatal: (error) => fail(this.#ports, error),
+    }
+  }
+
+  #peerHandlers(): PeerHandlers {
+    const { raft, replica, proposals, reserves, reconciler, fencing, knownDisks, durableIndexGossip } =
+      this.parts
+    const { leaderRequests } = this.parts
+    const onFailed = (error: unknown): void => fail(this.#ports, error)
+    return {
+      onItem: (from, item) => {
+        if (item.kind === 'raft') replica.onRaftMessage(from, item.message)
+        else if (item.kind === 'forward') proposals.onForwarded(item.batch)
+        else if (item.kind === 'digest') replica.onDigest(from, item)
+        else if (item.kind === 'durable_index') durableIndexGossip.onReceived(from, item)
+        else if (item.kind === 'low') reserves.onReceived(from, item)
+        else if (item.kind === 'member_request') leaderRequests.onRequest(from, item).catch(onFailed)
+        else if (item.kind === 'member_reply') leaderRequests.onReply(from, item)
+        else replica.onSnapshotItem(from, item)
+      },
+      onConnected: (peer) => {
+        durableIndexGossip.onConnected(peer)
+        proposals.onConnected(peer)
+      },
+      onDisconnected: (peer) => {
+        replica.onDisconnected(peer)
+        leaderRequests.onDisconnected(peer)
+      },
+      onHello: (hello, isAccepted) => reconciler.onHello(hello, isAccepted),
+      onGreeted: () => reconciler.announce(),
+      onFencedOff: (peer, reason, fenceReason) => fencing.onReported(peer, reason, fenceReason),
+      remember: (peer, disk) => {
+        const remembered = knownDisks.meet(peer, disk)
+        remembered?.catch(onFailed)
+        return remembered
+      },
+      lastIndex: () => raft.view().lastIndex,
+    }
+  }
+}
+
+// ---- consensus: Raft, and the state machine
+
+interface Consensus {
+  readonly raft: RaftNode
+  readonly replica: Replica
+  /** Addresses of members in entries that are not applied yet. */
+  readonly loggedAddresses: readonly (Addresses & { readonly id: NodeId })[]
+}
+
+async function createConsensus(settings: NodeSettings, ports: NodePorts): Promise<Consensus> {
+  const { self, nodes, joins, tickMs, checkpointBytes, applyBudget } = settings
+  const { disk, transport, clock, random } = ports
+  const voters = nodes.map(({ id }) => id)
+  const isFounder = !joins && incarnationOf(self) === 0
+  const firstMembers = isFounder ? { voters, outgoing: [], learners: [] } : NO_MEMBERS
+  const recovered = await recover(
+    disk,
+    { ...settings.raft, id: self },
+    firstMembers,
+    random,
+    settings.workMax,
+  )
+  const { raft, machine } = recovered
+  return {
+    raft,
+    replica: new Replica({ raft, machine, disk, transport, clock, tickMs, checkpointBytes, applyBudget }),
+    loggedAddresses: recovered.addresses.map(({ node, peer, client }) => ({ id: node, peer, client })),
+  }
+}
+
+// ---- membership: the members of the cluster, and whether this node is still the one that they know
+
+interface MemberParts {
+  readonly directory: Directory
+  readonly membership: MembershipService
+  readonly leaderRequests: LeaderRequests
+  readonly featureLevel: FeatureLevel
+  readonly diskRegistration: DiskRegistration
+  readonly fencing: Fencing
+  readonly loggedDisks: LoggedDisks
+  readonly knownDisks: KnownDisks
+  readonly durableIndexGossip: DurableIndexGossip
+}
+
+function createMembership(
+  { self, nodes }: NodeSettings,
+  ports: NodePorts,
+  { raft, replica, loggedAddresses }: Consensus,
+  proposals: Proposals,
+  firstNumber: number,
+): MemberParts {
+  const { identity, transport, clock, wallMs, logger } = ports
+  const { disk, contacts = [] } = identity.facts
+  const onFatal = (error: unknown): void => fail(ports, error)
+  const loggedDisks = new LoggedDisks(raft, replica)
+  const directory = new Directory(self, [...contacts, ...nodes, ...loggedAddresses], replica)
+  const clusterStart = new ClusterStart({ foundingId: randomKey(ports), wallMs, onClockBehind: onFatal })
+  const shared = { self, replica, proposals, directory }
+  const membership = new MembershipService({ ...shared, connected: () => transport.connected() })
+  return {
+    directory,
+    membership,
+    leaderRequests: new LeaderRequests({ membership, replica, transport, clock, firstNumber }),
+    featureLevel: new FeatureLevel({ ...shared, clusterStart, levels: () => transport.levels() }),
+    diskRegistration: new DiskRegistration({ ...shared, disk }),
+    fencing: new Fencing({
+      self,
+      disk,
+      disks: loggedDisks,
+      named: nodes.map(({ id }) => id),
+      replica,
+      identity,
+      fence: () => transport.fence(),
+      logger,
+      onFatal,
+    }),
+    loggedDisks,
+    knownDisks: new KnownDisks(loggedDisks, identity),
+    durableIndexGossip: new DurableIndexGossip({ self, replica, transport, clock }),
+  }
+}
+
+// ---- reserves: free space on disk and in memory
+
+function createReserves(
+  { self, checkpointBytes }: NodeSettings,
+  ports: NodePorts,
+  replica: Replica,
+): Reserves {
+  const { transport, clock, logger, heap, freeDiskBytes } = ports
+  const gauges = [
+    diskGauge(checkpointBytes, freeDiskBytes, () => replica.machine.heldBytes),
+    memoryGauge(heap.limitBytes, () => heap.freeBytes),
+  ]
+  return new Reserves({ self, replica, transport, clock, gauges, logger })
+}
+
+// ---- metrics
+
+function createMetrics(
+  { clusterId, self, metricsPrefixes }: NodeSettings,
+  { transport }: NodePorts,
+  { replica, reserves, frontEnd }: Pick<NodeParts, 'replica' | 'reserves' | 'frontEnd'>,
+  { fencing }: MemberParts,
+): NodeMetrics {
+  const connected = () => transport.connected()
+  const roundTripsMs = () => transport.roundTripsMs()
+  const isFencedOff = () => fencing.isFencedOff
+  const quotaRefusals = () => ({ requests: frontEnd.rates.refused, watches: frontEnd.refusedWatches })
+  const peers = { connected, roundTripsMs }
+  const clients = () => ({
+    watches: frontEnd.watches,
+    lateRenewals: frontEnd.context.lateRenewals.count,
+  })
+  const observed = {
+    self,
+    clusterId,
+    version,
+    replica,
+    reserves,
+    ...peers,
+    isFencedOff,
+    quotaRefusals,
+    clients,
+  }
+  return new NodeMetrics(observed, metricsPrefixes)
+}
+
+// ---- clients
+
+function createFrontEnd(
+  { clusterId, self, workBudgetMs }: NodeSettings,
+  { clock, transport, identity, logger }: NodePorts,
+  served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
+  { directory, leaderRequests, fencing }: MemberParts,
+): FrontEnd {
+  return new FrontEnd({
+    ...served,
+    directory,
+    leaderRequests,
+    clusterId,
+    nodeId: self,
+    version,
+    clock,
+    workQueue: new WorkQueue(clock, workBudgetMs),
+    replyQueue: new WorkQueue(clock, workBudgetMs),
+    readQueue: new WorkQueue(clock, workBudgetMs),
+    watchQueue: new WorkQueue(clock, workBudgetMs),
+    lateRenewals: new LateRenewals(served.replica),
+    connected: () => transport.connected(),
+    foundingId: () => knownFoundingId(served.replica.machine, identity),
+    fencedOff: () => fencing.reason,
+    logger,
+  })
+}
+
+/** A whole number from 1 to 2^52, which JSON and protobuf can carry. */
+function randomKey({ random }: NodePorts): number {
+  return 1 + Math.floor(random() * 2 ** 52)
+}
+
+function fail({ logger, onFatal }: NodePorts, error: unknown): void {
+  logger.fatal({ err: error }, 'stopped')
+  onFatal(error instanceof Error ? error : new Error(String(error)))
+}

@@ -1,0 +1,93 @@
+import type {
+  ClaimId,
+  ClaimOutcome,
+  MachineEvent,
+  Notice,
+  SessionId,
+} from '../../machine/commands/command.js'
+import type { NameChange } from '../../machine/name-change.js'
+import { ChangeHistory } from './history.js'
+import { Listeners } from './listeners.js'
+import { ReleaseRequests } from './release-requests.js'
+import { UsageStatistics } from './usage.js'
+
+/** Memory of a request that waits for a claim. Measured with 200,000 of them. */
+const WAITING_REQUEST_BYTES = 585
+
+export type OutcomeListener = (outcome: ClaimOutcome) => void
+export type SessionListener = (reason: 'expired' | 'closed') => void
+export type NoticeListener = (notice: Notice) => void
+
+/**
+ * Notifies the clients that are connected to this node of what the log brings: the outcome of a claim, the end of a
+ * session, notices to a session, and changes of a name. Every node applies the same log, so each serves its own clients
+ * from its own state.
+ *
+ * Entries are applied synchronously. A listener that is added as soon as the reply to a request is known misses no
+ * event.
+ */
+export class Attachments {
+  readonly history: ChangeHistory
+  readonly usage: UsageStatistics
+  readonly releaseRequests: ReleaseRequests
+  readonly #claims: Listeners<ClaimId, ClaimOutcome>
+  readonly #sessions: Listeners<SessionId, 'expired' | 'closed'>
+  readonly #notices: Listeners<SessionId, Notice>
+  readonly #changeListeners: ((change: NameChange) => void)[] = []
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(hashSeed: number) {
+    this.history = new ChangeHistory(hashSeed)
+    this.usage = new UsageStatistics(hashSeed)
+    this.releaseRequests = new ReleaseRequests(hashSeed)
+    this.#claims = new Listeners(hashSeed)
+    this.#sessions = new Listeners(hashSeed)
+    this.#notices = new Listeners(hashSeed)
+  }
+
+  /** Approximate memory of all requests that wait for claims. */
+  get heldBytes(): number {
+    return this.#claims.size * WAITING_REQUEST_BYTES
+  }
+
+  /** Calls `listener` once, when a queued claim is decided. Returns a function that removes it. */
+  onDecided(claim: ClaimId, listener: OutcomeListener): () => void {
+    return this.#claims.add(claim, listener)
+  }
+
+  /** How many requests on this node wait for the claim. */
+  waitingFor(claim: ClaimId): number {
+    return this.#claims.sizeOf(claim)
+  }
+
+  /** Calls `listener` once, when the session ends. Returns a function that removes it. */
+  onSessionEnded(session: SessionId, listener: SessionListener): () => void {
+    return this.#sessions.add(session, listener)
+  }
+
+  /** Calls `listener` for each notice to the session from now on. Returns a function that removes it. */
+  onNoticed(session: SessionId, listener: NoticeListener): () => void {
+    return this.#notices.add(session, listener)
+  }
+
+  /** Calls `listener` for each change of any name from now on. */
+  onEachChange(listener: (change: NameChange) => void): void {
+    this.#changeListeners.push(listener)
+  }
+
+  onChanges(changes: readonly NameChange[]): void {
+    this.history.onChanges(changes)
+    this.usage.onChanges(changes)
+    for (const listener of this.#changeListeners) changes.forEach(listener)
+  }
+
+  onEvents(events: readonly MachineEvent[]): void {
+    for (const event of events) {
+      if (event.kind === 'decided') this.#claims.notifyLast(event.claim, event.outcome)
+      else if (event.kind === 'noticed') {
+        if (event.notice.kind === 'releaseRequested') this.releaseRequests.add(event.session, event.notice)
+        this.#notices.notify(event.session, event.notice)
+      } else this.#sessions.notifyLast(event.session, event.reason)
+    }
+  }
+}

@@ -1,0 +1,212 @@
+import type { ClusterMember } from '../cluster/membership/directory.js'
+import type { Topology } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { AttachedStream, type StreamParts } from './attached-stream.js'
+import { NodeBuffer } from './buffered-bytes.js'
+import { type ClientIdentity, revocationOf } from './client-identity.js'
+import type { ClientStream } from './client-stream.js'
+import { LeaderOutlook } from './leader-outlook.js'
+import { API_LIMITS } from './limits.js'
+import { OpenCalls } from './open-calls.js'
+import { RefusalError } from './refusal.js'
+import { RequestRates } from './request-rates.js'
+import type { ServiceContext } from './service-context.js'
+import { SessionStreams } from './session-streams.js'
+import { TopologyUpdates } from './topology-updates.js'
+
+/** A call in progress. */
+export interface OpenCall {
+  readonly principal: ClientIdentity
+  /** It needs a leader to continue. */
+  readonly needsLeader: boolean
+  /** It goes on under a permission that was checked when it began. */
+  readonly isWatch?: boolean
+  refuse(refusal: RefusalError): void
+}
+
+/**
+ * The clients of one node: their streams and the calls that wait. It sends them the topology of the cluster, and sends them away when the
+ * node can't serve them. It decides nothing about locks.
+ */
+export class FrontEnd {
+  readonly rates: RequestRates
+  /** Watches that the quota of a user did not allow. */
+  refusedWatches = 0
+  readonly #streamParts: StreamParts
+  readonly #streams: OpenCalls<AttachedStream>
+  readonly #calls: OpenCalls<OpenCall>
+  readonly #leaderOutlook: LeaderOutlook
+  readonly #topologyUpdates: TopologyUpdates
+  #policyRevision = 0
+  #isStopping = false
+  #onDrained: () => void = () => undefined
+
+  constructor(readonly context: ServiceContext) {
+    const topology = (): Topology => this.#routes()
+    this.#streams = new OpenCalls(context.replyQueue)
+    this.#calls = new OpenCalls(context.replyQueue)
+    this.#topologyUpdates = new TopologyUpdates(this.#streams, context.replyQueue)
+    this.rates = new RequestRates(context)
+    this.#streamParts = {
+      service: context,
+      topology,
+      sessionStreams: new SessionStreams(context.replica.machine.hashSeed),
+      rates: this.rates,
+      incoming: new NodeBuffer(),
+      outgoing: new NodeBuffer(),
+    }
+    this.#leaderOutlook = new LeaderOutlook(context, (refusal) =>
+      this.#calls.refuse(({ needsLeader }) => (needsLeader ? refusal : undefined)),
+    )
+  }
+
+  /** Watches that are open. */
+  get watches(): number {
+    return [...this.#calls].filter(({ isWatch }) => isWatch).length
+  }
+
+  /** False if this node has no leader, or has applied nothing of its term. It may then have missed changes of the access policy. */
+  get isUpToDate(): boolean {
+    const { status, hasAppliedTerm } = this.context.replica
+    return status.leader !== 0 && hasAppliedTerm
+  }
+
+  /** A call begins to wait, and may be refused from now on. Returns how to end that. @throws RefusalError */
+  enter(call: OpenCall): () => void {
+    const refusal =
+      this.#refusal() ??
+      revocationOf(call.principal, this.context.replica.machine) ??
+      (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
+    if (refusal !== undefined) throw refusal
+    if (this.#calls.size >= API_LIMITS.callsMax) {
+      const message = `${API_LIMITS.callsMax} calls are in progress here; repeat this one later, or at another node`
+      throw new RefusalError('BUSY', message)
+    }
+    this.#calls.add(call)
+    return () => this.#calls.delete(call)
+  }
+
+  /** A client has opened a stream; its frames go to the result. `client.end` may be called from within. */
+  attach(client: ClientStream): AttachedStream {
+    const stream = new AttachedStream(this.#streamParts, client, () => {
+      this.#streams.delete(stream)
+      if (this.#streams.size === 0) this.#onDrained()
+    })
+    this.#streams.add(stream)
+    const refusal = this.#refusal()
+    if (refusal !== undefined) stream.refuse(refusal)
+    else if (this.#streams.size > API_LIMITS.streamsMax) {
+      const message = `this node serves ${API_LIMITS.streamsMax} streams already; try another node`
+      stream.refuse(new RefusalError('BUSY', message))
+    }
+    return stream
+  }
+
+  topology(): Topology {
+    return this.#topologyOf(this.context.directory.members())
+  }
+
+  /**
+   * For clients, which may go to any of these nodes. A voter has shown that it has the log. At the address of a learner there may be
+   * anything, even another cluster that was started there by mistake.
+   */
+  #routes(): Topology {
+    return this.#topologyOf(this.context.directory.members().filter(({ isVoter }) => isVoter))
+  }
+
+  #topologyOf(members: readonly ClusterMember[]): Topology {
+    const { nodeId, replica, connected, foundingId } = this.context
+    const peers = connected()
+    return {
+      leaderId: replica.status.leader,
+      foundingId: foundingId() || undefined,
+      members: members.map(({ id, client, peer }) => ({
+        id,
+        clientAddress: client,
+        peerAddress: peer,
+        connected: id === nodeId || peers.has(id),
+      })),
+    }
+  }
+
+  /** There is another leader, or it is ready now, or there is none. */
+  onStatus(): void {
+    this.#leaderOutlook.onStatus()
+    if (this.#streams.size > 0) this.#topologyUpdates.send(this.#routes())
+  }
+
+  /** The members or their addresses have changed. A node that is no longer a member sends its clients away. */
+  onMembers(): void {
+    this.onStatus()
+    const { clock, directory, nodeId } = this.context
+    // The call that removed this node is answered first: that takes a promise, and so the end of this turn.
+    clock.after(0, () => {
+      if (!directory.isMember) this.#refuseAll(notMemberRefusal(nodeId))
+    })
+  }
+
+  /**
+   * If the access policy has changed, those who watch begin again, with a new check of their permission, and clients
+   * whose token was revoked are refused.
+   */
+  onApplied(): void {
+    const { machine } = this.context.replica
+    if (machine.access.revision === this.#policyRevision) return
+    this.#policyRevision = machine.access.revision
+    const changed = new RefusalError('NO_LEADER', 'the access policy has changed; repeat the request')
+    this.#calls.refuse(
+      ({ principal, isWatch = false }) => revocationOf(principal, machine) ?? (isWatch ? changed : undefined),
+    )
+    this.#refuseStreams(({ principal }) => revocationOf(principal, machine))
+  }
+
+  /** This node has installed a snapshot: what its clients wait for may have taken effect unseen, so they repeat their requests. */
+  onRestored(): void {
+    this.#refuseAll(
+      new RefusalError('NO_LEADER', 'this node has caught up by a snapshot; repeat the request'),
+    )
+  }
+
+  /** Resolves when all streams have left, as clients do when another node leads; or after this time. */
+  untilDrained(withinMs: number): Promise<void> {
+    if (this.#streams.size === 0) return Promise.resolve()
+    return new Promise((resolve) => {
+      const timer = this.context.clock.after(withinMs, resolve)
+      this.#onDrained = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+  }
+
+  /** Sends all clients to another node. */
+  stop(): void {
+    this.#isStopping = true
+    this.#leaderOutlook.stop()
+    this.#refuseAll(stoppingRefusal())
+  }
+
+  #refusal(): RefusalError | undefined {
+    if (this.#isStopping) return stoppingRefusal()
+    const { directory, nodeId } = this.context
+    return directory.isMember ? undefined : notMemberRefusal(nodeId)
+  }
+
+  #refuseAll(refusal: RefusalError): void {
+    this.#refuseStreams(() => refusal)
+    this.#calls.refuse(() => refusal)
+  }
+
+  /** They process no request from now on. */
+  #refuseStreams(refusalOf: (stream: AttachedStream) => RefusalError | undefined): void {
+    for (const stream of this.#streams.refuse(refusalOf)) stream.halt()
+  }
+}
+
+function stoppingRefusal(): RefusalError {
+  return new RefusalError('STOPPING', 'this node is stopping; repeat the request at another node')
+}
+
+function notMemberRefusal(node: number): RefusalError {
+  const message = `node ${node} is not a member of the cluster, as far as it knows; repeat the request at another node`
+  return new RefusalError('NO_LEADER', message)
+}

@@ -1,0 +1,207 @@
+import type { Logger } from 'pino'
+import { type NodeId, quorumValue } from '../../../raft/index.js'
+import type { Clock, Timer } from '../../platform/clock.js'
+import type { LowItem, Resource, Transport } from '../../replica/ports/transport.js'
+import type { Replica } from '../../replica/replica.js'
+
+/** Measures how much of a resource this node has free. */
+export interface Gauge {
+  readonly resource: Resource
+  readonly measure: () => number | Promise<number>
+  readonly reserveBytes: number
+  /**
+   * With less, a leader transfers its leadership. Clients must not be able to cause that by growing the state: the next leader has the same
+   * state, so they could keep leadership moving.
+   */
+  readonly leaderBytesMin: number
+  /** Between two measurements. Shorter than the time in which clients could use up the reserve. */
+  readonly everyMs: number
+}
+
+export interface ReservesParts {
+  readonly self: NodeId
+  readonly replica: Pick<Replica, 'status' | 'transferLeadership' | 'machine'>
+  readonly transport: Pick<Transport, 'send' | 'connected'>
+  readonly clock: Clock
+  readonly gauges: readonly Gauge[]
+  readonly logger: Pick<Logger, 'warn' | 'info'>
+}
+
+/** The last measurement of a gauge. */
+export interface Reading {
+  readonly resource: Resource
+  readonly freeBytes: number
+  readonly reserveBytes: number
+}
+
+const BYTES_PER_MIB = 1024 * 1024
+/** A node that is low reports it with every measurement. Some reports may be lost or late. */
+const REPORT_VALID_MS = 3_000
+/** While a leader transfers its leadership it accepts no proposals, and the transfer may fail. */
+const TRANSFER_EVERY_MS = 30_000
+
+/** The last memory above the reserve is kept for sessions with few claims: this part of the reserve, within a limit. */
+const MARGIN_SHARE = 1 / 8
+const MARGIN_BYTES_MAX = 32 * BYTES_PER_MIB
+
+const RESOURCES: Readonly<Record<Resource, { shortage: string; remedy: string }>> = {
+  disk: {
+    shortage: 'low disk space',
+    remedy: 'remove other files from the disk, or enlarge it',
+  },
+  memory: {
+    shortage: 'low memory',
+    remedy:
+      'release locks and close sessions that are not needed, or start the nodes with a larger heap (--max-old-space-size)',
+  },
+}
+
+interface ShortageReport {
+  readonly item: LowItem
+  readonly receivedMs: number
+}
+
+/**
+ * Protects the reserves of disk space (fault 29) and memory. A node with less than its reserve reports that to the
+ * others. All nodes refuse requests that add to the state while no majority is available without a node that is low. So
+ * one such node stops nobody, and releases and renewals still have the reserve. A leader whose disk is nearly full
+ * transfers its leadership if another node is not low.
+ *
+ * Memory is reported a little earlier, so that the sessions which use it up can be refused before all others are.
+ */
+export class Reserves {
+  readonly #parts: ReservesParts
+  /** The nodes that are low or nearly so, by their last report. Includes this node. */
+  readonly #low = { disk: new Map<NodeId, ShortageReport>(), memory: new Map<NodeId, ShortageReport>() }
+  readonly #readings = new Map<Resource, Reading>()
+  readonly #timers = new Map<Gauge, Timer>()
+  #nextTransferMs = Number.NEGATIVE_INFINITY
+  #stopped = false
+
+  constructor(parts: ReservesParts) {
+    this.#parts = parts
+  }
+
+  /** Resolves after the first measurement of every gauge. */
+  async start(): Promise<void> {
+    await Promise.all(this.#parts.gauges.map((gauge) => this.#measure(gauge)))
+  }
+
+  stop(): void {
+    this.#stopped = true
+    for (const timer of this.#timers.values()) timer.cancel()
+  }
+
+  /** A peer has reported that it is low, or nearly so. */
+  onReceived(from: NodeId, item: LowItem): void {
+    this.#low[item.resource].set(from, { item, receivedMs: this.#parts.clock.nowMs() })
+  }
+
+  /** Of this node. */
+  get readings(): readonly Reading[] {
+    return [...this.#readings.values()]
+  }
+
+  /** Why requests that add to the state are refused now, and what to do; undefined if they are accepted. Begins with a noun. */
+  get shortage(): string | undefined {
+    if (this.#low.disk.size === 0 && this.#low.memory.size === 0) return undefined
+    const [disk, memory] = [this.#lowNodes('disk'), this.#lowNodes('memory')]
+    if (this.#hasMajorityWithout((id) => disk.has(id) || memory.has(id))) return undefined
+    const shortages = [describe('disk', disk), describe('memory', memory)].filter((text) => text !== '')
+    return shortages.join('; and ')
+  }
+
+  /** Like `shortage`, but of memory alone, and defined already when it comes near the reserve. */
+  get nearShortage(): string | undefined {
+    if (this.#low.memory.size === 0) return undefined
+    const reports = this.#reports('memory')
+    return this.#hasMajorityWithout((id) => reports.has(id)) ? undefined : describe('memory', reports)
+  }
+
+  /** Like `shortage`, but of this node alone: half of its reserve of memory is used up too. */
+  get criticalShortage(): string | undefined {
+    const { self } = this.#parts
+    const report = this.#low.memory.get(self)
+    if (report === undefined || report.item.freeBytes >= report.item.reserveBytes / 2) return undefined
+    return describe('memory', new Map([[self, report]]))
+  }
+
+  /** Also true if there is no majority at all: then the missing majority is the problem to report. */
+  #hasMajorityWithout(isLow: (id: NodeId) => boolean): boolean {
+    const { self, replica, transport } = this.#parts
+    const { config } = replica.status
+    const connected = transport.connected()
+    const isMajority = (includes: (id: NodeId) => boolean): boolean =>
+      config.voters.length > 0 && quorumValue(config, (id) => (includes(id) ? 1 : 0)) === 1
+    const isAvailable = (id: NodeId): boolean => id === self || connected.has(id)
+    return !isMajority(isAvailable) || isMajority((id) => isAvailable(id) && !isLow(id))
+  }
+
+  #lowNodes(resource: Resource): ReadonlyMap<NodeId, ShortageReport> {
+    return new Map([...this.#reports(resource)].filter(([, { item }]) => item.freeBytes < item.reserveBytes))
+  }
+
+  #reports(resource: Resource): ReadonlyMap<NodeId, ShortageReport> {
+    const low = this.#low[resource]
+    const since = this.#parts.clock.nowMs() - REPORT_VALID_MS
+    for (const [id, { receivedMs }] of low) if (receivedMs < since) low.delete(id)
+    return low
+  }
+
+  async #measure(gauge: Gauge): Promise<void> {
+    const { clock, logger } = this.#parts
+    try {
+      const freeBytes = await gauge.measure()
+      if (!this.#stopped) this.#measured(gauge, freeBytes)
+    } catch (error) {
+      logger.warn({ err: error, resource: gauge.resource }, 'the free space of a resource is unknown')
+    }
+    if (!this.#stopped)
+      this.#timers.set(
+        gauge,
+        clock.after(gauge.everyMs, () => void this.#measure(gauge)),
+      )
+  }
+
+  #measured({ resource, reserveBytes, leaderBytesMin }: Gauge, freeBytes: number): void {
+    const { self, replica, transport, logger } = this.#parts
+    const { shortage, remedy } = RESOURCES[resource]
+    const wasLow = this.#low[resource].has(self)
+    this.#readings.set(resource, { resource, freeBytes, reserveBytes })
+    if (freeBytes >= reserveBytes + marginBytes(resource, reserveBytes)) {
+      this.#low[resource].delete(self)
+      if (wasLow) logger.info({ resource, freeBytes, reserveBytes }, `no more ${shortage}`)
+      return
+    }
+    if (!wasLow) logger.warn({ resource, freeBytes, reserveBytes }, `${shortage}: ${remedy}`)
+    const item: LowItem = { kind: 'low', resource, freeBytes, reserveBytes }
+    this.onReceived(self, item)
+    for (const peer of transport.connected()) transport.send(peer, item)
+    if (freeBytes < leaderBytesMin && replica.status.role === 'leader') this.#transferLeadership()
+  }
+
+  #transferLeadership(): void {
+    const { replica, clock } = this.#parts
+    if (clock.nowMs() < this.#nextTransferMs) return
+    this.#nextTransferMs = clock.nowMs() + TRANSFER_EVERY_MS
+    const low = this.#lowNodes('disk')
+    void replica.transferLeadership((peer) => !low.has(peer))
+  }
+}
+
+function marginBytes(resource: Resource, reserveBytes: number): number {
+  return resource === 'memory' ? Math.min(MARGIN_BYTES_MAX, reserveBytes * MARGIN_SHARE) : 0
+}
+
+function describe(resource: Resource, low: ReadonlyMap<NodeId, ShortageReport>): string {
+  if (low.size === 0) return ''
+  const { shortage, remedy } = RESOURCES[resource]
+  const nodes = [...low].map(([id, { item }]) => {
+    return `node ${id} (${mib(item.freeBytes)} MiB free, its reserve is ${mib(item.reserveBytes)} MiB)`
+  })
+  return `${shortage} on ${nodes.join(', ')}: ${remedy}`
+}
+
+function mib(bytes: number): number {
+  return Math.floor(bytes / BYTES_PER_MIB)
+}

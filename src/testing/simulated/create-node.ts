@@ -1,0 +1,83 @@
+import type { RaftConfig } from '../../../raft/index.js'
+import { createNode, type Node, type NodePorts, type NodeSettings } from '../../server/node.js'
+import type { ClientNetwork } from './client-network.js'
+import type { MemoryDisk } from './memory-disk.js'
+import { hostOf } from './peer-link.js'
+import type { Process } from './process.js'
+import type { Random } from './random.js'
+import { CLUSTER_ID, type SimulatedTransport } from './simulated-transport.js'
+
+/** Settings of the nodes, the same for all of a cluster. */
+export interface NodeTuning
+  extends Pick<NodeSettings, 'tickMs' | 'checkpointBytes' | 'applyBudget' | 'proposalLimits' | 'workMax'> {
+  readonly raft: Omit<RaftConfig, 'id'>
+  /** Half of it is the reserve. */
+  readonly heapBytes: number
+}
+
+export interface NodeEnvironment
+  extends Pick<NodeSettings, 'self' | 'nodes' | 'joins'>,
+    Pick<NodePorts, 'wallMs' | 'logger' | 'onFatal'> {
+  readonly process: Process
+  readonly disk: MemoryDisk
+  readonly transport: SimulatedTransport
+  readonly clients: ClientNetwork
+  readonly random: Random
+  readonly tuning: NodeTuning
+}
+
+/** `createNode` in a simulated process. */
+export function createSimulatedNode(environment: NodeEnvironment): Promise<Node> {
+  const { self, nodes, joins, tuning } = environment
+  const { heapBytes: _, ...tuned } = tuning
+  return createNode(
+    {
+      ...tuned,
+      clusterId: CLUSTER_ID,
+      self,
+      nodes,
+      joins,
+      clientAddress: '',
+      // The clock does not advance during a simulated turn, so each turn does one step.
+      workBudgetMs: 0,
+      metricsPrefixes: [],
+    },
+    portsOf(environment),
+  )
+}
+
+function portsOf(environment: NodeEnvironment): NodePorts {
+  const { self, process, disk, transport, clients, random, tuning, wallMs, logger, onFatal } = environment
+  const opened = disk.open()
+  return {
+    clock: process.clock,
+    wallMs,
+    random: random.next,
+    disk: opened,
+    identity: opened.identity,
+    directoryCheck: { watch: () => () => undefined },
+    freeDiskBytes: async () => disk.freeBytes,
+    heap: new SimulatedHeap(tuning.heapBytes),
+    transport,
+    createApi: (frontEnd) => clients.apiOf(hostOf(self), process, frontEnd),
+    logger,
+    onFatal,
+  }
+}
+
+/** Reports how much the state of the node takes; everything else is free. */
+class SimulatedHeap {
+  #heldBytes: () => number = () => 0
+
+  constructor(readonly limitBytes: number) {}
+
+  get freeBytes(): number {
+    return Math.max(0, this.limitBytes - this.#heldBytes())
+  }
+
+  start(heldBytes: () => number): void {
+    this.#heldBytes = heldBytes
+  }
+
+  stop(): void {}
+}

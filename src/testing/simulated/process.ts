@@ -1,0 +1,150 @@
+import type { Clock, Timer } from '../../platform/clock.js'
+import { UserConnection } from '../../platform/work-queue.js'
+import type { Random } from './random.js'
+import type { SimulatedWorld } from './world.js'
+
+/** By how much the clocks of two machines may differ in rate; real oscillators do by 0.02 %. */
+export const DRIFT_MAX = 0.005
+
+export interface ProcessOptions {
+  /** The rate of its machine's monotonic clock: 1 is true time. */
+  readonly clockRate: number
+  /** How often something else blocks its event loop for some milliseconds. */
+  readonly busyness: number
+}
+
+/**
+ * A process with its event loop and its machine's clock. It can be killed: then nothing happens in it any more.
+ * It can be stopped (SIGSTOP): then its input waits, and its clock continues. If only its event loop is blocked, its other threads
+ * continue as well.
+ */
+export class Process {
+  readonly clock: Clock
+  /** As a client, each process is a user with one connection. */
+  readonly connection: UserConnection
+  readonly #world: SimulatedWorld
+  readonly #random: Random
+  readonly #options: ProcessOptions
+  readonly #originMs: number
+  #alive = true
+  #stopped = false
+  #stoppedAtMs = 0
+  #stoppedMs = 0
+  stops = 0
+  #backlog: (() => void)[] = []
+  #soon: (() => void)[] = []
+  readonly #threads: Process[] = []
+
+  constructor(
+    world: SimulatedWorld,
+    readonly name: string,
+    random: Random,
+    options: ProcessOptions,
+    originMs = random.between(0, 1e6),
+  ) {
+    this.connection = new UserConnection(name)
+    this.#world = world
+    this.#random = random
+    this.#options = options
+    this.#originMs = originMs
+    this.clock = {
+      nowMs: () => this.#originMs + world.nowMs * options.clockRate,
+      after: (delayMs, action) => this.#after(delayMs, action),
+      soon: (action) => this.#atEndOfTurn(action),
+    }
+  }
+
+  /** Another event loop of the same process. */
+  thread(): Process {
+    const thread = new Process(this.#world, this.name, this.#random.fork(), this.#options, this.#originMs)
+    this.#threads.push(thread)
+    return thread
+  }
+
+  get alive(): boolean {
+    return this.#alive
+  }
+
+  /** Running, and up to date with what happened while it was stopped. */
+  get awake(): boolean {
+    return this.#alive && !this.#stopped
+  }
+
+  /** True time in which it was not stopped. */
+  get awakeMs(): number {
+    return this.#world.nowMs - this.#stoppedMs
+  }
+
+  /** Input from outside arrives now. */
+  take(action: () => void): void {
+    if (!this.#alive) return
+    if (this.#stopped) this.#backlog.push(action)
+    else action()
+  }
+
+  kill(): void {
+    this.#alive = false
+    this.#backlog = []
+    this.#soon = []
+    for (const thread of this.#threads) thread.kill()
+  }
+
+  stop(): void {
+    this.block()
+    for (const thread of this.#threads) thread.stop()
+  }
+
+  block(): void {
+    this.#stopped = true
+    this.#stoppedAtMs = this.#world.nowMs
+    this.stops++
+  }
+
+  /** Handles the waiting input in the order in which it arrived, overdue timers included. */
+  continue(): void {
+    this.#stoppedMs += this.#world.nowMs - this.#stoppedAtMs
+    const backlog = this.#backlog
+    this.#backlog = []
+    for (const action of backlog) this.#world.plan(0, () => this.#alive && action())
+    this.#world.plan(0, () => {
+      const cameMeanwhile = this.#backlog
+      this.#backlog = []
+      this.#stopped = false
+      for (const action of cameMeanwhile) this.take(action)
+    })
+    for (const thread of this.#threads) if (thread.#stopped) thread.continue()
+  }
+
+  #after(delayMs: number, action: () => void): Timer {
+    let cancelled = false
+    const timer = this.#world.plan(Math.max(0, delayMs) / this.#options.clockRate + this.#lagMs(), () =>
+      this.take(() => {
+        if (!cancelled) action()
+      }),
+    )
+    return {
+      cancel: () => {
+        cancelled = true
+        timer.cancel()
+      },
+    }
+  }
+
+  #atEndOfTurn(action: () => void): void {
+    this.#soon.push(action)
+    if (this.#soon.length > 1) return
+    this.#world.plan(this.#lagMs(), () => this.take(() => this.#endTurn()))
+  }
+
+  /** What the actions plan with `soon` runs in the same turn, as with the system's clock. */
+  #endTurn(): void {
+    for (let k = 0; k < this.#soon.length; k++) this.#soon[k]!()
+    this.#soon = []
+  }
+
+  /** The duration of the remaining turn. Sometimes something long is in it. */
+  #lagMs(): number {
+    const { busyness } = this.#options
+    return this.#random.next() < busyness ? this.#random.between(1, 25) : this.#random.between(0.01, 0.3)
+  }
+}

@@ -1,0 +1,16 @@
+import type { Replica } from '../../src/replica/replica.js'
+import type { Caller } from '../../src/service/caller.js'
+import { ANONYMOUS } from '../../src/service/client-identity.js'
+import type { UnaryMethod } from '../../src/service/methods.js'
+import { Permission } from '../../src/service/permissions.js'
+
+/** A client without a credential and without a deadline. */
+export function anonymousCaller(
+  replica: Replica,
+  connection: unknown = 'test',
+  onGone: Caller['onGone'] = () => undefined,
+): Caller {
+  const method: UnaryMethod = 'listNames'
+  const permission = Permission.for(method, { prefix: '', after: '', pageSize: 0 }, ANONYMOUS, replica)
+  return { connection, principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone, permission }
+}

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict'
+import { beforeEach, describe, it } from 'node:test'
+import { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { atExpiry } from '../../src/service/authentication.js'
+import { ANONYMOUS } from '../../src/service/client-identity.js'
+import { queuedTimer } from '../../src/service/queued-timer.js'
+import { Service } from '../../src/service/service.js'
+import { NO_PORTS } from '../../src/testing/simulated/serving.js'
+import { HandDrivenNode, open } from '../replica/hand-driven.js'
+import { KEEP_ALIVE } from './raw-stream.js'
+
+const TURNS = 20
+const session = { id: 1, key: 7 }
+const ignore = (): void => undefined
+
+describe('while thousands of other connections have requests waiting', () => {
+  let node: HandDrivenNode
+
+  beforeEach(async () => {
+    // One step in each turn.
+    node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    node.submit(open(session.key))
+    await node.clock.pass(10)
+    for (let owner = 0; owner < 100 * TURNS; owner++) node.frontEnd.context.workQueue.add(owner, () => true)
+  })
+
+  async function passTurns(): Promise<void> {
+    for (let k = 0; k < TURNS; k++) await node.clock.nextTurn()
+  }
+
+  it('a stream is welcomed and its renewal is answered, but its other requests wait', async () => {
+    const frames: AttachResponse[] = []
+    const stream = node.frontEnd.attach({
+      connection: 'a',
+      principal: ANONYMOUS,
+      isCrowded: false,
+      send: (frame, onWritten) => {
+        frames.push(AttachResponse.decode(frame))
+        queueMicrotask(onWritten)
+      },
+      end: ignore,
+      hold: ignore,
+      setReading: ignore,
+    })
+    const hello = { session, ttlMs: 0, label: '', clusterId: '' }
+    stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
+    await passTurns()
+    assert.deepEqual(frames[0]?.welcome?.session, session)
+    const requests = [
+      { slot: 1, seq: 1, operation: undefined },
+      { slot: 0, seq: 1, operation: KEEP_ALIVE },
+    ]
+    stream.receive(AttachRequest.encode({ hello: undefined, requests }).finish())
+    await passTurns()
+    const results = frames.flatMap(({ replies }) => replies.map(({ result }) => result?.$case))
+    assert.deepEqual(results, ['keepAlive'])
+  })
+
+  it('a timer of a call runs, after the replies of its connection that were due before', async () => {
+    const { context } = node.frontEnd
+    const reply = context.replyQueue.add('a', () => true)
+    let hasRun = false
+    queuedTimer(context, 'a', 0, () => {
+      hasRun = true
+    })
+    await passTurns()
+    assert.ok(!hasRun)
+    reply.cancel()
+    await passTurns()
+    assert.ok(hasRun)
+  })
+
+  it('a stream is halted as soon as its token expires, and ended in its step', async () => {
+    const { context } = node.frontEnd
+    const reply = context.replyQueue.add('a', () => true)
+    const events: string[] = []
+    atExpiry(
+      context,
+      'a',
+      { principal: ANONYMOUS, expiresMs: 0 },
+      { halt: () => events.push('halted'), end: ({ code }) => events.push(code) },
+    )
+    await passTurns()
+    assert.deepEqual(events, ['halted'])
+    reply.cancel()
+    await passTurns()
+    assert.deepEqual(events, ['halted', 'UNAUTHENTICATED'])
+  })
+
+  it('a unary renewal is answered', async () => {
+    const client = {
+      connection: 'a',
+      principal: ANONYMOUS,
+      remainingMs: Number.POSITIVE_INFINITY,
+      onGone: ignore,
+    }
+    let isAnswered = false
+    void new Service(node.frontEnd, () => 9, NO_PORTS)
+      .call('keepAlive', () => ({ session }), client)
+      .then(() => {
+        isAnswered = true
+      })
+    await passTurns()
+    assert.ok(isAnswered)
+  })
+})

@@ -1,0 +1,402 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { update } from '../../scripts/attack/attached.js'
+import { connect } from '../../src/client/index.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
+import {
+  AttachRequest,
+  AttachResponse,
+  type NumberedRequest,
+} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { ANONYMOUS } from '../../src/service/client-identity.js'
+import { Outgoing } from '../../src/service/outgoing.js'
+import { RefusalError } from '../../src/service/refusal.js'
+import { TOPOLOGIES_PER_STEP } from '../../src/service/topology-updates.js'
+import { acquire, options } from '../machine/commands.js'
+import { HandDrivenNode, open } from '../replica/hand-driven.js'
+import { OneNode, until } from './one-node.js'
+import { PLAIN_CLAIM } from './plain.js'
+import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from './raw-stream.js'
+import { frameOf, streamByHand } from './stream-by-hand.js'
+
+/** Refused by the front end itself. Ten bytes, with a reply of about sixty. */
+const REFUSED = { slot: LIMITS.slotsPerSessionMax, seq: 1, operation: CANCEL }
+const PER_FRAME = 20_000
+const FRAMES = 20
+
+describe('a client that reads slowly', () => {
+  let node: OneNode
+  before(async () => {
+    node = await OneNode.start()
+  })
+  after(() => node.stop())
+
+  it('is not read from meanwhile, does not disturb others, and gets every reply when it reads again', async () => {
+    const other = await RawStream.attach(node.client)
+    const slow = await RawStream.attach(node.client)
+    slow.pause()
+    const frame = { hello: undefined, requests: Array<typeof REFUSED>(PER_FRAME).fill(REFUSED) }
+    for (let k = 1; k <= FRAMES; k++) {
+      slow.send(frame)
+      assert.equal(await other.answerTo(0, k, KEEP_ALIVE), 'renewed')
+    }
+    slow.resume()
+    const replies = (): number => slow.frames.reduce((sum, { replies: answers }) => sum + answers.length, 0)
+    await until(() => replies() === FRAMES * PER_FRAME || slow.ending !== undefined, 60_000)
+    assert.equal(slow.ending, undefined)
+    assert.ok(
+      slow.frames.every((read) => AttachResponse.encode(read).finish().length < 256 * 1024),
+      'no frame takes long to encode',
+    )
+    slow.close()
+  })
+
+  it('does not keep the node from stopping', async () => {
+    const slow = await RawStream.attach(node.client)
+    slow.pause()
+    slow.send({ hello: undefined, requests: Array<typeof REFUSED>(PER_FRAME).fill(REFUSED) })
+    const other = await RawStream.attach(node.client)
+    await node.stopNode()
+    assert.equal((await other.end()).code, 'STOPPING')
+    slow.resume()
+    assert.equal((await slow.end()).status === 'OK', false)
+  })
+})
+
+describe('stored results that are large together', () => {
+  let node: OneNode
+  before(async () => {
+    node = await OneNode.start()
+  })
+  after(() => node.stop())
+
+  it('all reach a client that requests them at once', async () => {
+    await using writer = await connect(node.address)
+    await using reader = await connect(node.address)
+    const keys = Array.from({ length: 1_200 }, (_, k) => `result/${k}`)
+    const results = keys.map((key) => key.padEnd(15_000, '.'))
+    await Promise.all(keys.map((key, k) => writer.once(key, () => results[k], { ttl: '1h' })))
+    const nodeBefore = reader.session.nodeId
+    const found = await Promise.all(
+      keys.map((key) =>
+        reader.once(key, () => assert.fail('the work has been done'), { ttl: '1h', waitMs: 30_000 }),
+      ),
+    )
+    assert.deepEqual(found, results)
+    assert.equal(reader.session.nodeId, nodeBefore)
+  })
+})
+
+describe('a stream whose client reads nothing', () => {
+  it('buffers a limited number of bytes, of replies and of requests', async () => {
+    const node = await HandDrivenNode.leading()
+    const { state, send, sent } = await streamByHand(node)
+    const before = sent.length
+    let frames = 0
+    while (state.isReading && frames < 1_000) {
+      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
+      frames++
+      await node.clock.pass(10)
+    }
+    assert.ok(frames < 500, 'it stops reading')
+    assert.ok(state.held > 1_000_000, `${state.held} bytes are buffered`)
+    assert.equal(sent.length, before + 1, 'one frame is in flight')
+  })
+
+  it('buffers a limited number of frames, even if they are empty', async () => {
+    const node = await HandDrivenNode.leading()
+    const { state, send } = await streamByHand(node)
+    while (state.isReading) {
+      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
+      await node.clock.pass(10)
+    }
+    const other = await streamByHand(node)
+    for (let k = 0; k < 20; k++) {
+      other.send(frameOf(Array<NumberedRequest>(2_000).fill(REFUSED)))
+      await node.clock.pass(10)
+    }
+    let frames = 0
+    for (; other.state.isReading && frames < 50_000; frames++) other.send(frameOf([]))
+    assert.ok(frames < 20_000, `${frames} frames`)
+  })
+
+  it('buffers little while the other streams of its connection have buffered much', async () => {
+    const node = await HandDrivenNode.leading()
+    const { state, send } = await streamByHand(node)
+    state.isCrowded = true
+    while (state.isReading) {
+      send(frameOf(Array<NumberedRequest>(1_000).fill(REFUSED)))
+      await node.clock.pass(10)
+    }
+    assert.ok(state.held < 200_000, `${state.held} bytes`)
+  })
+
+  it('continues when the client reads again, and loses no reply', async () => {
+    const node = await HandDrivenNode.leading()
+    const { state, send, take, answers } = await streamByHand(node)
+    let asked = 0
+    while (state.isReading) {
+      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
+      asked += 10_000
+      await node.clock.pass(10)
+    }
+    for (let k = 0; k < 100_000 && answers() < asked; k++) await take()
+    assert.equal(answers(), asked)
+    assert.equal(state.held, 0)
+    assert.ok(state.isReading)
+  })
+
+  it('is ended after ten seconds', async () => {
+    const node = await HandDrivenNode.leading()
+    const { state, send } = await streamByHand(node)
+    while (state.isReading) {
+      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
+      await node.clock.pass(10)
+    }
+    await node.clock.pass(11_000)
+    assert.equal(state.held, 0)
+    assert.equal(state.ending?.code, 'BUSY')
+    assert.match(state.ending?.message ?? '', /bytes unread for 10000 ms; read faster/)
+  })
+
+  it('is ended in a turn of its own if its time is over together with that of others', async () => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const streams = []
+    for (let k = 0; k < 20; k++) streams.push(await streamByHand(node))
+    // The reply is never taken, so the end of the stream waits.
+    for (const { send } of streams) send(frameOf([REFUSED]))
+    await node.clock.pass(1_000)
+    node.frontEnd.onRestored()
+    await node.clock.pass(1_000)
+    node.clock.stall(11_000)
+    await node.clock.nextTurn()
+    const states = streams.map(({ state }) => state)
+    const ended = (): number => states.filter(({ ending }) => ending !== undefined).length
+    assert.ok(ended() <= 2, `${ended()} in one turn`)
+    await node.clock.pass(1_000)
+    assert.equal(ended(), streams.length)
+  })
+
+  for (const [what, streams, note] of [
+    ['many notices wait for it', 1, ''],
+    ['too many bytes of notices wait on the node', 4, 'n'.repeat(LIMITS.labelBytesMax)],
+  ] as const)
+    it(`is ended when ${what}, but not while the entry is applied`, async () => {
+      const node = await HandDrivenNode.leading()
+      const states: { ending?: RefusalError | undefined }[] = []
+      for (let k = 0; k < streams; k++) states.push((await streamByHand(node)).state)
+      const notices = streams === 1 ? 70_000 : 50_000
+      for (let token = 1; token <= notices; token++) {
+        const notice = { kind: 'lost', token, note } as const
+        node.attachments.onEvents(states.map((_, k) => ({ kind: 'noticed', session: k + 1, notice })))
+      }
+      assert.ok(states.every(({ ending }) => ending === undefined))
+      await node.clock.turn()
+      const ended = states.filter(({ ending }) =>
+        /unread while more notices came/.test(ending?.message ?? ''),
+      )
+      assert.equal(ended.length, 1)
+    })
+
+  it('is not ended again for its notices if it is refused meanwhile', async () => {
+    const node = await HandDrivenNode.leading()
+    const { stream, state } = await streamByHand(node)
+    for (let token = 1; token <= 70_000; token++)
+      node.attachments.onEvents([{ kind: 'noticed', session: 1, notice: { kind: 'lost', token, note: '' } }])
+    stream.refuse(new RefusalError('STOPPING', 'this node stops'))
+    await node.clock.pass(11_000)
+    assert.equal(state.ending?.code, 'STOPPING')
+  })
+
+  it('gets the losses of its session in a step of its own, because one entry can welcome a thousand streams', async (t) => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const sessions = Array.from({ length: 20 }, (_, k) => ({ id: 1 + k, key: 7 + k }))
+    for (const { id, key } of sessions) {
+      const claim = { key, names: [`${id}`] }
+      const steal = acquire(id, { ...claim, slot: 1, options: options({ steal: true }) })
+      node.submit(open(key, 60_000), acquire(id, { ...claim, slot: 0 }), steal)
+      await node.clock.pass(10)
+    }
+    node.diskStalled = true
+    for (const session of sessions) await streamByHand(node, 5, session)
+    const { mock } = t.mock.method(Outgoing.prototype, 'notice')
+    node.diskStalled = false
+    await node.sync()
+    assert.ok(mock.callCount() <= 2, `${mock.callCount()} with the welcomes`)
+    await node.clock.pass(100)
+    assert.equal(mock.callCount(), 20)
+  })
+
+  it('buffers next to nothing, and is ended, once many others have filled the node with their minimum', async () => {
+    const node = await HandDrivenNode.leading()
+    const steal = acquire(1, { key: 7, slot: 1, options: options({ steal: true }) })
+    for (const command of [open(7, 60_000), acquire(1, { key: 7, slot: 0 }), steal]) node.submit(command)
+    const streams = []
+    for (let k = 0; k < 1_300; k++) streams.push(await streamByHand(node, 1))
+    for (const { send } of streams) {
+      send(frameOf(Array<NumberedRequest>(4).fill(REFUSED)))
+      await node.clock.turn()
+      send(frameOf(Array<NumberedRequest>(330).fill(REFUSED)))
+      await node.clock.pass(2)
+    }
+    const { state } = streams.at(-1)!
+    const withLoss = await streamByHand(node, 1, { id: 1, key: 7 })
+    await node.clock.pass(1_100)
+    assert.match(
+      withLoss.state.ending?.message ?? '',
+      /unread for 1000 ms/,
+      'its loss waits behind its welcome',
+    )
+    await node.clock.pass(10_000)
+    const unread = Number(/left (\d+) bytes unread for 1000 ms/.exec(state.ending?.message ?? '')?.[1])
+    assert.ok(unread < 4_096, state.ending?.message)
+    assert.equal(streams[800]!.state.ending?.code, 'BUSY', 'one that stays below its minimum is ended too')
+  })
+
+  it('gets no more large grants than the node can buffer', async () => {
+    const node = await HandDrivenNode.leading()
+    const { send, take, answers, sent } = await streamByHand(node)
+    const claims = 5_000
+    const value = { ...PLAIN_CLAIM, session: undefined, slot: 0, seq: 0, names: ['held'] }
+    send(
+      frameOf(
+        Array.from({ length: claims + 1 }, (_, slot) => ({
+          slot,
+          seq: 1,
+          operation: { $case: 'acquire', value },
+        })),
+      ),
+    )
+    await node.clock.pass(1_000)
+    const permitNumbers = Array.from({ length: 1_024 }, (_, k) => k)
+    for (let claim = 2; claim <= claims + 1; claim++) {
+      const outcome = { kind: 'granted', claim, token: claim, permitNumbers } as const
+      node.attachments.onEvents([{ kind: 'decided', claim, outcome }])
+    }
+    for (let k = 0; k < 1_000 && answers() <= claims; k++) await take()
+    const refused = sent.flatMap(({ replies }) => replies.filter(({ result }) => result?.$case === 'refusal'))
+    assert.equal(answers(), claims + 1)
+    assert.ok(refused.length > 500 && refused.length < 1_500, `${refused.length} were refused`)
+  })
+
+  it('takes a renewal before earlier requests that wait', async () => {
+    const node = await HandDrivenNode.leading()
+    const { send, take, sent } = await streamByHand(node)
+    send(frameOf(Array<NumberedRequest>(50_000).fill(REFUSED)))
+    await node.clock.turn()
+    send(
+      frameOf([
+        { slot: 1, seq: 1, operation: CANCEL },
+        { slot: 0, seq: 1, operation: KEEP_ALIVE },
+      ]),
+    )
+    for (let k = 0; k < 20; k++) await take()
+    const results = sent.flatMap(({ replies: answers }) => answers.map(({ result }) => result?.$case))
+    const at = results.indexOf('keepAlive')
+    assert.ok(at >= 0 && at < 40_000, `after ${at} others`)
+  })
+})
+
+describe('a stream with many renewals', () => {
+  for (const frames of [1, 200])
+    it(`has few of them in progress at a time, and gets every reply, if they come in ${frames} frames`, async () => {
+      const node = await HandDrivenNode.leading()
+      const { send, take, answers } = await streamByHand(node)
+      const renewal = { slot: 0, seq: 1, operation: KEEP_ALIVE }
+      const before = node.replica.status.commitIndex
+      for (let k = 0; k < frames; k++) send(frameOf(Array<NumberedRequest>(200 / frames).fill(renewal)))
+      for (let k = 0; k < 10_000 && answers() < 200; k++) await take()
+      assert.equal(answers(), 200)
+      const entries = node.replica.status.commitIndex - before
+      assert.ok(entries >= 200 / 8, `in ${entries} entries`)
+    })
+})
+
+describe('one step of a stream', () => {
+  const large = update(LIMITS.slotsPerSessionMax, 1, 1, 'x'.repeat(2_000))
+  for (const [count, request] of [
+    [16, REFUSED],
+    [1, large],
+  ] as const)
+    it(`takes ${count} of the ${request === large ? 'large' : 'small'} requests`, async (t) => {
+      const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+      const { send } = await streamByHand(node)
+      const { mock } = t.mock.method(Outgoing.prototype, 'reply')
+      send(frameOf(Array<NumberedRequest>(100).fill(request)))
+      for (let turns = 0; turns < 10 && mock.callCount() === 0; turns++) await node.clock.nextTurn()
+      assert.equal(mock.callCount(), count)
+    })
+})
+
+describe('many streams', () => {
+  it('of one connection take turns with each other, and delay another connection no more than one stream', async () => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const connection = {}
+    const busy = []
+    for (let k = 0; k < 100; k++) busy.push(await streamByHand(node, 10, undefined, connection))
+    const other = await streamByHand(node)
+    for (const { send } of busy) send(frameOf(Array<NumberedRequest>(1_000).fill(REFUSED)))
+    other.send(frameOf([REFUSED]))
+    for (let turns = 0; turns < 10; turns++) await node.clock.nextTurn()
+    assert.equal(other.answers(), 1)
+    assert.equal(busy.at(-1)!.answers(), 0)
+    for (let turns = 0; turns < 4 * busy.length; turns++) await node.clock.nextTurn()
+    assert.ok(busy.every(({ answers }) => answers() > 0))
+  })
+
+  it('are not all given the topology in the turn in which it changes', async (t) => {
+    const node = await HandDrivenNode.leading()
+    for (let k = 0; k < TOPOLOGIES_PER_STEP + 10; k++) await streamByHand(node, 1)
+    const { mock } = t.mock.method(Outgoing.prototype, 'topology')
+    node.frontEnd.onStatus()
+    assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP)
+    await node.clock.pass(100)
+    assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP + 10)
+  })
+
+  it('all get a topology while it changes in every turn', async (t) => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const streams = 2 * TOPOLOGIES_PER_STEP + 10
+    for (let k = 0; k < streams; k++) await streamByHand(node, 1)
+    const { mock } = t.mock.method(Outgoing.prototype, 'topology')
+    for (let turns = 0; turns < 2 * streams; turns++) {
+      node.frontEnd.onStatus()
+      await node.clock.nextTurn()
+    }
+    assert.equal(new Set(mock.calls.map((call) => call.this)).size, streams)
+    await node.clock.pass(10_000)
+    const newest = mock.calls.at(-1)!.arguments[0]
+    const upToDate = mock.calls.filter((call) => call.arguments[0] === newest)
+    assert.equal(new Set(upToDate.map((call) => call.this)).size, streams)
+  })
+
+  it('get the newest topology only, in slices', async () => {
+    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
+    const { frontEnd } = node
+    const frames: Uint8Array[] = []
+    for (let k = 0; k < 20; k++) {
+      const stream = frontEnd.attach({
+        connection: {},
+        principal: ANONYMOUS,
+        isCrowded: false,
+        send: (frame, onWritten) => {
+          frames.push(frame)
+          setImmediate(onWritten)
+        },
+        end: () => undefined,
+        hold: () => undefined,
+        setReading: () => undefined,
+      })
+      stream.receive(AttachRequest.encode(helloOf({ id: 0, key: newKey() })).finish())
+    }
+    await node.clock.pass(1_000)
+    frames.length = 0
+    frontEnd.onStatus()
+    frontEnd.onStatus()
+    await node.clock.turn()
+    assert.ok(frames.length <= 1, 'in one turn')
+    await node.clock.pass(1_000)
+    assert.equal(frames.length, 20)
+    assert.equal(new Set(frames).size, 1, 'it was encoded once')
+  })
+})

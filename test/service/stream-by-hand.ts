@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict'
+import {
+  AttachRequest,
+  AttachResponse,
+  type NumberedRequest,
+} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type { AttachedStream } from '../../src/service/attached-stream.js'
+import { ANONYMOUS } from '../../src/service/client-identity.js'
+import type { RefusalError } from '../../src/service/refusal.js'
+import type { HandDrivenNode } from '../replica/hand-driven.js'
+import { helloOf, newKey } from './raw-stream.js'
+
+/** A stream of a client that takes a frame only when the test says so. It takes the welcome of a new session. */
+export async function streamByHand(
+  node: HandDrivenNode,
+  welcomeMs = 100,
+  session = { id: 0, key: newKey() },
+  connection = {},
+) {
+  const sent: AttachResponse[] = []
+  const state: {
+    isReading: boolean
+    isCrowded: boolean
+    held: number
+    ending?: RefusalError | undefined
+    taken: () => void
+  } = {
+    isReading: true,
+    isCrowded: false,
+    held: 0,
+    taken: () => assert.fail('nothing was sent'),
+  }
+  const stream: AttachedStream = node.frontEnd.attach({
+    connection,
+    principal: ANONYMOUS,
+    get isCrowded() {
+      return state.isCrowded
+    },
+    send: (frame, onWritten) => {
+      sent.push(AttachResponse.decode(frame))
+      state.taken = onWritten
+    },
+    end: (refusal) => {
+      state.ending = refusal
+    },
+    hold: (bytes) => {
+      state.held = bytes
+    },
+    setReading: (isWanted) => {
+      state.isReading = isWanted
+    },
+  })
+  const send = (frame: AttachRequest): void => stream.receive(AttachRequest.encode(frame).finish())
+  const take = async (): Promise<void> => {
+    state.taken()
+    await node.clock.pass(1)
+  }
+  send(helloOf(session))
+  await node.clock.pass(welcomeMs)
+  if (session.id === 0) await take()
+  const answers = (): number => sent.reduce((sum, frame) => sum + frame.replies.length, 0)
+  return { stream, sent, state, send, take, answers }
+}
+
+export function frameOf(requests: NumberedRequest[]): AttachRequest {
+  return { hello: undefined, requests }
+}
