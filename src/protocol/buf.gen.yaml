@@ -14,3 +14,4 @@ plugins:
       - outputJsonMethods=false
       - outputPartialMethods=false
       - useExactTypes=false
+      - outputClientImpl=false

@@ -6,10 +6,10 @@ import {
   type GetAccessPolicyRequest,
   LockkeeperService,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../protocol/refusal.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { policyMessage, ruleMessage } from './policy-messages.js'
-import { RefusalError } from './refusal.js'
 import type { StateReads } from './state-reads.js'
 
 /** The calls that read the access policy, by name. Each rejects with a `RefusalError`. */

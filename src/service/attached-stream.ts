@@ -11,6 +11,7 @@ import type {
   Topology,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResult } from '../protocol/operations.js'
+import { codeOf, internalRefusal, noLeader, RefusalError, toRefusal } from '../protocol/refusal.js'
 import { type NodeBuffer, StreamBuffer } from './buffered-bytes.js'
 import { ClientFrames, type FramePart } from './client-frames.js'
 import type { ClientIdentity } from './client-identity.js'
@@ -21,7 +22,6 @@ import { type FinalReply, toClaimNotice, toCommand, toResult } from './operation
 import { Outgoing, sessionEndedFrame } from './outgoing.js'
 import { PendingRequest, type RequestSource } from './pending-request.js'
 import { queuedTimer } from './queued-timer.js'
-import { codeOf, internalRefusal, noLeader, RefusalError, toRefusal } from './refusal.js'
 import type { RequestRates } from './request-rates.js'
 import type { ServiceContext } from './service-context.js'
 import { openingOf, resumptionOf } from './session-commands.js'

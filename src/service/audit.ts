@@ -7,12 +7,12 @@ import {
   LockkeeperService,
   type SetAccessPolicyRequest,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { CodeName } from '../protocol/refusal.js'
 import { AttemptLimit } from './attempt-limit.js'
 import type { AuditLog } from './audit-log/audit-log.js'
 import type { ClientIdentity } from './client-identity.js'
 import { policyChanges } from './policy-changes.js'
 import { toPolicy } from './policy-messages.js'
-import type { CodeName } from './refusal.js'
 import type { ServiceContext } from './service-context.js'
 
 export type AuditedMethod = keyof typeof LockkeeperService

@@ -6,10 +6,10 @@ import type { Timer } from '../platform/clock.js'
 import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
 import type { CertificateOwner } from '../platform/tls/certificate-names.js'
 import type { WorkQueue } from '../platform/work-queue.js'
+import { CALLER_LEFT, RefusalError } from '../protocol/refusal.js'
 import { type ConnectedClient, listenWhileWaiting } from './caller.js'
 import { ANONYMOUS, type ClientIdentity } from './client-identity.js'
 import { queuedTimer } from './queued-timer.js'
-import { CALLER_LEFT, RefusalError } from './refusal.js'
 import type { ServiceContext } from './service-context.js'
 
 const BEARER = /^Bearer (.+)$/i

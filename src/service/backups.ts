@@ -1,11 +1,11 @@
 import type { BackupHeader } from '../cluster/recovery/backup/format.js'
 import { backupFile } from '../cluster/recovery/backup/write.js'
 import type { BackupRequest, BackupResponse } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { CALLER_LEFT, RefusalError } from '../protocol/refusal.js'
 import type { Backup } from '../replica/ports/snapshot.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { API_LIMITS } from './limits.js'
-import { CALLER_LEFT, RefusalError } from './refusal.js'
 import type { StateReads } from './state-reads.js'
 
 /** Resolves when the part has been written to the client. */

@@ -1,6 +1,6 @@
 import type { WorkQueue } from '../platform/work-queue.js'
+import { CALLER_LEFT } from '../protocol/refusal.js'
 import { type ConnectedClient, listenWhileWaiting } from './caller.js'
-import { CALLER_LEFT } from './refusal.js'
 
 /** gRPC copies and writes a response later in the turn: this much counts as one more step. */
 const BYTES_PER_STEP = 16 * 1024

@@ -10,6 +10,7 @@ import {
   type SetAccessPolicyRequest,
   type SetResultQuotaRequest,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { noLeader, RefusalError } from '../protocol/refusal.js'
 import type { Caller } from './caller.js'
 import { principalOf } from './client-identity.js'
 import type { FrontEnd } from './front-end.js'
@@ -26,7 +27,6 @@ import {
 } from './operations.js'
 import { PendingRequest } from './pending-request.js'
 import { toPolicy } from './policy-messages.js'
-import { noLeader, RefusalError } from './refusal.js'
 import { openingOf, resumptionOf } from './session-commands.js'
 import { boundKey } from './session-key.js'
 import type { StateReads } from './state-reads.js'

@@ -1,7 +1,7 @@
 import type { Principal } from '../machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../machine/commands/generated.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
-import { RefusalError } from './refusal.js'
+import { RefusalError } from '../protocol/refusal.js'
 
 /** The identity of a client, and how it has shown it. */
 export interface ClientIdentity extends Principal {

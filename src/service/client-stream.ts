@@ -1,5 +1,5 @@
+import type { RefusalError } from '../protocol/refusal.js'
 import type { ConnectedClient } from './caller.js'
-import type { RefusalError } from './refusal.js'
 
 /** The stream to one client, whatever carries it. */
 export interface ClientStream extends Pick<ConnectedClient, 'connection' | 'principal' | 'audit'> {

@@ -1,6 +1,7 @@
 import { status } from '@grpc/grpc-js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import { Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { CALLER_LEFT, grpcStatus, RefusalError, toRefusal } from '../protocol/refusal.js'
 import { inCallStep } from './call-step.js'
 import {
   decodeRequest,
@@ -9,7 +10,6 @@ import {
   methodNamed,
   refusalToJson,
 } from './message-codec.js'
-import { CALLER_LEFT, grpcStatus, RefusalError, toRefusal } from './refusal.js'
 import type { ApiServer, HttpClient } from './server.js'
 import type { ServiceContext } from './service-context.js'
 
@@ -20,7 +20,7 @@ export interface HttpResponse {
 }
 
 /** How the Connect protocol names the gRPC statuses that refusals have, and which HTTP status it gives them. */
-const CONNECT_ERRORS: Readonly<Partial<Record<status, readonly [code: string, httpStatus: number]>>> = {
+const CONNECT_ERRORS: Readonly<Partial<Record<number, readonly [code: string, httpStatus: number]>>> = {
   [status.CANCELLED]: ['canceled', 499],
   [status.INVALID_ARGUMENT]: ['invalid_argument', 400],
   [status.NOT_FOUND]: ['not_found', 404],

@@ -7,10 +7,10 @@ import {
   type SetLogLevelRequest,
   type SetLogLevelResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { CALLER_LEFT, RefusalError } from '../protocol/refusal.js'
 import { encodedInStep } from './call-step.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
-import { CALLER_LEFT, RefusalError } from './refusal.js'
 
 /** Collects what the process of a node knows about itself. `signal` ends the profile early. */
 export type Diagnose = (profileMs: number, signal: AbortSignal) => Promise<GetDiagnosticsResponse>

@@ -1,9 +1,9 @@
 import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
+import { grpcStatus, type RefusalError, toRefusal } from '../protocol/refusal.js'
 import type { BeginAudit } from './audit.js'
 import type { ClientIdentity } from './client-identity.js'
 import type { ClientStream } from './client-stream.js'
 import { readingSwitch } from './reading-switch.js'
-import { grpcStatus, type RefusalError, toRefusal } from './refusal.js'
 import { statusDetails } from './status-details.js'
 
 /** Frames, encoded both ways. */

@@ -24,11 +24,11 @@ import {
   NodeRole,
   ResourceKind,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../protocol/refusal.js'
 import { encodedInStep } from './call-step.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { encodedPage } from './pages.js'
-import { RefusalError } from './refusal.js'
 import { claimState, nameState, sessionState } from './state-messages.js'
 import type { StateReads } from './state-reads.js'
 

@@ -1,5 +1,5 @@
 import type { Timer } from '../platform/clock.js'
-import { RefusalError } from './refusal.js'
+import { RefusalError } from '../protocol/refusal.js'
 import type { ServiceContext } from './service-context.js'
 
 /** Streams to peers that restart are back by then. */

@@ -1,8 +1,8 @@
 import type { deserialize, MethodDefinition, ServiceDefinition } from '@grpc/grpc-js'
 import { LIMITS } from '../machine/commands/limits.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../protocol/refusal.js'
 import { REQUEST_LIMITS } from '../protocol/request-limits.js'
-import { RefusalError } from './refusal.js'
 import { RequestReader } from './request-reader.js'
 
 type Decoding<Request> = Pick<MethodDefinition<Request, unknown>, 'path' | 'requestDeserialize'>

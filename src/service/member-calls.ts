@@ -16,11 +16,11 @@ import {
   type UpdateMemberRequest,
   type UpdateMemberResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../protocol/refusal.js'
 import type { MemberList } from '../replica/ports/member-requests.js'
 import { encodedInStep } from './call-step.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
-import { RefusalError } from './refusal.js'
 import type { StateReads } from './state-reads.js'
 import { TimedCall } from './timed-call.js'
 

@@ -13,11 +13,11 @@ import {
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { LIMITS } from '../machine/commands/limits.js'
 import { LockkeeperService, Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { RequestTo, UnaryMethod } from '../protocol/methods.js'
+import { RefusalError, toRefusal } from '../protocol/refusal.js'
 import { parseBounded } from './bounded-json.js'
 import { DESCRIPTORS } from './descriptors.js'
 import { decodeBounded, fieldsMaxOf } from './malformed.js'
-import type { RequestTo, UnaryMethod } from './methods.js'
-import { RefusalError, toRefusal } from './refusal.js'
 
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(DESCRIPTORS)))
 const { method: METHODS } = registry.getService('lockkeeper.v1.Lockkeeper')!

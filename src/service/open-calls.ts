@@ -1,5 +1,5 @@
 import type { WorkQueue } from '../platform/work-queue.js'
-import type { RefusalError } from './refusal.js'
+import type { RefusalError } from '../protocol/refusal.js'
 
 /** Calls or streams that are in progress. Thousands may have to be refused at once, which is done in steps of `queue`. */
 export class OpenCalls<Call extends { refuse(refusal: RefusalError): void }> {

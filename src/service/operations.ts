@@ -22,7 +22,7 @@ import {
   type ReleaseRequest,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation, OperationResponse, OperationResult } from '../protocol/operations.js'
-import { RefusalError, toRefusal } from './refusal.js'
+import { RefusalError, toRefusal } from '../protocol/refusal.js'
 
 /** By the names of the operations. */
 export type OperationRequests = { readonly [O in Operation as O['$case']]: O['value'] }

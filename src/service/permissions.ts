@@ -1,8 +1,8 @@
 import type { PolicyVerb } from '../machine/commands/policy.js'
+import type { AnyMethod, RequestTo } from '../protocol/methods.js'
+import { RefusalError } from '../protocol/refusal.js'
 import type { Replica } from '../replica/replica.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
-import type { AnyMethod, RequestTo } from './methods.js'
-import { RefusalError } from './refusal.js'
 
 /** A permission for a name, '' for what concerns none; or any role at all. */
 type Need = readonly [verb: PolicyVerb, name: string] | 'a role'

@@ -10,7 +10,7 @@ import {
   type AccessQuota,
   type AccessRule,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import { RefusalError } from './refusal.js'
+import { RefusalError } from '../protocol/refusal.js'
 
 /** No more fit into a policy: as JSON, each has over 40 bytes. */
 const RULES_MAX = Math.floor(LIMITS.policyBytesMax / 40)

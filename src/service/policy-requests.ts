@@ -1,10 +1,10 @@
+import { RefusalError } from '../protocol/refusal.js'
 import { inCallStep } from './call-step.js'
 import type { ConnectedClient } from './caller.js'
 import type { FrontEnd } from './front-end.js'
 import { API_LIMITS } from './limits.js'
 import type { Undecoded } from './malformed.js'
 import { Permission } from './permissions.js'
-import { RefusalError } from './refusal.js'
 import type { StateReads } from './state-reads.js'
 
 const NO_POLICY = { ifRevision: 0, policy: undefined }

@@ -1,6 +1,6 @@
 import type { Clock } from '../platform/clock.js'
+import { RefusalError } from '../protocol/refusal.js'
 import type { ClientIdentity } from './client-identity.js'
-import { RefusalError } from './refusal.js'
 import type { ServiceContext } from './service-context.js'
 
 const SECOND_MS = 1_000

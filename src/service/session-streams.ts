@@ -1,6 +1,6 @@
 import { LinearHashMap } from '../collections/linear-hash-map.js'
 import type { SessionId } from '../machine/commands/command.js'
-import { RefusalError } from './refusal.js'
+import { RefusalError } from '../protocol/refusal.js'
 
 /**
  * On one node. A client needs one stream, and another while it replaces a connection. Every notice goes to all streams of

@@ -1,6 +1,6 @@
+import { noLeader } from '../protocol/refusal.js'
 import type { Caller } from './caller.js'
 import type { FrontEnd } from './front-end.js'
-import { noLeader } from './refusal.js'
 import { TimedCall } from './timed-call.js'
 
 const TIMEOUT_MS = 5_000

@@ -2,8 +2,8 @@ import type { Command, Release } from '../machine/commands/command.js'
 import { BYTES, promisedBytes, textBytes } from '../machine/held-bytes.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 import { isPlainRelease } from '../machine/requests.js'
+import { RefusalError } from '../protocol/refusal.js'
 import type { ReplyListener } from '../replica/proposals/proposals.js'
-import { RefusalError } from './refusal.js'
 import type { ServiceContext } from './service-context.js'
 
 /**

@@ -1,11 +1,11 @@
 import type { Timer } from '../platform/clock.js'
 import type { QueuedWork, WorkQueue } from '../platform/work-queue.js'
+import { CALLER_LEFT, type RefusalError } from '../protocol/refusal.js'
 import { charged } from './call-step.js'
 import { type Caller, listenWhileWaiting } from './caller.js'
 import type { ClientIdentity } from './client-identity.js'
 import type { FrontEnd, OpenCall } from './front-end.js'
 import { queuedTimer } from './queued-timer.js'
-import { CALLER_LEFT, type RefusalError } from './refusal.js'
 
 /** The part of the caller's time after which a refusal still reaches it. */
 const TIMEOUT_SHARE = 0.8

@@ -11,7 +11,7 @@ import {
   liveness,
   RefusedError,
 } from '../../src/client/index.js'
-import { noLeader } from '../../src/service/refusal.js'
+import { noLeader } from '../../src/protocol/refusal.js'
 import { led, TTL_MS, World } from './peer.js'
 
 async function granted(world: World, keeper: Keeper): Promise<Lock> {

@@ -4,7 +4,7 @@ import { credentials } from '@grpc/grpc-js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
 import { verifyDisk } from '../../src/cluster/recovery/verify-disk.js'
-import { LockkeeperClient } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import { acquire, RawStream } from '../service/raw-stream.js'
 import { assertNothingLost, Load } from './load.js'
 

@@ -12,12 +12,12 @@ import { ConnectError, connect } from '../../src/client/index.js'
 import { encodeHello, type Hello } from '../../src/cluster/transport/hello.js'
 import { PeerIdentity } from '../../src/cluster/transport/index.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
-import {
-  type KeepAliveRequest,
-  type KeepAliveResponse,
-  LockkeeperClient,
-  type OpenSessionRequest,
-  type OpenSessionResponse,
+import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
+import type {
+  KeepAliveRequest,
+  KeepAliveResponse,
+  OpenSessionRequest,
+  OpenSessionResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
 import { runCli } from './cli.js'

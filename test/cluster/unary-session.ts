@@ -6,7 +6,8 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js'
-import { LockkeeperClient, type SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
+import type { SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE } from '../service/plain.js'
 
 const DEADLINE_MS = 5_000

@@ -3,11 +3,8 @@ import { test } from 'node:test'
 import { credentials } from '@grpc/grpc-js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
-import {
-  ChangeKind,
-  type ClaimChange,
-  LockkeeperClient,
-} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
+import { ChangeKind, type ClaimChange } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { until } from '../service/one-node.js'
 import { RawWatch } from '../service/raw-watch.js'
 import { eventually } from './eventually.js'

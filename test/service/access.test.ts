@@ -17,12 +17,12 @@ import {
   OpenSessionResponse,
   WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from '../../src/protocol/methods.js'
+import { RefusalError } from '../../src/protocol/refusal.js'
 import { Proposals } from '../../src/replica/proposals/proposals.js'
 import { AttachedStream } from '../../src/service/attached-stream.js'
 import { ANONYMOUS, type ClientIdentity } from '../../src/service/client-identity.js'
-import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from '../../src/service/methods.js'
 import { Permission } from '../../src/service/permissions.js'
-import { RefusalError } from '../../src/service/refusal.js'
 import { Service } from '../../src/service/service.js'
 import { WatchedName } from '../../src/service/watched-name.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'

@@ -1,7 +1,7 @@
+import type { UnaryMethod } from '../../src/protocol/methods.js'
 import type { Replica } from '../../src/replica/replica.js'
 import type { Caller } from '../../src/service/caller.js'
 import { ANONYMOUS } from '../../src/service/client-identity.js'
-import type { UnaryMethod } from '../../src/service/methods.js'
 import { Permission } from '../../src/service/permissions.js'
 
 /** A client without a credential and without a deadline. */

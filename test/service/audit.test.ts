@@ -5,11 +5,11 @@ import { after, before, describe, it } from 'node:test'
 import { Metadata } from '@grpc/grpc-js'
 import { connect } from '../../src/client/index.js'
 import { version } from '../../src/platform/version.js'
+import type { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import {
   AccessEffect,
   type AccessPolicy,
   AccessVerb,
-  type LockkeeperClient,
   type SessionCredentials,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { AuditedOperations } from '../../src/service/audit.js'

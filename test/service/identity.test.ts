@@ -8,11 +8,8 @@ import { addClientCertificate, initCertificates } from '../../src/cli/certificat
 import { processPorts } from '../../src/client/connect.js'
 import { type ConnectOptions, connect, connectWith } from '../../src/client/index.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
-import {
-  LockkeeperClient,
-  type SessionCredentials,
-  type WatchResponse,
-} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
+import type { SessionCredentials, WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { type AdminRequest, ask } from '../gateway/admin/operator.js'
 import { secondsFromNow, TestIssuer } from '../platform/jwt/issuer.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'

@@ -11,6 +11,7 @@ import {
   type NodeConfig,
 } from '../../src/platform/config.js'
 import { createLogger } from '../../src/platform/logger.js'
+import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import * as wire from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { openAdminServer, type RunningNode, startNode } from '../../src/server/start-node.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
@@ -44,7 +45,7 @@ const METHODS: {
     readonly requestSerialize: (request: CallTypes[C]['request']) => Buffer
     readonly responseDeserialize: (bytes: Buffer) => CallTypes[C]['response']
   }
-} = wire.LockkeeperClient.service
+} = wire.LockkeeperService
 
 /** How a call or a stream ended. */
 export interface Ending {
@@ -83,7 +84,7 @@ export class OneNode {
   readonly address: string
   /** Of its port for operators. */
   readonly adminAddress: string
-  readonly client: wire.LockkeeperClient
+  readonly client: LockkeeperClient
   readonly #node: RunningNode
   readonly #admin: AdminServer
   readonly #directory: string
@@ -101,7 +102,7 @@ export class OneNode {
     this.adminAddress = adminAddress
     this.#directory = directory
     this.address = node.clientAddress
-    this.client = new wire.LockkeeperClient(this.address, tls, {
+    this.client = new LockkeeperClient(this.address, tls, {
       ...AS_LOCALHOST,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.enable_retries': 0,

@@ -1,10 +1,11 @@
 import type { ClientDuplexStream, StatusObject } from '@grpc/grpc-js'
 import { status } from '@grpc/grpc-js'
+import type { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import {
   type AttachRequest,
   type AttachResponse,
   type ClientHello,
-  LockkeeperClient,
+  LockkeeperService,
   type NumberedReply,
   RefusalCode,
   type SessionCredentials,
@@ -14,7 +15,7 @@ import type { Operation } from '../../src/protocol/operations.js'
 import { type Ending, refusalCode, until } from './one-node.js'
 import { operation } from './plain.js'
 
-const { path, requestSerialize, responseDeserialize } = LockkeeperClient.service.attach
+const { path, requestSerialize, responseDeserialize } = LockkeeperService.attach
 
 export function helloOf(session: SessionCredentials, more: Partial<ClientHello> = {}): AttachRequest {
   const hello = { session, ttlMs: 30_000, label: '', clusterId: '', ...more }

@@ -1,10 +1,10 @@
 import type { ClientReadableStream, StatusObject } from '@grpc/grpc-js'
 import { status } from '@grpc/grpc-js'
+import type { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import {
   ChangeKind,
   type ClaimChange,
   LeaveReason,
-  type LockkeeperClient,
   type NameState,
   type WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'

@@ -8,9 +8,9 @@ import {
   AttachResponse,
   type NumberedRequest,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../../src/protocol/refusal.js'
 import { ANONYMOUS } from '../../src/service/client-identity.js'
 import { Outgoing } from '../../src/service/outgoing.js'
-import { RefusalError } from '../../src/service/refusal.js'
 import { TOPOLOGIES_PER_STEP } from '../../src/service/topology-updates.js'
 import { acquire, options } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { RefusalError } from '../../src/protocol/refusal.js'
 import { ANONYMOUS, type ClientIdentity } from '../../src/service/client-identity.js'
-import type { RefusalError } from '../../src/service/refusal.js'
 import { Service } from '../../src/service/service.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'

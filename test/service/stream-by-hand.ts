@@ -4,9 +4,9 @@ import {
   AttachResponse,
   type NumberedRequest,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type { RefusalError } from '../../src/protocol/refusal.js'
 import type { AttachedStream } from '../../src/service/attached-stream.js'
 import { ANONYMOUS } from '../../src/service/client-identity.js'
-import type { RefusalError } from '../../src/service/refusal.js'
 import type { HandDrivenNode } from '../replica/hand-driven.js'
 import { helloOf, newKey } from './raw-stream.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { RefusalError } from '../../src/service/refusal.js'
+import { RefusalError } from '../../src/protocol/refusal.js'
 import { StateReads } from '../../src/service/state-reads.js'
 import { WatchedName } from '../../src/service/watched-name.js'
 import { Watches } from '../../src/service/watches.js'

@@ -1,6 +1,6 @@
 import { RefusedError, UnreachableError } from '../../src/client/errors.js'
 import type { SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { UnaryMethod } from '../../src/service/methods.js'
+import type { UnaryMethod } from '../../src/protocol/methods.js'
 import type { ClientNetwork } from '../../src/testing/simulated/client-network.js'
 import type { Process } from '../../src/testing/simulated/process.js'
 import type { Random } from '../../src/testing/simulated/random.js'

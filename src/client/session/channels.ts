@@ -7,7 +7,7 @@ import {
   type Credentials,
   clientCredentials,
 } from '../../platform/tls/credential-files.js'
-import { LockkeeperClient } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperClient } from '../../protocol/grpc-client.js'
 
 /** Streams and calls on one connection. A node allows some hundreds. */
 const USERS_MAX = 64

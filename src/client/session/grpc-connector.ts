@@ -8,11 +8,12 @@ import {
 } from '@grpc/grpc-js'
 import { KnownName } from '../../platform/dns/known-names.js'
 import type { ClientCredentials } from '../../platform/tls/credential-files.js'
+import type { LockkeeperClient } from '../../protocol/grpc-client.js'
 import {
   type AttachRequest,
   type AttachResponse,
   type BackupResponse,
-  LockkeeperClient,
+  LockkeeperService,
   type WatchRequest,
   type WatchResponse,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
@@ -43,7 +44,9 @@ interface UnaryCalls extends Reads, LeaderCalls {}
 
 const METHODS: {
   [M in keyof UnaryCalls]: MethodDefinition<UnaryCalls[M]['request'], UnaryCalls[M]['response']>
-} = LockkeeperClient.service
+} = LockkeeperService
+
+const { attach: ATTACH, watch: WATCH, backup: BACKUP } = LockkeeperService
 
 interface Cancellable {
   cancel(): void
@@ -76,8 +79,16 @@ export class GrpcConnector implements Connector {
     const link: GrpcLink = this.#begin(
       address,
       (client) =>
-        new GrpcLink(client.attach(this.#callOptions), handlers, this.#credentials, (problem) =>
-          this.#end(link, problem),
+        new GrpcLink(
+          client.makeBidiStreamRequest(
+            ATTACH.path,
+            ATTACH.requestSerialize,
+            ATTACH.responseDeserialize,
+            this.#callOptions,
+          ),
+          handlers,
+          this.#credentials,
+          (problem) => this.#end(link, problem),
         ),
     )
     return link
@@ -110,7 +121,15 @@ export class GrpcConnector implements Connector {
     signal: AbortSignal,
   ): AsyncGenerator<WatchResponse, void, undefined> {
     signal.throwIfAborted()
-    const call = this.#begin(address, (client) => client.watch(request, this.#callOptions))
+    const call = this.#begin(address, (client) =>
+      client.makeServerStreamRequest(
+        WATCH.path,
+        WATCH.requestSerialize,
+        WATCH.responseDeserialize,
+        request,
+        this.#callOptions,
+      ),
+    )
     const stop = (): void => call.cancel()
     signal.addEventListener('abort', stop)
     try {
@@ -122,7 +141,15 @@ export class GrpcConnector implements Connector {
 
   /** A backup of one node in parts, as fast as they are asked for. Throws a `Problem`, also if no part comes for too long. */
   async *backup(address: string): AsyncGenerator<BackupResponse, void, undefined> {
-    const call = this.#begin(address, (client) => client.backup({}, this.#callOptions))
+    const call = this.#begin(address, (client) =>
+      client.makeServerStreamRequest(
+        BACKUP.path,
+        BACKUP.requestSerialize,
+        BACKUP.responseDeserialize,
+        {},
+        this.#callOptions,
+      ),
+    )
     const silent = new UnreachableError(`no part of the backup came within ${BACKUP_PART_MS_MAX} ms`)
     const awaitPart = (): NodeJS.Timeout => setTimeout(() => call.destroy(silent), BACKUP_PART_MS_MAX)
     let timeout = awaitPart()

@@ -1,12 +1,12 @@
 import type { Server, Socket } from 'node:net'
 import { countGarbage } from '../garbage-collection.js'
+import { listenAt } from '../listen.js'
 import { STEPS_PER_TURN_MAX } from '../work-queue.js'
 import type { PortConnection } from './connection.js'
 import type { Connections } from './connections.js'
 import { Handshakes, type HandshakesOptions } from './handshakes.js'
 import { limitReads, stopReadingAhead } from './internals.js'
 import { joinRecords } from './join-records.js'
-import { listenAt } from './listen.js'
 import { writeInSlices } from './paced-output.js'
 
 /** Most of it follows later in the turn. */

@@ -1,7 +1,8 @@
+export { connectionLimits, descriptorsMax } from '../descriptors.js'
+export { ListenError, tryListening } from '../listen.js'
 export { Acceptor } from './acceptor.js'
 export type { PortConnection } from './connection.js'
 export { Connections } from './connections.js'
-export { connectionLimits, descriptorsMax } from './descriptors.js'
 export { logGrpcTo } from './grpc-logger.js'
 export { GrpcPort } from './grpc-port.js'
 export { clientOf, connectionOfRequest, HttpPort, type HttpPortOptions, isEncrypted } from './http-port.js'
@@ -12,6 +13,5 @@ export {
   type PortFigures,
   type PortLimits,
 } from './limits.js'
-export { ListenError, tryListening } from './listen.js'
 export { connectionOfCall } from './metered-call.js'
 export { SocketFilter } from './socket-filter.js'

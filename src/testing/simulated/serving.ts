@@ -1,8 +1,8 @@
 import { RefusedError, UnreachableError } from '../../client/errors.js'
 import type { Problem } from '../../client/ports.js'
+import { RefusalError } from '../../protocol/refusal.js'
 import type { ClientIdentity } from '../../service/client-identity.js'
 import type { FrontEnd } from '../../service/front-end.js'
-import { RefusalError } from '../../service/refusal.js'
 import type { Service } from '../../service/service.js'
 import type { Process } from './process.js'
 

@@ -1,9 +1,9 @@
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
+import { LockkeeperClient } from '../../../../src/protocol/grpc-client.js'
 import {
   AcquireRequest,
   type AcquireResponse,
-  LockkeeperClient,
   type OpenSessionResponse,
   ReleaseRequest,
   type SessionCredentials,

@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { createServer, isIP, type Server, type Socket } from 'node:net'
-import { hostOf, portOf } from '../dns/names.js'
+import { hostOf, portOf } from './dns/names.js'
 
 /** The node can't listen at an address. */
 export class ListenError extends Error {

@@ -1,14 +1,6 @@
-import type { Replica } from '../../replica/replica.js'
-import type { Reserves } from '../../service/reserves/reserves.js'
-
-/** What `/readyz` checks. */
-export interface Check {
-  readonly name: string
-  /** What is wrong, and what to do; undefined if nothing is. */
-  readonly problem: string | undefined
-  /** Shown if nothing is wrong. */
-  readonly note?: string
-}
+import type { Check } from '../protocol/readiness.js'
+import type { Replica } from '../replica/replica.js'
+import type { Reserves } from '../service/reserves/reserves.js'
 
 export interface CheckedParts {
   readonly replica: Pick<Replica, 'status' | 'appliedIndex'>

@@ -1,7 +1,9 @@
-import type { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperService } from './lockkeeper/v1/lockkeeper.js'
 
-/** The calls of the contract, all but Attach. */
-type ServiceMethods = typeof LockkeeperService
+/** The calls that the gateway can make to the core, with their codecs. */
+export const METHODS = { ...LockkeeperService }
+
+type ServiceMethods = typeof METHODS
 type MethodsThat<Stream extends boolean> = {
   [M in Exclude<keyof ServiceMethods, 'attach'>]: ServiceMethods[M]['responseStream'] extends Stream
     ? M
@@ -10,5 +12,7 @@ type MethodsThat<Stream extends boolean> = {
 
 export type UnaryMethod = MethodsThat<false>
 export type StreamingMethod = MethodsThat<true>
+/** All but Attach. */
 export type AnyMethod = UnaryMethod | StreamingMethod
 export type RequestTo<M extends keyof ServiceMethods> = Parameters<ServiceMethods[M]['requestSerialize']>[0]
+export type ResponseOf<M extends keyof ServiceMethods> = ReturnType<ServiceMethods[M]['responseDeserialize']>

@@ -1,7 +1,5 @@
-import { status } from '@grpc/grpc-js'
 import type { Logger } from 'pino'
-import type { Refused } from '../machine/commands/command.js'
-import { type Refusal, RefusalCode } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { type Refusal, RefusalCode } from './lockkeeper/v1/lockkeeper.js'
 
 /** The codes of the contract, by name. */
 export type CodeName = Exclude<keyof typeof RefusalCode, 'UNSPECIFIED'>
@@ -22,38 +20,61 @@ export class RefusalError extends Error {
   }
 
   /** Of the machine. */
-  static of({ code, message, limit }: Refused): RefusalError {
+  static of({
+    code,
+    message,
+    limit,
+  }: {
+    code: CodeName
+    message: string
+    limit?: number | undefined
+  }): RefusalError {
     return new RefusalError(code, message, '', limit)
   }
 }
+
+/** The statuses of gRPC that refusals have. */
+export const STATUS = {
+  CANCELLED: 1,
+  INVALID_ARGUMENT: 3,
+  NOT_FOUND: 5,
+  PERMISSION_DENIED: 7,
+  RESOURCE_EXHAUSTED: 8,
+  FAILED_PRECONDITION: 9,
+  ABORTED: 10,
+  UNIMPLEMENTED: 12,
+  INTERNAL: 13,
+  UNAVAILABLE: 14,
+  UNAUTHENTICATED: 16,
+} as const
 
 /**
  * How gRPC names each code. Retry policies repeat what is `UNAVAILABLE`: it can be sent again with the same numbers,
  * whether it has had an effect or not, and may succeed at another node. `OpenSession` without a key has no numbers: a
  * retry may open another session, and the first one then expires.
  */
-const GRPC_STATUS: Readonly<Record<CodeName, status>> = {
-  TIMEOUT: status.FAILED_PRECONDITION,
-  CANCELLED: status.CANCELLED,
-  NOT_HELD: status.FAILED_PRECONDITION,
-  SESSION_EXPIRED: status.FAILED_PRECONDITION,
-  SESSION_UNKNOWN: status.NOT_FOUND,
-  SESSION_FOREIGN: status.PERMISSION_DENIED,
-  STALE_REQUEST: status.FAILED_PRECONDITION,
-  LIMIT: status.RESOURCE_EXHAUSTED,
-  INVALID: status.INVALID_ARGUMENT,
-  UNSUPPORTED: status.UNIMPLEMENTED,
-  NO_LEADER: status.UNAVAILABLE,
-  WRONG_CLUSTER: status.FAILED_PRECONDITION,
-  INTERNAL: status.INTERNAL,
-  STOPPING: status.UNAVAILABLE,
-  BUSY: status.UNAVAILABLE,
-  NOT_LEADER: status.UNAVAILABLE,
-  NOT_READY: status.FAILED_PRECONDITION,
-  CONFLICT: status.FAILED_PRECONDITION,
-  DEADLOCK: status.ABORTED,
-  UNAUTHENTICATED: status.UNAUTHENTICATED,
-  PERMISSION_DENIED: status.PERMISSION_DENIED,
+const GRPC_STATUS: Readonly<Record<CodeName, number>> = {
+  TIMEOUT: STATUS.FAILED_PRECONDITION,
+  CANCELLED: STATUS.CANCELLED,
+  NOT_HELD: STATUS.FAILED_PRECONDITION,
+  SESSION_EXPIRED: STATUS.FAILED_PRECONDITION,
+  SESSION_UNKNOWN: STATUS.NOT_FOUND,
+  SESSION_FOREIGN: STATUS.PERMISSION_DENIED,
+  STALE_REQUEST: STATUS.FAILED_PRECONDITION,
+  LIMIT: STATUS.RESOURCE_EXHAUSTED,
+  INVALID: STATUS.INVALID_ARGUMENT,
+  UNSUPPORTED: STATUS.UNIMPLEMENTED,
+  NO_LEADER: STATUS.UNAVAILABLE,
+  WRONG_CLUSTER: STATUS.FAILED_PRECONDITION,
+  INTERNAL: STATUS.INTERNAL,
+  STOPPING: STATUS.UNAVAILABLE,
+  BUSY: STATUS.UNAVAILABLE,
+  NOT_LEADER: STATUS.UNAVAILABLE,
+  NOT_READY: STATUS.FAILED_PRECONDITION,
+  CONFLICT: STATUS.FAILED_PRECONDITION,
+  DEADLOCK: STATUS.ABORTED,
+  UNAUTHENTICATED: STATUS.UNAUTHENTICATED,
+  PERMISSION_DENIED: STATUS.PERMISSION_DENIED,
 }
 
 /** How long to wait before a retry. STOPPING and NOT_LEADER are not here: retry those at once, at another node. */
@@ -63,7 +84,7 @@ const RETRY_AFTER_MS: Readonly<Partial<Record<CodeName, number>>> = {
   NOT_READY: 1_000,
 }
 
-export function grpcStatus(code: CodeName): status {
+export function grpcStatus(code: CodeName): number {
   return GRPC_STATUS[code]
 }
 
@@ -98,7 +119,7 @@ export function noLeader(waitedMs: number): RefusalError {
 export const CALLER_LEFT = new RefusalError('CANCELLED', 'the caller has left')
 
 /** The log has the reason. */
-export function internalRefusal(logger: Logger, error: unknown): RefusalError {
+export function internalRefusal(logger: Pick<Logger, 'error'>, error: unknown): RefusalError {
   logger.error({ err: error }, 'a request failed unexpectedly')
   return new RefusalError('INTERNAL', 'internal error in this node; see its log, and try another node')
 }
