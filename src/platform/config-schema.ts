@@ -1,12 +1,13 @@
 import { resolve } from 'node:path'
 import { z } from 'zod'
 import { isLoopback, isWildcard, parseAddress } from './address.js'
+import { addressProblem } from './input/addresses.js'
 import { NUMBERS } from './member-id.js'
 
 /** Every message ends with the remedy. `ConfigError` puts file, line and key in front. */
 const expect = (form: string) => ({
   error: ({ input }: { input?: unknown }) =>
-    `${input === undefined || input === null ? 'is missing' : `is ${JSON.stringify(input)}`}; write ${form}`,
+    `is ${input === undefined ? 'missing' : input === null ? 'empty' : JSON.stringify(input)}; write ${form}`,
 })
 
 /** An object with these keys and no others. */
@@ -21,16 +22,21 @@ const section = <Shape extends z.ZodRawShape>(shape: Shape, form: string) =>
 const between = (min: number, max: number, form: ReturnType<typeof expect>) =>
   z.int(form).min(min, form).max(max, form)
 
-const address = (example: string) => {
-  const form = expect(`host:port, for example ${example}`)
-  return z
-    .string(form)
-    .refine((text) => parseAddress(text) !== undefined, form)
-    .refine((text) => isReachable(text), {
+/** The `kind` of a key says which other forms its value may have: see config-values.ts. */
+const hostAndPort = (form: string) =>
+  z
+    .string(expect(form))
+    .refine((text) => parseAddress(text) !== undefined, {
       error: ({ input }) =>
-        `is "${input}", to which other machines can't connect; write the name or address at which they reach this machine`,
+        `is ${JSON.stringify(input)}, which ${addressProblem(String(input))}; write ${form}`,
     })
-}
+    .meta({ kind: 'address' })
+
+const address = (example: string) =>
+  hostAndPort(`host:port, for example ${example}`).refine((text) => isReachable(text), {
+    error: ({ input }) =>
+      `is "${input}", to which other machines can't connect; write the name or address at which they reach this machine`,
+  })
 
 /** Also true for an invalid address, which the check before this one reports. */
 const isReachable = (text: string): boolean => {
@@ -51,18 +57,15 @@ const isOfMachine = (address: string, machine = ''): boolean => {
 const CLUSTER_ID = expect('1 to 64 letters, digits, ".", "_" or "-", for example: orders-eu')
 const NODE_ID = expect('a whole number from 1 to 999 that no other node has')
 const DATA = expect('a directory that only this node uses, for example /var/lib/lockkeeper/1')
-const ADMIN = expect('host:port, for example 127.0.0.1:7301, or leave it out')
 const TLS = expect('the directory with the certificates of this node, or leave it out')
 const TICK_MS = expect('milliseconds from 1 to 100 (10 is the default)')
 const TICKS = expect('a whole number of ticks, 1 or more')
 const CHECKPOINT_MIB = expect('a whole number of MiB from 1 to 16 (2 is the default)')
 const CONNECTIONS_MAX = expect('a whole number from 16 to 16384 (2048 is the default)')
 
-const LISTEN = expect('host:port of this machine, for example 0.0.0.0:7101, or leave it out')
-const listenAddress = z
-  .string(LISTEN)
-  .refine((text) => parseAddress(text) !== undefined, LISTEN)
-  .optional()
+const listenAddress = hostAndPort(
+  'host:port of this machine, for example 0.0.0.0:7101, or leave it out',
+).optional()
 
 const listen = section(
   {
@@ -86,15 +89,15 @@ const node = section(
     data: z
       .string(DATA)
       .min(1, DATA)
+      .meta({ kind: 'path' })
       .describe('The directory that only this node uses. It is made if it is missing.'),
-    admin: z
-      .string(ADMIN)
-      .refine((text) => parseAddress(text) !== undefined, ADMIN)
+    admin: hostAndPort('host:port, for example 127.0.0.1:7301, or leave it out')
       .optional()
       .describe('The host:port of the web page, health, metrics and JSON over HTTP.'),
     tls: z
       .string(TLS)
       .min(1, TLS)
+      .meta({ kind: 'path' })
       .optional()
       .describe('The directory with its certificates. Either all nodes have one, or none.'),
     listen: listen.optional(),
@@ -108,6 +111,7 @@ export const DEFAULT_TIMING = { tickMs: 10, heartbeatTicks: 6, electionTicks: 60
 const timing = section(
   {
     tickMs: between(1, 100, TICK_MS)
+      .meta({ kind: 'milliseconds' })
       .default(DEFAULT_TIMING.tickMs)
       .describe('The length of a tick, in milliseconds. Raise it across regions.'),
     heartbeatTicks: z
@@ -132,6 +136,7 @@ export const DEFAULT_STORAGE = { checkpointMiB: 2 } as const
 const storage = section(
   {
     checkpointMiB: between(1, 16, CHECKPOINT_MIB)
+      .meta({ kind: 'mebibytes' })
       .default(DEFAULT_STORAGE.checkpointMiB)
       .describe(
         'The growth of the log between two checkpoints. Less means quicker restarts and more writing.',
@@ -168,9 +173,11 @@ const jwt = section(
     audience: text(
       'the claim "aud" of the tokens that are meant for this cluster, for example lockkeeper',
     ).describe('Their claim `aud`, or one of its values.'),
-    keys: text('the file with the public keys of the issuer, as a JWKS or in PEM').describe(
-      'The file with the public keys of the issuer, as a JWKS or in PEM. It can be replaced at any time.',
-    ),
+    keys: text('the file with the public keys of the issuer, as a JWKS or in PEM')
+      .meta({ kind: 'path' })
+      .describe(
+        'The file with the public keys of the issuer, as a JWKS or in PEM. It can be replaced at any time.',
+      ),
     nameClaim: text('the claim with the name of the client ("sub" is the default)')
       .default('sub')
       .describe('The claim with the name of the client, or the path to it.'),
@@ -187,6 +194,7 @@ const MAX_FILES = expect('a whole number of files, 2 or more (10 is the default)
 const audit = section(
   {
     directory: text('the directory for the audit logs, for example /var/log/lockkeeper')
+      .meta({ kind: 'path' })
       .optional()
       .describe(
         'Turns the audit log on. Each node writes to a directory in this one, named after its number.',
@@ -198,6 +206,7 @@ const audit = section(
     maxFileBytes: z
       .int(MAX_FILE_BYTES)
       .min(64 * 1024, MAX_FILE_BYTES)
+      .meta({ kind: 'bytes' })
       .default(64 * 1024 * 1024)
       .describe('The size of one file.'),
     maxFiles: z
@@ -214,7 +223,7 @@ const PREFIXES = expect('a list of up to 20 prefixes of names, for example [orde
 const metrics = section(
   {
     prefixes: z
-      .array(z.string(PREFIXES).min(1, PREFIXES).max(64, PREFIXES), PREFIXES)
+      .array(z.string(PREFIXES).min(1, PREFIXES).max(64, PREFIXES).meta({ kind: 'name' }), PREFIXES)
       .max(20, PREFIXES)
       .default([])
       .describe('Names that begin with one of these have metrics of their own.'),

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import type { z } from 'zod'
+import { z } from 'zod'
 import { ConfigError, type ConfigProblem } from './config-error.js'
 import {
   type AuditConfig,
@@ -12,7 +12,11 @@ import {
   sizeProblem,
   type Timing,
 } from './config-schema.js'
-import { keyText, type LocatedYaml, parseYaml } from './located-yaml.js'
+import { convertValues } from './config-values.js'
+import { InputError } from './input/input-error.js'
+import { expandPath } from './input/paths.js'
+import { decodeText } from './input/text.js'
+import { type KeyPath, keyText, type LocatedYaml, parseYaml } from './located-yaml.js'
 
 export { type ConfiguredNode, DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING } from './config-schema.js'
 
@@ -52,22 +56,21 @@ export interface NodeConfig {
  * current one. Throws a `ConfigError` that lists all problems.
  */
 export function loadNodeConfig(file: string, id: number, joins = false): NodeConfig {
-  const { cluster, nodes, timing, storage, clients, auth, audit, metrics, yaml } = loadCluster(file)
-  const node = nodes.find((each) => each.id === id)
+  const { cluster, nodes, timing, storage, clients, auth, audit, metrics, yaml } = withPaths(
+    file,
+    loadCluster(file),
+    id,
+  )
+  const node = nodeOf(file, nodes, id)
   // A node that joins, or has data, does not create a cluster, and its file need not list all members.
-  const createsCluster = !joins && (node === undefined || isEmpty(node.data))
-  const problem = createsCluster ? sizeProblem(nodes.length) : undefined
+  const problem = !joins && isEmpty(node.data) ? sizeProblem(nodes.length) : undefined
   if (problem !== undefined)
     throw new ConfigError(file, [{ line: yaml.lineOf(['nodes']), key: 'nodes', text: problem }])
-  if (node === undefined) throw unknownNode(file, id, nodes)
-  const tls = node.tls === undefined ? {} : { tls: resolve(node.tls) }
-  const jwt = auth.jwt === undefined ? {} : { jwt: { ...auth.jwt, keys: resolve(auth.jwt.keys) } }
-  const data = resolve(node.data)
-  const own = { ...tls, ...jwt, ...auditOf(audit, id) }
+  const jwt = auth.jwt === undefined ? {} : { jwt: auth.jwt }
   return {
     ...node,
-    ...own,
-    data,
+    ...jwt,
+    ...auditOf(audit, id),
     clusterId: cluster.id,
     nodes,
     joins,
@@ -94,15 +97,56 @@ export function listenAddresses({ peer, client, listen }: Pick<NodeConfig, 'peer
   return { peer: listen?.peer ?? peer, client: listen?.client ?? client }
 }
 
-/** Reads a configuration file. Throws a `ConfigError` that lists all problems. */
-export function loadCluster(file: string): z.infer<typeof clusterSchema> & { readonly yaml: LocatedYaml } {
+/** A configuration file with its defaults. */
+export type ClusterFile = z.infer<typeof clusterSchema> & { readonly yaml: LocatedYaml }
+
+/** Reads a configuration file, and leaves its paths as they are written. Throws a `ConfigError` that lists all problems. */
+export function loadCluster(file: string): ClusterFile {
   const yaml = parseYaml(file, readText(file))
-  const checked = clusterSchema.safeParse(yaml.value)
-  if (checked.success) return { ...checked.data, yaml }
-  throw new ConfigError(
-    file,
-    checked.error.issues.flatMap((issue) => problemsOf(issue, yaml)),
-  )
+  const problems: ConfigProblem[] = []
+  const schema = z.toJSONSchema(clusterSchema, { io: 'input' })
+  const value = convertValues(yaml, schema, (path, text) => problems.push(problemAt(yaml, path, text)))
+  const checked = clusterSchema.safeParse(value)
+  if (checked.success && problems.length === 0) return { ...checked.data, yaml }
+  const others = (checked.error?.issues ?? [])
+    .flatMap((issue) => problemsOf(issue, yaml))
+    .filter(({ key }) => !problems.some((problem) => problem.key === key))
+  throw new ConfigError(file, [...problems, ...others])
+}
+
+/**
+ * Expands the paths that node `id` uses, or all paths, and makes them absolute. The variables in the paths of another node
+ * may be set only on its machine. Throws a `ConfigError`.
+ */
+export function withPaths(file: string, loaded: ClusterFile, id?: number): ClusterFile {
+  const { nodes, auth, audit, yaml } = loaded
+  const problems: ConfigProblem[] = []
+  const resolved = <Section extends object>(
+    section: Section,
+    at: KeyPath,
+    ...keys: (keyof Section)[]
+  ): Section => {
+    const copy = { ...section }
+    for (const key of keys) {
+      const written = section[key]
+      try {
+        if (typeof written === 'string') Object.assign(copy, { [key]: resolve(expandPath(written)) })
+      } catch (error) {
+        if (!(error instanceof InputError)) throw error
+        problems.push(problemAt(yaml, [...at, key], `is ${JSON.stringify(written)}, but ${error.message}`))
+      }
+    }
+    return copy
+  }
+  const changed = {
+    nodes: nodes.map((node, index) =>
+      id === undefined || id === node.id ? resolved(node, ['nodes', index], 'data', 'tls') : node,
+    ),
+    auth: auth.jwt === undefined ? auth : { ...auth, jwt: resolved(auth.jwt, ['auth', 'jwt'], 'keys') },
+    audit: resolved(audit, ['audit'], 'directory'),
+  }
+  if (problems.length > 0) throw new ConfigError(file, problems)
+  return { ...loaded, ...changed }
 }
 
 /**
@@ -117,15 +161,20 @@ export function isEmpty(directory: string): boolean {
   }
 }
 
-function unknownNode(file: string, id: number, nodes: readonly ConfiguredNode[]): ConfigError {
+/** Throws a `ConfigError` if the file has no such node. */
+export function nodeOf(file: string, nodes: readonly ConfiguredNode[], id: number): ConfiguredNode {
+  const found = nodes.find((node) => node.id === id)
+  if (found !== undefined) return found
   const ids = nodes.map((node) => node.id).join(', ')
+  if (nodes.length === 0)
+    throw new ConfigError(file, [{ line: undefined, key: 'nodes', text: sizeProblem(0)! }])
   const text = `has no node ${id}, only ${ids}; pass one of these as --node, or add the node to the file of every node`
-  return new ConfigError(file, [{ line: undefined, key: 'nodes', text }])
+  throw new ConfigError(file, [{ line: undefined, key: 'nodes', text }])
 }
 
 function readText(file: string): string {
   try {
-    return readFileSync(file, 'utf8')
+    return decodeText(readFileSync(file))
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error)
     const text = `can't be read (${reason}); check the path and its permissions, or start from cluster-configs/three.yaml`
@@ -136,5 +185,9 @@ function readText(file: string): string {
 function problemsOf(issue: z.core.$ZodIssue, yaml: LocatedYaml): ConfigProblem[] {
   const paths =
     issue.code === 'unrecognized_keys' ? issue.keys.map((key) => [...issue.path, key]) : [issue.path]
-  return paths.map((path) => ({ line: yaml.lineOf(path), key: keyText(path), text: issue.message }))
+  return paths.map((path) => problemAt(yaml, path, issue.message))
+}
+
+function problemAt(yaml: LocatedYaml, path: KeyPath, text: string): ConfigProblem {
+  return { line: yaml.lineOf(path), key: keyText(path), text }
 }

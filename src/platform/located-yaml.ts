@@ -1,5 +1,5 @@
-import { isNode, LineCounter, parseDocument } from 'yaml'
-import { ConfigError } from './config-error.js'
+import { type Document, isNode, LineCounter, parseDocument } from 'yaml'
+import { ConfigError, type ConfigProblem } from './config-error.js'
 
 export type KeyPath = readonly PropertyKey[]
 
@@ -8,27 +8,72 @@ export interface LocatedYaml {
   readonly value: unknown
   /** The line, from 1, of the value at `path`, or of the innermost value around it that exists. */
   lineOf(path: KeyPath): number | undefined
+  /** The scalar at `path` as it is written: '007' where the value is 7. */
+  textOf(path: KeyPath): string | undefined
 }
+
+const OPTIONS = { prettyErrors: false, merge: true, logLevel: 'error' } as const
+
+/** A remedy for a line with a syntax error. The first pattern that matches the line is used. */
+const REMEDIES: readonly (readonly [line: RegExp, remedy: string])[] = [
+  [/(?<!["'])\[[\dA-Fa-f:.]+\]:\S/, 'put an IPv6 address in quotes, as in "[::1]:7201"'],
+  [/\{\{/, 'this is a template: render it first'],
+  [/(?<!["'])\$\{/, 'between braces or brackets, put a value that has a variable in quotes'],
+  [/^[ -]*\t/, 'indent with spaces, not with tabs'],
+  [/"[^"]*\\/, 'put a value that has a backslash in single quotes'],
+  [/^[ -]*\w+:\S/, 'put a space after the colon'],
+  [/^[ -]*\w+ *=/, 'write "key: value", not "key = value"'],
+  [/^---/, 'the file must have one document: remove this line'],
+  [/^/, 'check the indentation, and compare the file with cluster-configs/three.yaml'],
+]
+/** Text that is copied from a web page has these. YAML would take them for a part of the key. */
+const NO_BREAK_SPACE = /^[ -]*(\w+:)? *\u00a0/
 
 /** Throws a `ConfigError` with the line of each syntax error. */
 export function parseYaml(file: string, text: string): LocatedYaml {
   const lines = new LineCounter()
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
-  if (document.errors.length > 0) {
-    const problems = document.errors.map(({ message, pos }) => ({
-      line: lines.linePos(pos[0]).line,
-      key: '',
-      text: `this is not valid YAML (${message}); check the indentation, and compare the file with cluster-configs/three.yaml`,
-    }))
-    throw new ConfigError(file, problems)
-  }
+  const document = parseDocument(text, { ...OPTIONS, lineCounter: lines })
+  const errors = document.errors.map(({ message, pos }) => ({ message, line: lines.linePos(pos[0]).line }))
+  const problems = syntaxProblems(text.split('\n'), errors)
+  if (problems.length > 0) throw new ConfigError(file, problems)
 
+  const texts = toValue(file, parseDocument(text, { ...OPTIONS, schema: 'failsafe' }))
+  const textOf = (path: KeyPath): string | undefined => {
+    const found = path.reduce((outer, key) => (outer as Record<PropertyKey, unknown>)?.[key], texts)
+    return typeof found === 'string' ? found : undefined
+  }
   const lineOf = (path: KeyPath): number | undefined => {
     const node = document.getIn(path, true)
     if (isNode(node) && node.range) return lines.linePos(node.range[0]).line
     return path.length === 0 ? undefined : lineOf(path.slice(0, -1))
   }
-  return { value: document.toJS(), lineOf }
+  return { value: toValue(file, document), lineOf, textOf }
+}
+
+/** Reports only the first error of each line: the others follow from it. */
+function syntaxProblems(
+  lines: readonly string[],
+  errors: readonly { readonly line: number; readonly message: string }[],
+): ConfigProblem[] {
+  return lines.flatMap((content, index) => {
+    const place = { line: index + 1, key: '' }
+    if (NO_BREAK_SPACE.test(content))
+      return { ...place, text: 'this line has a no-break space (U+00A0); replace it by a plain space' }
+    const error = errors.find(({ line }) => line === place.line)
+    if (error === undefined) return []
+    const [, remedy] = REMEDIES.find(([pattern]) => pattern.test(content))!
+    return { ...place, text: `this is not valid YAML (${error.message}); ${remedy}` }
+  })
+}
+
+/** Aliases and merge keys are resolved, and found to be wrong, only here. */
+function toValue(file: string, document: Document): unknown {
+  try {
+    return document.toJS()
+  } catch (error) {
+    const text = `this is not valid YAML (${(error as Error).message}); put a value that begins with "*" in quotes`
+    throw new ConfigError(file, [{ line: undefined, key: '', text }])
+  }
 }
 
 /** `['nodes', 1, 'peer']` becomes `nodes[1].peer`. */

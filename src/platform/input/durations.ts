@@ -1,0 +1,42 @@
+import { unquoted } from './text.js'
+
+/** From the largest to the smallest. Months and years have no fixed length. */
+const UNITS: readonly (readonly [names: RegExp, ms: number])[] = [
+  [/^(w|weeks?)$/, 604_800_000],
+  [/^(d|days?)$/, 86_400_000],
+  [/^(h|hrs?|hours?)$/, 3_600_000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(s|secs?|seconds?)$/, 1_000],
+  [/^(ms|msecs?|millis|milliseconds?)$/, 1],
+]
+const PART = /(\d+(?:\.\d+)?|\.\d+)\s*([a-z]+)(?:,?\s+)?/gy
+/** In ISO 8601, an M before the T means months. */
+const ISO = /^p((?:[\d.]+[wd])*)(?:t((?:[\d.]+[hms])+))?$/
+/** Some tools read this as months, others as minutes. */
+const CAPITAL_M = /^[\d.]+\s*M$/
+
+/**
+ * Reads '500ms', '1.5s', '30 seconds', '1m30s', '2h 5m', 'PT30S' and plain '0', in whole milliseconds. Returns undefined
+ * for anything else.
+ */
+export function parseDuration(written: string): number | undefined {
+  const text = unquoted(written)
+  if (text === '0') return 0
+  if (CAPITAL_M.test(text)) return undefined
+  const lower = text.toLowerCase()
+  return sumOfParts(ISO.exec(lower)?.slice(1).join('') ?? lower)
+}
+
+/** Each unit must be smaller than the one before it: '1m30m' is a slip of the finger. */
+function sumOfParts(text: string): number | undefined {
+  let [sum, length, previousMs] = [0, 0, Number.POSITIVE_INFINITY]
+  for (const [part, amount, name] of text.matchAll(PART)) {
+    const unitMs = UNITS.find(([names]) => names.test(name!))?.[1]
+    if (unitMs === undefined || unitMs >= previousMs) return undefined
+    sum += Number(amount) * unitMs
+    length += part.length
+    previousMs = unitMs
+  }
+  const ms = Math.round(sum)
+  return length > 0 && length === text.length && Number.isSafeInteger(ms) ? ms : undefined
+}
