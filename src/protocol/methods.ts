@@ -1,7 +1,8 @@
+import { KEY_CALLS } from './key-calls.js'
 import { LockkeeperService } from './lockkeeper/v1/lockkeeper.js'
 
 /** The calls that the gateway can make to the core, with their codecs. */
-export const METHODS = { ...LockkeeperService }
+export const METHODS = { ...LockkeeperService, ...KEY_CALLS }
 
 type ServiceMethods = typeof METHODS
 type MethodsThat<Stream extends boolean> = {

@@ -2,11 +2,8 @@ import type { ClaimId, Policy } from '../machine/commands/command.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import type { PolicyVerb } from '../machine/commands/policy.js'
 import type { NameChange } from '../machine/name-change.js'
-import {
-  type AccessPolicy,
-  LockkeeperService,
-  type SetAccessPolicyRequest,
-} from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { AccessPolicy, SetAccessPolicyRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { METHODS } from '../protocol/methods.js'
 import type { CodeName } from '../protocol/refusal.js'
 import { AttemptLimit } from './attempt-limit.js'
 import type { AuditLog } from './audit-log/audit-log.js'
@@ -15,7 +12,7 @@ import { policyChanges } from './policy-changes.js'
 import { toPolicy } from './policy-messages.js'
 import type { ServiceContext } from './service-context.js'
 
-export type AuditedMethod = keyof typeof LockkeeperService
+export type AuditedMethod = keyof typeof METHODS
 export type AuditedResult = CodeName | 'OK'
 
 export interface EndAudit {
@@ -69,6 +66,14 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   getDiagnostics: 'admin',
   setLogLevel: 'admin',
   checkAccess: 'if refused',
+  readKeys: 'if refused',
+  watchKeys: 'if refused',
+  // With a write to another user's key it is an intervention.
+  swap: 'with all',
+  grantLease: 'if refused',
+  renewLease: 'if refused',
+  getLease: 'if refused',
+  revokeLease: 'with all',
 }
 
 const NO_PERMISSION: ReadonlySet<AuditedResult> = new Set([
@@ -204,7 +209,7 @@ export class Audit {
 }
 
 function decoded(method: AuditedMethod, response: unknown): object {
-  if (Buffer.isBuffer(response)) return LockkeeperService[method].responseDeserialize(response)
+  if (Buffer.isBuffer(response)) return METHODS[method].responseDeserialize(response)
   return (response as object | undefined) ?? {}
 }
 

@@ -12,8 +12,8 @@ import {
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { LIMITS } from '../machine/commands/limits.js'
-import { LockkeeperService, Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import type { RequestTo, UnaryMethod } from '../protocol/methods.js'
+import { Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { METHODS as CALLS, type RequestTo, type UnaryMethod } from '../protocol/methods.js'
 import { RefusalError, toRefusal } from '../protocol/refusal.js'
 import { parseBounded } from './bounded-json.js'
 import { DESCRIPTORS } from './descriptors.js'
@@ -54,7 +54,7 @@ export function decodeRequest<M extends UnaryMethod>(
   body: Buffer,
 ): RequestTo<M> {
   const { input } = descriptorOf(method)
-  const definition = LockkeeperService[method]
+  const definition = CALLS[method]
   try {
     const bytes =
       format === 'application/proto'

@@ -47,6 +47,14 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   getDiagnostics: () => ['admin', ''],
   setLogLevel: () => ['admin', ''],
   checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),
+  // The names in these are checked one by one: see `KeyCalls`.
+  readKeys: () => 'a role',
+  watchKeys: () => 'a role',
+  getLease: () => 'a role',
+  swap: 'in the log',
+  grantLease: 'in the log',
+  renewLease: 'in the log',
+  revokeLease: 'in the log',
 }
 
 /** A snapshot that is installed while a call waits brings another machine. */

@@ -1,7 +1,12 @@
 import { checkText } from '../machine/commands/fields.js'
 import { LIMITS } from '../machine/commands/limits.js'
-import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from '../protocol/methods.js'
+import {
+  type AnyMethod,
+  METHODS,
+  type RequestTo,
+  type StreamingMethod,
+  type UnaryMethod,
+} from '../protocol/methods.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { AccessCalls } from './access-calls.js'
 import { Backups } from './backups.js'
@@ -11,6 +16,7 @@ import { Calls } from './calls.js'
 import { DebugCalls, type Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { Inspection, type PortsStatus } from './inspection.js'
+import { KeyCalls } from './keys/key-calls.js'
 import type { Undecoded } from './malformed.js'
 import { MemberCalls } from './member-calls.js'
 import { Permission } from './permissions.js'
@@ -48,6 +54,7 @@ export class Service {
     this.#frontEnd = frontEnd
     const reads = new StateReads(frontEnd)
     this.#policyRequests = new PolicyRequests(frontEnd, reads)
+    const { watchKeys, ...keyCalls } = new KeyCalls()
     // The public fields of each are the handlers of the calls with their names.
     this.#unary = {
       ...new Calls(frontEnd, reads, randomKey).handlers,
@@ -55,8 +62,9 @@ export class Service {
       ...new MemberCalls(frontEnd, reads),
       ...new AccessCalls(frontEnd, reads),
       ...new DebugCalls(frontEnd, diagnose),
+      ...keyCalls,
     }
-    this.#streaming = { ...new Watches(frontEnd, reads), ...new Backups(frontEnd, reads) }
+    this.#streaming = { ...new Watches(frontEnd, reads), ...new Backups(frontEnd, reads), watchKeys }
   }
 
   async call<M extends UnaryMethod>(
@@ -75,7 +83,7 @@ export class Service {
   /** In a step that is measured: the responses of hundreds of calls may be ready together. */
   #encoded(method: UnaryMethod, response: unknown, client: ConnectedClient): Promise<Buffer> {
     const { readQueue } = this.#frontEnd.context
-    const definition = LockkeeperService[method] as { responseSerialize: (response: unknown) => Buffer }
+    const definition = METHODS[method] as { responseSerialize: (response: unknown) => Buffer }
     return encodedInStep(readQueue, client, definition, () => response)
   }
 

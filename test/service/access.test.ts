@@ -17,7 +17,13 @@ import {
   OpenSessionResponse,
   WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { AnyMethod, RequestTo, StreamingMethod, UnaryMethod } from '../../src/protocol/methods.js'
+import {
+  type AnyMethod,
+  METHODS,
+  type RequestTo,
+  type StreamingMethod,
+  type UnaryMethod,
+} from '../../src/protocol/methods.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
 import { Proposals } from '../../src/replica/proposals/proposals.js'
 import { AttachedStream } from '../../src/service/attached-stream.js'
@@ -38,7 +44,12 @@ const NUMBERS = { session: SESSION, slot: 0, seq: 1 }
 const POLICY = { enabled: true, roles: [], users: [], tokens: [] }
 
 /** A request of each call, and the permission that it needs. `undefined`: none beyond a role. */
-const CALLS: { readonly [M in AnyMethod]: readonly [request: RequestTo<M>, verb: PolicyVerb | undefined] } = {
+const CALLS: {
+  readonly [M in Extract<AnyMethod, keyof typeof LockkeeperService>]: readonly [
+    request: RequestTo<M>,
+    verb: PolicyVerb | undefined,
+  ]
+} = {
   openSession: [{ key: 8, ttlMs: 1_000, label: '' }, undefined],
   keepAlive: [{ session: SESSION }, undefined],
   closeSession: [{ session: SESSION }, undefined],
@@ -203,7 +214,7 @@ class GuardedNode {
   /** Resolves with the encoded response, or with the first one of a stream; rejects as the call does. */
   async call<M extends AnyMethod>(method: M, request: RequestTo<M>, principal = ANN): Promise<Uint8Array> {
     const client = { connection: 1, principal, remainingMs: 1_000, onGone: () => undefined }
-    const answered = LockkeeperService[method].responseStream
+    const answered = METHODS[method].responseStream
       ? new Promise((resolve, reject) => {
           const put = async (response: unknown): Promise<void> => resolve(response)
           this.#service.stream(method as StreamingMethod, request as never, client, put).catch(reject)

@@ -2,8 +2,8 @@ import type { NodeId } from '../../../raft/index.js'
 import { UnreachableError } from '../../client/errors.js'
 import type { Connector, Link, LinkHandlers, Problem, ReadMethod, Reads } from '../../client/ports.js'
 import type { Timer } from '../../platform/clock.js'
-import { AttachRequest, AttachResponse, LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { UnaryMethod } from '../../protocol/methods.js'
+import { AttachRequest, AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { METHODS, type UnaryMethod } from '../../protocol/methods.js'
 import type { NodePorts } from '../../server/node.js'
 import type { AttachedStream } from '../../service/attached-stream.js'
 import type { ConnectedClient } from '../../service/caller.js'
@@ -388,7 +388,7 @@ class UnaryConnection {
   }
 
   ask(method: UnaryMethod, request: unknown, timeoutMs: number): void {
-    const codec = LockkeeperService[method] as MethodCodec
+    const codec = METHODS[method] as MethodCodec
     const bytes = codec.requestSerialize(request)
     const { access, identityOf } = this.#network.options
     const principal = identityOf(this.#client.name)
