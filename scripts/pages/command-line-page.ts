@@ -11,7 +11,7 @@ export function commandLinePage(): string {
 \`npm run generate\` writes this page from \`src/cli/commands\`. \`lockkeeper help COMMAND\` adds examples, details and the exit codes of
 each command.
 
-These options come before the command. \`--connect\` can also follow a command that connects to a cluster.
+Except for \`--version\`, these options work anywhere before \`--\`. [Input](input.md) has the forms of durations, addresses and paths.
 
 ${termsOf(program, []).join('\n')}
 

@@ -1,8 +1,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { LIMITS } from '../machine/commands/limits.js'
-import { parseAddress } from '../platform/address.js'
 import { LOG_LEVELS, type LogLevel } from '../platform/debugging.js'
 import { srvNameOf } from '../platform/dns/names.js'
+import { addressProblem, plainAddresses } from '../platform/input/addresses.js'
+import { unquoted } from '../platform/input/text.js'
 import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** Options that several commands have. */
@@ -13,11 +14,14 @@ export const DEFAULT_ADDRESSES: readonly string[] = ['127.0.0.1:7101', '127.0.0.
 const TTL_MS_MIN = 1_000
 
 function addresses(text: string): string[] {
-  const all = text.split(',').map((part) => part.trim())
-  const wrong = all.find((each) => (parseAddress(each) ?? srvNameOf(each)) === undefined)
-  if (wrong === undefined) return all
+  const all = plainAddresses(text)
+  const wrong = all.find((each) => srvNameOf(each) === undefined && addressProblem(each) !== undefined)
+  if (wrong === undefined && all.length > 0) return all
+  // An empty variable does not mean the default: a lock of another cluster protects nothing.
+  const problem =
+    wrong === undefined ? 'It is empty' : `"${wrong}" is not host:port: it ${addressProblem(wrong)}`
   throw new InvalidArgumentError(
-    `"${wrong}" is not host:port. Separate addresses by commas, for example ${DEFAULT_ADDRESSES.join(',')}.`,
+    `${problem}. Separate addresses by commas, for example ${DEFAULT_ADDRESSES.join(',')}.`,
   )
 }
 
@@ -81,9 +85,17 @@ export function jsonOption(what = 'one object'): Option {
   return new Option('--json', `print ${what} as JSON`)
 }
 
+export function logLevel(text: string): LogLevel {
+  const name = unquoted(text).toLowerCase().replace('warning', 'warn')
+  const level = LOG_LEVELS.find((each) => each === name)
+  if (level !== undefined) return level
+  throw new InvalidArgumentError(`Allowed choices are ${LOG_LEVELS.join(', ')}.`)
+}
+
 export function logLevelOption(level: LogLevel): Option {
   return new Option('--log-level <level>', 'minimum level of log lines on stderr')
     .choices(LOG_LEVELS)
+    .argParser(logLevel)
     .default(level)
 }
 

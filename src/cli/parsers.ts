@@ -1,10 +1,14 @@
 import { isIP } from 'node:net'
 import { InvalidArgumentError } from 'commander'
-import { durationText, parseDuration } from '../client/durations.js'
+import { durationText } from '../client/durations.js'
 import { checkData, checkText } from '../machine/commands/fields.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import type { Refused } from '../machine/commands/refusals.js'
-import { parseAddress } from '../platform/address.js'
+import { addressProblem, plainAddress } from '../platform/input/addresses.js'
+import { parseDuration } from '../platform/input/durations.js'
+import { InputError } from '../platform/input/input-error.js'
+import { expandPath } from '../platform/input/paths.js'
+import { parseWholeNumber, unquoted } from '../platform/input/text.js'
 import { NUMBERS, parseMember } from '../platform/member-id.js'
 
 /**
@@ -14,8 +18,8 @@ import { NUMBERS, parseMember } from '../platform/member-id.js'
 
 export function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
-    const value = Number(text)
-    if (/^\d+$/.test(text) && value >= min && value <= max) return value
+    const value = parseWholeNumber(text)
+    if (value !== undefined && value >= min && value <= max) return value
     throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`)
   }
 }
@@ -25,26 +29,42 @@ export const nodeNumber = wholeNumber(1, NUMBERS - 1)
 
 /** A member id. */
 export function member(text: string): number {
-  const id = parseMember(text)
+  const id = parseMember(unquoted(text))
   if (id !== undefined) return id
   throw new InvalidArgumentError('Use a node that "lockkeeper members" shows, such as 3 or 3#1.')
 }
 
 export function address(text: string): string {
-  if (parseAddress(text) !== undefined) return text
-  throw new InvalidArgumentError('It must be host:port, for example 10.0.0.4:7204.')
+  const plain = plainAddress(text)
+  const problem = addressProblem(plain)
+  if (problem === undefined) return plain
+  throw new InvalidArgumentError(`It ${problem}. It must be host:port, for example 10.0.0.4:7204.`)
 }
 
 export function hostName(text: string): string {
-  if (isIP(text) !== 0 || /^[\w.-]{1,253}$/.test(text)) return text
-  throw new InvalidArgumentError('It must be a host name or an IP address, without a port.')
+  const host = plainAddress(text).replace(/^\[(.*)\]$/, '$1')
+  if (isIP(host) !== 0 || /^[\w.-]{1,253}$/.test(host)) return host
+  throw new InvalidArgumentError('It must be one host name or IP address, without a port.')
+}
+
+/** No shell has expanded `--data=~/a`, or a value from a unit file or a container's manifest. */
+export function path(text: string): string {
+  try {
+    return expandPath(text)
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error
+    throw new InvalidArgumentError(`${error.message.replace(/^./, (first) => first.toUpperCase())}.`)
+  }
 }
 
 /** In ms. */
 export function duration(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
     const ms = parseDuration(text)
-    if (ms === undefined) throw new InvalidArgumentError('Use a number with a unit: 500ms, 5s, 2m, 1h or 7d.')
+    if (ms === undefined)
+      throw new InvalidArgumentError(
+        'Use a number with a unit: 500ms, 5s, 2m, 1h or 7d. Larger units come first: 1m30s.',
+      )
     if (ms >= minMs && ms <= maxMs) return ms
     throw new InvalidArgumentError(`It must be from ${durationText(minMs)} to ${durationText(maxMs)}.`)
   }

@@ -6,6 +6,7 @@ import { addBackup } from './commands/backup.js'
 import { addCan } from './commands/can.js'
 import { addCerts } from './commands/certs.js'
 import { addCompletion } from './commands/completion.js'
+import { addConfig } from './commands/config.js'
 import { addDebug } from './commands/debug.js'
 import { addDev } from './commands/dev.js'
 import { addElect } from './commands/elect.js'
@@ -39,13 +40,14 @@ import { addWatch } from './commands/watch.js'
 import { addWhy } from './commands/why.js'
 import { addDeprecated } from './deprecated.js'
 import { defaultConnectOption, tlsOption, tokenFileOption } from './options.js'
+import { shareInput } from './shared-input.js'
 
 /**
  * In the order of the help. Each adds itself, with its options, its help and what it does. What it needs beyond the client,
  * it imports when it runs: to load a node takes longer than all that `lockkeeper lock` does.
  */
 const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>> = {
-  'Run a node:': [addServe, addHealth, addDev, addSale],
+  'Run a node:': [addServe, addConfig, addHealth, addDev, addSale],
   'Run commands under a lock:': [addLock, addElect, addOnce, addGroup],
   'Inspect locks and nodes:': [addTop, addLocks, addShow, addWhy, addWatch, addSessions, addStatus, addDebug],
   'Intervene in locks:': [addRequestRelease, addForceRelease, addEndSession, addSuspend, addResume],
@@ -98,6 +100,7 @@ export function createProgram(args: readonly string[]): Command {
     for (const add of commands) add(program)
   }
   addDeprecated(program)
+  shareInput(program)
   return program
 }
 

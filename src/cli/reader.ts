@@ -1,6 +1,6 @@
+import { createConnector } from '../client/connector.js'
 import { Reader } from '../client/reading/reads.js'
 import { Watcher } from '../client/reading/watcher.js'
-import { GrpcConnector } from '../client/session/grpc-connector.js'
 import { Route } from '../client/session/route.js'
 import { systemClock } from '../platform/clock.js'
 import { random } from '../platform/random.js'
@@ -17,7 +17,7 @@ export async function withReaders<T>(
   addresses: readonly string[],
   read: (readers: Readers) => Promise<T>,
 ): Promise<T> {
-  const connector = new GrpcConnector()
+  const connector = createConnector()
   const ports = { clock: systemClock, random, connector }
   const route = new Route(addresses)
   const reader = new Reader(ports, route, TIMEOUT_MS, () => undefined)

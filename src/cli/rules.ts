@@ -2,8 +2,10 @@
  * Rules and roles as people type them. A rule that matches nothing denies nothing, so text that looks like a list or a
  * pattern is refused. A backslash makes an asterisk or a separator literal.
  */
+
 import { InvalidArgumentError } from 'commander'
 import { type AccessRule, parseVerb, ruleOf, VERB_NAMES, verbName } from '../client/reading/policy.js'
+import { unquoted } from '../platform/input/text.js'
 
 /** These are checked without a name, so a rule with a prefix never applies. */
 const WITHOUT_NAME = ['admin', 'backup', 'members']
@@ -16,7 +18,7 @@ const DOUBTFUL = /[,*\s;|?^$"'[\]{}]/
 /** Reads `acquire,read:orders/`. Throws an `InvalidArgumentError`. */
 export function parseRules(isDenied: boolean, text: string): AccessRule[] {
   const [, names = '', typed] = /^([^:]*)(?::(.*))?$/s.exec(text)!
-  const verbs = names.split(',').map(parseVerb)
+  const verbs = names.split(',').map((name) => parseVerb(name.trim().toLowerCase()))
   if (verbs.includes(undefined) || typed === '')
     throw new InvalidArgumentError(
       `Write verbs, and the beginning of the names if not all: acquire,read:orders/. Verbs are ${VERB_NAMES.join(', ')}.`,
@@ -51,6 +53,16 @@ function parsePrefix(typed: string): string {
 export function oneRole(typed: string): string {
   if (!typed.replace(ESCAPED, '_').includes(',')) return typed.replaceAll('\\,', ',')
   throw new InvalidArgumentError('Repeat the option for each role. For a comma in a role, write "\\,".')
+}
+
+/** A name may contain these characters, as "Doe, Jane" does, but they are more often a mistake. */
+export function nameWarnings(what: string, name: string): string[] {
+  if (/[,;]/.test(name))
+    return [`warning: "${name}" is one ${what}, not a list; for several, run the command for each`]
+  if (unquoted(name) === name) return []
+  return [
+    `warning: the quotes or the white space in ${JSON.stringify(name)} are part of the name of the ${what}`,
+  ]
 }
 
 /** Which of these rules may do less than their author meant. */

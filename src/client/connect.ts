@@ -1,10 +1,10 @@
 import { random } from '../platform/random.js'
+import { createConnector } from './connector.js'
 import { Keeper } from './keeper.js'
 import { assertKnown } from './known-options.js'
 import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { startBackgroundRenewer } from './renewal/background-renewer-thread.js'
-import { GrpcConnector } from './session/grpc-connector.js'
 import { processClock, processLabel } from './system.js'
 import { warnIfNeverClosed } from './unclosed.js'
 
@@ -32,7 +32,7 @@ export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token'>): Po
   return {
     clock: processClock,
     wallMs: () => Date.now(),
-    connector: new GrpcConnector(options.tls, options.token),
+    connector: createConnector(options.tls, options.token),
     random,
     startBackgroundRenewer: (config, owner) => startBackgroundRenewer(config, owner, options),
   }

@@ -1,5 +1,7 @@
 import { srvNameOf } from '../platform/dns/names.js'
-import { type Duration, parseDuration } from './durations.js'
+import { addressProblem, plainAddresses } from '../platform/input/addresses.js'
+import { parseDuration } from '../platform/input/durations.js'
+import type { Duration } from './durations.js'
 import { RefusedError } from './errors.js'
 import type { KeeperLogger } from './events.js'
 import { assertKnown } from './known-options.js'
@@ -87,7 +89,7 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
   } = options
   if (logger !== undefined && (typeof logger?.info !== 'function' || typeof logger.warn !== 'function'))
     throw new RefusedError('INVALID', 'the logger must have the methods info() and warn(), as console does')
-  if (maxStallMs !== undefined && maxStallMs < ttlMs)
+  if (maxStallMs !== undefined && toWholeMs('maxStallMs', maxStallMs) < toWholeMs('ttlMs', ttlMs))
     throw new RefusedError('INVALID', `maxStallMs is ${maxStallMs}; give at least the TTL, which is ${ttlMs}`)
   return {
     ttlMs: toWholeMs('ttlMs', ttlMs),
@@ -100,30 +102,34 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
   }
 }
 
-/** As far as it can be checked without the network. A URL is not an address. */
+/** Wider than `parseAddress`: the host is whatever gRPC or the resolver can find, such as an IPv6 address with a zone. */
 const HOST_PORT = /^[^\s/]+:\d{1,5}$/
 
 /** `host:port` or `srv:_service._tcp.domain` each, in a list or separated by commas. @throws RefusedError `INVALID` if there is none */
 export function toAddresses(addresses: string | readonly string[]): string[] {
-  const parts = typeof addresses === 'string' ? addresses.split(',') : addresses
+  const parts = typeof addresses === 'string' ? [addresses] : addresses
   if (!Array.isArray(parts) || parts.some((part) => typeof part !== 'string'))
     throw new RefusedError('INVALID', `the addresses are ${addresses}; give text such as '10.0.0.4:7101'`)
-  const trimmed = parts.map((address) => address.trim()).filter((address) => address !== '')
-  const wrong = trimmed.find((address) => !HOST_PORT.test(address) && srvNameOf(address) === undefined)
+  const plain = parts.flatMap(plainAddresses)
+  const wrong = plain.find((address) => !HOST_PORT.test(address) && srvNameOf(address) === undefined)
   if (wrong !== undefined)
-    throw new RefusedError('INVALID', `'${wrong}' is not a host:port address; for example 10.0.0.4:7101`)
-  if (trimmed.length === 0)
+    throw new RefusedError(
+      'INVALID',
+      `'${wrong}' is not a host:port address: it ${addressProblem(wrong)}; write, for example, 10.0.0.4:7101`,
+    )
+  if (plain.length === 0)
     throw new RefusedError('INVALID', 'no address given; name at least one node as host:port')
-  return trimmed
+  return plain
 }
 
 /** Rounds up. @throws RefusedError `INVALID` for a negative or an infinite duration */
 export function toWholeMs(option: string, duration: Duration): number {
   const whole = typeof duration === 'string' ? parseDuration(duration) : Math.ceil(duration)
   if (whole !== undefined && Number.isSafeInteger(whole) && whole >= 0) return whole
+  const shown = typeof duration === 'string' && /^\d+$/.test(duration) ? `the string '${duration}'` : duration
   throw new RefusedError(
     'INVALID',
-    `${option} is ${duration}; give a number of milliseconds, 0 or more, or say '500ms', '5s', '2m', '24h'`,
+    `${option} is ${shown}; give a number of milliseconds, 0 or more, or say '500ms', '5s', '1m30s', '24h'`,
   )
 }
 

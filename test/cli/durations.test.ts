@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { formatDuration } from '../../src/cli/printing/durations.js'
-import { durationText, parseDuration } from '../../src/client/durations.js'
+import { durationText } from '../../src/client/durations.js'
+import { parseDuration } from '../../src/platform/input/durations.js'
 import fc from '../fast-check.js'
 
 describe('a duration on the command line', () => {
@@ -18,6 +19,27 @@ describe('a duration on the command line', () => {
     )
   })
 
+  it('may have several parts, spaces, words and capitals, or follow ISO 8601', () => {
+    const forms = [
+      '1m30s',
+      '1m 30s',
+      '90 s',
+      ' "90S"\r',
+      '1 minute, 30 seconds',
+      '1.5min',
+      'PT1M30S',
+      'P0DT90S',
+      '.025h',
+    ]
+    for (const text of forms) assert.equal(parseDuration(text), 90_000, text)
+    for (const text of ['1w', 'P1W', 'P7D']) assert.equal(parseDuration(text), 7 * 86_400_000, text)
+  })
+
+  it('may be copied from a table', () => {
+    for (const ms of [350, 4_200, 200_000, 7_500_000, 273_600_000])
+      assert.equal(parseDuration(formatDuration(ms)), ms)
+  })
+
   it('needs no unit if it is 0', () => {
     assert.equal(parseDuration('0'), 0)
   })
@@ -27,12 +49,17 @@ describe('a duration on the command line', () => {
       '',
       '5',
       's',
-      '5 s',
+      '5M',
       '-5s',
-      '5w',
-      '1h30m',
-      '.5s',
-      '5S',
+      '5y',
+      'P1M',
+      'P',
+      'PT',
+      '1m30',
+      '1m30m',
+      '30s1m',
+      '1,5s',
+      '5s!',
       'Infinitys',
       `${'9'.repeat(30)}h`,
     ]) {

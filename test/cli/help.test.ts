@@ -35,7 +35,7 @@ describe('the help', () => {
   const program = createProgram([])
   for (const command of commandsOf(program)) {
     const path = pathOf(command)
-    const connects = command.options.some(({ long }) => long === '--connect')
+    const connects = command.options.some(({ long, hidden }) => long === '--connect' && !hidden)
     it(`of ${path} has its options, examples and exit codes, and fits 80 columns`, async () => {
       const { text, error } = await run('help', ...path.split(' '))
       assert.ok(error instanceof CommanderError && error.exitCode === 0)
@@ -81,6 +81,10 @@ describe('a mistake on the command line', () => {
       'lock a --of 5 --and b -- c',
       /--of .* cannot be used with .*--and/,
     ],
+    ['an empty list of addresses', 'locks --connect ,', /It is empty/],
+    ['an empty path', 'verify --data ', /path is empty/],
+    ['an unset variable in a path', 'backup $LK_UNSET/a', /LK_UNSET is not set/],
+    ['an option of clients for a node', 'dev --tls a', /This option is for clients/],
     ['a missing option', 'serve --config a.yaml', /--node <id>' not specified/],
     ['help for an unknown command', 'help members ad', /unknown command 'ad'/],
   ]

@@ -1,7 +1,7 @@
 import 'reflect-metadata'
 import { createPrivateKey, type KeyObject, X509Certificate as NodeCertificate, webcrypto } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
   AuthorityKeyIdentifierExtension,
@@ -21,7 +21,7 @@ import {
 import { COMMON_NAME_MAX } from '../../platform/tls/certificate-names.js'
 import { CREDENTIAL_FILES, pemOf } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { readCertificates, replaceFiles } from './credential-directory.js'
+import { readCertificates, readPrivateKey, replaceFiles } from './credential-directory.js'
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 const DAY_MS = 24 * 60 * 60 * 1_000
@@ -94,7 +94,7 @@ export class Authority {
 
   /** `rotation.ts` explains the directories next to it. */
   static async open(directory: string): Promise<Authority> {
-    const key = createPrivateKey(await readFile(join(directory, KEY), 'utf8'))
+    const key = readPrivateKey(directory, KEY)
     const [certificate, ...others] = [directory, `${directory}.next`, `${directory}.previous`]
       .filter(existsSync)
       .map((each) => readCertificates(each, CERTIFICATE)[0]!)

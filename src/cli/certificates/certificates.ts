@@ -9,7 +9,7 @@ import { hostOf } from '../../platform/dns/names.js'
 import { COMMON_NAME_MAX, nodeName } from '../../platform/tls/certificate-names.js'
 import { CREDENTIAL_FILES } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { hostName, repeated } from '../parsers.js'
+import { hostName, path, repeated } from '../parsers.js'
 import type { Authority, Names } from './authority.js'
 import { readCertificates } from './credential-directory.js'
 
@@ -24,7 +24,7 @@ export function directoryOption(): Option {
     'for the keys of the authorities, and the certificates of clients',
   )
     .default(resolve('certs'), './certs')
-    .argParser((text) => resolve(text))
+    .argParser((text) => resolve(path(text)))
 }
 
 export function hostOption(): Option {
@@ -66,15 +66,16 @@ export async function addNodeCertificates(
   directory: string,
   hosts: readonly string[] = [],
 ): Promise<string> {
-  const { loadNodeConfig } = await import('../../platform/config.js')
-  const node = loadNodeConfig(file, id, true)
+  const { loadCluster, nodeOf } = await import('../../platform/config.js')
+  const { cluster, nodes } = loadCluster(file)
+  const node = nodeOf(file, nodes, id)
   const { Authority } = await import('./authority.js')
   return await withoutOverwriting(async () => {
     const authorities = {
       nodes: await Authority.open(join(directory, AUTHORITY_OF.nodes)),
       clients: await Authority.open(join(directory, AUTHORITY_OF.clients)),
     }
-    return await issueToNode(authorities, node.clusterId, node, directory, hosts)
+    return await issueToNode(authorities, cluster.id, node, directory, hosts)
   })
 }
 

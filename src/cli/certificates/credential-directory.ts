@@ -1,5 +1,6 @@
 /** Reads and replaces the files in the directory of a node or a client, while processes use them. */
-import type { X509Certificate } from 'node:crypto'
+
+import type { KeyObject, X509Certificate } from 'node:crypto'
 import {
   chmodSync,
   chownSync,
@@ -10,6 +11,8 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { InputError } from '../../platform/input/input-error.js'
+import { privateKeyIn, toPem } from '../../platform/input/pem.js'
 import { certificatesIn } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
 
@@ -17,12 +20,23 @@ import { CliError, EXIT } from '../exit-codes.js'
 export function readCertificates(directory: string, name: string): X509Certificate[] {
   const path = join(directory, name)
   try {
-    return certificatesIn(readFileSync(path, 'utf8'), name)
+    return certificatesIn(toPem(readFileSync(path)), name)
   } catch (error) {
     throw new CliError(
       EXIT.noInput,
       `${path} does not have a certificate (${(error as Error).message}): check the directory`,
     )
+  }
+}
+
+/** Throws a `CliError`, or the error of the file system. */
+export function readPrivateKey(directory: string, name: string): KeyObject {
+  const path = join(directory, name)
+  try {
+    return privateKeyIn(toPem(readFileSync(path)), 'it')
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error
+    throw new CliError(EXIT.noInput, `the key in ${path} can't be used: ${error.message}`)
   }
 }
 

@@ -6,7 +6,7 @@ import { repeated, validLabel } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
 import { withReaders } from '../reader.js'
-import { oneRole } from '../rules.js'
+import { nameWarnings, oneRole } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -48,6 +48,7 @@ export function addCan(program: Command): void {
         const why =
           rule === undefined ? `no rule allows it${unknown}` : `role "${role}" has "${ruleText(rule)}"`
         print(`${allowed ? 'Yes' : 'No'}: ${why}.`)
+        for (const warning of nameWarnings('user', user)) printError(warning)
         if (!allowed && !enabled)
           printError('warning: access control is disabled, so it is allowed until "lockkeeper auth enable"')
         if (!allowed) process.exitCode = EXIT.noPermission
@@ -56,7 +57,7 @@ export function addCan(program: Command): void {
 }
 
 function verbOf(text: string): AccessVerb {
-  const verb = parseVerb(text)
+  const verb = parseVerb(text.trim().toLowerCase())
   if (verb !== undefined) return verb
   throw new InvalidArgumentError(`Verbs are ${VERB_NAMES.join(', ')}.`)
 }

@@ -2,8 +2,8 @@ import type { Command } from 'commander'
 import { addClientCertificate, directoryOption } from '../certificates/certificates.js'
 import { repeated, validName } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
-import { print } from '../printing/print.js'
-import { oneRole } from '../rules.js'
+import { print, printError } from '../printing/print.js'
+import { nameWarnings, oneRole } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -38,5 +38,6 @@ export function addCertsClient(certs: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, { directory, role }: ClientFlags) => {
       print(await addClientCertificate(name, directory, role))
+      for (const warning of nameWarnings('client', name)) printError(warning)
     })
 }

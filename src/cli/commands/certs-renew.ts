@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { directoryOption, renewCertificate } from '../certificates/certificates.js'
+import { inEachDirectory } from '../certificates/each-directory.js'
 import { exitCodes } from '../printing/help.js'
 
 const HELP = `
@@ -8,6 +9,9 @@ Examples:
 
 The new certificates have the same names and roles, and are valid for a year.
 Copy them to the machines that use them: nothing has to be restarted.
+
+The directory of a client that has only ca.crt and a token is skipped. If a
+directory fails, the others are still renewed.
 
 ${exitCodes({
   0: 'renewed',
@@ -27,6 +31,6 @@ export function addCertsRenew(certs: Command): void {
     .addOption(directoryOption())
     .addHelpText('after', HELP)
     .action(async (directories: string[], { directory }: RenewFlags) => {
-      for (const own of directories) await renewCertificate(own, directory)
+      await inEachDirectory(directories, (own) => renewCertificate(own, directory))
     })
 }

@@ -12,6 +12,7 @@ import {
 import { ownerOf } from '../../platform/tls/certificate-names.js'
 import { CREDENTIAL_FILES } from '../../platform/tls/credential-files.js'
 import { readCertificates } from '../certificates/credential-directory.js'
+import { inEachDirectory } from '../certificates/each-directory.js'
 import { exitCodes } from '../printing/help.js'
 import { print, printError } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
@@ -46,9 +47,9 @@ export function addCertsShow(certs: Command): void {
     .description('Shows the owners of certificates, and when these expire.')
     .argument('<directories...>', 'each with ca.crt, tls.crt and tls.key')
     .addHelpText('after', HELP)
-    .action((directories: string[]) => {
-      const rows = directories.map(shown)
-      print(renderTable(COLUMNS, rows))
+    .action(async (directories: string[]) => {
+      const rows = await inEachDirectory(directories, shown)
+      if (rows.length > 0) print(renderTable(COLUMNS, rows))
       for (const { directory, problem } of rows)
         if (problem !== undefined) printError(`warning: in ${directory}, ${problem}`)
     })

@@ -1,13 +1,13 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Argument, type Command, Option } from 'commander'
+import { createConnector } from '../../client/connector.js'
 import { LockkeeperError } from '../../client/index.js'
-import { GrpcConnector } from '../../client/session/grpc-connector.js'
 import { LOG_LEVELS, PROFILE_MS_MAX } from '../../platform/debugging.js'
 import { numberOf } from '../../platform/member-id.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { addressesOf, connectOption } from '../options.js'
+import { addressesOf, connectOption, logLevel } from '../options.js'
 import { duration, nodeNumber } from '../parsers.js'
 import { type Report, rowsOf, statusJson } from '../printing/cluster.js'
 import { summaryOf } from '../printing/cluster-text.js'
@@ -79,7 +79,7 @@ export function addDebug(program: Command): void {
     .command('log-level')
     .summary('change the log level of running nodes')
     .description('Changes the log level of nodes until they are restarted.')
-    .addArgument(new Argument('<level>', 'the new level').choices(LOG_LEVELS))
+    .addArgument(new Argument('<level>', 'the new level').choices(LOG_LEVELS).argParser(logLevel))
     .addOption(onlyNodeOption())
     .addOption(connectOption())
     .addHelpText('after', LOG_LEVEL_HELP)
@@ -95,7 +95,7 @@ async function saveBundle(
   { node, profile = 0 }: DebugFlags,
   self: Command,
 ): Promise<void> {
-  const connector = new GrpcConnector()
+  const connector = createConnector()
   const reports = await askAll(connector, addressesOf(self))
   const nodes = nodesIn(reports, node)
   await writeDirectory(directory, { 'status.json': JSON.stringify(statusJson(reports), undefined, 2) })
@@ -115,7 +115,7 @@ async function saveBundle(
 }
 
 async function setLogLevel(level: string, { node }: DebugFlags, self: Command): Promise<void> {
-  const connector = new GrpcConnector()
+  const connector = createConnector()
   const nodes = nodesIn(await askAll(connector, addressesOf(self)), node)
   await forEachNode(nodes, async ({ id, address }) => {
     const { previousLevel } = await connector.call(

@@ -3,7 +3,7 @@ import { request as requestHttps } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { isWildcard, parseAddress } from '../../platform/address.js'
-import type { NodeConfig } from '../../platform/config.js'
+import type { ConfiguredNode } from '../../platform/config.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, nodeOption } from '../options.js'
 import { exitCodes } from '../printing/help.js'
@@ -41,9 +41,9 @@ export function addHealth(program: Command): void {
     .option('--live', 'only check that it is running: restart it otherwise')
     .addHelpText('after', HELP)
     .action(async ({ config: file, node, live = false }: HealthFlags) => {
-      const { loadNodeConfig } = await import('../../platform/config.js')
+      const { loadCluster, nodeOf } = await import('../../platform/config.js')
       const { status, body } = await ask(
-        loadNodeConfig(file, node, true),
+        nodeOf(file, loadCluster(file).nodes, node),
         live ? '/livez' : '/readyz?verbose',
       )
       print(body.trimEnd())
@@ -51,7 +51,7 @@ export function addHealth(program: Command): void {
     })
 }
 
-async function ask({ admin, tls }: NodeConfig, path: string): Promise<{ status: number; body: string }> {
+async function ask({ admin, tls }: ConfiguredNode, path: string): Promise<{ status: number; body: string }> {
   const address = parseAddress(admin ?? '')
   if (address === undefined)
     throw new CliError(EXIT.config, 'the node has no "admin" address: add one, such as 127.0.0.1:7301')

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { LIMITS } from '../../machine/commands/limits.js'
+import { parseSize } from '../../platform/input/sizes.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
@@ -49,11 +50,8 @@ export function addResults(program: Command): void {
     })
 }
 
-/** 'M', 'Mi' and 'MB' are read as MiB. */
 function size(text: string): number {
-  const [, number, prefix = ''] = /^(\d+(?:\.\d+)?) ?(?:([KMG])i?B?|B)$/i.exec(text.trim()) ?? []
-  const unit = (prefix === '' ? 'B' : `${prefix.toUpperCase()}iB`) as keyof typeof UNITS
-  const bytes = Math.round(Number(number) * UNITS[unit])
+  const bytes = parseSize(text) ?? 0
   if (bytes >= 1 && bytes <= LIMITS.resultQuotaBytesMax) return bytes
   throw new InvalidArgumentError(
     `It must be a size with a unit, such as 256MiB, up to ${sizeText(LIMITS.resultQuotaBytesMax)}.`,

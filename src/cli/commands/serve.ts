@@ -1,6 +1,7 @@
 import { type Command, Option } from 'commander'
 import { isLoopback, parseAddress } from '../../platform/address.js'
 import type { NodeConfig } from '../../platform/config.js'
+import { parseBoolean } from '../../platform/input/text.js'
 import type { LogLevel } from '../../platform/logger.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, logLevelOption, nodeOption } from '../options.js'
@@ -22,7 +23,7 @@ without failed requests, send SIGTERM or SIGINT.
 
 With --join, the node does not create a new cluster. Add it with "lockkeeper
 members add". The option has no effect on a node that has data.
-LOCKKEEPER_JOIN turns it on with any value, including "false".
+LOCKKEEPER_JOIN turns it on with any value but false, no, off or 0.
 
 Without --join, a node that has no data first looks for a cluster of its name,
 and creates one only if it finds none. It cannot find nodes that are down, so
@@ -68,6 +69,7 @@ export function addServe(program: Command): void {
     .option('--insecure', 'without TLS, although other machines can connect')
     .addOption(logLevelOption('info'))
     .addHelpText('after', HELP)
+    .hook('preAction', readJoinVariable)
     .action(
       async ({ config: file, node, join = false, foundAfter, insecure = false, logLevel }: ServeFlags) => {
         const { listenAddresses, loadNodeConfig } = await import('../../platform/config.js')
@@ -78,6 +80,12 @@ export function addServe(program: Command): void {
         await runNode(config, logLevel, foundAfter)
       },
     )
+}
+
+/** Commander looks only at whether the variable is set. A doubtful value means to join, which creates no second cluster. */
+function readJoinVariable(serve: Command): void {
+  if (serve.getOptionValueSource('join') === 'env')
+    serve.setOptionValue('join', parseBoolean(process.env.LOCKKEEPER_JOIN!) ?? true)
 }
 
 /** Without TLS, anyone who can connect to a node can read and change everything. */

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { createConnector } from '../../client/connector.js'
 import { type Connector, LockkeeperError } from '../../client/index.js'
 import { toNodeInfo } from '../../client/reading/info.js'
-import { GrpcConnector } from '../../client/session/grpc-connector.js'
 import { exitCodeOf } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
@@ -49,7 +49,7 @@ export function addStatus(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async ({ json = false, wait }: StatusFlags, self: Command) => {
-      const connector = new GrpcConnector()
+      const connector = createConnector()
       const endMs = performance.now() + wait
       let reports = await askAll(connector, addressesOf(self))
       while (!hasLeader(reports) && performance.now() < endMs) {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { createConnector } from '../../client/connector.js'
 import { LockkeeperError, type NameInfo } from '../../client/index.js'
 import type { Reader } from '../../client/reading/reads.js'
-import { GrpcConnector } from '../../client/session/grpc-connector.js'
 import { addressesOf, connectOption } from '../options.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
@@ -36,7 +36,7 @@ export function addTop(program: Command): void {
     .action(async (_: unknown, self: Command) => {
       const end = new AbortController()
       const stopListening = onEndSignal(() => end.abort())
-      const connector = new GrpcConnector()
+      const connector = createConnector()
       try {
         await withReaders(addressesOf(self), async ({ reader }) => {
           while (!end.signal.aborted) {

@@ -3,7 +3,8 @@ import { connectOption } from '../options.js'
 import { repeated, validLabel } from '../parsers.js'
 import { changePolicy, withOne, withoutOne } from '../policy.js'
 import { exitCodes, exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { print, printError } from '../printing/print.js'
+import { nameWarnings } from '../rules.js'
 
 const HELP = `
 Examples:
@@ -47,6 +48,7 @@ export function addUser(program: Command): void {
     .action(async (name: string, { role: roles }: { role: string[] }, self: Command) => {
       await changePolicy(self, ({ users }) => ({ users: withOne(users, { name, roles }) }))
       print(`User "${name}" has ${roles.length === 1 ? 'the role' : 'the roles'} ${roles.join(', ')}.`)
+      for (const warning of nameWarnings('user', name)) printError(warning)
     })
   user
     .command('remove')

@@ -1,5 +1,6 @@
+import { createConnector } from '../../client/connector.js'
 import { LockkeeperError } from '../../client/index.js'
-import { GrpcConnector } from '../../client/session/grpc-connector.js'
+import type { GrpcConnector } from '../../client/session/grpc-connector.js'
 import type { VerifiedBackup } from '../../cluster/recovery/backup/read.js'
 import { diskBackup } from '../../cluster/recovery/disk-backup.js'
 import { verifyDisk } from '../../cluster/recovery/verify-disk.js'
@@ -19,7 +20,7 @@ export interface SavedBackup extends VerifiedBackup {
  */
 export function saveBackup(addresses: readonly string[], file: string): Promise<SavedBackup> {
   return saveTo(file, async (target) => {
-    const connector = new GrpcConnector()
+    const connector = createConnector()
     try {
       return await fromFirstOf(addresses, connector, target)
     } finally {

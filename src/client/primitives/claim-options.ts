@@ -63,14 +63,15 @@ export function toAcquireRequest(
   kind: ClaimKind = {},
 ): AcquireRequest {
   const { waitMs, ifAvailable = false, label = '', data = '', owner = '' } = options
+  const limitMs = ifAvailable ? 0 : waitMs === undefined ? undefined : toWholeMs('waitMs', waitMs)
   const request: AcquireRequest = {
     session: undefined,
     slot: 0,
     seq: 0,
     names: toNames(names),
     mode: kind.mode ?? ClaimMode.EXCLUSIVE,
-    waitMs: waitMs === undefined || ifAvailable ? 0 : toWholeMs('waitMs', waitMs),
-    ifAvailable: ifAvailable || waitMs === 0,
+    waitMs: limitMs ?? 0,
+    ifAvailable: limitMs === 0,
     label,
     data,
     owner,

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createConnector } from '../connector.js'
 import { ConnectError, RefusedError, UnreachableError } from '../errors.js'
 import type { LeaderCalls } from '../ports.js'
-import { GrpcConnector } from '../session/grpc-connector.js'
+import type { GrpcConnector } from '../session/grpc-connector.js'
 import { Route } from '../session/route.js'
 
 /** To find the leader, elections included. */
@@ -23,7 +24,7 @@ export class Operator implements Disposable {
 
   /** `tls`: as for `connect()`. */
   constructor(addresses: readonly string[], tls?: string) {
-    this.#connector = new GrpcConnector(tls)
+    this.#connector = createConnector(tls)
     this.#route = new Route(addresses)
     this.#address = this.#route.next()
   }

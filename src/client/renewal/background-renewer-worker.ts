@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads'
-import { GrpcConnector } from '../session/grpc-connector.js'
+import { createConnector } from '../connector.js'
 import { processClock } from '../system.js'
 import { BackgroundRenewer } from './background-renewer.js'
 import type { RenewerMessage, RenewerThreadData } from './background-renewer-thread.js'
@@ -12,7 +12,7 @@ let newestToken = new Promise<string>((resolve) => {
   receivedFirst = resolve
 })
 
-const connector = new GrpcConnector(tls, typeof token === 'object' ? () => newestToken : token)
+const connector = createConnector(tls, typeof token === 'object' ? () => newestToken : token)
 const renewer = new BackgroundRenewer({ clock: processClock, connector }, config, () =>
   parentPort?.postMessage('ready'),
 )

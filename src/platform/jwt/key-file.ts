@@ -1,9 +1,12 @@
 import { createPublicKey } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { createLocalJWKSet, type JSONWebKeySet, type JWK, type LocalJWKSet } from 'jose'
+import { createLocalJWKSet, type JWK, type LocalJWKSet } from 'jose'
+import { foundInstead, toPem } from '../input/pem.js'
+import { decodeText } from '../input/text.js'
 import { CredentialsError } from '../tls/credential-files.js'
 
 const PEM = /-----BEGIN ((?:RSA )?PUBLIC KEY|CERTIFICATE)-----[^-]+-----END \1-----/g
+const JSON_START = /^\s*(\[\s*)?\{/
 
 /** The public keys of an issuer of tokens. */
 export interface IssuerKeys {
@@ -11,18 +14,22 @@ export interface IssuerKeys {
   readonly text: string
   /** Finds the keys that a token may be signed with, by its header. */
   readonly find: LocalJWKSet
-  /** In a JWKS. Keys in PEM have no names, so each may be that of a token. */
+  /** In a JWKS. Keys in PEM have no names, and a single JWK may have none, so each may be that of a token. */
   readonly haveIds: boolean
 }
 
-/** Reads a JWKS, or public keys in PEM. Returns `before` if the file is the same. Throws a `CredentialsError`. */
+/** Reads a JWKS, one JWK or a list of them, or public keys in PEM. Returns `before` if the file is the same. Throws a `CredentialsError`. */
 export function readKeys(path: string, before?: IssuerKeys): IssuerKeys {
   try {
-    const text = readFileSync(path, 'utf8')
+    const bytes = readFileSync(path)
+    const decoded = decodeText(bytes)
+    const isJson = JSON_START.test(decoded)
+    const text = isJson ? decoded : toPem(bytes)
     if (text === before?.text) return before
-    const haveIds = text.trimStart().startsWith('{')
-    const keys = haveIds ? (JSON.parse(text) as JSONWebKeySet).keys : (text.match(PEM) ?? []).map(toJwk)
-    if (!Array.isArray(keys) || keys.length === 0) throw new Error('it has no public keys')
+    const { keys, haveIds } = isJson
+      ? keysOfJson(JSON.parse(text))
+      : { keys: (text.match(PEM) ?? []).map(toJwk), haveIds: false }
+    if (keys.length === 0) throw new Error(`it has no public keys${foundInstead(text)}`)
     if (keys.some(({ d, k }) => d !== undefined || k !== undefined)) throw new Error('it has a secret key')
     return { text, find: createLocalJWKSet({ keys }), haveIds }
   } catch (cause) {
@@ -31,6 +38,14 @@ export function readKeys(path: string, before?: IssuerKeys): IssuerKeys {
       { cause },
     )
   }
+}
+
+function keysOfJson(json: Record<string, unknown>): { keys: JWK[]; haveIds: boolean } {
+  if (typeof json.jwks_uri === 'string')
+    throw new Error(`it is a discovery document; the keys are at ${json.jwks_uri}`)
+  if (Array.isArray(json.keys)) return { keys: json.keys, haveIds: true }
+  const keys = ([json].flat() as JWK[]).filter(({ kty }) => kty !== undefined)
+  return { keys, haveIds: keys.every(({ kid }) => kid !== undefined) }
 }
 
 function toJwk(pem: string): JWK {

@@ -1,7 +1,10 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createSecureContext, type SecureContext } from 'node:tls'
+import { InputError } from '../input/input-error.js'
+import { expandPath } from '../input/paths.js'
+import { foundInstead, privateKeyIn, toPem } from '../input/pem.js'
 import { type CertificateChain, chainOf, chainProblem, usageProblem } from './certificate-chain.js'
 import { checkChainLimits } from './certificate-limits.js'
 import { Reloaded } from './reloaded.js'
@@ -76,7 +79,8 @@ export interface ClientCredentials {
 }
 
 /** If the directory has no certificate, the client shows none: it has a token. Throws a `CredentialsError`. */
-export function clientCredentials(directory: string): ClientCredentials {
+export function clientCredentials(written: string): ClientCredentials {
+  const directory = attempt(written, () => expandPath(written))
   if (existsSync(join(directory, CREDENTIAL_FILES.cert)))
     return new CredentialFiles(directory, { check: (_, chain) => usageProblem(chain, 'client') })
   const path = resolve(directory, CREDENTIAL_FILES.ca)
@@ -120,7 +124,10 @@ function read(directory: string, check: CertificateCheck | undefined, before?: C
     const authorities = certificatesIn(caText, CREDENTIAL_FILES.ca)
     const sent = certificatesIn(certText, CREDENTIAL_FILES.cert)
     const certificate = sent[0]!
-    if (!certificate.checkPrivateKey(createPrivateKey(key)))
+    const privateKey = privateKeyIn(key, CREDENTIAL_FILES.key)
+    if (sent.findIndex((each) => each.checkPrivateKey(privateKey)) > 0)
+      throw new InputError('tls.crt has its certificates in the wrong order; put the one of tls.key first')
+    if (!certificate.checkPrivateKey(privateKey))
       throw new OtherKeyError('tls.key does not belong to tls.crt')
     // Nodes would close the connection, and only their logs would say why.
     checkChainLimits(sent.map(({ raw }) => raw))
@@ -144,7 +151,7 @@ export function certificatesIn(text: string, file: string): X509Certificate[] {
   const found = text.match(PEM_CERTIFICATE) ?? []
   if (found.length < text.split(PEM_BEGIN).length - 1)
     throw new Error(`a certificate in ${file} is incomplete`)
-  if (found.length === 0) throw new Error(`${file} has no certificate`)
+  if (found.length === 0) throw new Error(`${file} has no certificate${foundInstead(text)}`)
   return found.map((pem) => new X509Certificate(pem))
 }
 
@@ -155,12 +162,13 @@ export function pemOf(certificates: readonly X509Certificate[]): string {
 
 function readText(path: string): string {
   try {
-    return readFileSync(path, 'utf8')
+    return toPem(readFileSync(path))
   } catch (error) {
-    throw new CredentialsError(
-      `can't read ${path} (${(error as Error).message}): "lockkeeper certs" makes such files`,
-      { cause: error },
-    )
+    const isFile = (error as NodeJS.ErrnoException).code === 'ENOTDIR'
+    const remedy = isFile ? 'name the directory of ca.crt, not a file' : '"lockkeeper certs" makes such files'
+    throw new CredentialsError(`can't read ${path} (${(error as Error).message}): ${remedy}`, {
+      cause: error,
+    })
   }
 }
 
@@ -169,9 +177,9 @@ function attempt<T>(directory: string, action: () => T): T {
     return action()
   } catch (cause) {
     const reason = (cause as Error).message
-    throw new CredentialsError(
-      `the certificates in ${directory} can't be used (${reason}): replace ca.crt, tls.crt and tls.key together`,
-      { cause },
-    )
+    const remedy = cause instanceof InputError ? '' : ': replace ca.crt, tls.crt and tls.key together'
+    throw new CredentialsError(`the certificates in ${directory} can't be used (${reason})${remedy}`, {
+      cause,
+    })
   }
 }

@@ -1,0 +1,35 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { CREDENTIAL_FILES } from '../../platform/tls/credential-files.js'
+import { CliError } from '../exit-codes.js'
+import { printError } from '../printing/print.js'
+
+/**
+ * Resolves with the results of the directories for which `action` succeeds. A failure is printed and sets the exit code,
+ * and the directories after it still get their turn. A pattern also matches the directories of clients that have only a
+ * token: these are skipped, unless there are no others.
+ */
+export async function inEachDirectory<T>(
+  directories: readonly string[],
+  action: (directory: string) => T | Promise<T>,
+): Promise<T[]> {
+  const results: T[] = []
+  const maySkip = !directories.every(hasOnlyAuthorities)
+  for (const directory of directories)
+    try {
+      if (maySkip && hasOnlyAuthorities(directory))
+        printError(`skipped ${directory}: it has no certificate of its own, only ${CREDENTIAL_FILES.ca}`)
+      else results.push(await action(directory))
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error
+      printError(error.message)
+      process.exitCode = error.exitCode
+    }
+  return results
+}
+
+function hasOnlyAuthorities(directory: string): boolean {
+  const { ca, cert, key } = CREDENTIAL_FILES
+  const has = (name: string): boolean => existsSync(join(directory, name))
+  return has(ca) && !has(cert) && !has(key)
+}

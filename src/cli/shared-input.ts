@@ -1,0 +1,42 @@
+/** What holds for the options and arguments of all commands. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { connectOption, tlsOption, tokenFileOption } from './options.js'
+import { path, repeated } from './parsers.js'
+
+/** These run nodes. To ignore `--tls` there would leave a node without the TLS that the user asked for. */
+const SERVERS = ['serve', 'dev', 'sale']
+const PATH_NAME = /^(file|directory|directories)$/
+
+/** To be called when all commands have been added. */
+export function shareInput(parent: Command): void {
+  for (const command of parent.commands) {
+    readPaths(command)
+    acceptGlobalOptions(command)
+    shareInput(command)
+  }
+}
+
+/** Whatever the help calls a file or a directory is a path. */
+function readPaths({ options, registeredArguments }: Command): void {
+  for (const option of options)
+    if (PATH_NAME.test(/<(\w+)>/.exec(option.flags)?.[1] ?? '') && !option.parseArg) option.argParser(path)
+  for (const argument of registeredArguments)
+    if (PATH_NAME.test(argument.name()) && !argument.parseArg)
+      argument.argParser<unknown>((text, before) =>
+        argument.variadic ? repeated(path)(text, before as string[] | undefined) : path(text),
+      )
+}
+
+/** The help of the program lists them, so that of a command does not. */
+function acceptGlobalOptions(command: Command): void {
+  const isServer = SERVERS.includes(command.name())
+  for (const option of [connectOption(), tlsOption(), tokenFileOption()])
+    if (!command.options.some(({ long }) => long === option.long))
+      command.addOption((isServer ? new Option(option.flags).argParser(onlyForClients) : option).hideHelp())
+}
+
+function onlyForClients(): never {
+  throw new InvalidArgumentError(
+    'This option is for clients. A node takes its addresses and certificates from the file of "serve --config".',
+  )
+}

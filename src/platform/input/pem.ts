@@ -1,0 +1,74 @@
+/** Certificates and keys as tools export them, and as they arrive after a copy and paste. */
+import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto'
+import { InputError } from './input-error.js'
+import { decodeText } from './text.js'
+
+/** Its lines may be indented, joined, or separated by the two characters `\n`, as in JSON. */
+const BLOCK = /-----BEGIN ([A-Z\d ]+)-----([\w+/=\s\\]+)-----END \1-----/g
+const BEGIN = '-----BEGIN '
+const BEGIN_IN_BASE64 = 'LS0tLS1CRUdJTi'
+const DER_SEQUENCE = 0x30
+const ENCRYPTED = /-----BEGIN ENCRYPTED |Proc-Type: 4,ENCRYPTED/
+
+const DER_READERS: readonly ((key: Buffer) => string | Buffer)[] = [
+  certificatesOfDer,
+  ...(['pkcs8', 'sec1', 'pkcs1'] as const).map(
+    (type) => (key: Buffer) =>
+      createPrivateKey({ key, format: 'der', type }).export({ format: 'pem', type: 'pkcs8' }),
+  ),
+  (key) => createPublicKey({ key, format: 'der', type: 'spki' }).export({ format: 'pem', type: 'spki' }),
+]
+
+/**
+ * Returns the content of a file in PEM as OpenSSL reads it. The file may also be DER, or PEM in base64 as a Kubernetes
+ * secret has it. Throws an `InputError` for other binary formats.
+ */
+export function toPem(bytes: Buffer): string {
+  const text = decodeText(bytes)
+  if (text.trimStart().startsWith(BEGIN_IN_BASE64)) return toPem(Buffer.from(text, 'base64'))
+  if (bytes[0] === DER_SEQUENCE && !text.includes(BEGIN)) return pemOfDer(bytes)
+  return text.replace(BLOCK, (_, label: string, body: string) => {
+    const lines = body.replace(/\\[rn]|\s/g, '').replace(/.{1,64}/g, '$&\n')
+    return `\n${BEGIN}${label}-----\n${lines}-----END ${label}-----\n`
+  })
+}
+
+function pemOfDer(der: Buffer): string {
+  for (const read of DER_READERS)
+    try {
+      return read(der).toString()
+    } catch {
+      // It may be of the next kind.
+    }
+  throw new InputError(
+    'it is binary, and not a certificate or an unencrypted key in DER; convert PKCS #12 with "openssl pkcs12 -nodes", and an encrypted key with "openssl pkey"',
+  )
+}
+
+/** The constructor reads only the first, and would drop the others of a chain in silence. */
+function certificatesOfDer(der: Buffer): string {
+  const first = new X509Certificate(der)
+  const others = der.subarray(first.raw.length)
+  return first.toString() + (others[0] === DER_SEQUENCE ? certificatesOfDer(others) : '')
+}
+
+/** Names the first block of a text, for a message about a file that has the wrong kind: `, but "BEGIN PRIVATE KEY"`. */
+export function foundInstead(pem: string): string {
+  const label = /-----BEGIN ([A-Z\d ]+)-----/.exec(pem)?.[1]
+  return label === undefined ? '' : `, but "BEGIN ${label}"`
+}
+
+/** Throws an `InputError` whose message names `file`. */
+export function privateKeyIn(pem: string, file: string): KeyObject {
+  try {
+    return createPrivateKey(pem)
+  } catch (cause) {
+    throw new InputError(`${file} ${keyProblem(pem)}`, { cause })
+  }
+}
+
+function keyProblem(pem: string): string {
+  if (ENCRYPTED.test(pem)) return 'is encrypted; remove its passphrase with "openssl pkey"'
+  if (/-----BEGIN (RSA |EC )?PRIVATE KEY/.test(pem)) return 'has a key that is incomplete or damaged'
+  return `has no private key for TLS${foundInstead(pem)}`
+}
