@@ -26,6 +26,7 @@ import { ConfirmedReads } from './confirmed-reads.js'
 import { DiskQueue } from './disk-queue.js'
 import { DivergenceDetector } from './divergence.js'
 import type { ReplicaHandlers } from './handlers.js'
+import { Lag } from './lag.js'
 import { LogWindow } from './log-window.js'
 import { payloadProblem } from './payload.js'
 import type { NodeDisk } from './ports/node-disk.js'
@@ -62,6 +63,7 @@ const REPORTED = ['leader', 'term', 'serving', 'config', 'configCommitted', 'tra
  * It never waits: while a write is in flight, messages are handled, and proposals gather for the next entry.
  */
 export class Replica {
+  readonly lag: Lag
   readonly #parts: ReplicaParts
   readonly #disk: DiskQueue
   readonly #checkpoints: Checkpointer
@@ -89,6 +91,7 @@ export class Replica {
     this.#parts = parts
     const { raft, machine, disk, transport, clock, tickMs, checkpointBytes, applyBudget } = parts
     this.#status = raft.status()
+    this.lag = new Lag(clock, () => this.appliedIndex)
     this.#proposer = new Proposer({ machine: () => this.machine, clock, tickMs })
     const onFailed = (error: unknown): void => this.#fail(error)
     this.#disk = new DiskQueue(disk.log, clock, {
@@ -248,6 +251,7 @@ export class Replica {
       const problem = payloadProblem(payload)
       if (problem !== undefined) return this.#parts.transport.closeInbound(from, problem)
     }
+    if (message.kind === 'append_entries') this.lag.onCommitted(message.commit)
     this.#input({ kind: 'message', from, message })
   }
 
@@ -386,6 +390,7 @@ export class Replica {
     this.#reads.resolve(output.reads)
     for (const peer of output.snapshots) void this.#sender.send(peer)
     const { commitIndex, persistedIndex } = this.#parts.raft.view()
+    if (output.status.serving) this.lag.onCommitted(commitIndex)
     this.#checkpoints.onPersisted(persistedIndex)
     this.#handlers?.onStepped(Math.min(commitIndex, persistedIndex))
   }

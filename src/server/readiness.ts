@@ -1,50 +1,53 @@
+import { isVoter } from '../../raft/index.js'
 import type { Check } from '../protocol/readiness.js'
 import type { Replica } from '../replica/replica.js'
 import type { Reserves } from '../service/reserves/reserves.js'
 
 export interface CheckedParts {
-  readonly replica: Pick<Replica, 'status' | 'appliedIndex'>
+  readonly replica: Pick<Replica, 'status' | 'hasAppliedTerm' | 'lag'>
   readonly reserves: Pick<Reserves, 'readings'>
   readonly fencedOff: () => string
   /** When the first certificate in the chains of the node expires; 0 without TLS. */
   readonly certificateExpiresMs: number
 }
 
-/** Of log entries that are committed and not applied. A busy node is some hundred behind for a moment. */
-const LAG_MAX = 10_000
-
-/** Whether this node can serve clients now, check by check. */
+/**
+ * Whether this node serves clients and counts towards the majority now, check by check. A rolling restart stops the next node as
+ * soon as all of them pass.
+ */
 export function checksOf({
   replica,
   reserves,
   fencedOff,
   certificateExpiresMs,
 }: CheckedParts): readonly Check[] {
-  const { leader, commitIndex } = replica.status
-  const lag = commitIndex - replica.appliedIndex
+  const { id, leader, config } = replica.status
   return [
     { name: 'loaded', problem: undefined },
     {
       name: 'leader',
       problem: leader === 0 ? 'this node knows no leader: run "lockkeeper status"' : undefined,
     },
+    { name: 'caught-up', problem: lagProblem(replica) },
     {
-      name: 'caught-up',
-      problem: lag > LAG_MAX ? `${lag} log entries are not applied yet: wait` : undefined,
+      name: 'voter',
+      problem: isVoter(config, id) ? undefined : 'this node has no vote: run "lockkeeper members"',
     },
-    {
-      name: 'not-fenced-off',
-      problem: fencedOff() || undefined,
-    },
-    ...reserves.readings.map(({ resource, freeBytes, reserveBytes }) => ({
-      name: resource,
-      problem:
-        freeBytes < reserveBytes
-          ? `${freeBytes} bytes are free, and ${reserveBytes} are the reserve: see "Something is wrong" in docs/operate/troubleshooting.md`
-          : undefined,
-    })),
+    { name: 'not-fenced-off', problem: fencedOff() || undefined },
+    ...reserves.readings.map(reserveCheck),
     ...(certificateExpiresMs === 0 ? [] : [certificatesCheck(certificateExpiresMs)]),
   ]
+}
+
+function lagProblem({ lag: { entries }, hasAppliedTerm }: CheckedParts['replica']): string | undefined {
+  if (entries > 0) return `${entries} committed log entries are not applied yet: wait`
+  return hasAppliedTerm ? undefined : 'no log entry of the current leader is applied yet: wait'
+}
+
+/** It never fails. All nodes run low together, and clients must still reach them to renew sessions and to release locks. */
+function reserveCheck({ resource, freeBytes, reserveBytes }: Reserves['readings'][number]): Check {
+  const note = `but low: ${freeBytes} bytes are free, and ${reserveBytes} are the reserve; see "Something is wrong" in docs/operate/troubleshooting.md`
+  return { name: resource, problem: undefined, ...(freeBytes < reserveBytes ? { note } : {}) }
 }
 
 function certificatesCheck(expiresMs: number): Check {

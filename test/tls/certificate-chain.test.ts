@@ -88,7 +88,7 @@ describe('the chain of a certificate', () => {
   })
 
   it('makes a node unready once it has ended', () => {
-    const replica = { status: { leader: 1, commitIndex: 0 }, appliedIndex: 0 }
+    const replica = { status: { id: 1, leader: 1, config: { voters: [1] } }, lag: { entries: 0 } }
     const parts = { replica, reserves: { readings: [] }, fencedOff: () => '', certificateExpiresMs: 1_000 }
     assert.match(checksOf(parts).at(-1)!.problem!, /expired at 1970-01-01T00:00:01/)
   })

@@ -10,7 +10,10 @@ export interface ObservedParts {
   readonly self: NodeId
   readonly clusterId: string
   readonly version: string
-  readonly replica: Pick<Replica, 'machine' | 'status' | 'appliedIndex' | 'clusterNow' | 'writingForMs'>
+  readonly replica: Pick<
+    Replica,
+    'machine' | 'status' | 'appliedIndex' | 'lag' | 'clusterNow' | 'writingForMs'
+  >
   readonly reserves: Pick<Reserves, 'readings' | 'shortage'>
   /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<NodeId>
@@ -26,6 +29,7 @@ export function addNodeState(registry: Registry, parts: ObservedParts): void {
   for (const metric of [
     ...stateMetrics(parts),
     ...raftMetrics(parts),
+    lagMetric(parts),
     ...reserveMetrics(parts),
     quotaMetric(parts),
     ...clientMetrics(parts),
@@ -158,6 +162,14 @@ function raftMetrics({
       read: isFencedOff,
     },
   ]
+}
+
+function lagMetric({ replica }: ObservedParts): MetricSpec {
+  return {
+    name: 'lockkeeper_entries_behind',
+    help: 'Log entries that the leader has committed and this node has not applied; 0 while it is less than five seconds behind.',
+    read: () => replica.lag.entries,
+  }
 }
 
 function reserveMetrics({ reserves }: ObservedParts): readonly MetricSpec[] {

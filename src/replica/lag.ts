@@ -1,0 +1,38 @@
+import type { LogIndex } from '../../raft/index.js'
+import type { Clock } from '../platform/clock.js'
+
+/** A busy node is always a few entries behind, so only those that were committed this long ago count. */
+const TOLERANCE_MS = 5_000
+
+/**
+ * How far a node is behind its cluster. Its own commit index does not show that, because it never exceeds the end of its own
+ * log. Nor does a number of entries: a hundred may hold a gigabyte.
+ */
+export class Lag {
+  readonly #clock: Clock
+  readonly #appliedIndex: () => LogIndex
+  #committed: LogIndex = 0
+  /** A commit index that the node has yet to reach, and when it learned of it. */
+  #target = { index: 0, atMs: Number.NEGATIVE_INFINITY }
+  /** The node has applied everything that was committed at this time. */
+  #currentAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(clock: Clock, appliedIndex: () => LogIndex) {
+    this.#clock = clock
+    this.#appliedIndex = appliedIndex
+  }
+
+  /** The committed entries that are not applied here; 0 while the node keeps up. */
+  get entries(): number {
+    const keepsUp = this.#clock.nowMs() - this.#currentAtMs <= TOLERANCE_MS
+    return keepsUp ? 0 : Math.max(0, this.#committed - this.#appliedIndex())
+  }
+
+  /** The leader has committed the log up to here. To be called for each heartbeat, also without a change. */
+  onCommitted(index: LogIndex): void {
+    this.#committed = Math.max(this.#committed, index)
+    if (this.#appliedIndex() < this.#target.index) return
+    this.#currentAtMs = this.#target.atMs
+    this.#target = { index: this.#committed, atMs: this.#clock.nowMs() }
+  }
+}
