@@ -20,6 +20,20 @@ groups:
         annotations:
           summary: "Only {{ $value }} nodes reply, too few for a majority: locks can be neither acquired nor released."
           runbook: docs/operate/troubleshooting.md#lockkeepernomajority
+      - alert: LockkeeperNoTargets
+        # A pod without an address is not a target, so it has no `up` at all. The second half notices one of several clusters.
+        expr: |
+          group by (cluster) (
+            absent(up{job="lockkeeper"})
+            or
+            group by (cluster) (max_over_time(up{job="lockkeeper"}[1h])) unless group by (cluster) (up{job="lockkeeper"})
+          )
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus finds no node of the cluster: all of them are gone, or nothing monitors them."
+          runbook: docs/operate/troubleshooting.md#lockkeepernotargets
       - alert: LockkeeperNodeDown
         expr: up{job="lockkeeper"} == 0
         for: 1m
@@ -87,7 +101,7 @@ groups:
           summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} may have lost data, and has not rejoined."
           runbook: docs/operate/troubleshooting.md#lockkeeperfencedoff
       - alert: LockkeeperBehind
-        expr: lockkeeper_commit_index - lockkeeper_applied_index > 10000
+        expr: lockkeeper_entries_behind > 0
         for: 5m
         labels:
           severity: warning

@@ -22,8 +22,7 @@ tests:
       - { series: 'lockkeeper_leader_changes_total{cluster="c",node="1"}', values: "1x100 2x300" }
       - { series: 'lockkeeper_peer_connected{cluster="c",node="1",peer="2"}', values: "1x400" }
       - { series: 'lockkeeper_fenced_off{cluster="c",node="1"}', values: "0x400" }
-      - { series: 'lockkeeper_commit_index{cluster="c",node="1"}', values: "90000x400" }
-      - { series: 'lockkeeper_applied_index{cluster="c",node="1"}', values: "89990x400" }
+      - { series: 'lockkeeper_entries_behind{cluster="c",node="1"}', values: "0x400" }
       - { series: 'lockkeeper_certificate_expiry_timestamp_seconds{cluster="c",node="1"}', values: "0x400" }
       - {
           series: 'lockkeeper_certificate_expiry_timestamp_seconds{cluster="c",node="2"}',
@@ -55,8 +54,7 @@ tests:
       - { series: 'lockkeeper_leader_changes_total{cluster="c",node="1"}', values: "0+1x400" }
       - { series: 'lockkeeper_peer_connected{cluster="c",node="1",peer="2"}', values: "0x400" }
       - { series: 'lockkeeper_fenced_off{cluster="c",node="1"}', values: "1x400" }
-      - { series: 'lockkeeper_commit_index{cluster="c",node="1"}', values: "90000x400" }
-      - { series: 'lockkeeper_applied_index{cluster="c",node="1"}', values: "70000x400" }
+      - { series: 'lockkeeper_entries_behind{cluster="c",node="1"}', values: "40x400" }
       - {
           series: 'lockkeeper_certificate_expiry_timestamp_seconds{cluster="c",node="1"}',
           values: "1000000x400",
@@ -89,3 +87,25 @@ tests:
           - { labels: '{alertname="LockkeeperEventLoopBlocked"}', value: 1 }
           - { labels: '{alertname="LockkeeperLocksLost"}', value: 1 }
           - { labels: '{alertname="LockkeeperLongWait"}', value: 1 }
+
+  - name: all pods are gone
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",instance="a"}', values: "1 1 stale" }
+    promql_expr_test:
+      - expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples: &gone [{ labels: '{alertname="LockkeeperNoTargets",severity="critical"}', value: 1 }]
+      - expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 90m
+        exp_samples: *gone
+
+  - name: all pods of one of two clusters are gone
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockkeeper",cluster="c",instance="a"}', values: "1 1 stale" }
+      - { series: 'up{job="lockkeeper",cluster="d",instance="b"}', values: "1x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples: [{ labels: '{alertname="LockkeeperNoTargets",cluster="c"}', value: 1 }]

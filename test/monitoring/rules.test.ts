@@ -19,10 +19,12 @@ function namesIn(text: string): Set<string> {
 }
 
 describe('alerts, dashboard and docs', { timeout: 60_000 }, () => {
+  let scraped: string
   let shown: Set<string>
   before(async () => {
     const node = await OneNode.start()
     const { body } = await ask(node.adminAddress, '/metrics')
+    scraped = body
     shown = new Set([...body.matchAll(/^# TYPE (lockkeeper_\w+)/gm)].map(([, name]) => name!))
     await node.stop()
   })
@@ -38,6 +40,12 @@ describe('alerts, dashboard and docs', { timeout: 60_000 }, () => {
     const explained = namesIn(METRICS)
     const missing = [...shown].filter((name) => !explained.has(name) && !name.startsWith('lockkeeper_port_'))
     assert.deepEqual(missing, [])
+  })
+
+  it('have metrics that promtool accepts', { skip: NO_PROMETHEUS }, () => {
+    const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: scraped })
+    assert.equal(status, 0, `${stdout}${stderr}`)
+    assert.match(scraped, /^nodejs_active_requests_total\b/m)
   })
 
   it('say in the runbook what to do about each alert', () => {

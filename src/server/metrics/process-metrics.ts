@@ -41,6 +41,7 @@ export function addProcessMetrics(registry: Registry, figures: () => ProcessFigu
   collectDefaultMetrics({ register: registry })
   for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
   countDescriptorsWithoutListing(registry)
+  removeType(registry, 'nodejs_active_requests_total')
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
 }
 
@@ -50,6 +51,11 @@ function countDescriptorsWithoutListing(registry: Registry): void {
   if (read() === 0) return
   registry.removeSingleMetric(OPEN_DESCRIPTORS)
   addMetric(registry, { name: OPEN_DESCRIPTORS, help: 'Number of open file descriptors.', read })
+}
+
+/** Only a counter may end in `_total`. This gauge of prom-client keeps its name for existing queries, and so has no type. */
+function removeType(registry: Registry, name: string): void {
+  Object.assign(registry.getSingleMetric(name) ?? {}, { type: 'untyped' })
 }
 
 function portMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
