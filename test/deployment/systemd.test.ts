@@ -112,6 +112,10 @@ describe('three nodes with TLS under systemd', { skip }, () => {
     assert.deepEqual([await property(1, 'NRestarts'), await property(3, 'NRestarts')], ['0', '1'])
   })
 
+  it('are restarted for as long as they cannot start', async () => {
+    assert.equal(await property(1, 'StartLimitIntervalUSec'), '0')
+  })
+
   it('stop in good order, and are not restarted with an invalid configuration', async () => {
     await shell('systemctl stop lockkeeper@1')
     assert.equal(await property(1, 'Result'), 'success')
