@@ -24,3 +24,19 @@ export function isWildcard({ host }: Address): boolean {
 export function isLoopback({ host }: Address): boolean {
   return host === 'localhost' || host === '[::1]' || /^127(\.\d+){3}$/.test(host)
 }
+
+/**
+ * Where other nodes reach the port for clients of this one. If a container publishes that port on the loopback address of its host, they
+ * can't use that address, and use the host at which they reach its port for peers.
+ */
+export function clientAddressForNodes(node: {
+  readonly peer: string
+  readonly client: string
+  readonly listen?: { readonly client?: string | undefined } | undefined
+}): string {
+  const [peer, client, own] = [node.peer, node.client, node.listen?.client ?? node.client].map(parseAddress)
+  if (peer === undefined || client === undefined || own === undefined) return node.client
+  return isLoopback(client) && !isLoopback(peer) && !isLoopback(own)
+    ? `${peer.host}:${own.port}`
+    : node.client
+}

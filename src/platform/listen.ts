@@ -27,7 +27,8 @@ export async function listenAt(
     const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_KEEPALIVE_MS })
     server.on('connection', onConnection)
     try {
-      await once(server.listen({ host: ip, port }), 'listening')
+      // Without a host, Node.js listens on `::`, or on 0.0.0.0 if the kernel has no IPv6.
+      await once(server.listen(ip === '::' ? { port } : { host: ip, port }), 'listening')
       servers.push(server)
     } catch (error) {
       failures.push(error as NodeJS.ErrnoException)

@@ -3,7 +3,8 @@ import { spawnSync } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { it } from 'node:test'
 import { parse } from 'yaml'
-import { loadCluster } from '../../src/platform/config.js'
+import { othersOf } from '../../src/cluster/recovery/other-nodes.js'
+import { loadCluster, loadNodeConfig } from '../../src/platform/config.js'
 import { needs } from '../needs.js'
 import { readText } from '../tidy/files.js'
 
@@ -26,6 +27,12 @@ it('the file for docker compose publishes the ports at which the nodes are reach
   const mounted = Object.values<{ volumes?: string[] }>(services).flatMap(({ volumes = [] }) => volumes)
   for (const volume of mounted.filter((each) => each.startsWith('.')))
     assert.notEqual(readText(join(dirname(FILE), volume.split(':')[0]!)), '')
+})
+
+it('a node that rejoins asks the other containers, and not the loopback address of its own', async () => {
+  const othersIn = (file: string) => othersOf(loadNodeConfig(`cluster-configs/${file}`, 3, true))
+  assert.deepEqual(await othersIn('compose/lockkeeper.yaml'), ['node-1:7101', 'node-2:7102'])
+  assert.deepEqual(await othersIn('three.yaml'), ['127.0.0.1:7101', '127.0.0.1:7102'])
 })
 
 it('docker compose accepts the file', { skip: needs('docker-compose') }, () => {

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { Option } from 'commander'
 import { checkPrincipalFields } from '../../machine/commands/generated.js'
 import { ADMIN_ROLE, NODE_ROLE } from '../../machine/commands/policy.js'
-import { isWildcard, parseAddress } from '../../platform/address.js'
+import { clientAddressForNodes, isWildcard, parseAddress } from '../../platform/address.js'
 import type { ConfiguredNode } from '../../platform/config.js'
 import { hostOf } from '../../platform/dns/names.js'
 import { COMMON_NAME_MAX, nodeName } from '../../platform/tls/certificate-names.js'
@@ -98,7 +98,7 @@ export async function addClientCertificate(
 async function issueToNode(
   authorities: { readonly nodes: Authority; readonly clients: Authority },
   clusterId: string,
-  { id, client, admin }: Pick<ConfiguredNode, 'id' | 'client' | 'admin'>,
+  { id, peer, client, admin, listen }: Pick<ConfiguredNode, 'id' | 'peer' | 'client' | 'admin' | 'listen'>,
   directory: string,
   hosts: readonly string[],
 ): Promise<string> {
@@ -107,7 +107,8 @@ async function issueToNode(
   const node = { type: 'url', value: nodeName(clusterId, id) } as const
   await authorities.nodes.issue(join(own, 'peer'), { name, names: [node], isServer: true })
   // For clients and operators, which know the node by its address.
-  const names = [node, ...hostNames([client, admin ?? client], hosts)]
+  const addresses = [client, admin ?? client, clientAddressForNodes({ peer, client, listen })]
+  const names = [node, ...hostNames(addresses, hosts)]
   await authorities.clients.issue(join(own, 'client'), { name, roles: [NODE_ROLE], names, isServer: true })
   return own
 }

@@ -2,6 +2,7 @@ import { LockkeeperError } from '../../client/errors.js'
 import { pause } from '../../client/pause.js'
 import type { Reads } from '../../client/ports.js'
 import { GrpcConnector } from '../../client/session/grpc-connector.js'
+import { clientAddressForNodes } from '../../platform/address.js'
 import { systemClock } from '../../platform/clock.js'
 import { listenAddresses, type NodeConfig } from '../../platform/config.js'
 import { credentialsOf } from '../../platform/credentials.js'
@@ -105,7 +106,10 @@ async function lookForCluster(
   try {
     await port.listen(listenAddresses(config).peer)
     const waited = pauseWhileRunning(waitMs, AbortSignal.any([signal, over.signal]))
-    const asking = config.nodes.filter(({ id }) => id !== config.id).map(({ client }) => ask(client))
+    const asking = config.nodes
+      .filter(({ id }) => id !== config.id)
+      .map(clientAddressForNodes)
+      .map(ask)
     await Promise.race([waited, ...asking])
     return found
   } finally {

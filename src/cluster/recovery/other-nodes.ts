@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { clientAddressForNodes } from '../../platform/address.js'
 import type { NodeConfig } from '../../platform/config.js'
 import type { Contact } from '../../replica/ports/identity-store.js'
 import { contactsIn } from '../../storage/node-disk/index.js'
@@ -9,9 +10,9 @@ export async function otherNodesOf({ id, nodes, data }: NodeConfig): Promise<Con
   return [...nodes.filter((node) => node.id !== id), ...unlisted]
 }
 
-/** Their addresses for clients. */
+/** Where this node reaches their ports for clients. */
 export async function othersOf(config: NodeConfig): Promise<string[]> {
-  return (await otherNodesOf(config)).map(({ client }) => client)
+  return (await otherNodesOf(config)).map(clientAddressForNodes)
 }
 
 /** The credentials of a node as a client of the others: see `ConnectOptions`. */
