@@ -165,6 +165,16 @@ const clients = section(
 
 const text = (form: string) => z.string(expect(form)).min(1, expect(form))
 
+const KEYS_URL = expect('the https URL of the keys of the issuer, which its metadata has as "jwks_uri"')
+
+/** Without TLS, anybody on the way could add a key. */
+function isKeysUrl(text: string): boolean {
+  if (!URL.canParse(text)) return false
+  const { protocol, hostname: host, username, password } = new URL(text)
+  const isSafe = protocol === 'https:' || (protocol === 'http:' && isLoopback({ host, port: 0 }))
+  return isSafe && username === '' && password === ''
+}
+
 const jwt = section(
   {
     issuer: text('the claim "iss" of the tokens, for example https://login.example.com').describe(
@@ -175,9 +185,19 @@ const jwt = section(
     ).describe('Their claim `aud`, or one of its values.'),
     keys: text('the file with the public keys of the issuer, as a JWKS or in PEM')
       .meta({ kind: 'path' })
+      .optional()
       .describe(
         'The file with the public keys of the issuer, as a JWKS or in PEM. It can be replaced at any time.',
       ),
+    keysUrl: z
+      .string(KEYS_URL)
+      .refine(isKeysUrl, KEYS_URL)
+      .optional()
+      .describe('The https URL at which the issuer publishes its JWKS. Set this, `keys`, or both.'),
+    keysUrlTokenFile: text('the file with a bearer token for keysUrl, or leave it out')
+      .meta({ kind: 'path' })
+      .optional()
+      .describe('The file with a bearer token for that URL, which the API server of Kubernetes demands.'),
     nameClaim: text('the claim with the name of the client ("sub" is the default)')
       .default('sub')
       .describe('The claim with the name of the client, or the path to it.'),
@@ -185,7 +205,7 @@ const jwt = section(
       .default('roles')
       .describe('The claim with its roles, or the path to it, such as `realm_access.roles`.'),
   },
-  'issuer, audience and keys',
+  'issuer, audience, and keys or keysUrl',
 )
 
 const MAX_FILE_BYTES = expect('bytes, from 65536 (67108864, 64 MiB, is the default)')
@@ -266,6 +286,7 @@ export const clusterSchema = file.superRefine((config, context) => {
   checkDistinct(config, addProblem)
   checkTiming(config, addProblem)
   checkTls(config, addProblem)
+  checkKeys(config, addProblem)
 })
 
 export type ConfiguredNode = Readonly<z.infer<typeof node>>
@@ -333,6 +354,14 @@ function checkTls({ nodes }: File, addProblem: AddProblem): void {
   addProblem(
     ['nodes', without, 'tls'],
     'is missing, and other nodes have it; give it to all nodes, or to none',
+  )
+}
+
+function checkKeys({ auth: { jwt } }: File, addProblem: AddProblem): void {
+  if (jwt === undefined || (jwt.keys ?? jwt.keysUrl) !== undefined) return
+  addProblem(
+    ['auth', 'jwt', 'keys'],
+    'is missing; write the file with the public keys of the issuer, or their URL as keysUrl',
   )
 }
 

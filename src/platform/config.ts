@@ -142,7 +142,10 @@ export function withPaths(file: string, loaded: ClusterFile, id?: number): Clust
     nodes: nodes.map((node, index) =>
       id === undefined || id === node.id ? resolved(node, ['nodes', index], 'data', 'tls') : node,
     ),
-    auth: auth.jwt === undefined ? auth : { ...auth, jwt: resolved(auth.jwt, ['auth', 'jwt'], 'keys') },
+    auth:
+      auth.jwt === undefined
+        ? auth
+        : { ...auth, jwt: resolved(auth.jwt, ['auth', 'jwt'], 'keys', 'keysUrlTokenFile') },
     audit: resolved(audit, ['audit'], 'directory'),
   }
   if (problems.length > 0) throw new ConfigError(file, problems)

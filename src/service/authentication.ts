@@ -3,7 +3,7 @@ import { FairQueue } from '../collections/fair-queue.js'
 import type { Principal } from '../machine/commands/command.js'
 import { checkPrincipalFields } from '../machine/commands/generated.js'
 import type { Timer } from '../platform/clock.js'
-import { InvalidTokenError, type JwtVerifier } from '../platform/jwt/verifier.js'
+import { InvalidTokenError, type JwtVerifier, KeysUnavailableError } from '../platform/jwt/verifier.js'
 import type { CertificateOwner } from '../platform/tls/certificate-names.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import { CALLER_LEFT, RefusalError } from '../protocol/refusal.js'
@@ -194,5 +194,6 @@ function unauthenticated(message: string): RefusalError {
 }
 
 function toRefusal(error: unknown): unknown {
+  if (error instanceof KeysUnavailableError) return new RefusalError('BUSY', error.message)
   return error instanceof InvalidTokenError ? unauthenticated(error.message) : error
 }

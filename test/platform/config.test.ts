@@ -103,6 +103,11 @@ describe('a valid configuration file', () => {
       rolesClaim: 'roles',
     })
     assert.equal(load(VALID).jwt, undefined)
+    const loadWith = (more: string) => load(`${VALID}auth: { jwt: { issuer: a, audience: b, ${more} } }\n`)
+    assert.equal(loadWith('keysUrl: https://login.test/jwks').jwt?.keysUrl, 'https://login.test/jwks')
+    refusal(() => loadWith(''), file, 'auth.jwt.keys', 'or their URL as keysUrl')
+    for (const url of ['http://login.test/jwks', 'login.test', 'https://a:b@login.test'])
+      refusal(() => loadWith(`keysUrl: ${url}`), file, 'auth.jwt.keysUrl', 'the https URL')
     refusal(
       () => load(`${VALID}auth: { jwt: { issuer: a, keys: b } }\n`),
       file,

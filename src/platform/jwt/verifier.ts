@@ -1,10 +1,10 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import type { JwtConfig } from '../config-schema.js'
-import { countGarbage } from '../garbage-collection.js'
 import type { Logger } from '../logger.js'
 import { Reloaded } from '../tls/reloaded.js'
 import { claimAt, isObject, rolesIn } from './claims.js'
 import { type IssuerKeys, readKeys } from './key-file.js'
+import { KeyUrl } from './key-url.js'
 
 /** Only asymmetric ones: with others, everyone who can verify a token could make one. */
 const ALGORITHMS = [
@@ -21,6 +21,9 @@ const HEADER_VALUES_MAX = 32
 /** jose ignores spaces, so that one token would have any number of spellings, each of which would be verified and remembered. */
 const BASE64URL_PARTS = /^[\w.-]*$/
 const DEFAULT_ROLES_CLAIM = 'roles'
+const UNKNOWN_KEY = 'the token is not signed with a key that this cluster accepts'
+const NO_KEYS =
+  "this node does not know the key of the token, and can't ask the issuer now; try again later, and see the log of the node"
 const NOT_A_JWT = 'the token is not a valid JWT'
 /** Memory of the verified tokens that are remembered: enough for some 15,000 with a short name and a few roles. */
 const REMEMBERED_BYTES_MAX = 8 * 1024 * 1024
@@ -41,29 +44,38 @@ export class InvalidTokenError extends Error {
   override readonly name = 'InvalidTokenError'
 }
 
-/** Verifies the JSON web tokens (JWT) of one issuer with its public keys, which can be replaced at any time. */
+/** The token may be valid, but its key is unknown and the issuer can't be asked now. The client may try again. */
+export class KeysUnavailableError extends Error {
+  override readonly name = 'KeysUnavailableError'
+}
+
+/** Verifies the JSON web tokens (JWT) of one issuer with its public keys from a file or a URL, which can change at any time. */
 export class JwtVerifier {
   readonly #config: JwtConfig
-  readonly #logger: Logger
-  readonly #keyFile: Reloaded<IssuerKeys>
+  readonly #logger: Pick<Logger, 'warn'>
+  readonly #keyFile: Reloaded<IssuerKeys> | undefined
+  readonly #keyUrl: KeyUrl | undefined
   readonly #options: JWTVerifyOptions
   /** By hash, the oldest first. */
   readonly #remembered = new Map<string, VerifiedToken>()
   #rememberedBytes = 0
   #hasWarnedOfRoles = false
-  /** With which the remembered tokens were verified. */
-  #keys: IssuerKeys
+  /** The remembered tokens were verified with these. */
+  #keys: readonly IssuerKeys[] = []
 
-  /** Throws a `CredentialsError` if the keys can't be used. */
-  constructor(config: JwtConfig, logger: Logger) {
+  /** Throws a `CredentialsError` if the file can't be used. An issuer that is down does not keep a node from starting. */
+  constructor(config: JwtConfig, logger: Pick<Logger, 'info' | 'warn' | 'error'>) {
     this.#config = config
     this.#logger = logger
-    this.#keyFile = new Reloaded(
-      (before) => readKeys(config.keys, before),
-      ({ message }) =>
-        logger.error({ reason: message }, 'new keys for tokens are not used; those before stay in use'),
-    )
-    this.#keys = this.#keyFile.current()
+    const { keys, keysUrl, keysUrlTokenFile } = config
+    if (keys !== undefined)
+      this.#keyFile = new Reloaded(
+        (before) => readKeys(keys, before),
+        ({ message }) =>
+          logger.error({ reason: message }, 'new keys for tokens are not used; those before stay in use'),
+      )
+    if (keysUrl !== undefined) this.#keyUrl = new KeyUrl(keysUrl, keysUrlTokenFile, logger)
+    void this.#keyUrl?.refresh()
     const { issuer, audience } = config
     this.#options = {
       issuer,
@@ -76,28 +88,49 @@ export class JwtVerifier {
 
   /** `hash`: of the token. Undefined if it has to be verified. */
   remembered(hash: string): VerifiedToken | undefined {
-    const keys = this.#keyFile.current()
-    if (keys !== this.#keys) {
-      this.#keys = keys
-      this.#remembered.clear()
-      this.#rememberedBytes = 0
-    }
+    if (this.#keyUrl?.isOutdated) return undefined
+    this.#currentKeys()
     const token = this.#remembered.get(hash)
     if (token === undefined || token.expiresMs > Date.now()) return token
     this.#forget(hash, token)
     return undefined
   }
 
-  /** Rejects with an `InvalidTokenError`. */
+  /** Rejects with an `InvalidTokenError` or a `KeysUnavailableError`. */
   async verify(token: string, hash: string): Promise<VerifiedToken> {
+    const isFresh = this.#keyUrl?.isOutdated === true && (await this.#keyUrl.refresh())
+    const verified = await this.#verifyWithKnownKeys(token, hash)
+    if (verified !== undefined) return verified
+    if (this.#keyUrl === undefined || isFresh) throw new InvalidTokenError(UNKNOWN_KEY)
+    // The issuer may have begun to use a new key.
+    if (!(await this.#keyUrl.refresh())) throw new KeysUnavailableError(NO_KEYS)
+    const again = await this.#verifyWithKnownKeys(token, hash)
+    if (again === undefined) throw new InvalidTokenError(UNKNOWN_KEY)
+    return again
+  }
+
+  /** Undefined if none of them has signed the token. */
+  async #verifyWithKnownKeys(token: string, hash: string): Promise<VerifiedToken | undefined> {
     // Several calls may have brought it before the first was answered.
     const known = this.remembered(hash)
     if (known !== undefined) return known
-    const keys = this.#keys
+    const keys = this.#currentKeys()
     const payload = await this.#payloadOf(token, keys)
+    if (payload === undefined) return undefined
     const verified = this.#toVerified(payload)
     if (keys === this.#keys && !this.#remembered.has(hash)) this.#remember(hash, verified)
     return verified
+  }
+
+  /** The same array until keys change. Then all tokens are forgotten. */
+  #currentKeys(): readonly IssuerKeys[] {
+    const keys = [this.#keyFile?.current(), this.#keyUrl?.keys].filter((each) => each !== undefined)
+    if (keys.some((each, k) => each !== this.#keys[k])) {
+      this.#keys = keys
+      this.#remembered.clear()
+      this.#rememberedBytes = 0
+    }
+    return this.#keys
   }
 
   #remember(hash: string, token: VerifiedToken): void {
@@ -114,19 +147,23 @@ export class JwtVerifier {
     this.#rememberedBytes -= bytesOf(token)
   }
 
-  async #payloadOf(token: string, keys: IssuerKeys): Promise<JWTPayload> {
+  async #payloadOf(token: string, sources: readonly IssuerKeys[]): Promise<JWTPayload | undefined> {
     if (!BASE64URL_PARTS.test(token)) throw new InvalidTokenError(NOT_A_JWT)
     const header = Buffer.from(token.split('.', 1)[0]!, 'base64url').toString('latin1')
     const values = header.split(/[,[{]/, HEADER_VALUES_MAX + 2).length - 1
     if (values > HEADER_VALUES_MAX)
       throw new InvalidTokenError(`the header of the token has more than ${HEADER_VALUES_MAX} values`)
-    countGarbage('key', 2 * values)
-    try {
-      return await verifyWith(keys, token, this.#options)
-    } catch (error) {
-      if (error instanceof errors.JOSEError) throw new InvalidTokenError(this.#problemOf(error))
-      throw error
+    for (const keys of sources) {
+      try {
+        return await verifyWith(keys, token, this.#options)
+      } catch (error) {
+        if (!(error instanceof errors.JOSEError)) throw error
+        const isOfOtherKey =
+          error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed
+        if (!isOfOtherKey) throw new InvalidTokenError(this.#problemOf(error))
+      }
     }
+    return undefined
   }
 
   #toVerified(payload: JWTPayload): VerifiedToken {
@@ -167,8 +204,6 @@ export class JwtVerifier {
       if (error.claim === 'nbf') return 'the token is not valid yet'
       return `the claim "${error.claim}" of the token is ${error.reason}`
     }
-    if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed)
-      return 'the token is not signed with a key that this cluster accepts'
     if (error instanceof errors.JOSEAlgNotAllowed) return 'the algorithm of the token is not accepted'
     return NOT_A_JWT
   }

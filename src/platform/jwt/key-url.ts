@@ -1,0 +1,76 @@
+import { readFile } from 'node:fs/promises'
+import { createLocalJWKSet, createRemoteJWKSet } from 'jose'
+import type { Logger } from '../logger.js'
+import type { IssuerKeys } from './key-file.js'
+
+/** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer is down. */
+const MAX_AGE_MS = 5 * 60_000
+/** Anybody can send tokens with unknown keys, and must not be able to flood the issuer that way. */
+const COOLDOWN_MS = 5_000
+
+/**
+ * The keys that an issuer publishes at its JWKS URL. While it is down, the last keys stay in use: otherwise every client would
+ * lose its locks with it. jose's own cache would drop them, so it only fetches them.
+ */
+export class KeyUrl {
+  readonly #url: string
+  readonly #tokenFile: string | undefined
+  readonly #logger: Pick<Logger, 'info' | 'warn'>
+  #keys: IssuerKeys | undefined
+  #attemptedMs = Number.NEGATIVE_INFINITY
+  #attempt: Promise<boolean> | undefined
+
+  /** `tokenFile` has a bearer token for the request, and is read for each. */
+  constructor(url: string, tokenFile: string | undefined, logger: Pick<Logger, 'info' | 'warn'>) {
+    this.#url = url
+    this.#tokenFile = tokenFile
+    this.#logger = logger
+  }
+
+  /** The same object until the keys change. Undefined until they have been fetched. */
+  get keys(): IssuerKeys | undefined {
+    return this.#keys
+  }
+
+  get isOutdated(): boolean {
+    return performance.now() - this.#attemptedMs > MAX_AGE_MS
+  }
+
+  /** Resolves with false if the request has failed, or if it is too early for another. Never rejects. */
+  async refresh(): Promise<boolean> {
+    if (this.#attempt === undefined && performance.now() - this.#attemptedMs >= COOLDOWN_MS) {
+      this.#attemptedMs = performance.now()
+      this.#attempt = this.#fetch().finally(() => {
+        this.#attempt = undefined
+      })
+    }
+    return (await this.#attempt) ?? false
+  }
+
+  async #fetch(): Promise<boolean> {
+    const url = this.#url
+    try {
+      const remote = createRemoteJWKSet(new URL(url), { headers: await this.#headers() })
+      await remote.reload()
+      const jwks = remote.jwks()!
+      const text = JSON.stringify(jwks)
+      if (text === this.#keys?.text) return true
+      this.#keys = { text, find: createLocalJWKSet(jwks), haveIds: true }
+      this.#logger.info({ url, ids: jwks.keys.map(({ kid }) => kid) }, 'fetched new keys for tokens')
+      return true
+    } catch (error) {
+      const { message, cause } = error as Error
+      const reason = cause instanceof Error ? `${message}: ${cause.message}` : message
+      this.#logger.warn({ url, reason }, "can't fetch the keys for tokens; those before stay in use")
+      return false
+    }
+  }
+
+  async #headers(): Promise<Record<string, string>> {
+    if (this.#tokenFile === undefined) return {}
+    const token = (await readFile(this.#tokenFile, 'utf8')).trim()
+    // The error of an invalid header would show the token in the log.
+    if (!/^[!-~]+$/.test(token)) throw new Error(`${this.#tokenFile} must have one token, and nothing else`)
+    return { authorization: `Bearer ${token}` }
+  }
+}
