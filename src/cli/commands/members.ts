@@ -9,6 +9,7 @@ import { type Column, renderTable } from '../printing/table.js'
 import { addMembersAdd } from './members-add.js'
 import { addMembersPromote } from './members-promote.js'
 import { addMembersRemove } from './members-remove.js'
+import { addMembersSync } from './members-sync.js'
 import { addMembersUpdate } from './members-update.js'
 
 const HELP = `
@@ -39,6 +40,7 @@ export function addMembers(program: Command): void {
   addMembersPromote(members)
   addMembersUpdate(members)
   addMembersRemove(members)
+  addMembersSync(members)
 }
 
 interface MemberRow {

@@ -1,0 +1,136 @@
+import { RefusedError, UnreachableError } from '../../client/errors.js'
+import type { LeaderView, Operator } from '../../client/reading/operator.js'
+import type { ConfiguredNode } from '../../platform/config.js'
+import { memberName, numberOf } from '../../platform/member-id.js'
+import { CliError, EXIT } from '../exit-codes.js'
+import { findMember } from '../members.js'
+
+type ListedNode = Pick<ConfiguredNode, 'id' | 'peer' | 'client'>
+type SeenMember = LeaderView['members'][number]
+
+export interface MemberSyncParts {
+  readonly clusterId: string
+  readonly nodes: readonly ListedNode[]
+  /** Adds no node, and changes nothing unless the nodes can be restarted, the highest number first. */
+  readonly beforeRollout: boolean
+  readonly operator: Pick<Operator, 'members' | 'change'>
+  /** Asks a node which member it runs as. Rejects as a call of the client does. */
+  readonly identify: (node: ListedNode) => Promise<{ readonly clusterId: string; readonly nodeId: number }>
+}
+
+export type SyncOutcome =
+  | { readonly kind: 'done' }
+  | { readonly kind: 'changed' | 'waiting'; readonly message: string }
+
+/** A later attempt may succeed. `INVALID` means that a node which rejoins has changed the members meanwhile. */
+const TEMPORARY: readonly string[] = ['NOT_READY', 'BUSY', 'TIMEOUT', 'NO_LEADER', 'STOPPING', 'INVALID']
+
+/**
+ * Makes the listed nodes the voters of their cluster, one change at a time. Each step starts from what the leader lists, so it can be
+ * interrupted and repeated. Nodes are compared by their numbers, whatever their incarnations.
+ */
+export class MemberSync {
+  readonly #parts: MemberSyncParts
+  /** The end of the leader's log at the first step. A voter that has this entry has caught up. */
+  #firstIndex: number | undefined
+
+  constructor(parts: MemberSyncParts) {
+    this.#parts = parts
+  }
+
+  /** Rejects with a `CliError` if the nodes are of another cluster, and as the operator does. */
+  async step(): Promise<SyncOutcome> {
+    const view = await this.#parts.operator.members()
+    this.#assertCluster('the running nodes are', view.clusterId)
+    this.#firstIndex ??= view.lastIndex
+    if (view.changing) return { kind: 'waiting', message: 'a change of the members is in progress' }
+    const problem = this.#parts.beforeRollout ? this.#rolloutProblem(view, this.#firstIndex) : undefined
+    if (problem !== undefined) return { kind: 'waiting', message: problem }
+    const obstacles: string[] = []
+    for (const change of this.#changes(view)) {
+      try {
+        return { kind: 'changed', message: await change() }
+      } catch (error) {
+        if (!(error instanceof RefusedError && TEMPORARY.includes(error.code))) throw error
+        obstacles.push(error.message)
+      }
+    }
+    return obstacles.length === 0 ? { kind: 'done' } : { kind: 'waiting', message: obstacles.join('; ') }
+  }
+
+  /** Any of these may be the next. Dead members leave first, because they count in majorities; live ones stay until their successors vote. */
+  #changes({ members }: LeaderView): (() => Promise<string>)[] {
+    const { nodes, beforeRollout } = this.#parts
+    const missing = nodes.filter((node) => members.every(({ id }) => numberOf(id) !== node.id))
+    const learners = members.filter((member) => !member.voter && this.#isListed(member))
+    const growth = beforeRollout
+      ? []
+      : [
+          ...learners.map((each) => () => this.#promote(each)),
+          ...missing.map((each) => () => this.#add(each)),
+        ]
+    const surplus = members.filter((member) => !this.#isListed(member))
+    const removals = (isConnected: boolean): (() => Promise<string>)[] =>
+      surplus.filter(({ connected }) => connected === isConnected).map((each) => () => this.#remove(each))
+    return [...removals(false), ...(growth.length > 0 ? growth : removals(true))]
+  }
+
+  /**
+   * A StatefulSet stops its highest pod first, whatever the state of the others. It stops each further pod only when those above
+   * it are ready, so the first step is the weakest. A cluster of one node can't avoid a pause.
+   */
+  #rolloutProblem({ members }: LeaderView, index: number): string | undefined {
+    const voters = members.filter((member) => member.voter && this.#isListed(member))
+    const first = voters.length > 1 ? Math.max(...voters.map(({ id }) => numberOf(id))) : undefined
+    const others = voters.filter(({ id }) => numberOf(id) !== first)
+    const lacking = others.filter(({ connected, matchIndex }) => !connected || matchIndex < index)
+    const left = others.length - lacking.length
+    if (left > voters.length / 2) return undefined
+    const causes = [
+      ...lacking.map(({ id, connected }) => `node ${memberName(id)} is ${connected ? 'behind' : 'down'}`),
+      ...(first === undefined ? [] : [`node ${first} would be restarted`]),
+    ]
+    return `only ${left} of ${voters.length} voters would be left, which is not a majority (${causes.join(', ')})`
+  }
+
+  /** A node that was removed returns as the member that its disk says, which is as safe as the return of one that was only down. */
+  async #add(node: ListedNode): Promise<string> {
+    const { clusterId, nodeId: id } = await this.#parts.identify(node).catch((error: unknown) => {
+      if (!(error instanceof UnreachableError)) throw error
+      throw new RefusedError(
+        'NOT_READY',
+        `node ${node.id} does not reply at ${node.client}; start it with --join`,
+      )
+    })
+    this.#assertCluster(`node ${node.id} is`, clusterId)
+    if (numberOf(id) !== node.id)
+      throw new CliError(
+        EXIT.config,
+        `${node.client} is node ${numberOf(id)}, not ${node.id}: check the addresses`,
+      )
+    const request = { id, peerAddress: node.peer, clientAddress: node.client }
+    await this.#parts.operator.change('addMember', request, (seen) => findMember(seen, id) !== undefined)
+    return `Node ${memberName(id)} is a member now.`
+  }
+
+  async #promote({ id }: SeenMember): Promise<string> {
+    await this.#parts.operator.change('promoteMember', { id }, (seen) => findMember(seen, id)?.voter === true)
+    return `Node ${memberName(id)} is a voter now.`
+  }
+
+  async #remove({ id }: SeenMember): Promise<string> {
+    await this.#parts.operator.change('removeMember', { id }, (seen) => findMember(seen, id) === undefined)
+    return `Removed node ${memberName(id)}.`
+  }
+
+  #isListed(member: SeenMember): boolean {
+    return this.#parts.nodes.some(({ id }) => id === numberOf(member.id))
+  }
+
+  #assertCluster(subject: string, found: string): void {
+    const { clusterId } = this.#parts
+    if (found === clusterId) return
+    const remedy = 'a cluster keeps its id, and only a restore makes one with another'
+    throw new CliError(EXIT.config, `${subject} of cluster '${found}', not '${clusterId}': ${remedy}`)
+  }
+}
