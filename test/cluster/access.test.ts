@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { copyFile, mkdir, rm } from 'node:fs/promises'
+import { copyFile, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { addClientCertificate } from '../../src/cli/certificates/certificates.js'
@@ -13,6 +13,18 @@ const WITHIN_MS = 30_000
 
 function hasCode(code: string): (error: unknown) => boolean {
   return (error) => error instanceof LockkeeperError && error.code === code
+}
+
+/** The options follow the command, and the token file is as PowerShell saves it. */
+async function checkTypedInput(cluster: LocalCluster, tokenOnly: string, token: string): Promise<void> {
+  const file = join(tokenOnly, 'token')
+  await writeFile(file, `\uFEFF${token}\r\n`, 'utf16le')
+  const run = (line: string, ...options: string[]) =>
+    runCli([...line.split(' '), '--connect', `${cluster.addresses},`, ...options])
+  const shown = await run('show orders/43', '--tls', tokenOnly, '--token-file', file)
+  assert.equal(shown.code, 0, shown.stderr)
+  const { stderr } = await run('user set alice,bob --role payments', '--tls', cluster.tls)
+  assert.match(stderr, /"alice,bob" is one user, not a list/)
 }
 
 test('with access control, clients do what their roles allow, and a node that lost its disk rejoins', {
@@ -58,6 +70,7 @@ test('with access control, clients do what their roles allow, and a node that lo
   await using guest = await connect(cluster.addresses, { tls: tokenOnly, token })
   await using other = await guest.lock('orders/43')
   assert.ok(other.token > lock.token)
+  await checkTypedInput(cluster, tokenOnly, token)
 
   const waiting = guest.lock('orders/42')
   waiting.catch(() => undefined)
