@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { createConnector } from '../../client/connector.js'
 import { ConnectError } from '../../client/errors.js'
 import { Operator } from '../../client/reading/operator.js'
-import { GrpcConnector } from '../../client/session/grpc-connector.js'
 import { ConfigError } from '../../platform/config-error.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption } from '../options.js'
@@ -64,7 +64,7 @@ export function addMembersSync(members: Command): void {
       if (text !== undefined)
         throw new ConfigError(file, [{ line: yaml.lineOf(['nodes']), key: 'nodes', text }])
       using operator = new Operator(nodes.map(({ client }) => client))
-      const connector = new GrpcConnector()
+      const connector = createConnector()
       const sync = new MemberSync({
         clusterId: cluster.id,
         nodes,
