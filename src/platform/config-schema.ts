@@ -73,8 +73,9 @@ const listen = section(
       'Where the node listens for other nodes, if not at `peer`: in a container, or behind NAT.',
     ),
     client: listenAddress.describe('Where the node listens for clients, if not at `client`.'),
+    redis: listenAddress.describe('Where the node listens for Redis clients, if not at `redis`.'),
   },
-  'peer and client, or one of them',
+  'any of peer, client, redis',
 )
 
 const node = section(
@@ -94,6 +95,9 @@ const node = section(
     admin: hostAndPort('host:port, for example 127.0.0.1:7301, or leave it out')
       .optional()
       .describe('The host:port of the web page, health, metrics and JSON over HTTP.'),
+    redis: address('10.0.0.1:7401')
+      .optional()
+      .describe('Turns on the port for Redis lock libraries: the host:port at which they reach it.'),
     tls: z
       .string(TLS)
       .min(1, TLS)
@@ -102,7 +106,7 @@ const node = section(
       .describe('The directory with its certificates. Either all nodes have one, or none.'),
     listen: listen.optional(),
   },
-  'id, peer, client and data of a node, and admin, tls and listen if it has them',
+  'id, peer, client and data of a node, and admin, redis, tls and listen if it has them',
 )
 
 /** The ticks are those of `RAFT_DEFAULTS` (raft/config.ts). A test checks that they are equal. */
@@ -325,10 +329,11 @@ function checkDistinct({ nodes }: File, addProblem: AddProblem): void {
         `is ${JSON.stringify(nodes[index]![key])}, the same as ${first}; ${remedy}`,
       )
   }
-  nodes.forEach(({ id, peer, client, admin, data, listen }, index) => {
+  nodes.forEach(({ id, peer, client, admin, redis, data, listen }, index) => {
     checkUnique(`id ${id}`, index, 'id', 'give every node its own number')
     checkUnique(`address ${peer}`, index, 'peer', 'give each address its own port')
     checkUnique(`address ${client}`, index, 'client', 'give each address its own port')
+    if (redis !== undefined) checkUnique(`address ${redis}`, index, 'redis', 'give each address its own port')
     // On different machines, and in different containers, these may be the same.
     const machine = listen === undefined ? parseAddress(peer)?.host : `the container of node ${id}`
     if (admin !== undefined)

@@ -32,6 +32,8 @@ export interface NodeConfig {
   readonly listen?: ConfiguredNode['listen']
   /** 'host:port' where it listens for HTTP requests of operators: health and metrics. Undefined: nowhere. */
   readonly admin?: string | undefined
+  /** 'host:port' at which Redis clients reach this node. Undefined: it has no port for them. */
+  readonly redis?: string | undefined
   /** Absolute path of its data directory. */
   readonly data: string
   /** Absolute path of the directory with its certificates; undefined: no TLS. */

@@ -75,7 +75,11 @@ export function addServe(program: Command): void {
         const { listenAddresses, loadNodeConfig } = await import('../../platform/config.js')
         const config = loadNodeConfig(file, node, join)
         if (!insecure && config.tls === undefined)
-          assertPrivate({ ...listenAddresses(config), admin: config.admin })
+          assertPrivate({
+            ...listenAddresses(config),
+            admin: config.admin,
+            redis: config.redis && (config.listen?.redis ?? config.redis),
+          })
         const { runNode } = await import('../running/node.js')
         await runNode(config, logLevel, foundAfter)
       },
@@ -89,8 +93,13 @@ function readJoinVariable(serve: Command): void {
 }
 
 /** Without TLS, anyone who can connect to a node can read and change everything. */
-function assertPrivate({ client, peer, admin }: Pick<NodeConfig, 'client' | 'peer' | 'admin'>): void {
-  const addresses = [client, peer, ...(admin === undefined ? [] : [admin])]
+function assertPrivate({
+  client,
+  peer,
+  admin,
+  redis,
+}: Pick<NodeConfig, 'client' | 'peer' | 'admin' | 'redis'>): void {
+  const addresses = [client, peer, admin, redis].filter((address) => address !== undefined)
   const open = addresses.find((address) => !isLoopback(parseAddress(address)!))
   if (open === undefined) return
   const remedy =

@@ -22,6 +22,8 @@ export interface LocalClusterOptions {
   readonly checkpointMiB?: number
   /** With TLS. Then connect with `tls` of the cluster. */
   readonly isSecure?: boolean
+  /** With a port for Redis clients on each node. */
+  readonly hasRedis?: boolean
   /** 'info' by default. */
   readonly logLevel?: LogLevel
   /** Limit of open files and sockets for each node; that of this process by default. */
@@ -47,6 +49,8 @@ export class LocalCluster {
   readonly peerAddresses: readonly string[]
   /** 'host:port' for operators. */
   readonly adminAddresses: readonly string[]
+  /** 'host:port' for Redis clients; empty without `hasRedis`. */
+  readonly redisAddresses: readonly string[]
   /** The credentials of a client: see `ConnectOptions`. */
   readonly tls: string
   readonly #connector: GrpcConnector
@@ -54,7 +58,7 @@ export class LocalCluster {
   private constructor(
     directory: string,
     nodes: readonly NodeProcess[],
-    members: readonly Pick<ConfiguredNode, 'client' | 'peer' | 'admin'>[],
+    members: readonly Pick<ConfiguredNode, 'client' | 'peer' | 'admin' | 'redis'>[],
     tls: string,
   ) {
     this.tls = tls
@@ -64,6 +68,7 @@ export class LocalCluster {
     this.clientAddresses = members.map(({ client }) => client)
     this.peerAddresses = members.map(({ peer }) => peer)
     this.adminAddresses = members.map(({ admin }) => admin!)
+    this.redisAddresses = members.flatMap(({ redis }) => redis ?? [])
   }
 
   /** Resolves when all nodes are ready and there is a leader. */
@@ -87,11 +92,13 @@ export class LocalCluster {
     const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
     const addresses = await freeAddresses(3 * count)
     const clientAddresses = options.clientAddresses ?? addresses.slice(2 * count)
+    const redisAddresses = await freeAddresses(options.hasRedis ? count : 0)
     const members = Array.from({ length: count }, (_, k) => ({
       id: k + 1,
       peer: addresses[k]!,
       client: clientAddresses[k]!,
       admin: addresses[count + k]!,
+      ...(options.hasRedis ? { redis: redisAddresses[k]! } : {}),
       data: dataDirectory(directory, k + 1),
       ...(isSecure ? { tls: join(directory, `certs/nodes/${k + 1}`) } : {}),
     }))
