@@ -34,9 +34,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     cluster: 'cluster/ client/process-end storage/install-snapshot releases/format-0/programs',
     examples: 'examples/',
     // These need nothing but Node.js, and take too long for the default tier.
-    overload: `
-      platform/port/turns platform/port/pieces platform/port/handshakes platform/garbage-collection gateway/admin/limits
-      service/slow-reader service/backups service/real-client service/identity`,
+    overload: 'service/slow-reader service/backups service/real-client service/identity',
     'large state': `
       machine/held-bytes machine/name-attributes-limit machine/budget machine/permit-numbers
       replica/snapshots replica/checkpoints replica/slow-followers`,
@@ -65,13 +63,10 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
 /** These measure real time, or need all cores. Nothing else runs next to them. */
 const ALONE = /-timing$|^cluster\/(failover|small-heap)$/
 
-/** These depend on the internals of Node.js, its HTTP/2 and TLS, its heap or its signals, and run again with the newest one. */
+/** These depend on HTTP/2 and TLS of Node.js, its heap or its signals, and run again with the newest one. */
 const NEWEST_NODE = `
-  gateway/admin/ service/identity service/sockets service/stop service/unique-strings
-  platform/port/internals platform/port/handshakes platform/port/hellos platform/port/buffers platform/port/connections
-  platform/port/kernel-buffers platform/port/paced-output platform/port/pieces platform/port/tls-input platform/port/turns
-  platform/buffer-garbage platform/garbage-collection platform/heap transport/tls-dialer transport/transport
-  cluster/tls cluster/orderly-stop cluster/small-heap cluster/debug`
+  gateway/admin/ gateway/native service/identity service/stop service/unique-strings platform/listener platform/heap
+  transport/transport cluster/gateway cluster/tls cluster/orderly-stop cluster/small-heap cluster/debug`
 
 /** Lists the sources, so that leftovers in dist/ don't run. */
 export function testFiles(directory = 'test', prefix = ''): string[] {

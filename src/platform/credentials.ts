@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { NodeConfig } from './config.js'
-import type { Logger } from './logger.js'
+import type { LineLogger } from './logger.js'
 import { trustProblem, usageProblem } from './tls/certificate-chain.js'
 import { otherNodeProblem } from './tls/certificate-names.js'
 import { CredentialFiles } from './tls/credential-files.js'
@@ -12,7 +12,7 @@ import { CredentialFiles } from './tls/credential-files.js'
 export function credentialsOf(
   { tls, clusterId, id }: Pick<NodeConfig, 'tls' | 'clusterId' | 'id'>,
   whom: 'peer' | 'client',
-  logger: Logger,
+  logger: LineLogger,
 ): CredentialFiles | undefined {
   if (tls === undefined) return undefined
   return new CredentialFiles(join(tls, whom), {

@@ -1,5 +1,5 @@
+import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
-import { observeFullCollections } from './garbage-collection.js'
 
 /** What a node without state takes of the heap: 30 MiB on Node.js 20, 32 on Node.js 26. */
 const IDLE_BYTES = 32 * 1024 * 1024
@@ -9,7 +9,7 @@ const IDLE_BYTES = 32 * 1024 * 1024
  * `--max-old-space-size`. It even needs room in the old one: with less than 64 MiB free there, Node.js 26 runs one full
  * collection after the other. Without the flag, the young generation is a few percent of the limit.
  */
-function heapLimitBytes(): number {
+export function heapLimitBytes(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ')
   const oldMib = Number(/.*--max.old.space.size=(\d+)/.exec(flags)?.[1]) || Number.POSITIVE_INFINITY
   return Math.min(getHeapStatistics().heap_size_limit, oldMib * 1024 * 1024)
@@ -56,4 +56,19 @@ export class Heap {
   #uncountedBytes(): number {
     return getHeapStatistics().used_heap_size - this.#heldBytes() + this.#promisedBytes()
   }
+}
+
+/** A performance entry of type `gc`. The types of Node.js lack `detail`. */
+interface GarbageCollection {
+  readonly detail: { readonly kind: number }
+}
+
+/** Calls `listener` soon after each full collection. Returns a function that ends this. */
+export function observeFullCollections(listener: () => void): () => void {
+  const observer = new PerformanceObserver((list) => {
+    const kinds = list.getEntries().map((entry) => (entry as unknown as GarbageCollection).detail.kind)
+    if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) listener()
+  })
+  observer.observe({ entryTypes: ['gc'] })
+  return () => observer.disconnect()
 }

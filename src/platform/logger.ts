@@ -13,6 +13,9 @@ import { RepeatedWarnings } from './repeated-warnings.js'
 export type { Logger } from 'pino'
 export type { LogLevel }
 
+/** What code needs of a logger if it also runs in the gateway, whose lines the core writes. */
+export type LineLogger = Readonly<Record<'info' | 'warn' | 'error', (fields: object, text: string) => void>>
+
 const STDERR = 2
 /**
  * If the reader of stderr is stuck, this much is buffered. Newer lines are then dropped, so that the node doesn't

@@ -1,6 +1,5 @@
 import { FairScheduler, type Scheduled } from '../collections/fair-scheduler.js'
 import { type Linked, LinkedList } from '../collections/linked-list.js'
-import { budgetShare } from './long-turns.js'
 
 /** What the queue needs of a `Clock`. */
 interface TurnClock {
@@ -125,7 +124,7 @@ export class WorkQueue {
   /** If a step throws, it is dropped and the others still run. */
   readonly #run = (): void => {
     let nowMs = this.#clock.nowMs()
-    const endMs = nowMs + this.#budgetMs * budgetShare()
+    const endMs = nowMs + this.#budgetMs
     this.#steps = 0
     try {
       for (let work = this.#order.take(); work !== undefined; work = this.#order.take()) {

@@ -17,3 +17,15 @@ export type StreamingMethod = MethodsThat<true>
 export type AnyMethod = UnaryMethod | StreamingMethod
 export type RequestTo<M extends keyof ServiceMethods> = Parameters<ServiceMethods[M]['requestSerialize']>[0]
 export type ResponseOf<M extends keyof ServiceMethods> = ReturnType<ServiceMethods[M]['responseDeserialize']>
+
+const CONTRACT_METHODS: ReadonlyMap<string, string> = new Map(
+  Object.entries(LockkeeperService).map(([method, { path }]) => [
+    path.slice(path.lastIndexOf('/') + 1),
+    method,
+  ]),
+)
+
+/** The public call with this name in the contract, such as `Acquire`; undefined if there is none. */
+export function contractMethod(name: string): keyof typeof LockkeeperService | undefined {
+  return CONTRACT_METHODS.get(name) as keyof typeof LockkeeperService | undefined
+}

@@ -1,4 +1,3 @@
-import type { Logger } from 'pino'
 import { type Refusal, RefusalCode } from './lockkeeper/v1/lockkeeper.js'
 
 /** The codes of the contract, by name. */
@@ -17,6 +16,10 @@ export class RefusalError extends Error {
     readonly limit = 0,
   ) {
     super(message)
+  }
+
+  static in(refusal: Refusal): RefusalError {
+    return new RefusalError(codeOf(refusal), refusal.message, refusal.leaderAddress, refusal.limit)
   }
 
   /** Of the machine. */
@@ -119,7 +122,10 @@ export function noLeader(waitedMs: number): RefusalError {
 export const CALLER_LEFT = new RefusalError('CANCELLED', 'the caller has left')
 
 /** The log has the reason. */
-export function internalRefusal(logger: Pick<Logger, 'error'>, error: unknown): RefusalError {
+export function internalRefusal(
+  logger: { error(fields: object, text: string): void },
+  error: unknown,
+): RefusalError {
   logger.error({ err: error }, 'a request failed unexpectedly')
   return new RefusalError('INTERNAL', 'internal error in this node; see its log, and try another node')
 }

@@ -8,3 +8,25 @@ export const REQUEST_LIMITS = {
   /** Each element of a list counts. A field takes two bytes to send, and an object to decode. */
   fieldsMax: 512,
 } as const
+
+/** The size of one encoded request. */
+export const MESSAGE_BYTES_MAX = {
+  /** A frame of an `Attach` stream. */
+  attach: 4 * 1024 * 1024,
+  /** Twice as much as the machine accepts. */
+  setAccessPolicy: 384 * 1024,
+  /** More than any request that makes sense, so that a refusal can say what does not. */
+  other: 96 * 1024,
+} as const
+
+/** The value of `authorization`. */
+export const AUTHORIZATION_LENGTH_MAX = 8 * 1024 + 'Bearer '.length
+
+/** A session expires without renewals, and what is released or cancelled makes room. So limits on calls spare these. */
+export const ESSENTIAL_CALLS: ReadonlySet<string> = new Set([
+  'keepAlive',
+  'keepAliveSessions',
+  'closeSession',
+  'release',
+  'cancel',
+])

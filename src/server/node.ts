@@ -28,9 +28,9 @@ import { Replica } from '../replica/replica.js'
 import { Attachments } from '../service/attachments/attachments.js'
 import { FrontEnd } from '../service/front-end.js'
 import { LateRenewals } from '../service/late-renewals.js'
+import { streamsMaxOf } from '../service/limits.js'
 import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
 import { Reserves } from '../service/reserves/reserves.js'
-import type { ApiServer } from '../service/server.js'
 import type { DirectoryCheck } from '../storage/node-disk/index.js'
 import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
@@ -44,8 +44,6 @@ export interface NodeSettings {
   readonly nodes: readonly (Addresses & { readonly id: NodeId })[]
   /** The node waits until a running cluster adds it. Otherwise, if its disk is empty, `nodes` are the voters of a new cluster. */
   readonly joins: boolean
-  /** 'host:port' where it listens for clients. */
-  readonly clientAddress: string
   readonly raft: Omit<RaftConfig, 'id'>
   readonly tickMs: number
   /** Bytes of log entries from one checkpoint to the next. */
@@ -61,7 +59,7 @@ export interface NodeSettings {
 }
 
 /**
- * Everything that differs between a server process, the simulation and tests. `main.ts` makes the real ports. A port that is
+ * Everything that differs between a server process, the simulation and tests. `start-node.ts` makes the real ports. A port that is
  * picked from a class has the contract of that class.
  */
 export interface NodePorts {
@@ -81,11 +79,21 @@ export interface NodePorts {
     PeerTransport,
     'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'
   >
-  /** Creates the server that clients connect to. Every request enters through the front end, whatever the protocol. */
-  readonly createApi: (frontEnd: FrontEnd) => Pick<ApiServer, 'listen' | 'setServing' | 'stop'>
+  /** Connects the node to its clients. Every request enters through the front end, whatever the protocol. */
+  readonly createApi: (frontEnd: FrontEnd) => ClientPorts
   readonly logger: Logger
   /** Called after a broken invariant, a failed disk or a diverged state machine. The node serves no more: end its process. */
   readonly onFatal: (error: Error) => void
+}
+
+/** Where clients reach a node: its gateway, or a simulated network. */
+export interface ClientPorts {
+  /** Rejects with a `ListenError`. */
+  listen(): Promise<void>
+  /** Whether there is a leader. */
+  setServing(isServing: boolean): void
+  /** Sends clients away with STOPPING, and cuts off those that stay. */
+  stop(): Promise<void>
 }
 
 /** Clients move to a new leader within 50 ms, unless they have moved often recently. */
@@ -121,7 +129,7 @@ export async function createNode(settings: NodeSettings, ports: NodePorts): Prom
   const metrics = createMetrics(settings, ports, { replica, reserves, frontEnd }, members)
   const api = ports.createApi(frontEnd)
   const parts = { ...consensus, ...members, ...served, proposals, frontEnd, reconciler, metrics, api }
-  return new Node(parts, settings, ports)
+  return new Node(parts, ports)
 }
 
 export interface NodeParts extends Consensus, MemberParts {
@@ -131,21 +139,18 @@ export interface NodeParts extends Consensus, MemberParts {
   readonly frontEnd: FrontEnd
   readonly reconciler: MembershipReconciler
   readonly metrics: NodeMetrics
-  readonly api: ReturnType<NodePorts['createApi']>
+  readonly api: ClientPorts
 }
 
 /** How a node starts and stops, and which part handles what the replica and the peers report. */
 export class Node {
-  readonly #settings: NodeSettings
   readonly #ports: NodePorts
   #stopDirectoryCheck: () => void = () => undefined
 
   constructor(
     readonly parts: NodeParts,
-    settings: NodeSettings,
     ports: NodePorts,
   ) {
-    this.#settings = settings
     this.#ports = ports
   }
 
@@ -168,7 +173,7 @@ export class Node {
       // Measures the free space, which decides about the first request already.
       await reserves.start()
       // A sole voter could grant locks although it is fenced off, until it is stopped.
-      if (!fencing.isLost) await api.listen(this.#settings.clientAddress)
+      if (!fencing.isLost) await api.listen()
     } catch (error) {
       this.#stopGauges()
       await replica.stop()
@@ -431,7 +436,7 @@ function createMetrics(
 
 function createFrontEnd(
   { clusterId, self, workBudgetMs }: NodeSettings,
-  { clock, transport, identity, logger }: NodePorts,
+  { clock, transport, identity, heap, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing }: MemberParts,
 ): FrontEnd {
@@ -447,6 +452,7 @@ function createFrontEnd(
     replyQueue: new WorkQueue(clock, workBudgetMs),
     readQueue: new WorkQueue(clock, workBudgetMs),
     watchQueue: new WorkQueue(clock, workBudgetMs),
+    streamsMax: streamsMaxOf(heap.limitBytes),
     lateRenewals: new LateRenewals(served.replica),
     connected: () => transport.connected(),
     foundingId: () => knownFoundingId(served.replica.machine, identity),

@@ -27,7 +27,6 @@ import type { ServiceContext } from './service-context.js'
 import { openingOf, resumptionOf } from './session-commands.js'
 import { boundKey } from './session-key.js'
 import type { SessionStreams } from './session-streams.js'
-import { StreamPacing } from './stream-pacing.js'
 import { StreamRequests } from './stream-requests.js'
 import { submit, tooManyInProgress } from './submit.js'
 
@@ -39,8 +38,7 @@ export interface StreamParts {
   readonly topology: () => Topology
   readonly sessionStreams: SessionStreams
   readonly rates: RequestRates
-  /** Received frames, and replies that have not been sent. */
-  readonly incoming: NodeBuffer
+  /** Replies that have not been sent. */
   readonly outgoing: NodeBuffer
 }
 
@@ -64,7 +62,7 @@ const CLUSTER_ID = /^[\w.-]{1,64}$/
 
 /**
  * The Attach stream of one client: a hello, then requests and their replies, each by its slot and seq, in any order. Requests are processed in
- * slices, and no faster than the log takes them and the replies are read: the others stay in the client's socket.
+ * slices, and no faster than the log takes them and the replies are read.
  */
 export class AttachedStream implements RequestSource {
   readonly #context: ServiceContext
@@ -76,10 +74,8 @@ export class AttachedStream implements RequestSource {
   readonly #pending = new StreamRequests()
   readonly #welcomeTimeout: Timer
   readonly #frames = new ClientFrames()
-  readonly #incomingBuffer: StreamBuffer
   readonly #outgoing: Outgoing
   readonly #outgoingBuffer: StreamBuffer
-  readonly #pacing: StreamPacing
   #hasHello = false
   /** The command of the hello, until the welcome. */
   #hello: PendingRequest | undefined
@@ -100,17 +96,15 @@ export class AttachedStream implements RequestSource {
   #hasStoppedReceiving = false
 
   constructor(parts: StreamParts, client: ClientStream, onOver: () => void) {
-    const { service, topology, sessionStreams, rates, incoming, outgoing } = parts
+    const { service, topology, sessionStreams, rates, outgoing } = parts
     this.#context = service
     this.#topology = topology
     this.#sessionStreams = sessionStreams
     this.#rates = rates
     this.#client = client
     this.#onOver = onOver
-    this.#incomingBuffer = new StreamBuffer(incoming, () => client.isCrowded)
-    this.#outgoingBuffer = new StreamBuffer(outgoing, () => false)
+    this.#outgoingBuffer = new StreamBuffer(outgoing)
     this.#outgoing = new Outgoing(this.#outgoingBuffer, service.replica.machine.hashSeed)
-    this.#pacing = new StreamPacing(service, client.connection, () => this.#processSoon())
     this.#welcomeTimeout = queuedTimer(service, client.connection, WELCOME_MS, () =>
       this.#notWelcomedInTime(),
     )
@@ -129,7 +123,7 @@ export class AttachedStream implements RequestSource {
     if (this.#isClosing) return
     const renewal = this.#frames.push(frame, this.#session !== undefined && this.#mayRenew())
     if (renewal !== undefined) this.#refuseOnError(() => this.#submit(renewal, this.#session!))
-    this.#readIfRoom()
+    this.#client.hold(this.#frames.bytes)
     this.#processSoon()
   }
 
@@ -194,7 +188,15 @@ export class AttachedStream implements RequestSource {
   #mayProcess(): boolean {
     if (this.#isClosing || !this.#mayRenew() || this.#outgoingBuffer.isFull) return false
     // Only a reply wakes a paused stream. Without a request in progress none would come: other calls may have made the backlog.
-    return this.#pending.inProgress === 0 || !this.#pacing.mustWait(this.#session!.id)
+    return this.#pending.inProgress === 0 || !this.#isBacklogged() || this.#client.isCrowded
+  }
+
+  /**
+   * Whether the session has its share of the commands that wait for the log. Its further requests then wait as frames. If
+   * too many do, they are refused instead: the connection must still be read, because it also carries renewals.
+   */
+  #isBacklogged(): boolean {
+    return this.#context.proposals.isBacklogged(this.#session!.id)
   }
 
   #mayRenew(): boolean {
@@ -210,7 +212,7 @@ export class AttachedStream implements RequestSource {
         bytes += part.kind === 'request' ? Math.max(REQUEST_BYTES_MIN, part.bytes) : OTHER_PART_BYTES
       }
     })
-    this.#readIfRoom()
+    this.#client.hold(this.#frames.bytes)
     this.#processing = undefined
     this.#processSoon()
   }
@@ -222,13 +224,6 @@ export class AttachedStream implements RequestSource {
     } catch (error) {
       this.refuse(internalRefusal(this.#context.logger, error))
     }
-  }
-
-  #readIfRoom(): void {
-    this.#incomingBuffer.bytes = this.#frames.bytes
-    this.#client.hold(this.#frames.bytes)
-    this.#pacing.isReading = !this.#incomingBuffer.isFull
-    this.#client.setReading(this.#pacing.isReading)
   }
 
   #processPart(part: FramePart): void {
@@ -329,7 +324,7 @@ export class AttachedStream implements RequestSource {
     if (problem !== undefined) return this.#refuse(request, problem)
     const isFull =
       this.#pending.size >= API_LIMITS.requestsPerStreamMax ||
-      (command.op !== 'keepAlive' && this.#pacing.mustRefuse(session))
+      (command.op !== 'keepAlive' && this.#client.isCrowded && this.#isBacklogged())
     const refusal = isFull
       ? tooManyInProgress()
       : (this.#rates.refusalOf(operation.$case, this.principal) ?? submit(this.#context, command, request))
@@ -456,10 +451,8 @@ export class AttachedStream implements RequestSource {
     this.#hasStoppedReceiving = true
     this.halt()
     this.#welcomeTimeout.cancel()
-    this.#pacing.stop()
     for (const stop of this.#stopListening) stop()
     this.#frames.clear()
-    this.#incomingBuffer.bytes = 0
     this.#client.hold(0)
     this.#processing?.cancel()
     if (this.#pending.size > 0) this.#context.workQueue.add(this, () => this.#leaveSome())

@@ -1,20 +1,17 @@
 import { API_LIMITS } from './limits.js'
 
-/** Bytes that are buffered for all streams of a node. */
+/** Replies that wait to be sent on all streams of a node. */
 export class NodeBuffer {
   bytes = 0
 }
 
-/** Bytes that are buffered for one stream, and counted for its node as well. */
+/** Replies that wait to be sent on one stream. They count for its node as well. */
 export class StreamBuffer {
   readonly #node: NodeBuffer
-  readonly #isCrowded: () => boolean
   #bytes = 0
 
-  /** `isCrowded`: the streams of this connection have buffered much together. */
-  constructor(node: NodeBuffer, isCrowded: () => boolean) {
+  constructor(node: NodeBuffer) {
     this.#node = node
-    this.#isCrowded = isCrowded
   }
 
   get bytes(): number {
@@ -27,16 +24,17 @@ export class StreamBuffer {
   }
 
   /**
-   * This stream may buffer no more. When the node or the connection has buffered much, the streams with more than their share are stopped:
+   * This stream may buffer no more. When the node has buffered much, the streams with more than their share are stopped:
    * so each one that is stopped has something buffered, and continues as that gets less.
    */
   get isFull(): boolean {
     if (this.isNodeOverflowing) return this.#bytes >= API_LIMITS.streamBufferBytesIfOverflowing
-    const isPressed = this.isNodeFull || this.#isCrowded()
-    return this.#bytes >= (isPressed ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
+    return (
+      this.#bytes >= (this.isNodeFull ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
+    )
   }
 
-  /** This stream has much, and the node has buffered twice its limit: something has come that could not be stopped. */
+  /** True if this stream is above its minimum while the node is at twice its limit. Only notices can cause that. */
   get isOverflowing(): boolean {
     return this.isNodeOverflowing && this.#bytes >= API_LIMITS.streamBufferBytesMin
   }

@@ -7,10 +7,8 @@ export interface ClientStream extends Pick<ConnectedClient, 'connection' | 'prin
   send(frame: Uint8Array, onWritten: () => void): void
   /** Nothing is sent after this. Without a refusal the stream ends with OK. */
   end(refusal?: RefusalError): void
-  /** The streams of its connection have buffered so much together that each must keep little. */
+  /** True if the frames that wait, of its connection or of the node, are near the limit at which the connection is not read. */
   readonly isCrowded: boolean
   /** How many bytes of received frames are buffered. */
   hold(bytes: number): void
-  /** Whether more frames of the client are wanted. At first they are. */
-  setReading(isWanted: boolean): void
 }

@@ -6,7 +6,6 @@ import { NodeBuffer } from './buffered-bytes.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
 import type { ClientStream } from './client-stream.js'
 import { LeaderOutlook } from './leader-outlook.js'
-import { API_LIMITS } from './limits.js'
 import { OpenCalls } from './open-calls.js'
 import { RequestRates } from './request-rates.js'
 import type { ServiceContext } from './service-context.js'
@@ -51,7 +50,6 @@ export class FrontEnd {
       topology,
       sessionStreams: new SessionStreams(context.replica.machine.hashSeed),
       rates: this.rates,
-      incoming: new NodeBuffer(),
       outgoing: new NodeBuffer(),
     }
     this.#leaderOutlook = new LeaderOutlook(context, (refusal) =>
@@ -77,10 +75,6 @@ export class FrontEnd {
       revocationOf(call.principal, this.context.replica.machine) ??
       (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
     if (refusal !== undefined) throw refusal
-    if (this.#calls.size >= API_LIMITS.callsMax) {
-      const message = `${API_LIMITS.callsMax} calls are in progress here; repeat this one later, or at another node`
-      throw new RefusalError('BUSY', message)
-    }
     this.#calls.add(call)
     return () => this.#calls.delete(call)
   }
@@ -94,8 +88,8 @@ export class FrontEnd {
     this.#streams.add(stream)
     const refusal = this.#refusal()
     if (refusal !== undefined) stream.refuse(refusal)
-    else if (this.#streams.size > API_LIMITS.streamsMax) {
-      const message = `this node serves ${API_LIMITS.streamsMax} streams already; try another node`
+    else if (this.#streams.size > this.context.streamsMax) {
+      const message = `this node serves ${this.context.streamsMax} streams already; try another node`
       stream.refuse(new RefusalError('BUSY', message))
     }
     return stream

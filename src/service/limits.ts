@@ -1,46 +1,24 @@
-/** What clients may cost this node. Limits that all nodes apply alike are in `src/machine/commands/limits.ts`. */
+/**
+ * What clients may cost the core of this node. The limits of the ports are in `src/gateway/limits.ts`, and those that all
+ * nodes apply alike in `src/machine/commands/limits.ts`.
+ */
 export const API_LIMITS = {
-  /** One gRPC message, encoded: a frame of an Attach stream. */
-  frameBytesMax: 4 * 1024 * 1024,
-  /**
-   * Received frames of one stream, and as much again of replies to be sent. Beyond this, nothing is read from the
-   * stream.
-   */
+  /** Frames of streams that are received and not processed. Beyond this, the connection is not read. */
+  connectionHeldBytesMax: 16 * 1024 * 1024,
+  /** The same for all connections. Beyond this, those with more than `streamBufferBytesMin` are not read. */
+  nodeHeldBytesMax: 64 * 1024 * 1024,
+  /** Requests of unary calls in progress, encoded. */
+  requestBytesMax: 32 * 1024 * 1024,
+  /** Replies that wait to be sent on one stream. Beyond this, its requests are not processed. */
   streamBufferBytesMax: 8 * 1024 * 1024,
-  /** The same for all streams of a node. Half of `bufferedBytesMax`, at which connections are closed. */
+  /** The same for all streams of a node. */
   nodeBufferBytesMax: 32 * 1024 * 1024,
-  /** Beyond `nodeBufferBytesMax`, streams with more than this are not read from. */
+  /** Beyond `nodeBufferBytesMax`, this replaces the limit of a stream. */
   streamBufferBytesMin: 64 * 1024,
   /** Replaces the minimum beyond twice `nodeBufferBytesMax`, because the minimums of thousands of streams add up. */
   streamBufferBytesIfOverflowing: 2 * 1024,
   /** Requests of one stream that have no reply yet. */
   requestsPerStreamMax: 262_144,
-  /** Streams of one node; all calls in progress, with its streams; and those of one connection. */
-  streamsMax: 16_384,
-  callsMax: 16_384,
-  callsPerConnectionMax: 512,
-  /** One request of a unary call, encoded: more than any that makes sense, so that a refusal can say what does not. */
-  unaryRequestBytesMax: 96 * 1024,
-  /** An access policy, encoded: twice as much as the machine accepts. */
-  policyBytesMax: 384 * 1024,
-  /**
-   * Received bytes that are not processed yet, requests of calls in progress, and replies that are not sent yet: of all
-   * clients, and of one connection.
-   */
-  bufferedBytesMax: 64 * 1024 * 1024,
-  bufferedBytesPerConnectionMax: 16 * 1024 * 1024,
-  /** Of all connections of a node, those from one address. */
-  connectionsPerAddressPart: 3 / 4,
-  /** From the opening of a connection to its first call. */
-  silentMsMax: 20_000,
-  /** For a connection without calls. */
-  idleMsMax: 5 * 60_000,
-  /** From the first byte of a message to its last. */
-  messageMsMax: 20_000,
-  /** For a client that does not read its replies. */
-  untakenMsMax: 30_000,
-  /** Between pings, and until a ping is acknowledged. This finds clients whose packets are lost silently. */
-  pingMs: 10_000,
   /** Calls of `SetAccessPolicy` in progress on one node: a decoded request takes fifty times its size in memory. */
   policyCallsMax: 2,
   /** Backups in progress of one node: each keeps what is replaced meanwhile on disk. */
@@ -53,3 +31,13 @@ export const API_LIMITS = {
   /** One page of a listing, encoded. To convert it to JSON takes up to some 15 ms. */
   pageBytesMax: 256 * 1024,
 } as const
+
+/** The heap that a stream takes, and the part of the heap that all of them may take. */
+const STREAM_BYTES = 6 * 1024
+const STREAMS_SHARE = 1 / 4
+const STREAMS_MIN = 4_096
+
+/** How many `Attach` streams a node with this much heap serves. */
+export function streamsMaxOf(heapLimitBytes: number): number {
+  return Math.max(STREAMS_MIN, Math.floor((heapLimitBytes * STREAMS_SHARE) / STREAM_BYTES))
+}

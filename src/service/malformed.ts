@@ -1,11 +1,10 @@
-import type { deserialize, MethodDefinition, ServiceDefinition } from '@grpc/grpc-js'
 import { LIMITS } from '../machine/commands/limits.js'
+import { copyIfSmallView } from '../platform/small-views.js'
 import { LockkeeperService } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { type AnyMethod, METHODS } from '../protocol/methods.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { REQUEST_LIMITS } from '../protocol/request-limits.js'
 import { RequestReader } from './request-reader.js'
-
-type Decoding<Request> = Pick<MethodDefinition<Request, unknown>, 'path' | 'requestDeserialize'>
 
 /** The limit of a policy is in bytes of JSON. There, every field takes at least ten bytes, except for a role of a user. */
 const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)
@@ -13,49 +12,37 @@ const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax
 /** Decodes a received request. @throws RefusalError if the bytes are not that message */
 export type Undecoded<Request> = () => Request | Promise<Request>
 
-/**
- * The same service, with requests that are decoded when they are processed: one read of a socket may bring those of hundreds of calls, and gRPC
- * would report malformed bytes as an internal error.
- */
-export function decodedLazily<S extends ServiceDefinition>(service: S): S {
-  const methods = Object.entries(service as Record<string, MethodDefinition<unknown, unknown>>)
-  return Object.fromEntries(
-    methods.map(([name, method]) => [name, { ...method, requestDeserialize: undecoded(method) }]),
-  ) as S
-}
-
 export function malformedRefusal(): RefusalError {
   const hint = `whole numbers are at most 2^53 - 1 and never negative; a request has at most ${REQUEST_LIMITS.fieldsMax} fields`
   return new RefusalError('INVALID', `the message can't be read; check it against lockkeeper.proto (${hint})`)
 }
 
-/** How many fields a request of this call may have. */
-export function fieldsMaxOf(path: string): number {
-  return path === LockkeeperService.setAccessPolicy.path ? POLICY_FIELDS_MAX : REQUEST_LIMITS.fieldsMax
-}
-
-/** Throws if the bytes are not a request of this call, or would take long to decode. */
-export function decodeBounded<Request>(
-  { path, requestDeserialize }: Decoding<Request>,
-  bytes: Buffer,
-): Request {
-  const reader = new RequestReader(bytes)
-  // The generated functions also take a reader.
-  const request = reader.limited(fieldsMaxOf(path), () => requestDeserialize(reader as unknown as Buffer))
-  if (reader.pos !== reader.len) throw new RangeError('more than a message')
-  return request
-}
-
-function undecoded<Request>(method: Decoding<Request>): deserialize<Undecoded<Request>> {
-  return (bytes: Buffer | undefined) => () => {
-    if (bytes === undefined) throw new Error('a request is decoded once')
+/**
+ * Returns a function that decodes the request once, in bounded time, and throws a `RefusalError` if it can't. The gateway
+ * itself has encoded the requests of calls that are not in the contract.
+ */
+export function decodedLater(method: AnyMethod, received: Buffer): () => never {
+  // Only a policy waits before it is decoded.
+  let bytes: Buffer | undefined = method === 'setAccessPolicy' ? copyIfSmallView(received) : received
+  return () => {
+    const request = bytes!
+    bytes = undefined
+    if (!(method in LockkeeperService)) return METHODS[method].requestDeserialize(request) as never
     try {
-      return decodeBounded(method, bytes)
+      return decodeBounded(method, request) as never
     } catch {
       throw malformedRefusal()
-    } finally {
-      // gRPC keeps the function for as long as the call lasts.
-      bytes = undefined
     }
   }
+}
+
+function decodeBounded(method: AnyMethod, bytes: Buffer): unknown {
+  const reader = new RequestReader(bytes)
+  const fieldsMax = method === 'setAccessPolicy' ? POLICY_FIELDS_MAX : REQUEST_LIMITS.fieldsMax
+  // The generated functions also take a reader.
+  const request = reader.limited(fieldsMax, () =>
+    METHODS[method].requestDeserialize(reader as unknown as Buffer),
+  )
+  if (reader.pos !== reader.len) throw new RangeError('more than a message')
+  return request
 }

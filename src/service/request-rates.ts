@@ -1,17 +1,10 @@
 import type { Clock } from '../platform/clock.js'
 import { RefusalError } from '../protocol/refusal.js'
+import { ESSENTIAL_CALLS } from '../protocol/request-limits.js'
 import type { ClientIdentity } from './client-identity.js'
 import type { ServiceContext } from './service-context.js'
 
 const SECOND_MS = 1_000
-/** A session expires without renewals, and what is released or cancelled makes room. */
-export const ESSENTIAL_CALLS: ReadonlySet<string> = new Set([
-  'keepAlive',
-  'closeSession',
-  'release',
-  'cancel',
-])
-
 /** The requests of each user in the present second. */
 export class RequestRates {
   readonly #context: Pick<ServiceContext, 'replica'> & { readonly clock: Pick<Clock, 'nowMs'> }

@@ -29,6 +29,7 @@ export interface ServiceContext {
   readonly readQueue: WorkQueue
   /** For watches. One client may have thousands, each of which gets its turn: pages do not wait behind them. */
   readonly watchQueue: WorkQueue
+  readonly streamsMax: number
   readonly lateRenewals: LateRenewals
   /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<number>

@@ -5,7 +5,7 @@ import { utf8Bytes } from '../../src/machine/commands/fields.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { permissionDenied, quoted } from '../../src/machine/commands/refusals.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
-import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
+import { MESSAGE_BYTES_MAX, REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
 import { API_LIMITS } from '../../src/service/limits.js'
 import fc from '../fast-check.js'
 import {
@@ -98,8 +98,8 @@ describe('limits', () => {
   it('are consistent with each other', () => {
     const largestRequest = LIMITS.namesPerClaimMax * LIMITS.nameBytesMax + LIMITS.labelBytesMax
     assert.ok(largestRequest < REQUEST_LIMITS.bytesMax)
-    assert.ok(REQUEST_LIMITS.bytesMax < API_LIMITS.frameBytesMax)
-    assert.ok(API_LIMITS.frameBytesMax < API_LIMITS.streamBufferBytesMax)
+    assert.ok(REQUEST_LIMITS.bytesMax < MESSAGE_BYTES_MAX.attach)
+    assert.ok(MESSAGE_BYTES_MAX.attach < API_LIMITS.streamBufferBytesMax)
     assert.ok(LIMITS.slotsPerSessionMax <= LIMITS.claimsPerSessionMax)
     assert.ok(LIMITS.claimsPerNameMax <= LIMITS.claimsMax)
   })

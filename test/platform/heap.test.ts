@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { it } from 'node:test'
-import { observeFullCollections } from '../../src/platform/garbage-collection.js'
-import { Heap } from '../../src/platform/heap.js'
+import { Heap, observeFullCollections } from '../../src/platform/heap.js'
 import { heapBytes } from '../heap-bytes.js'
 import { until } from '../service/one-node.js'
 

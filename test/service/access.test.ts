@@ -189,7 +189,6 @@ class GuardedNode {
       end: (refusal) => void ends.push(refusal?.code),
       isCrowded: false,
       hold: () => undefined,
-      setReading: () => undefined,
     })
     const hello = { session, ttlMs: 60_000, label: '', clusterId: '' }
     stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())

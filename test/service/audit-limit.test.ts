@@ -176,7 +176,6 @@ describe('the audit log is not flooded', () => {
       send: (_, onWritten) => onWritten(),
       end: () => undefined,
       hold: () => undefined,
-      setReading: () => undefined,
     })
     const send = (frame: AttachRequest): void => stream.receive(AttachRequest.encode(frame).finish())
     send(helloOf({ id: 0, key: newKey() }))

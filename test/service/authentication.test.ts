@@ -3,25 +3,22 @@ import { createHash } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { after, before, describe, it } from 'node:test'
 import { type JWTPayload, SignJWT, UnsecuredJWT } from 'jose'
-import { systemClock } from '../../src/platform/clock.js'
+import { credentialReader } from '../../src/gateway/credentials.js'
 import { JwtVerifier } from '../../src/platform/jwt/verifier.js'
 import { createLogger } from '../../src/platform/logger.js'
 import { CredentialsError } from '../../src/platform/tls/credential-files.js'
-import { WorkQueue } from '../../src/platform/work-queue.js'
 import type { RefusalError } from '../../src/protocol/refusal.js'
-import { Authentication } from '../../src/service/authentication.js'
-import { heapBytes } from '../heap-bytes.js'
+import { identityOf } from '../../src/service/authentication.js'
 import { secondsFromNow, TestIssuer } from '../platform/jwt/issuer.js'
 import { until } from './one-node.js'
 
 const CERTIFICATE = { name: 'deploy', roles: ['operator'] }
 const STATIC = 'lk_5e1f'
-const STAYING = { address: '10.0.0.1', owner: undefined, onGone: () => undefined }
 
 describe('authentication', () => {
   const logger = createLogger('silent', {})
   let issuer: TestIssuer
-  let authentication: Authentication
+  let authentication: ReturnType<typeof withKeys>
 
   before(async () => {
     issuer = await TestIssuer.create('RS256', 'ES256', 'EdDSA')
@@ -29,20 +26,25 @@ describe('authentication', () => {
   })
   after(() => issuer.remove())
 
-  const withKeys = ({ config }: TestIssuer, isRequired = false): Authentication =>
-    new Authentication({
-      jwt: new JwtVerifier(config, logger),
-      userOfToken: (hash) => (hash === hashOf(STATIC) ? 'ci' : undefined),
-      hasStaticTokens: () => true,
-      isUpToDate: () => true,
-      isRequired,
-      workQueue: new WorkQueue(systemClock),
-    })
+  /** Both halves: the gateway reads the credential, and the core decides. */
+  const withKeys = ({ config }: TestIssuer, isNameRequired = false) => {
+    const read = credentialReader(new JwtVerifier(config, logger), logger)
+    const rules = { userOfToken: (hash) => (hash === hashOf(STATIC) ? 'ci' : undefined) }
+    const access = { policy: { tokens: [STATIC] }, rules }
+    const frontEnd = { isUpToDate: true, context: { replica: { machine: { access } } } }
+    return {
+      async credentialOf({ owner, authorization = '' }) {
+        const credential = await read(owner, authorization)
+        const principal = identityOf(credential, frontEnd, { isNameRequired, acceptsJwt: true })
+        return { principal, expiresMs: credential[3] }
+      },
+    }
+  }
 
   const shown = (
     token?: string,
     { owner = undefined as typeof CERTIFICATE | undefined, by = authentication } = {},
-  ) => by.credentialOf({ ...STAYING, owner, authorization: token && `Bearer ${token}` })
+  ) => by.credentialOf({ owner, authorization: token && `Bearer ${token}` })
 
   /** The message never has the token: it gets into logs. */
   async function assertRefused(token: string, message: RegExp, by = authentication): Promise<void> {
@@ -174,7 +176,7 @@ describe('authentication', () => {
     assert.equal((await shown()).principal.name, '')
     await assert.rejects(shown(undefined, { by: strict }), /has no name/)
     await assert.rejects(shown(undefined, { owner: { name: '', roles: [] }, by: strict }), /has no name/)
-    const invalid = { ...STAYING, owner: CERTIFICATE, authorization: 'invalid' }
+    const invalid = { owner: CERTIFICATE, authorization: 'invalid' }
     await assert.rejects(authentication.credentialOf(invalid), { code: 'UNAUTHENTICATED' })
   })
 
@@ -212,52 +214,6 @@ describe('authentication', () => {
       assert.throws(() => withKeys(own), CredentialsError)
     }
     await own.remove()
-  })
-
-  it('refuses malformed tokens in many turns, and lets only some hundreds of them wait', async () => {
-    const codes: string[] = []
-    for (let k = 0; k < 1_000; k++) shown('..').catch(({ code }: RefusalError) => codes.push(code))
-    const count = (): number => codes.filter((code) => code === 'UNAUTHENTICATED').length
-    let most = 0
-    while (codes.length < 1_000) {
-      const before = count()
-      await new Promise(setImmediate)
-      most = Math.max(most, count() - before)
-    }
-    assert.ok(most < 50 && count() < 600, `${most} of ${count()} in one turn`)
-  })
-
-  it('lets clients take turns if there is much to verify, and refuses those that ask for too much', async () => {
-    const [head, , signature] = (await issuer.token()).split('.')
-    const token = await issuer.token({ sub: 'other' })
-    const ended: string[] = []
-    const greedy = Array.from({ length: 200 }, (_, k) =>
-      shown(`${head}.${k}${'x'.repeat(8_000)}.${signature}`).catch(({ code }) => ended.push(code)),
-    )
-    const sender = { ...STAYING, address: '10.0.0.2', authorization: `Bearer ${token}` }
-    const other = authentication.credentialOf(sender).then(({ principal }) => ended.push(principal.name))
-    await Promise.all([...greedy, other])
-    assert.deepEqual(new Set(ended), new Set(['BUSY', 'other', 'UNAUTHENTICATED']))
-    assert.ok(ended.indexOf('other') < ended.lastIndexOf('UNAUTHENTICATED') - 50)
-  })
-
-  it('does not keep the call of a client that leaves while its token waits', async () => {
-    const token = await issuer.token({ sub: 'leaving' })
-    const ahead = Array.from({ length: 500 }, () => shown('a.b.c').catch(() => undefined))
-    const callAndLeave = async (): Promise<WeakRef<object>> => {
-      const call = {
-        ...STAYING,
-        onGone: (action: () => void) => queueMicrotask(action),
-        authorization: `Bearer ${token}`,
-      }
-      await assert.rejects(authentication.credentialOf(call), { code: 'CANCELLED' })
-      return new WeakRef(call)
-    }
-    const call = await callAndLeave()
-    await new Promise(setImmediate)
-    heapBytes()
-    assert.equal(call.deref(), undefined)
-    await Promise.all(ahead)
   })
 })
 

@@ -4,14 +4,13 @@ import { update } from '../../scripts/attack/attached.js'
 import type { NumberedRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PROPOSAL_LIMITS } from '../../src/replica/proposals/proposals.js'
 import { acquire } from '../machine/commands.js'
-import { HandDrivenNode, open } from '../replica/hand-driven.js'
+import { HandDrivenNode } from '../replica/hand-driven.js'
 import { acquireNow, KEEP_ALIVE } from './raw-stream.js'
 import { frameOf, streamByHand } from './stream-by-hand.js'
 
 const MIB = 1024 * 1024
 /** Room for 64 large updates, and a backlog of eight. */
 const LIMITS = { ...PROPOSAL_LIMITS, windowBytes: 16_000, heldBytesMax: MIB }
-const TTL_MS = 3_000
 const LARGE = update(0, 1, 1, 'x'.repeat(16_000))
 const RENEWAL = { slot: 0, seq: 1, operation: KEEP_ALIVE }
 
@@ -83,24 +82,18 @@ describe('streams that send more than the log takes', () => {
     assert.ok(resultsOf(stream).includes('keepAlive'), resultsOf(stream).join())
   })
 
-  it('have requests refused only when an overdue renewal could not be read otherwise', async () => {
+  it('have requests refused instead when their connection holds too many frames', async () => {
     const node = await HandDrivenNode.leading({ limits: LIMITS })
-    const session = { id: 1, key: 7 }
-    node.submit(open(session.key, TTL_MS))
-    const stream = await streamByHand(node, 100, session)
-    await stream.take()
-    stream.state.isCrowded = true
+    const stream = await streamByHand(node)
     node.diskStalled = true
-    while (stream.state.isReading) {
-      stream.send(frameOf([update(0, 1, 1, 'x'.repeat(1_000))]))
-      await node.clock.pass(1)
-    }
-    await node.clock.pass(0.4 * TTL_MS)
-    await stream.take()
-    assert.deepEqual([stream.state.isReading, resultsOf(stream)], [false, []])
-    await node.clock.pass(0.2 * TTL_MS)
-    assert.ok(stream.state.isReading && stream.state.held > 0, 'those that fit into its buffer still wait')
-    await stream.take()
+    stream.send(frameOf(Array<NumberedRequest>(30).fill(LARGE)))
+    await node.clock.pass(100)
+    assert.ok(stream.state.held > 0)
+    assert.deepEqual(resultsOf(stream), [])
+    stream.state.isCrowded = true
+    stream.send(frameOf([LARGE]))
+    await node.clock.pass(100)
+    assert.equal(stream.state.held, 0)
     assert.match(resultsOf(stream).join(), /^too many requests are in progress/)
     assert.ok(node.proposals.heldBytes < MIB / 4, `${node.proposals.heldBytes} bytes of commands`)
   })

@@ -122,7 +122,7 @@ function occupyConnection(node: HandDrivenNode): void {
 function streamWithHello({ frontEnd }: HandDrivenNode, call: object): AttachedStream {
   const ignore = (): void => undefined
   const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
-  const stream = frontEnd.attach(Object.assign(call, client, { connection: 'a', setReading: ignore }))
+  const stream = frontEnd.attach(Object.assign(call, client, { connection: 'a' }))
   const hello = { session, ttlMs: 0, label: '', clusterId: '' }
   stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
   return stream
@@ -167,12 +167,7 @@ it('a closed stream is not kept by the expiry of its token', async () => {
   const node = await nodeWithSession()
   occupyConnection(node)
   await assertReleased(node, ({ frontEnd }, connection) =>
-    atExpiry(
-      frontEnd.context,
-      'a',
-      { principal: ANONYMOUS, expiresMs: 0 },
-      { end: () => assert.fail(`${connection}`) },
-    ),
+    atExpiry(frontEnd.context, 'a', ['jwt', 'anna', [], 0], { end: () => assert.fail(`${connection}`) }),
   )
 })
 

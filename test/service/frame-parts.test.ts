@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
 import { ClientFrames } from '../../src/service/client-frames.js'
-import { decodeRequest } from '../../src/service/message-codec.js'
+import { decodedLater } from '../../src/service/malformed.js'
 
 /** A field with this number that is a message, text or bytes. */
 function field(number: number, bytes: Uint8Array): Buffer {
@@ -41,14 +41,8 @@ describe('a request with more fields than any valid one', () => {
   })
 
   it('is not decoded in a unary call', () => {
-    assert.equal(decodeRequest('acquire', 'application/proto', names(fewer)).names.length, fewer)
-    assert.throws(() => decodeRequest('acquire', 'application/proto', names(more)), /too many fields/)
-  })
-
-  it('is not converted from JSON', () => {
-    // Converting it would fail for another reason.
-    const json = Buffer.from(JSON.stringify({ names: Array(more).fill({}) }))
-    assert.throws(() => decodeRequest('acquire', 'application/json', json), /too many fields/)
+    assert.equal(decodedLater('acquire', names(fewer))().names.length, fewer)
+    assert.throws(decodedLater('acquire', names(more)), { code: 'INVALID' })
   })
 })
 

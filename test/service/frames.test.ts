@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { API_LIMITS } from '../../src/service/limits.js'
+import { MESSAGE_BYTES_MAX } from '../../src/protocol/request-limits.js'
 import { type CallTypes, OneNode, refusalOf } from './one-node.js'
 import { helloOf, KEEP_ALIVE, newKey, RawStream } from './raw-stream.js'
 
@@ -93,17 +93,17 @@ describe('malformed bytes', () => {
 
   it('of a frame over the limit end the stream and name the limit; session and node continue', async () => {
     const stream = await RawStream.attach(node.client)
-    stream.sendRaw(Buffer.alloc(API_LIMITS.frameBytesMax + 1))
+    stream.sendRaw(Buffer.alloc(MESSAGE_BYTES_MAX.attach + 1))
     const ending = await stream.end()
     assert.equal(ending.status, 'RESOURCE_EXHAUSTED')
-    assert.match(ending.message, new RegExp(`${API_LIMITS.frameBytesMax}`))
+    assert.match(ending.message, new RegExp(`${MESSAGE_BYTES_MAX.attach}`))
     const next = await RawStream.attach(node.client, stream.session)
     assert.equal(await next.answerTo(0, 1, KEEP_ALIVE), 'renewed')
     next.close()
   })
 
   it('of a request over the limit are refused by unary calls, too', async () => {
-    const { status } = await refusalOf(node.callRaw('getName', Buffer.alloc(API_LIMITS.frameBytesMax + 1)))
+    const { status } = await refusalOf(node.callRaw('getName', Buffer.alloc(MESSAGE_BYTES_MAX.attach + 1)))
     assert.equal(status, 'RESOURCE_EXHAUSTED')
   })
 

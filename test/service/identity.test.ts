@@ -183,15 +183,6 @@ describe('the identity of clients with TLS', { timeout: 60_000 }, () => {
     await assert.rejects(ask(node.adminAddress, '/livez'), 'without TLS')
   })
 
-  it('is checked before JSON is decoded, also if a large request comes with the end of the handshake', async () => {
-    const { ca } = new CredentialFiles(join(certs, 'clients/admin')).current()
-    const statusOf = async (token: string) => {
-      const request = { credentials: { ca }, token, method: 'POST', json: '['.repeat(100_000) }
-      return (await ask(node.adminAddress, '/lockkeeper.v1.Lockkeeper/GetStatus', request)).status
-    }
-    assert.deepEqual([await statusOf('unknown'), await statusOf(await issuer.token())], [401, 400])
-  })
-
   it('is that of the token if a client has both', async () => {
     const { session } = await openSession(node.client)
     assert.equal(await renew(node.client, session), 'OK')

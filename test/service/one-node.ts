@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ChannelCredentials, credentials, type Metadata, type ServiceError, status } from '@grpc/grpc-js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
-import type { AdminServer } from '../../src/gateway/admin/admin-server.js'
 import {
   DEFAULT_CLIENTS,
   DEFAULT_STORAGE,
@@ -13,7 +12,8 @@ import {
 import { createLogger } from '../../src/platform/logger.js'
 import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import * as wire from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { openAdminServer, type RunningNode, startNode } from '../../src/server/start-node.js'
+import { GatewayProcess } from '../../src/server/gateway-process.js'
+import { type RunningNode, startNode } from '../../src/server/start-node.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
 
 /** The requests of the unary calls, by the names of the calls. */
@@ -86,19 +86,19 @@ export class OneNode {
   readonly adminAddress: string
   readonly client: LockkeeperClient
   readonly #node: RunningNode
-  readonly #admin: AdminServer
+  readonly #gateway: GatewayProcess
   readonly #directory: string
   #stopping: Promise<void> | undefined
 
   private constructor(
     node: RunningNode,
-    admin: AdminServer,
+    gateway: GatewayProcess,
     directory: string,
     adminAddress: string,
     tls: ChannelCredentials,
   ) {
     this.#node = node
-    this.#admin = admin
+    this.#gateway = gateway
     this.adminAddress = adminAddress
     this.#directory = directory
     this.address = node.clientAddress
@@ -138,17 +138,20 @@ export class OneNode {
       audit,
     }
     const logger = createLogger('silent', {})
-    const admin = openAdminServer(config, logger)
+    const gateway = new GatewayProcess(config, logger)
     const running = await startNode(config, {
       logger,
-      admin,
+      gateway,
       onFatal: (error) => {
         throw error
       },
+    }).catch(async (error: unknown) => {
+      await gateway.close()
+      throw error
     })
     const node = new OneNode(
       running,
-      (await admin)!,
+      gateway,
       directory,
       addresses.at(-1)!,
       client ?? credentials.createInsecure(),
@@ -210,7 +213,7 @@ export class OneNode {
   async stop(): Promise<void> {
     this.client.close()
     await this.stopNode()
-    this.#admin.close()
+    await this.#gateway.close()
     await rm(this.#directory, { recursive: true, force: true })
   }
 }

@@ -40,7 +40,6 @@ describe('while thousands of other connections have requests waiting', () => {
       },
       end: ignore,
       hold: ignore,
-      setReading: ignore,
     })
     const hello = { session, ttlMs: 0, label: '', clusterId: '' }
     stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
@@ -74,12 +73,10 @@ describe('while thousands of other connections have requests waiting', () => {
     const { context } = node.frontEnd
     const reply = context.replyQueue.add('a', () => true)
     const events: string[] = []
-    atExpiry(
-      context,
-      'a',
-      { principal: ANONYMOUS, expiresMs: 0 },
-      { halt: () => events.push('halted'), end: ({ code }) => events.push(code) },
-    )
+    atExpiry(context, 'a', ['jwt', 'anna', [], 0], {
+      halt: () => events.push('halted'),
+      end: ({ code }) => events.push(code),
+    })
     await passTurns()
     assert.deepEqual(events, ['halted'])
     reply.cancel()

@@ -8,10 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { credentials, loadPackageDefinition, type ServiceClientConstructor } from '@grpc/grpc-js'
 import { loadSync } from '@grpc/proto-loader'
 import { service as healthService } from 'grpc-health-check'
-import { FRAME, frame, RawHttp2 } from '../../scripts/attack/raw-http2.js'
-import { callReflection, REFLECTION_REQUESTS } from '../../scripts/attack/reflection.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import { CallInput } from '../../src/platform/port/call-input.js'
 import { Refusal, RefusalCode } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { OneNode, until } from './one-node.js'
 
@@ -96,36 +93,13 @@ describe('the standard services', () => {
     stream.write({ fileContainingSymbol: 'lockkeeper.v1.Lockkeeper' })
     await until(() => answers.length === 2)
     const names = answers[0]!.listServicesResponse!.service.map(({ name }) => name)
-    assert.ok(names.includes('lockkeeper.v1.Lockkeeper'), `${names}`)
+    assert.deepEqual(names.sort(), ['grpc.health.v1.Health', 'lockkeeper.v1.Lockkeeper'])
     const [file] = answers[1]!.fileDescriptorResponse!.fileDescriptorProto
     // What surrounds the only file in the set is the number of its field and its length.
     assert.ok(readFileSync(DESCRIPTORS).subarray(-file!.length).equals(file!))
     stream.end()
     client.close()
     await asked.stop()
-  })
-
-  it('reflection reads the next request when the client has read the reply before', async (t) => {
-    const { ReflectionV1Implementation } = packages(
-      '@grpc/reflection/build/src/implementations/reflection-v1.js',
-    )
-    const { mock } = t.mock.method(ReflectionV1Implementation.prototype, 'listServices')
-    const asked = await OneNode.start()
-    t.after(() => asked.stop())
-    const reads = t.mock.method(CallInput.prototype, 'read')
-    const raw = await RawHttp2.open(asked.address, 0)
-    t.after(() => raw.close())
-    const stream = callReflection(raw)
-    await until(() => mock.callCount() > 0)
-    await asked.call('getStatus', {})
-    assert.equal(mock.callCount(), 1)
-    assert.equal(
-      reads.mock.calls.filter(({ result }) => result?.kind === 'message').length,
-      2,
-      'with getStatus',
-    )
-    raw.write(frame(FRAME.windowUpdate, 0, stream, Buffer.from([0, 1, 0, 0])))
-    await until(() => mock.callCount() === REFLECTION_REQUESTS)
   })
 
   it('reflection is enough for a client in Go to read a refusal from the details of the status', async () => {

@@ -88,71 +88,41 @@ describe('stored results that are large together', () => {
 })
 
 describe('a stream whose client reads nothing', () => {
-  it('buffers a limited number of bytes, of replies and of requests', async () => {
+  /** Sends requests until the stream leaves some unprocessed. Returns how many. */
+  async function fill(node: HandDrivenNode, { state, send }): Promise<number> {
+    let asked = 0
+    for (; state.held < 1_000_000; asked += 10_000) {
+      assert.ok(asked < 5_000_000, 'it stops processing')
+      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
+      await node.clock.pass(10)
+    }
+    return asked
+  }
+
+  it('stops processing requests, and counts even empty frames for its connection', async () => {
     const node = await HandDrivenNode.leading()
     const { state, send, sent } = await streamByHand(node)
     const before = sent.length
-    let frames = 0
-    while (state.isReading && frames < 1_000) {
-      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
-      frames++
-      await node.clock.pass(10)
-    }
-    assert.ok(frames < 500, 'it stops reading')
-    assert.ok(state.held > 1_000_000, `${state.held} bytes are buffered`)
+    await fill(node, { state, send })
     assert.equal(sent.length, before + 1, 'one frame is in flight')
-  })
-
-  it('buffers a limited number of frames, even if they are empty', async () => {
-    const node = await HandDrivenNode.leading()
-    const { state, send } = await streamByHand(node)
-    while (state.isReading) {
-      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
-      await node.clock.pass(10)
-    }
-    const other = await streamByHand(node)
-    for (let k = 0; k < 20; k++) {
-      other.send(frameOf(Array<NumberedRequest>(2_000).fill(REFUSED)))
-      await node.clock.pass(10)
-    }
-    let frames = 0
-    for (; other.state.isReading && frames < 50_000; frames++) other.send(frameOf([]))
-    assert.ok(frames < 20_000, `${frames} frames`)
-  })
-
-  it('buffers little while the other streams of its connection have buffered much', async () => {
-    const node = await HandDrivenNode.leading()
-    const { state, send } = await streamByHand(node)
-    state.isCrowded = true
-    while (state.isReading) {
-      send(frameOf(Array<NumberedRequest>(1_000).fill(REFUSED)))
-      await node.clock.pass(10)
-    }
-    assert.ok(state.held < 200_000, `${state.held} bytes`)
+    const { held } = state
+    for (let k = 0; k < 1_000; k++) send(frameOf([]))
+    assert.equal(state.held - held, 512_000)
   })
 
   it('continues when the client reads again, and loses no reply', async () => {
     const node = await HandDrivenNode.leading()
     const { state, send, take, answers } = await streamByHand(node)
-    let asked = 0
-    while (state.isReading) {
-      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
-      asked += 10_000
-      await node.clock.pass(10)
-    }
+    const asked = await fill(node, { state, send })
     for (let k = 0; k < 100_000 && answers() < asked; k++) await take()
     assert.equal(answers(), asked)
     assert.equal(state.held, 0)
-    assert.ok(state.isReading)
   })
 
   it('is ended after ten seconds', async () => {
     const node = await HandDrivenNode.leading()
     const { state, send } = await streamByHand(node)
-    while (state.isReading) {
-      send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
-      await node.clock.pass(10)
-    }
+    await fill(node, { state, send })
     await node.clock.pass(11_000)
     assert.equal(state.held, 0)
     assert.equal(state.ending?.code, 'BUSY')
@@ -385,7 +355,6 @@ describe('many streams', () => {
         },
         end: () => undefined,
         hold: () => undefined,
-        setReading: () => undefined,
       })
       stream.receive(AttachRequest.encode(helloOf({ id: 0, key: newKey() })).finish())
     }

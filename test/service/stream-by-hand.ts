@@ -19,13 +19,11 @@ export async function streamByHand(
 ) {
   const sent: AttachResponse[] = []
   const state: {
-    isReading: boolean
     isCrowded: boolean
     held: number
     ending?: RefusalError | undefined
     taken: () => void
   } = {
-    isReading: true,
     isCrowded: false,
     held: 0,
     taken: () => assert.fail('nothing was sent'),
@@ -45,9 +43,6 @@ export async function streamByHand(
     },
     hold: (bytes) => {
       state.held = bytes
-    },
-    setReading: (isWanted) => {
-      state.isReading = isWanted
     },
   })
   const send = (frame: AttachRequest): void => stream.receive(AttachRequest.encode(frame).finish())

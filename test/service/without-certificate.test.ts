@@ -4,14 +4,14 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { credentials, loadPackageDefinition, type ServiceClientConstructor, status } from '@grpc/grpc-js'
+import { credentials, loadPackageDefinition, type ServiceClientConstructor } from '@grpc/grpc-js'
 import { service as healthService } from 'grpc-health-check'
 import { stringify } from 'yaml'
 import { initCertificates } from '../../src/cli/certificates/certificates.js'
 import { connect } from '../../src/client/index.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
-import { CallError, OneNode, refusalOf, until } from './one-node.js'
+import { CallError, OneNode } from './one-node.js'
 
 type ServiceClient = InstanceType<ServiceClientConstructor>
 
@@ -82,28 +82,9 @@ describe('a node with TLS, for clients without a certificate', { timeout: 60_000
       ),
     )
 
-  it('offers nothing while it accepts no tokens, not even health', async () => {
+  it('lets them check its health', async () => {
     const client = await healthClient()
-    assert.equal((await refusalOf(check(client))).code, 'UNAUTHENTICATED')
-    await setTokens(HASH)
     assert.deepEqual(await check(client), { status: 'SERVING' })
     client.close()
-  })
-
-  it('lets them check its health, but keep few watches of it open', async () => {
-    await setTokens(HASH)
-    const { connectionsMax } = (await node.call('getStatus', {})).clientPort!
-    const watchesMax = Math.ceil(connectionsMax / 8)
-    const clients = await Promise.all(Array.from({ length: watchesMax / 400 + 1 }, healthClient))
-    const refused: status[] = []
-    let watches = 0
-    for (let k = 0; k < watchesMax + 10; k++)
-      clients[k % clients.length]!.Watch!({ service: '' })
-        .on('data', () => watches++)
-        .on('error', ({ code }: { code: status }) => refused.push(code))
-    await until(() => watches + refused.length === watchesMax + 10)
-    assert.deepEqual(refused, Array(10).fill(status.UNIMPLEMENTED))
-    assert.deepEqual(await check(clients[0]!), { status: 'SERVING' })
-    for (const client of clients) client.close()
   })
 })

@@ -18,7 +18,7 @@ const LAYERS = `
   src/client/           src/protocol/ src/collections/ src/platform/
   src/cluster/          raft/index.ts src/protocol/ src/platform/ src/machine/ src/replica/ src/storage/ src/client/
   src/service/          raft/index.ts src/protocol/ src/collections/ src/platform/ src/machine/ src/replica/ src/cluster/
-  src/gateway/          src/protocol/ src/collections/ src/platform/ src/service/
+  src/gateway/          src/protocol/ src/collections/ src/platform/
   src/server/           raft/index.ts src/
   src/testing/          raft/index.ts src/
   src/cli/page/         src/protocol/ src/client/reading/info.ts src/cli/printing/ src/cli/sale/sale-limits.ts

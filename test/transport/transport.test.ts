@@ -19,7 +19,7 @@ import {
 import type { Clock } from '../../src/platform/clock.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { portOf } from '../../src/platform/dns/names.js'
-import { ListenError } from '../../src/platform/port/index.js'
+import { ListenError } from '../../src/platform/listen.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'
 

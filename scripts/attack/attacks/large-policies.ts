@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { JSON_FIELDS_MAX } from '../../../src/gateway/admin/message-codec.js'
 import { LockkeeperService } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { JSON_FIELDS_MAX } from '../../../src/service/message-codec.js'
 import { http2To } from '../attached.js'
 import type { Attack } from '../attack.js'
 import { adminCall, rawSocket } from '../raw-http1.js'

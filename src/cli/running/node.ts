@@ -1,14 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isIdentityLost, mustJoin, rejoin, repair, watchFencedOff } from '../../cluster/recovery/index.js'
-import type { AdminServer } from '../../gateway/admin/admin-server.js'
-import { optimiseSooner } from '../../platform/compiler.js'
 import type { NodeConfig } from '../../platform/config.js'
-import { tuneGarbageCollection } from '../../platform/garbage-collection.js'
 import { createLogger, type Logger, type LogLevel } from '../../platform/logger.js'
-import { shortenLongTurns } from '../../platform/long-turns.js'
 import { incarnationOf } from '../../platform/member-id.js'
-import { logGrpcTo } from '../../platform/port/index.js'
-import { openAdminServer, type RunningNode, startNode } from '../../server/start-node.js'
+import { GatewayProcess } from '../../server/gateway-process.js'
+import { type RunningNode, startNode } from '../../server/start-node.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { print, printError } from '../printing/print.js'
@@ -20,28 +16,21 @@ import { writesToTerminal } from './terminal.js'
 const CLOSE_MS = 5_000
 
 /**
- * Runs one node in this process; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
+ * Runs the core of one node in this process, and its gateway in a child; resolves when a signal has stopped it and all is closed. A node that has lost acknowledged data
  * is repaired from its peers and started again. Rejects with a `CliError` if the node stops itself, and with the reason if it
  * cannot start. `foundAfterMs`: how long a node without data looks for an existing cluster before it creates one.
  */
 export async function runNode(config: NodeConfig, logLevel: LogLevel, foundAfterMs = 0): Promise<void> {
-  tuneGarbageCollection()
-  optimiseSooner()
-  shortenLongTurns()
   const logger = createLogger(logLevel, { cluster: config.clusterId, node: config.id })
-  logGrpcTo(logger)
   const stop = stopRequest(logger)
   changeLevelOnSignal(logger, logLevel)
-  const admin = openAdminServer(config, logger)
-  // `startNode` reports it.
-  const opened = admin.catch(() => undefined)
+  const gateway = new GatewayProcess(config, logger)
   try {
     const onReady = reportToSystemd(logger)
     const joins = config.joins || (await mustJoin(config, foundAfterMs, logger, stop))
-    if (!stop.aborted) await runRepeatedly(stop, { ...config, joins }, logger, admin, onReady)
+    if (!stop.aborted) await runRepeatedly(stop, { ...config, joins }, logger, gateway, onReady)
   } finally {
-    const server = await opened
-    server?.close()
+    await gateway.close()
   }
 }
 
@@ -49,15 +38,16 @@ async function runRepeatedly(
   stop: AbortSignal,
   config: NodeConfig,
   logger: Logger,
-  admin: Promise<AdminServer | undefined>,
+  gateway: GatewayProcess,
   onReady: () => void,
 ): Promise<void> {
   for (;;) {
     try {
-      return await runUntil(stop, config, logger, admin, onReady)
+      return await runUntil(stop, config, logger, gateway, onReady)
     } catch (error) {
-      const server = await admin.catch(() => undefined)
-      server?.observe(undefined)
+      // The node may have failed before it could stop.
+      gateway.calls = undefined
+      await gateway.drain()
       const cause = error instanceof CliError ? error.cause : error
       if (!isIdentityLost(cause)) throw error
       logger.error(
@@ -89,14 +79,14 @@ async function runUntil(
   stop: AbortSignal,
   config: NodeConfig,
   logger: Logger,
-  admin: Promise<AdminServer | undefined>,
+  gateway: GatewayProcess,
   onReady: () => void,
 ): Promise<void> {
   let onFatal!: (error: Error) => void
   const fatal = new Promise<never>((_, reject) => {
     onFatal = (error) => reject(stoppedItself(config, error))
   })
-  const starting = startNode(config, { logger, onFatal, admin })
+  const starting = startNode(config, { logger, onFatal, gateway })
   const over = new AbortController()
   try {
     const node = await Promise.race([starting, fatal])

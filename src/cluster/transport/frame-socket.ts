@@ -18,15 +18,13 @@ export interface FrameHandlers {
 
 /** For the port that has accepted a socket. */
 export interface SocketObserver {
-  /** This many more bytes are kept than before, or fewer if it is negative. */
+  /** Incomplete frames take this many more bytes than before, or fewer if it is negative. */
   readonly onBuffered: (bytes: number) => void
   /** This end has closed the connection, with a reason. */
   readonly onRefused: (reason: string, kind: string) => void
 }
 
 const EMPTY = Buffer.alloc(0)
-/** Approximate memory of a write that waits, in addition to its bytes. */
-const WRITE_BYTES = 256
 
 /**
  * One end of a TCP or TLS connection between nodes. Both ends send pings, so a time without any complete frame means that the other
@@ -97,12 +95,7 @@ export class FrameSocket {
   }
 
   #write(type: number, payload: Buffer, onWritten?: () => void): void {
-    const bytes = payload.length + WRITE_BYTES
-    this.#observer?.onBuffered(bytes)
-    this.#socket.write(withHeader(type, payload), () => {
-      this.#observer?.onBuffered(-bytes)
-      onWritten?.()
-    })
+    this.#socket.write(withHeader(type, payload), onWritten)
   }
 
   #read(piece: Buffer): void {

@@ -1,12 +1,13 @@
 import type { X509Certificate } from 'node:crypto'
 import { connect, Socket } from 'node:net'
+import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import type { NodeId } from '../../../raft/index.js'
 import { parseAddress } from '../../platform/address.js'
 import { connectTo } from '../../platform/dns/socket-target.js'
 import { numberOf } from '../../platform/member-id.js'
 import { otherNodeProblem } from '../../platform/tls/certificate-names.js'
-import type { CredentialFiles } from '../../platform/tls/credential-files.js'
-import { TlsDialer } from './tls-dialer.js'
+import type { CredentialFiles, Credentials } from '../../platform/tls/credential-files.js'
+import { tlsOptionsOf } from '../../platform/tls/tls-options.js'
 
 /** Any valid host name: peers are recognized by the node in their certificates, not by their addresses. */
 const SERVER_NAME = 'node.lockkeeper'
@@ -20,12 +21,11 @@ export const PEER_PROTOCOL = 'lockkeeper-peer'
 export class PeerIdentity {
   readonly files: CredentialFiles | undefined
   readonly #clusterId: string
-  readonly #tls: TlsDialer | undefined
+  #used: { readonly credentials: Credentials; readonly context: SecureContext } | undefined
 
   constructor(files: CredentialFiles | undefined, clusterId: string) {
     this.files = files
     this.#clusterId = clusterId
-    this.#tls = files && new TlsDialer(files)
   }
 
   /** With TLS, the socket fails unless the node at 'host:port' proves that it is `peer`. */
@@ -34,8 +34,10 @@ export class PeerIdentity {
     if (parseAddress(address) === undefined)
       return new Socket().destroy(new Error('the address is not host:port'))
     const socket = connectTo(address, connect)
-    if (this.#tls === undefined) return socket
-    return this.#tls.secure(socket, {
+    if (this.files === undefined) return socket
+    return connectTls({
+      socket,
+      secureContext: this.#contextOf(this.files.current()),
       servername: SERVER_NAME,
       ALPNProtocols: [PEER_PROTOCOL],
       // The default depends on an environment variable.
@@ -45,6 +47,14 @@ export class PeerIdentity {
         return problem === undefined ? undefined : new Error(problem)
       },
     })
+  }
+
+  #contextOf(credentials: Credentials): SecureContext {
+    if (credentials !== this.#used?.credentials) {
+      const context = createSecureContext({ ...tlsOptionsOf(credentials), minVersion: 'TLSv1.3' })
+      this.#used = { credentials, context }
+    }
+    return this.#used.context
   }
 
   /** Why a client with this certificate is not `peer`; undefined if it is. */

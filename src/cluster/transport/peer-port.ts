@@ -1,13 +1,7 @@
-import type { Socket } from 'node:net'
 import type { Logger } from 'pino'
+import type { AcceptedConnection, ConnectionLimits } from '../../platform/accepted-connection.js'
 import type { Clock } from '../../platform/clock.js'
-import {
-  Acceptor,
-  type ConnectionFigures,
-  type ConnectionLimits,
-  Connections,
-  type PortConnection,
-} from '../../platform/port/index.js'
+import { type ConnectionFigures, Listener } from '../../platform/listener.js'
 import { FrameError } from './frame-error.js'
 import { type FrameHandlers, FrameSocket } from './frame-socket.js'
 import { decodeHello, type Hello } from './hello.js'
@@ -33,51 +27,48 @@ const BEFORE_WELCOME: FrameHandlers = {
 /** The port where peers connect to this node. It handles each connection up to its hello. */
 export class PeerPort {
   readonly #options: PeerPortOptions
-  readonly #connections: Connections
-  readonly #acceptor: Acceptor
+  readonly #listener: Listener
   readonly #sockets = new Set<FrameSocket>()
 
   constructor(options: PeerPortOptions) {
     const { connectionsMax, identity, clock, logger } = options
     const { files } = identity
     this.#options = options
-    this.#connections = new Connections({
+    this.#listener = new Listener({
+      listensFor: 'peers',
       limits: limitsOf(connectionsMax),
+      tls: files && { files, protocols: [PEER_PROTOCOL], isCertificateOptional: false },
       clock,
       logger,
-      listensFor: 'peers',
+      onConnection: (connection) => this.#open(connection),
     })
-    this.#acceptor = new Acceptor(
-      this.#connections,
-      files && { files, isCertificateOptional: false, protocol: PEER_PROTOCOL, clock },
-      (connection, socket) => this.#open(connection, socket),
-      { hasLargeReads: true },
-    )
   }
 
   get figures(): ConnectionFigures {
-    return this.#connections.figures
+    return this.#listener.figures
   }
 
   /** Rejects with a `ListenError`. */
   listen(address: string): Promise<void> {
-    return this.#acceptor.listen(address, 'peers')
+    return this.#listener.listen(address)
   }
 
   close(): void {
-    this.#acceptor.stop()
     for (const socket of this.#sockets) socket.destroy()
-    this.#connections.close()
+    this.#listener.close()
   }
 
-  #open(connection: PortConnection, source: Socket): void {
+  #open(connection: AcceptedConnection): void {
+    const { socket: source } = connection
     const { clock, logger } = this.#options
     const socket: FrameSocket = new FrameSocket(
       source,
       clock,
       { ...BEFORE_WELCOME, onFrame: (frame) => this.#greet(connection, socket, decodeHello(frame)) },
       {
-        onBuffered: (bytes) => this.#connections.countReceived(connection, bytes),
+        onBuffered: (bytes) => {
+          connection.heldBytes += bytes
+        },
         onRefused: (reason, kind) =>
           logger.warn({ reason, kind, remote: connection.key }, 'peer connection refused'),
       },
@@ -86,13 +77,13 @@ export class PeerPort {
     source.once('close', () => this.#sockets.delete(socket))
   }
 
-  #greet(connection: PortConnection, socket: FrameSocket, hello: Hello): void {
+  #greet(connection: AcceptedConnection, socket: FrameSocket, hello: Hello): void {
     const problem = this.#options.identity.problemOf(connection.certificate, hello.from)
     if (problem !== undefined) return socket.close(problem)
     socket.handlers = BEFORE_WELCOME
     this.#options.onHello(socket, hello)
     // Until now, it would have been closed to make room for a new connection.
-    if (socket.isOpen) this.#connections.messageReceived(connection)
+    if (socket.isOpen) connection.retain()
   }
 }
 
@@ -103,5 +94,8 @@ function limitsOf(connectionsMax: number): ConnectionLimits {
     bufferedBytesMax: PARTS_BYTES_MAX,
     bufferedBytesPerConnectionMax: 2 * FRAME_BYTES_MAX,
     silentMsMax: HELLO_MS,
+    // Pings find a peer that is silent or does not read.
+    idleMsMax: Number.POSITIVE_INFINITY,
+    writeMsMax: Number.POSITIVE_INFINITY,
   }
 }

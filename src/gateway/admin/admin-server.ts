@@ -1,118 +1,120 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Registry } from 'prom-client'
-import { HttpPort, type HttpPortOptions } from '../../platform/port/index.js'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { AcceptedConnection } from '../../platform/accepted-connection.js'
+import { systemClock } from '../../platform/clock.js'
+import { Listener } from '../../platform/listener.js'
+import { NO_PAYLOAD } from '../../protocol/frames.js'
+import type { LinkedMethod } from '../../protocol/link.js'
+import { contractMethod, METHODS } from '../../protocol/methods.js'
 import type { Check } from '../../protocol/readiness.js'
-import { internalRefusal, RefusalError } from '../../protocol/refusal.js'
-import { type ConnectCalls, errorResponse, type HttpResponse } from '../../service/connect-calls.js'
-import { type MessageFormat, methodNamed } from '../../service/message-codec.js'
-import { ESSENTIAL_CALLS } from '../../service/request-rates.js'
-import type { ApiServer } from '../../service/server.js'
-import { type AdminNode, originsOf, sharingHeaders } from './admin-nodes.js'
+import { CALLER_LEFT, internalRefusal, RefusalError } from '../../protocol/refusal.js'
+import { ESSENTIAL_CALLS } from '../../protocol/request-limits.js'
+import { ClientConnection } from '../client-connection.js'
+import type { GatewayParts } from '../gateway-parts.js'
+import { adminLimits } from '../limits.js'
+import { type AdminNode, adminNodesOf, hostNamesOf, originsOf, sharingHeaders } from './admin-nodes.js'
 import { pageFile, securityPolicy } from './page-files.js'
-import { bodyOf, httpClient, isRebound, REQUEST_BYTES_MAX, REQUEST_MS_MAX } from './requests.js'
-
-/** What the port shows of a node that has loaded its data. */
-export interface ObservedNode {
-  readonly registry: Pick<Registry, 'contentType' | 'metrics'>
-  /** Of `/readyz`. */
-  readonly checks: () => readonly Check[]
-  readonly api: Pick<ApiServer, 'call'>
-  readonly connectCalls: ConnectCalls
-}
-
-interface AdminServerOptions
-  extends Pick<HttpPortOptions, 'credentials' | 'connectionsMax' | 'clock' | 'logger'> {
-  /** For the web page, which can also show and use them. */
-  readonly otherNodes: readonly AdminNode[]
-  /** Of all nodes: see `isRebound`. */
-  readonly hostNames: ReadonlySet<string>
-}
+import { bodyOf, ENCODINGS, encodingOf, isRebound, REQUEST_BYTES_MAX, REQUEST_MS_MAX } from './requests.js'
+import { errorResponse, type HttpResponse, readiness, text } from './responses.js'
 
 const SERVICE_PATH = '/lockkeeper.v1.Lockkeeper/'
 const JSON_TYPE = 'application/json'
-const FORMATS: readonly string[] = [JSON_TYPE, 'application/proto'] satisfies MessageFormat[]
-const LOADING = 'this node loads its data, or is being repaired by its peers'
+const FORMATS: readonly string[] = [JSON_TYPE, 'application/proto']
+const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
+/** The part of the connections whose calls may wait for long. The others are left for renewals, health checks and metrics. */
+const WAITING_PART = 7 / 8
+/** A client of HTTP/1 rarely sends a request before it has the last response. */
+const CALLS_PER_CONNECTION_MAX = 4
+/** Timers can't be longer than 24 days. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+
+interface HttpExchange {
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+  readonly accepted: AcceptedConnection
+  readonly connection: ClientConnection
+}
 
 /**
- * The port for operators: health, metrics, the web page, and the calls of the contract over HTTP. It listens while the node
- * still loads its data, which may take a minute.
+ * The port for operators: health, metrics, the web page, and the unary calls of the contract over HTTP. It listens while the
+ * node still loads its data, which may take a minute.
  */
 export class AdminServer {
-  readonly #port: HttpPort
-  readonly #options: AdminServerOptions
-  /** Of the pages of the other nodes. */
+  readonly listener: Listener
+  readonly #parts: GatewayParts
+  /** For the web page, which can also show and use them. */
+  readonly #otherNodes: readonly AdminNode[]
   readonly #origins: ReadonlySet<string>
-  #node: ObservedNode | undefined
-  #metrics: Promise<string> | undefined
+  readonly #hostNames: ReadonlySet<string>
+  #waiting = 0
 
-  constructor(options: AdminServerOptions) {
-    this.#options = options
-    this.#origins = originsOf(options.otherNodes)
-    this.#port = new HttpPort({
-      ...options,
+  constructor(parts: GatewayParts) {
+    const { config, relay, credentials: files, connectionsMax, logger } = parts
+    this.#parts = parts
+    this.#otherNodes = adminNodesOf(config.nodes.filter(({ id }) => id !== config.id))
+    this.#origins = originsOf(this.#otherNodes)
+    this.#hostNames = hostNamesOf(config.nodes)
+    const clients = new WeakMap<Socket, Pick<HttpExchange, 'accepted' | 'connection'>>()
+    // It never listens: connections are passed to it.
+    const server = createServer({ requireHostHeader: false }, (request, response) => {
+      void this.#respond({ request, response, ...clients.get(request.socket)! })
+    })
+    this.listener = new Listener({
       listensFor: 'operators',
-      onRequest: (request, response) => void this.#respond(request, response),
+      limits: adminLimits(connectionsMax.operators),
+      tls: files && { files, protocols: ['http/1.1'], isCertificateOptional: true },
+      clock: systemClock,
+      logger,
+      onConnection: (accepted) => {
+        const connection = new ClientConnection(relay, accepted, { callsMax: CALLS_PER_CONNECTION_MAX })
+        clients.set(accepted.socket, { accepted, connection })
+        accepted.socket.once('close', () => connection.close())
+        server.emit('connection', accepted.socket)
+      },
     })
   }
 
-  /** Rejects with a `ListenError`. */
-  listen(address: string): Promise<void> {
-    return this.#port.listen(address)
-  }
-
-  /** To be called when the node has loaded its data, and with undefined when it has stopped. */
-  observe(node: ObservedNode | undefined): void {
-    this.#node = node
-  }
-
-  close(): void {
-    this.#port.close()
-  }
-
   /** Never rejects. */
-  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { otherNodes, logger } = this.#options
-    const { status, contentType, body } = await this.#responseTo(request, response).catch((error: unknown) =>
-      errorResponse(error instanceof RefusalError ? error : internalRefusal(logger, error)),
+  async #respond(exchange: HttpExchange): Promise<void> {
+    const { request, response, accepted } = exchange
+    const { status, contentType, body } = await this.#responseTo(exchange).catch((error: unknown) =>
+      errorResponse(error instanceof RefusalError ? error : internalRefusal(this.#parts.logger, error)),
     )
+    // The idle time of the connection begins now.
+    accepted.retain()
+    accepted.release()
     const headers = {
       'content-type': contentType,
       'cache-control': 'no-store',
-      'content-security-policy': securityPolicy(otherNodes),
+      'content-security-policy': securityPolicy(this.#otherNodes),
       'x-content-type-options': 'nosniff',
       ...sharingHeaders(this.#origins, request.headers.origin),
     }
     response.statusCode = status
     response.setHeaders(new Map(Object.entries(headers)))
-    this.#port.respond(request, response, request.method === 'HEAD' ? '' : body)
+    response.end(body)
   }
 
-  async #responseTo(request: IncomingMessage, response: ServerResponse): Promise<HttpResponse> {
-    const [path = '', query] = (request.url ?? '').split('?', 2)
+  async #responseTo(exchange: HttpExchange): Promise<HttpResponse> {
+    const { url = '', method } = exchange.request
+    const [path = '', query] = url.split('?', 2)
     // Before it talks to another node, a browser asks whether it may.
-    if (request.method === 'OPTIONS') return text(204, '')
-    if (path.startsWith(SERVICE_PATH))
-      return await this.#call(path.slice(SERVICE_PATH.length), request, response)
-    if (request.method !== 'GET' && request.method !== 'HEAD') return text(405, 'only GET is allowed here\n')
+    if (method === 'OPTIONS') return text(204, '')
+    if (path.startsWith(SERVICE_PATH)) return await this.#call(path.slice(SERVICE_PATH.length), exchange)
+    if (method !== 'GET' && method !== 'HEAD') return text(405, 'only GET is allowed here\n')
     switch (path) {
-      case '/livez':
-        return text(200, 'ok\n')
+      case '/livez': {
+        const { refusal } = this.#parts.relay.link
+        return refusal === undefined ? text(200, 'ok\n') : text(503, `${refusal.message}\n`)
+      }
       case '/readyz':
-        return readiness(
-          this.#node?.checks() ?? [{ name: 'loaded', problem: LOADING }],
-          new URLSearchParams(query).has('verbose'),
-        )
-      case '/metrics': {
-        const { registry } = await this.#loadedFor(request, response)
-        const body = await this.#metricsOf(registry)
-        // All waiting scrapes resume at once, so respond in steps.
-        await new Promise<void>((resolve) => this.#port.inStep(request, resolve))
-        return { status: 200, body, contentType: registry.contentType }
-      }
-      case '/other-nodes': {
-        await this.#loadedFor(request, response)
-        return { status: 200, body: JSON.stringify(this.#options.otherNodes), contentType: JSON_TYPE }
-      }
+        return readiness(await checksOf(exchange), new URLSearchParams(query).has('verbose'))
+      case '/metrics':
+        return { status: 200, body: await askCore(exchange, 'metrics'), contentType: METRICS_TYPE }
+      case '/other-nodes':
+        // For those who may see the status of the node.
+        await askCore(exchange, 'getStatus')
+        return { status: 200, body: JSON.stringify(this.#otherNodes), contentType: JSON_TYPE }
       default:
         return (
           pageFile(path) ??
@@ -121,65 +123,76 @@ export class AdminServer {
     }
   }
 
-  async #call(name: string, request: IncomingMessage, response: ServerResponse): Promise<HttpResponse> {
+  async #call(name: string, exchange: HttpExchange): Promise<HttpResponse> {
+    const { request, accepted } = exchange
     if (request.method !== 'POST') return text(405, 'send the request with POST\n')
     // Browsers send these only with the permission of the server, which only the pages of other nodes get.
-    const format = request.headers['content-type']?.split(';')[0] ?? ''
-    if (!isFormat(format)) return text(415, `the header content-type must be ${FORMATS.join(' or ')}\n`)
-    if (isRebound(request, this.#options.hostNames))
+    const format = request.headers['content-type']?.split(';')[0]?.trim().toLowerCase() ?? ''
+    if (!FORMATS.includes(format))
+      return text(415, `the header content-type must be ${FORMATS.join(' or ')}\n`)
+    if (!ENCODINGS.includes(encodingOf(request)))
+      return text(415, `the header content-encoding must be ${ENCODINGS.join(' or ')}\n`)
+    if (isRebound(request, accepted, this.#hostNames))
       return text(403, 'use an IP address, localhost, or a name from the configuration of the nodes\n')
-    const client = httpClient(request, response)
-    const body = await bodyOf(request, this.#port.meter(request, response))
+    const body = await bodyOf(request)
     if (body === undefined)
       return text(413, `a request has at most ${REQUEST_BYTES_MAX} bytes, and ${REQUEST_MS_MAX} ms\n`)
-    const { connectCalls } = this.#loaded()
-    // The calls that wait must not keep out those that would end their wait.
-    if (!this.#port.serve(request, response, ESSENTIAL_CALLS.has(methodNamed(name) ?? '')))
+    const method = contractMethod(name)
+    if (method === undefined || METHODS[method].responseStream)
+      throw new RefusalError('UNSUPPORTED', `there is no unary call ${name}: see lockkeeper.proto`)
+    if (format !== JSON_TYPE)
+      return { status: 200, contentType: format, body: await this.#wait(exchange, method, body) }
+    const { requestFromJson, responseToJson } = await import('./message-codec.js')
+    const response = await this.#wait(exchange, method, requestFromJson(method, body))
+    return { status: 200, contentType: format, body: responseToJson(method, response) }
+  }
+
+  /** The calls that wait must not keep out those that would end their wait. */
+  async #wait(exchange: HttpExchange, method: LinkedMethod, request: Uint8Array): Promise<Buffer> {
+    if (this.#waiting >= this.#parts.connectionsMax.operators * WAITING_PART && !ESSENTIAL_CALLS.has(method))
       throw new RefusalError(
         'BUSY',
         'too many calls are in progress on this port; try again later, or use gRPC',
       )
-    return await connectCalls.respond(name, format, body, client)
-  }
-
-  /** Made once for all who ask at the same time. */
-  async #metricsOf(registry: ObservedNode['registry']): Promise<string> {
-    this.#metrics ??= registry.metrics().finally(() => {
-      this.#metrics = undefined
-    })
-    return await this.#metrics
-  }
-
-  /** For those who may see the status of the node. */
-  async #loadedFor(request: IncomingMessage, response: ServerResponse): Promise<ObservedNode> {
-    const node = this.#loaded()
-    await node.api.call('getStatus', () => ({}), httpClient(request, response))
-    return node
-  }
-
-  #loaded(): ObservedNode {
-    if (this.#node === undefined) throw new RefusalError('BUSY', LOADING)
-    return this.#node
+    this.#waiting++
+    try {
+      return await askCore(exchange, method, request)
+    } finally {
+      this.#waiting--
+    }
   }
 }
 
-function isFormat(type: string): type is MessageFormat {
-  return FORMATS.includes(type)
+/** Rejects with a `RefusalError`, which is `CALLER_LEFT` if the client has left, or its time is over. */
+function askCore(
+  { request: { headers }, accepted: { socket }, connection }: HttpExchange,
+  method: LinkedMethod,
+  request = NO_PAYLOAD,
+): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    if (socket.destroyed) throw CALLER_LEFT
+    const wantedMs = Number(headers['connect-timeout-ms'])
+    const timeoutMs = wantedMs > 0 && wantedMs <= TIMER_MS_MAX ? wantedMs : 0
+    const onEnd = (refusal: RefusalError | undefined): void => {
+      call.cancel()
+      clearTimeout(timeout)
+      socket.off('close', leave)
+      if (refusal !== undefined) reject(refusal)
+    }
+    const leave = (): void => onEnd(CALLER_LEFT)
+    const opening = { method, request, authorization: headers.authorization ?? '', timeoutMs }
+    const call = connection.open(opening, { onResponse: resolve, onEnd })
+    // gRPC libraries end a call at its deadline; here the client gets a response that says so.
+    const timeout = timeoutMs > 0 ? setTimeout(leave, timeoutMs) : undefined
+    socket.once('close', leave)
+  })
 }
 
-function text(status: number, body: string): HttpResponse {
-  return { status, contentType: 'text/plain; charset=utf-8', body }
-}
-
-/** As Kubernetes writes it: `ok`, or a line for each check. */
-function readiness(checks: readonly Check[], isVerbose: boolean): HttpResponse {
-  const isReady = checks.every(({ problem }) => problem === undefined)
-  if (isReady && !isVerbose) return text(200, 'ok\n')
-  const lines = checks.map(({ name, problem, note }) =>
-    problem === undefined
-      ? `[+]${name} ok${note === undefined ? '' : ` ${note}`}`
-      : `[-]${name} failed: ${problem}`,
-  )
-  const summary = `readyz check ${isReady ? 'passed' : 'failed'}`
-  return text(isReady ? 200 : 503, `${[...lines, summary].join('\n')}\n`)
+/** The core refuses while it loads its data, and the gateway if the core is hung. */
+async function checksOf(exchange: HttpExchange): Promise<readonly Check[]> {
+  try {
+    return JSON.parse((await askCore(exchange, 'readiness')).toString())
+  } catch (error) {
+    return [{ name: 'loaded', problem: (error as Error).message }]
+  }
 }

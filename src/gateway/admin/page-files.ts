@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import type { HttpResponse } from '../../service/connect-calls.js'
 import type { AdminNode } from './admin-nodes.js'
+import type { HttpResponse } from './responses.js'
 
 /** What `npm run build` makes of src/cli/page/. */
 const DIRECTORY = new URL('../../cli/page/', import.meta.url)

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { createLocalJWKSet, createRemoteJWKSet } from 'jose'
-import type { Logger } from '../logger.js'
+import type { LineLogger } from '../logger.js'
 import type { IssuerKeys } from './key-file.js'
 
 /** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer is down. */
@@ -15,13 +15,13 @@ const COOLDOWN_MS = 5_000
 export class KeyUrl {
   readonly #url: string
   readonly #tokenFile: string | undefined
-  readonly #logger: Pick<Logger, 'info' | 'warn'>
+  readonly #logger: LineLogger
   #keys: IssuerKeys | undefined
   #attemptedMs = Number.NEGATIVE_INFINITY
   #attempt: Promise<boolean> | undefined
 
   /** `tokenFile` has a bearer token for the request, and is read for each. */
-  constructor(url: string, tokenFile: string | undefined, logger: Pick<Logger, 'info' | 'warn'>) {
+  constructor(url: string, tokenFile: string | undefined, logger: LineLogger) {
     this.#url = url
     this.#tokenFile = tokenFile
     this.#logger = logger

@@ -1,6 +1,6 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import type { JwtConfig } from '../config-schema.js'
-import type { Logger } from '../logger.js'
+import type { LineLogger } from '../logger.js'
 import { Reloaded } from '../tls/reloaded.js'
 import { claimAt, isObject, rolesIn } from './claims.js'
 import { type IssuerKeys, readKeys } from './key-file.js'
@@ -52,7 +52,7 @@ export class KeysUnavailableError extends Error {
 /** Verifies the JSON web tokens (JWT) of one issuer with its public keys from a file or a URL, which can change at any time. */
 export class JwtVerifier {
   readonly #config: JwtConfig
-  readonly #logger: Pick<Logger, 'warn'>
+  readonly #logger: LineLogger
   readonly #keyFile: Reloaded<IssuerKeys> | undefined
   readonly #keyUrl: KeyUrl | undefined
   readonly #options: JWTVerifyOptions
@@ -64,7 +64,7 @@ export class JwtVerifier {
   #keys: readonly IssuerKeys[] = []
 
   /** Throws a `CredentialsError` if the file can't be used. An issuer that is down does not keep a node from starting. */
-  constructor(config: JwtConfig, logger: Pick<Logger, 'info' | 'warn' | 'error'>) {
+  constructor(config: JwtConfig, logger: LineLogger) {
     this.#config = config
     this.#logger = logger
     const { keys, keysUrl, keysUrlTokenFile } = config

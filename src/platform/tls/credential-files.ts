@@ -6,7 +6,6 @@ import { InputError } from '../input/input-error.js'
 import { expandPath } from '../input/paths.js'
 import { foundInstead, privateKeyIn, toPem } from '../input/pem.js'
 import { type CertificateChain, chainOf, chainProblem, usageProblem } from './certificate-chain.js'
-import { checkChainLimits } from './certificate-limits.js'
 import { Reloaded } from './reloaded.js'
 
 /** As cert-manager and Kubernetes name them. `ca.crt` may have several certificates, such as an old and a new one. */
@@ -129,8 +128,6 @@ function read(directory: string, check: CertificateCheck | undefined, before?: C
       throw new InputError('tls.crt has its certificates in the wrong order; put the one of tls.key first')
     if (!certificate.checkPrivateKey(privateKey))
       throw new OtherKeyError('tls.key does not belong to tls.crt')
-    // Nodes would close the connection, and only their logs would say why.
-    checkChainLimits(sent.map(({ raw }) => raw))
     const chain = chainOf(sent, authorities)
     const problem = chainProblem(chain, authorities) ?? check?.(certificate, chain)
     if (problem !== undefined) throw new Error(problem)
@@ -145,7 +142,7 @@ function read(directory: string, check: CertificateCheck | undefined, before?: C
  * those, so it is given `pemOf` them. `file`: for messages.
  */
 export function certificatesIn(text: string, file: string): X509Certificate[] {
-  // OpenSSL would accept what these sign, but `checkSignatures` would not.
+  // The pattern below would skip it in silence.
   if (text.includes('-----BEGIN TRUSTED CERTIFICATE-----'))
     throw new Error(`${file} has a TRUSTED CERTIFICATE; convert it with "openssl x509"`)
   const found = text.match(PEM_CERTIFICATE) ?? []

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { collectDefaultMetrics, type Registry } from 'prom-client'
-import type { PortFigures } from '../../platform/port/index.js'
+import type { PortFigures } from '../../platform/gateway-control.js'
 import { addMetric, type MetricSpec } from './metric.js'
 
 /** What the process of a node has open, apart from the node itself. */
@@ -9,6 +9,7 @@ export interface ProcessFigures {
   readonly clientPort: PortFigures | undefined
   readonly peerPort: PortFigures | undefined
   readonly descriptorsMax: number
+  readonly gateway: { readonly residentBytes: number; readonly restarts: number }
   /** When the first certificate in the chains of this node expires, authorities included, in ms since 1970; 0 without TLS. */
   readonly certificateExpiresMs: number
 }
@@ -16,11 +17,7 @@ export interface ProcessFigures {
 /** Figures of the ports, by name. */
 const PORT_METRICS: readonly (readonly [name: string, key: keyof PortFigures, help: string])[] = [
   ['connections', 'connections', 'Open connections.'],
-  [
-    'connections_max',
-    'connectionsMax',
-    'Connections that this port accepts. A sixteenth of those for clients is kept for new ones.',
-  ],
+  ['connections_max', 'connectionsMax', 'Connections that this port accepts.'],
   ['calls', 'calls', 'Calls in progress, with open streams.'],
   ['calls_max', 'callsMax', 'Calls that this port accepts at the same time.'],
   ['buffered_bytes', 'bufferedBytes', 'Received and not processed, or not accepted by the receiver.'],
@@ -73,6 +70,16 @@ function portMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
 
 function otherMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
   return [
+    {
+      name: 'lockkeeper_gateway_resident_memory_bytes',
+      help: 'Resident memory of the gateway process. The metrics that begin with process_ and nodejs_ are those of the core.',
+      read: () => figures().gateway.residentBytes,
+    },
+    {
+      name: 'lockkeeper_gateway_restarts_total',
+      help: 'Restarts of the gateway, because it ended, hung, or took too much memory.',
+      read: () => figures().gateway.restarts,
+    },
     {
       name: 'lockkeeper_descriptors_max',
       help: 'Files and sockets that the process may have open.',

@@ -37,7 +37,6 @@ export function createSimulatedNode(environment: NodeEnvironment): Promise<Node>
       self,
       nodes,
       joins,
-      clientAddress: '',
       // The clock does not advance during a simulated turn, so each turn does one step.
       workBudgetMs: 0,
       metricsPrefixes: [],

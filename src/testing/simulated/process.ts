@@ -1,5 +1,4 @@
 import type { Clock, Timer } from '../../platform/clock.js'
-import { UserConnection } from '../../platform/work-queue.js'
 import type { Random } from './random.js'
 import type { SimulatedWorld } from './world.js'
 
@@ -20,8 +19,6 @@ export interface ProcessOptions {
  */
 export class Process {
   readonly clock: Clock
-  /** As a client, each process is a user with one connection. */
-  readonly connection: UserConnection
   readonly #world: SimulatedWorld
   readonly #random: Random
   readonly #options: ProcessOptions
@@ -42,7 +39,6 @@ export class Process {
     options: ProcessOptions,
     originMs = random.between(0, 1e6),
   ) {
-    this.connection = new UserConnection(name)
     this.#world = world
     this.#random = random
     this.#options = options

@@ -1,23 +1,82 @@
+import { isDeepStrictEqual } from 'node:util'
 import { RefusedError, UnreachableError } from '../../client/errors.js'
 import type { Problem } from '../../client/ports.js'
-import { RefusalError } from '../../protocol/refusal.js'
+import {
+  type CallListener,
+  type CallOpening,
+  ClientConnection,
+  type RelayedCall,
+} from '../../gateway/client-connection.js'
+import { CoreLink } from '../../gateway/core-link.js'
+import { GATEWAY_LIMITS } from '../../gateway/limits.js'
+import { CallRelay } from '../../gateway/relay.js'
+import type { RefusalError } from '../../protocol/refusal.js'
+import { ClientCalls } from '../../service/client-calls.js'
 import type { ClientIdentity } from '../../service/client-identity.js'
 import type { FrontEnd } from '../../service/front-end.js'
-import type { Service } from '../../service/service.js'
+import { GatewayLink } from '../../service/gateway-link.js'
+import { Service } from '../../service/service.js'
 import type { Process } from './process.js'
 
-/** A node that clients can reach. */
-export interface Serving {
+const ignore = (): void => undefined
+const NO_PORTS = { clientPort: undefined, peerPort: undefined, descriptorsMax: 0, certificateExpiresMs: 0 }
+
+/** A node that clients can reach. Calls pass through both ends of the real link to a gateway, which here share one process. */
+export class Serving {
   readonly process: Process
-  readonly frontEnd: FrontEnd
-  readonly service: Service
+  readonly #relay: CallRelay
+  /** Each client has one. */
+  readonly #connections = new Map<string, ClientConnection>()
+
+  constructor(process: Process, frontEnd: FrontEnd, randomKey: () => number) {
+    const { clock } = process
+    const service = new Service(frontEnd, randomKey, () => NO_PORTS)
+    const calls = new ClientCalls({
+      frontEnd,
+      service,
+      credentialRules: { isNameRequired: false, acceptsJwt: false },
+    })
+    const core: GatewayLink = new GatewayLink({
+      clock,
+      write: (bytes) => {
+        gateway.receive(bytes)
+        return true
+      },
+      onCall: (call, start) => calls.open(call, start),
+      onControl: ignore,
+    })
+    const gateway = new CoreLink({ clock, write: (bytes) => core.receive(bytes), onControl: ignore })
+    this.process = process
+    this.#relay = new CallRelay(
+      gateway,
+      (owner) => ['certificate', owner!.name, owner!.roles],
+      GATEWAY_LIMITS.callsMax,
+    )
+  }
+
+  open(client: string, owner: ClientIdentity, opening: CallOpening, listener: CallListener): RelayedCall {
+    const socket = {
+      key: `${client}:1`,
+      address: client,
+      owner,
+      heldBytes: 0,
+      retain: ignore,
+      release: ignore,
+    }
+    const terms = { callsMax: GATEWAY_LIMITS.nativeCallsMax, hasLightStreams: true }
+    const known = this.#connections.get(client)
+    const connection = isDeepStrictEqual(known?.socket.owner, owner)
+      ? known!
+      : new ClientConnection(this.#relay, socket, terms)
+    this.#connections.set(client, connection)
+    return connection.open(opening, listener)
+  }
 }
 
 /** As the client sees it; undefined: the stream ended without a refusal. */
-export function toProblem(refusal: unknown): Problem {
+export function toProblem(refusal: RefusalError | undefined): Problem {
   if (refusal === undefined) return new UnreachableError('the node ended the stream')
-  if (refusal instanceof RefusalError) return new RefusedError(refusal.code, refusal.message)
-  return new RefusedError('INTERNAL', String(refusal))
+  return new RefusedError(refusal.code, refusal.message)
 }
 
 /** Sees unary calls and watches. */
@@ -25,11 +84,3 @@ export interface CallObserver {
   /** A client calls a node. The result is called with each response, or with the error. */
   called(principal: ClientIdentity, method: string, request: unknown): (answer: unknown) => void
 }
-
-/** A node without sockets. */
-export const NO_PORTS = () => ({
-  clientPort: undefined,
-  peerPort: undefined,
-  descriptorsMax: 0,
-  certificateExpiresMs: 0,
-})

@@ -1,7 +1,7 @@
 import { listenAddresses, type NodeConfig } from '../../../platform/config.js'
 import { credentialsOf } from '../../../platform/credentials.js'
+import { ListenError } from '../../../platform/listen.js'
 import type { Logger } from '../../../platform/logger.js'
-import { ListenError } from '../../../platform/port/index.js'
 import { DamagedDiskError, FailedDiskError } from '../../../replica/ports/disk-errors.js'
 import type { IntactParts } from '../../../replica/ports/node-disk.js'
 import { DamagedSnapshotError } from '../../../replica/ports/snapshot.js'

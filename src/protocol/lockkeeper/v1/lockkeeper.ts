@@ -823,6 +823,18 @@ export interface PortStatus {
   callsRefused: number;
 }
 
+/** Begins a call in the native protocol, which carries the messages of this file without gRPC. */
+export interface CallStart {
+  /** As in the service: "Acquire". */
+  method: string;
+  /** The encoded request. For Attach it is the first one, or empty. */
+  request: Uint8Array;
+  /** How long the client waits; 0 if as long as it takes. The client ends the call itself when this time is over. */
+  timeoutMs: number;
+  /** As the header of that name: "Bearer", a space and a token. Empty if the client has no token. */
+  authorization: string;
+}
+
 export interface BackupRequest {
 }
 
@@ -6216,6 +6228,85 @@ export const PortStatus: MessageFns<PortStatus> = {
             }
 
             message.callsRefused = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseCallStart(): CallStart {
+  return { method: "", request: new Uint8Array(0), timeoutMs: 0, authorization: "" };
+}
+
+export const CallStart: MessageFns<CallStart> = {
+  encode(message: CallStart, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.method !== "") {
+      writer.uint32(10).string(message.method);
+    }
+    if (message.request.length !== 0) {
+      writer.uint32(18).bytes(message.request);
+    }
+    if (message.timeoutMs !== 0) {
+      writer.uint32(24).uint32(message.timeoutMs);
+    }
+    if (message.authorization !== "") {
+      writer.uint32(34).string(message.authorization);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CallStart {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCallStart();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.method = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.request = reader.bytes();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.timeoutMs = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.authorization = reader.string();
             continue;
           }
         }

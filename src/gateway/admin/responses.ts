@@ -1,0 +1,64 @@
+import { Refusal, RefusalCode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Check } from '../../protocol/readiness.js'
+import { CALLER_LEFT, grpcStatus, type RefusalError, STATUS, toRefusal } from '../../protocol/refusal.js'
+
+export interface HttpResponse {
+  readonly status: number
+  readonly contentType: string
+  readonly body: string | Uint8Array
+}
+
+/** How the Connect protocol names the gRPC statuses that refusals have, and which HTTP status it gives them. */
+const CONNECT_ERRORS: Readonly<Record<number, readonly [code: string, httpStatus: number]>> = {
+  [STATUS.CANCELLED]: ['canceled', 499],
+  [STATUS.INVALID_ARGUMENT]: ['invalid_argument', 400],
+  [STATUS.NOT_FOUND]: ['not_found', 404],
+  [STATUS.PERMISSION_DENIED]: ['permission_denied', 403],
+  [STATUS.RESOURCE_EXHAUSTED]: ['resource_exhausted', 429],
+  [STATUS.FAILED_PRECONDITION]: ['failed_precondition', 400],
+  [STATUS.ABORTED]: ['aborted', 409],
+  [STATUS.UNIMPLEMENTED]: ['unimplemented', 501],
+  [STATUS.INTERNAL]: ['internal', 500],
+  [STATUS.UNAVAILABLE]: ['unavailable', 503],
+  [STATUS.UNAUTHENTICATED]: ['unauthenticated', 401],
+}
+
+const LATE = JSON.stringify({
+  code: 'deadline_exceeded',
+  message: 'the time of this call is over; send the same request again: a claim that waits keeps its place',
+})
+
+export function text(status: number, body: string): HttpResponse {
+  return { status, contentType: 'text/plain; charset=utf-8', body }
+}
+
+/** As the [Connect protocol](https://connectrpc.com/docs/protocol) defines it: errors are JSON in both formats. */
+export function errorResponse(error: RefusalError): HttpResponse {
+  const contentType = 'application/json'
+  // If it has left, nobody reads this.
+  if (error === CALLER_LEFT) return { status: 504, contentType, body: LATE }
+  const [code, status] = CONNECT_ERRORS[grpcStatus(error.code)]!
+  const refusal = toRefusal(error)
+  const value = Buffer.from(Refusal.encode(refusal).finish()).toString('base64').replace(/=+$/, '')
+  const debug = {
+    ...refusal,
+    code: `REFUSAL_CODE_${RefusalCode[refusal.code]}`,
+    limit: String(refusal.limit),
+    retryAfterMs: String(refusal.retryAfterMs),
+  }
+  const details = [{ type: 'lockkeeper.v1.Refusal', value, debug }]
+  return { status, contentType, body: JSON.stringify({ code, message: error.message, details }) }
+}
+
+/** As Kubernetes writes it: `ok`, or a line for each check. */
+export function readiness(checks: readonly Check[], isVerbose: boolean): HttpResponse {
+  const isReady = checks.every(({ problem }) => problem === undefined)
+  if (isReady && !isVerbose) return text(200, 'ok\n')
+  const lines = checks.map(({ name, problem, note }) =>
+    problem === undefined
+      ? `[+]${name} ok${note === undefined ? '' : ` ${note}`}`
+      : `[-]${name} failed: ${problem}`,
+  )
+  const summary = `readyz check ${isReady ? 'passed' : 'failed'}`
+  return text(isReady ? 200 : 503, `${[...lines, summary].join('\n')}\n`)
+}

@@ -1,0 +1,56 @@
+import type { AcceptedConnection } from '../platform/accepted-connection.js'
+import { systemClock } from '../platform/clock.js'
+import type { PortFigures } from '../platform/gateway-control.js'
+import { Listener } from '../platform/listener.js'
+import { NATIVE_ALPN, PREFACE } from '../protocol/frames.js'
+import type { GatewayParts } from './gateway-parts.js'
+import type { GrpcServer } from './grpc/grpc-server.js'
+import { clientLimits, GATEWAY_LIMITS } from './limits.js'
+import { NativeConnection } from './native/native-connection.js'
+
+/** The port for clients. The first byte of a connection shows whether it speaks the native protocol or gRPC. */
+export class ClientPort {
+  readonly listener: Listener
+  readonly #parts: GatewayParts
+  /** Loaded for the first client that needs it: gRPC is a third of the memory of a gateway, and of its time to start. */
+  #grpc: Promise<GrpcServer> | undefined
+  #isServing = false
+
+  constructor(parts: GatewayParts) {
+    const { credentials: files, connectionsMax, logger } = parts
+    this.#parts = parts
+    this.listener = new Listener({
+      listensFor: 'clients',
+      limits: clientLimits(connectionsMax.clients),
+      tls: files && { files, protocols: [NATIVE_ALPN, 'h2'], isCertificateOptional: true },
+      clock: systemClock,
+      logger,
+      onConnection: (accepted) => accepted.socket.once('data', (first) => this.#serve(accepted, first)),
+    })
+  }
+
+  get figures(): PortFigures {
+    const { calls, callsMax, callsRefused } = this.#parts.relay
+    const callsPerConnectionMax = GATEWAY_LIMITS.grpcCallsMax
+    return { ...this.listener.figures, calls, callsMax, callsPerConnectionMax, callsRefused }
+  }
+
+  /** For the health service of gRPC. */
+  setServing(isServing: boolean): void {
+    if (isServing === this.#isServing) return
+    this.#isServing = isServing
+    void this.#grpc?.then((server) => server.setServing(isServing))
+  }
+
+  #serve(accepted: AcceptedConnection, first: Buffer): void {
+    const { relay, logger } = this.#parts
+    accepted.socket.pause().unshift(first)
+    if (first[0] === PREFACE.charCodeAt(0)) return void new NativeConnection(relay, accepted)
+    this.#grpc ??= import('./grpc/grpc-server.js').then(({ GrpcServer }) => {
+      const server = new GrpcServer(relay, logger)
+      server.setServing(this.#isServing)
+      return server
+    })
+    void this.#grpc.then((server) => server.serve(accepted))
+  }
+}

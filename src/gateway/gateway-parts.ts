@@ -1,0 +1,36 @@
+import type { NodeConfig } from '../platform/config.js'
+import { credentialsOf } from '../platform/credentials.js'
+import { type ConnectionsByPort, connectionLimits, descriptorsMax } from '../platform/descriptors.js'
+import type { GatewaySetup } from '../platform/gateway-control.js'
+import type { LineLogger } from '../platform/logger.js'
+import type { CredentialFiles } from '../platform/tls/credential-files.js'
+import type { CoreLink } from './core-link.js'
+import { credentialReader } from './credentials.js'
+import { callsMaxWithin } from './limits.js'
+import { CallRelay } from './relay.js'
+
+/** What all ports of a gateway share. */
+export interface GatewayParts {
+  readonly config: NodeConfig
+  readonly relay: CallRelay
+  /** The certificates that this node shows to clients; undefined without TLS. */
+  readonly credentials: CredentialFiles | undefined
+  readonly connectionsMax: ConnectionsByPort
+  readonly logger: LineLogger
+}
+
+/** Rejects with a `CredentialsError`. */
+export async function gatewayParts(
+  { config, memoryBytesMax }: GatewaySetup,
+  link: CoreLink,
+  logger: LineLogger,
+): Promise<GatewayParts> {
+  const jwt = config.jwt && new (await import('../platform/jwt/verifier.js')).JwtVerifier(config.jwt, logger)
+  return {
+    config,
+    relay: new CallRelay(link, credentialReader(jwt, logger), callsMaxWithin(memoryBytesMax)),
+    credentials: credentialsOf(config, 'client', logger),
+    connectionsMax: connectionLimits(descriptorsMax(), config.clients.connectionsMax),
+    logger,
+  }
+}

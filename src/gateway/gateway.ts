@@ -1,0 +1,124 @@
+import type { Duplex } from 'node:stream'
+import { systemClock } from '../platform/clock.js'
+import {
+  type GatewayMessage,
+  type GatewaySetup,
+  REPORT_MS,
+  SILENT_REPORTS_MAX,
+  type WantedState,
+} from '../platform/gateway-control.js'
+import type { Listener } from '../platform/listener.js'
+import type { LineLogger } from '../platform/logger.js'
+import { RefusalError } from '../protocol/refusal.js'
+import { ClientPort } from './client-port.js'
+import { CoreLink } from './core-link.js'
+import { gatewayParts } from './gateway-parts.js'
+import { GATEWAY_LIMITS } from './limits.js'
+
+/** In one interval between reports. Further lines are dropped: clients can cause some of them. */
+const LOG_LINES_MAX = 100
+const CORE_IS_HUNG = new RefusalError(
+  'NO_LEADER',
+  'the core of this node does not respond; send the same request to another node',
+)
+
+/** The process that owns the ports for clients and operators. It does what the core wants, and reports to it. */
+export class Gateway {
+  readonly #link: CoreLink
+  readonly #logger: LineLogger
+  #clientPort: ClientPort | undefined
+  /** The ports that are open only while the core serves clients. */
+  readonly #ports: { readonly listener: Listener; readonly address: string }[] = []
+  /** States are applied one after the other. */
+  #applying = Promise.resolve()
+  #sequence = -1
+  #isListening = false
+  #silentReports = 0
+  #logLines = 0
+
+  /** `socket` leads to the core. */
+  constructor(socket: Duplex) {
+    this.#link = new CoreLink({
+      clock: systemClock,
+      write: (bytes) => socket.write(bytes),
+      onControl: (state) => this.#onState(state as WantedState),
+    })
+    const log = (level: keyof LineLogger) => (fields: object, text: string) => this.#log(level, fields, text)
+    this.#logger = { info: log('info'), warn: log('warn'), error: log('error') }
+    socket.on('data', (piece: Buffer) => {
+      this.#silentReports = 0
+      this.#link.refusal = undefined
+      this.#link.receive(piece)
+    })
+    setInterval(() => this.#onInterval(), REPORT_MS)
+  }
+
+  #onState(state: WantedState): void {
+    const { sequence, isServing } = state
+    this.#clientPort?.setServing(isServing)
+    if (sequence === this.#sequence) return
+    this.#sequence = sequence
+    this.#applying = this.#applying
+      .then(() => this.#apply(state))
+      .then(
+        () => this.#send({ kind: 'applied', sequence }),
+        ({ name, message }: Error) => this.#send({ kind: 'applied', sequence, failure: { name, message } }),
+      )
+  }
+
+  async #apply({ setup, isListening }: WantedState): Promise<void> {
+    if (setup !== undefined) await this.#setUp(setup)
+    if (isListening === this.#isListening) return
+    if (isListening) await this.#listen()
+    else await Promise.all(this.#ports.map(({ listener }) => listener.drain(GATEWAY_LIMITS.drainMs)))
+    this.#isListening = isListening
+    this.#report()
+  }
+
+  async #setUp(setup: GatewaySetup): Promise<void> {
+    const parts = await gatewayParts(setup, this.#link, this.#logger)
+    const { admin, client, listen } = parts.config
+    // The status and the metrics include the figures of this process.
+    parts.relay.beforeStatus = () => this.#report()
+    this.#clientPort = new ClientPort(parts)
+    this.#ports.push({ listener: this.#clientPort.listener, address: listen?.client ?? client })
+    if (admin === undefined) return
+    const { AdminServer } = await import('./admin/admin-server.js')
+    await new AdminServer(parts).listener.listen(admin)
+  }
+
+  async #listen(): Promise<void> {
+    try {
+      for (const { listener, address } of this.#ports) await listener.listen(address)
+    } catch (error) {
+      for (const { listener } of this.#ports) listener.close()
+      throw error
+    }
+  }
+
+  #onInterval(): void {
+    this.#logLines = 0
+    if (++this.#silentReports <= SILENT_REPORTS_MAX) return this.#report()
+    this.#clientPort?.setServing(false)
+    this.#link.refuseAll(CORE_IS_HUNG)
+  }
+
+  #report(): void {
+    this.#send({
+      kind: 'report',
+      residentBytes: process.memoryUsage.rss(),
+      figures: this.#clientPort?.figures,
+    })
+  }
+
+  #log(level: keyof LineLogger, fields: object, text: string): void {
+    if (this.#logLines++ >= LOG_LINES_MAX || this.#link.refusal !== undefined) return
+    const { err } = fields as { err?: Error }
+    const error = err instanceof Error && { err: { type: err.name, message: err.message, stack: err.stack } }
+    this.#send({ kind: 'log', level, fields: { ...fields, ...error }, text })
+  }
+
+  #send(message: GatewayMessage): void {
+    this.#link.sendControl(message)
+  }
+}

@@ -1,0 +1,159 @@
+import type { EventEmitter } from 'node:events'
+import type { Writable } from 'node:stream'
+import type {
+  Server,
+  ServerDuplexStream,
+  ServerUnaryCall,
+  ServerWritableStream,
+  sendUnaryData,
+  UntypedHandleCall,
+} from '@grpc/grpc-js'
+import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { RefusalError } from '../../protocol/refusal.js'
+import type { CallListener, RelayedCall } from '../client-connection.js'
+import type { GrpcConnection } from './grpc-connection.js'
+import { grpcError } from './grpc-error.js'
+
+type ContractMethod = keyof typeof LockkeeperService
+type GrpcCall = EventEmitter &
+  Pick<ServerUnaryCall<Buffer, Buffer>, 'getPeer' | 'getDeadline' | 'metadata' | 'cancelled'>
+/** Undefined if the connection of the call is closed. */
+export type ConnectionOfCall = (call: Pick<GrpcCall, 'getPeer'>) => GrpcConnection | undefined
+
+const asItIs = (bytes: Buffer): Buffer => bytes
+/** Smaller responses are bounded by the number of calls. */
+const COUNTED_BYTES_MIN = 4 * 1024
+
+/** Serves `lockkeeper.v1.Lockkeeper`. Messages pass as they are: only the core decodes them. */
+export function addContract(server: Server, connectionOf: ConnectionOfCall): void {
+  for (const [name, definition] of Object.entries(LockkeeperService)) {
+    const method = name as ContractMethod
+    const { requestStream, responseStream } = definition
+    const serve = requestStream ? serveAttach : responseStream ? serveStream : serveUnary
+    const handle = (call: GrpcCall, callback: sendUnaryData<Buffer>): void => {
+      const connection = connectionOf(call)
+      if (connection !== undefined && !call.cancelled) serve(connection, method, call as never, callback)
+    }
+    server.addService(
+      { [method]: { ...definition, requestDeserialize: asItIs, responseSerialize: asItIs } },
+      { [method]: handle as UntypedHandleCall },
+    )
+  }
+}
+
+function serveUnary(
+  connection: GrpcConnection,
+  method: ContractMethod,
+  call: ServerUnaryCall<Buffer, Buffer>,
+  callback: sendUnaryData<Buffer>,
+): void {
+  let response: Buffer | undefined
+  relay(connection, method, call, call.request, {
+    onResponse: (bytes) => {
+      response = bytes
+      if (bytes.length >= COUNTED_BYTES_MIN) call.once('cancelled', held(connection, bytes))
+    },
+    onEnd: (refusal) => callback(refusal ? grpcError(refusal) : null, response),
+  })
+}
+
+function serveStream(
+  connection: GrpcConnection,
+  method: ContractMethod,
+  call: ServerWritableStream<Buffer, Buffer>,
+): void {
+  let release = (): void => undefined
+  call.once('cancelled', () => release())
+  const relayed = relay(connection, method, call, call.request, {
+    onResponse: (response) => {
+      release = held(connection, response)
+      call.write(response, () => {
+        release()
+        relayed.resume()
+      })
+    },
+    onEnd: (refusal) => end(call, refusal),
+  })
+}
+
+function serveAttach(
+  connection: GrpcConnection,
+  method: ContractMethod,
+  call: ServerDuplexStream<Buffer, Buffer>,
+): void {
+  const { accepted } = connection
+  let unwrittenBytes = 0
+  let isPaused = false
+  const count = (bytes: number): void => {
+    if (call.cancelled) return
+    unwrittenBytes += bytes
+    accepted.heldBytes += bytes
+    // One small response after the other must not cost a pause each.
+    if (isPaused === unwrittenBytes > (isPaused ? 0 : COUNTED_BYTES_MIN)) return
+    isPaused = !isPaused
+    if (isPaused) relayed.pause()
+    else relayed.resume()
+  }
+  const relayed = relay(connection, method, call, undefined, {
+    onResponse: (response) => {
+      count(response.length)
+      call.write(response, () => count(-response.length))
+    },
+    onEnd: (refusal) => end(call, refusal),
+  })
+  call.on('data', (request: Buffer) => relayed.send(request))
+  call.once('end', () => {
+    relayed.cancel()
+    call.end()
+  })
+  const stopPacing = connection.pace(call)
+  call.once('cancelled', () => {
+    stopPacing()
+    accepted.heldBytes -= unwrittenBytes
+  })
+}
+
+/** gRPC emits 'cancelled' when a call is over, for whatever reason. */
+function relay(
+  connection: GrpcConnection,
+  method: ContractMethod,
+  call: GrpcCall,
+  request: Buffer | undefined,
+  { onResponse, onEnd }: CallListener,
+): RelayedCall {
+  const deadlineMs = Number(call.getDeadline())
+  const timeoutMs = Number.isFinite(deadlineMs) ? Math.max(1, deadlineMs - Date.now()) : 0
+  const authorization = call.metadata.get('authorization')[0]?.toString() ?? ''
+  let hasEnded = false
+  const relayed = connection.client.open(
+    { method, request, authorization, timeoutMs },
+    {
+      onResponse,
+      onEnd: (refusal) => {
+        hasEnded = true
+        onEnd(refusal)
+      },
+    },
+  )
+  call.once('cancelled', () => {
+    if (hasEnded) return
+    relayed.cancel()
+    connection.onCancelled()
+  })
+  return relayed
+}
+
+function end(call: Writable, refusal?: RefusalError): void {
+  if (refusal === undefined) call.end()
+  else call.emit('error', grpcError(refusal))
+}
+
+/** Counts a response for its connection, until the returned function is first called. */
+function held({ accepted }: GrpcConnection, response: Buffer): () => void {
+  let bytes = response.length
+  accepted.heldBytes += bytes
+  return () => {
+    accepted.heldBytes -= bytes
+    bytes = 0
+  }
+}

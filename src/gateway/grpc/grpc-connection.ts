@@ -1,0 +1,90 @@
+import type { ConnectionInjector } from '@grpc/grpc-js'
+import type { AcceptedConnection } from '../../platform/accepted-connection.js'
+import type { LineLogger } from '../../platform/logger.js'
+import { ClientConnection } from '../client-connection.js'
+import { GATEWAY_LIMITS } from '../limits.js'
+import type { CallRelay } from '../relay.js'
+
+/**
+ * HTTP/2 in Node.js closes a connection, with all its calls, after a burst of 1,000 cancelled calls or more than 33 a
+ * second. Well before that, the client is asked to make its new calls on another connection.
+ */
+const CANCELLATIONS = { burst: 400, perMs: 33 / 1_000 } as const
+
+interface Pausable {
+  pause(): void
+  resume(): void
+}
+
+/** A connection that speaks gRPC. */
+export class GrpcConnection {
+  readonly accepted: AcceptedConnection
+  readonly client: ClientConnection
+  readonly #logger: LineLogger
+  readonly #streams = new Set<Pausable>()
+  /** Undefined once the client was asked to leave. */
+  #injector: ConnectionInjector | undefined
+  #isPaused = false
+  #cancellations = 0
+  #cancelledAtMs = 0
+
+  /** `injector` is for this connection alone, so that it can be drained alone. */
+  constructor(
+    relay: CallRelay,
+    accepted: AcceptedConnection,
+    injector: ConnectionInjector,
+    logger: LineLogger,
+  ) {
+    this.accepted = accepted
+    this.client = new ClientConnection(relay, accepted, {
+      callsMax: GATEWAY_LIMITS.grpcCallsMax,
+      onPaused: (isPaused) => this.#setPaused(isPaused),
+    })
+    this.#injector = injector
+    this.#logger = logger
+    accepted.onDrain = () => this.#drain()
+    accepted.socket.once('close', () => {
+      this.client.close()
+      this.#drain()
+    })
+    // Clients of gRPC connect before they have a call to make.
+    accepted.retain()
+    accepted.release()
+    injector.injectConnection(accepted.socket)
+  }
+
+  /** Pauses the requests of a stream whenever the connection is paused. Returns how to end that. */
+  pace(stream: Pausable): () => void {
+    this.#streams.add(stream)
+    if (this.#isPaused) stream.pause()
+    return () => this.#streams.delete(stream)
+  }
+
+  /** The client has cancelled a call, or its deadline has passed. */
+  onCancelled(): void {
+    if (this.#injector === undefined || this.accepted.socket.destroyed) return
+    const nowMs = performance.now()
+    const forgiven = (nowMs - this.#cancelledAtMs) * CANCELLATIONS.perMs
+    this.#cancellations = Math.max(0, this.#cancellations - forgiven) + 1
+    this.#cancelledAtMs = nowMs
+    if (this.#cancellations < CANCELLATIONS.burst) return
+    this.#logger.warn(
+      { reason: 'many cancelled calls', client: this.accepted.key },
+      'a client is asked to use a new connection; its calls in progress continue',
+    )
+    this.#drain()
+  }
+
+  #setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    for (const stream of this.#streams)
+      if (isPaused) stream.pause()
+      else stream.resume()
+  }
+
+  /** Sends GOAWAY. The connection ends with its last call. */
+  #drain(): void {
+    this.#injector?.destroy()
+    this.#injector = undefined
+  }
+}

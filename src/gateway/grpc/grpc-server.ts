@@ -1,0 +1,51 @@
+import { Server, ServerCredentials, setLogger } from '@grpc/grpc-js'
+import type { AcceptedConnection } from '../../platform/accepted-connection.js'
+import type { LineLogger } from '../../platform/logger.js'
+import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+import { GATEWAY_LIMITS } from '../limits.js'
+import type { CallRelay } from '../relay.js'
+import { addContract, type ConnectionOfCall } from './contract-service.js'
+import { GrpcConnection } from './grpc-connection.js'
+import { addStandardServices } from './standard-services.js'
+
+/** HTTP/2 streams of a connection beyond its calls: a call can be refused only once it has a stream. */
+const REFUSALS_PER_CONNECTION = 32
+
+/** A stock gRPC server. It never listens: the port for clients passes it connections, after TLS. */
+export class GrpcServer {
+  /** For the health service. */
+  readonly setServing: (isServing: boolean) => void
+  readonly #relay: CallRelay
+  readonly #logger: LineLogger
+  readonly #server: Server
+  /** By address and port, as gRPC names the peer of a call. */
+  readonly #connections = new Map<string, GrpcConnection>()
+
+  constructor(relay: CallRelay, logger: LineLogger) {
+    const { grpcCallsMax, spareCalls, pingMs } = GATEWAY_LIMITS
+    this.#relay = relay
+    this.#logger = logger
+    // By default gRPC writes to stderr, and its errors can contain data from the other end.
+    setLogger({ error: (reason: unknown) => logger.warn({ kind: 'gRPC', reason }, 'gRPC reports an error') })
+    this.#server = new Server({
+      // Otherwise it counts every message, for statistics that are not used.
+      'grpc.enable_channelz': 0,
+      'grpc.max_concurrent_streams': grpcCallsMax + spareCalls + REFUSALS_PER_CONNECTION,
+      'grpc.max_receive_message_length': MESSAGE_BYTES_MAX.attach,
+      'grpc.keepalive_time_ms': pingMs,
+      'grpc.keepalive_timeout_ms': pingMs,
+    })
+    const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
+    addContract(this.#server, connectionOf)
+    this.setServing = addStandardServices(this.#server, connectionOf)
+  }
+
+  serve(accepted: AcceptedConnection): void {
+    const { key, socket } = accepted
+    if (socket.destroyed) return
+    const injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure())
+    const connection = new GrpcConnection(this.#relay, accepted, injector, this.#logger)
+    this.#connections.set(key, connection)
+    socket.once('close', () => this.#connections.get(key) === connection && this.#connections.delete(key))
+  }
+}

@@ -1,0 +1,58 @@
+import type { ConnectionLimits } from '../platform/accepted-connection.js'
+
+const MIB = 1024 * 1024
+
+/** What clients may cost the gateway. What they may cost the core is in `src/service/limits.ts`. */
+export const GATEWAY_LIMITS = {
+  /** Calls in progress, on all ports. `Attach` streams of the native protocol don't count: the core limits those. */
+  callsMax: 16_384,
+  /** Calls and streams of one connection. */
+  grpcCallsMax: 512,
+  nativeCallsMax: 4_096,
+  /** Beyond these limits, a connection may have this many renewals, releases and cancellations. */
+  spareCalls: 32,
+  /** The last quarter of all calls is for connections with fewer than this. */
+  fewCalls: 16,
+  /** A connection is not read while the frames that wait for the core cost more than this. */
+  pausedAtCost: 64 * 1024,
+  /** Beyond this cost, its new calls are refused. That stops what can't be paused: unary calls of gRPC. */
+  refusedAtCost: 8 * MIB,
+  /** Between two pings of gRPC, and until one is acknowledged. This finds clients whose packets are lost silently. */
+  pingMs: 10_000,
+  /** Between the end of the calls and of the connections, when a node stops: the last replies are still delivered. */
+  drainMs: 1_000,
+} as const
+
+/** The resident memory of a gateway without calls, and what a call of gRPC adds, with its garbage. */
+const IDLE_BYTES = 96 * MIB
+const CALL_BYTES = 36 * 1024
+
+/** A gateway with little memory accepts fewer calls. */
+export function callsMaxWithin(memoryBytesMax: number): number {
+  return Math.min(GATEWAY_LIMITS.callsMax, Math.floor((memoryBytesMax - IDLE_BYTES) / CALL_BYTES))
+}
+
+/** For a port of clients. `connectionsMax` follows from the configuration and the descriptors. */
+export function clientLimits(connectionsMax: number): ConnectionLimits {
+  return {
+    connectionsMax,
+    connectionsPerAddressMax: Math.ceil(connectionsMax * (3 / 4)),
+    bufferedBytesMax: 64 * MIB,
+    bufferedBytesPerConnectionMax: 16 * MIB,
+    silentMsMax: 20_000,
+    idleMsMax: 5 * 60_000,
+    writeMsMax: 30_000,
+  }
+}
+
+export function adminLimits(connectionsMax: number): ConnectionLimits {
+  return {
+    connectionsMax,
+    connectionsPerAddressMax: connectionsMax,
+    bufferedBytesMax: 32 * MIB,
+    bufferedBytesPerConnectionMax: 16 * MIB,
+    silentMsMax: 10_000,
+    idleMsMax: 30_000,
+    writeMsMax: 30_000,
+  }
+}

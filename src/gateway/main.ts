@@ -1,0 +1,14 @@
+/** The gateway process. The core of a node starts it, with the link between them as descriptor 3. */
+import { Socket } from 'node:net'
+
+const LINK_DESCRIPTOR = 3
+
+// Terminals and init systems signal both processes. The core decides when the gateway ends.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGHUP', 'SIGUSR1'])
+  process.on(signal, () => undefined)
+
+const link = new Socket({ fd: LINK_DESCRIPTOR })
+for (const event of ['end', 'error']) link.on(event, () => process.exit())
+
+const { Gateway } = await import('./gateway.js')
+new Gateway(link)

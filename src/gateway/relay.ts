@@ -1,0 +1,45 @@
+import type { LinkedMethod } from '../protocol/link.js'
+import { RefusalError } from '../protocol/refusal.js'
+import { ESSENTIAL_CALLS, MESSAGE_BYTES_MAX } from '../protocol/request-limits.js'
+import type { CoreLink } from './core-link.js'
+import type { ReadCredential } from './credentials.js'
+import { GATEWAY_LIMITS } from './limits.js'
+
+/** What the connections of all ports share: the way to the core, and the count of their calls. */
+export class CallRelay {
+  readonly link: CoreLink
+  readonly readCredential: ReadCredential
+  readonly callsMax: number
+  calls = 0
+  callsRefused = 0
+  /** Called before a call whose response has the figures of the gateway. */
+  beforeStatus: () => void = () => undefined
+
+  constructor(link: CoreLink, readCredential: ReadCredential, callsMax: number) {
+    this.link = link
+    this.readCredential = readCredential
+    this.callsMax = callsMax
+  }
+
+  /** Why a connection that has `own` calls, and may have `ownMax`, gets no further one. Undefined if it does. */
+  refusalOf(method: LinkedMethod, own: number, ownMax: number, isCounted: boolean): RefusalError | undefined {
+    const { spareCalls, fewCalls } = GATEWAY_LIMITS
+    const isEssential = ESSENTIAL_CALLS.has(method) || method === 'readiness' || method === 'metrics'
+    if (own >= ownMax + (isEssential ? spareCalls : 0))
+      return busy(`${ownMax} calls are in progress on this connection; repeat this one later, or on another`)
+    const part = isEssential ? 5 / 4 : own < fewCalls ? 1 : 3 / 4
+    if (!isCounted || this.calls < this.callsMax * part) return undefined
+    return busy(`${this.calls} calls are in progress here; repeat this one later, or at another node`)
+  }
+}
+
+/** Undefined if a request of this call may be that large. */
+export function sizeRefusal(method: LinkedMethod, { length }: Uint8Array): RefusalError | undefined {
+  const max = MESSAGE_BYTES_MAX[method === 'attach' || method === 'setAccessPolicy' ? method : 'other']
+  if (length <= max) return undefined
+  return new RefusalError('LIMIT', `a message of ${length} bytes; the limit is ${max} bytes`)
+}
+
+export function busy(message: string): RefusalError {
+  return new RefusalError('BUSY', message)
+}

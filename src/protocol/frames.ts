@@ -1,0 +1,140 @@
+/**
+ * The framing of the native protocol, and of the link between the gateway and the core: see
+ * docs/reference/native-protocol.md. A frame is the length of its payload (4 bytes), its type (1 byte), the number of its
+ * call (4 bytes), and the payload. Numbers are big-endian.
+ */
+
+export const FRAME = {
+  open: 1,
+  message: 2,
+  end: 3,
+  resume: 4,
+  ping: 5,
+  pong: 6,
+  // These three are used only between the gateway and the core.
+  pause: 7,
+  credit: 8,
+  control: 9,
+} as const
+
+/** Each end sends this before its first frame. Servers for HTTP/1 and HTTP/2 refuse it at once. */
+export const PREFACE = 'LOCKKEEPER/1\r\n\r\n'
+/** The name of the protocol in TLS (ALPN). */
+export const NATIVE_ALPN = 'lockkeeper/1'
+export const NO_PAYLOAD: Uint8Array = new Uint8Array(0)
+
+const HEADER_BYTES = 9
+
+export class OversizedFrameError extends Error {
+  override readonly name = 'OversizedFrameError'
+}
+
+export type FrameListener = (type: number, call: number, payload: Buffer) => void
+
+/** Finds the frames in a stream of bytes. It copies only those that arrive in several pieces. */
+export class CallFrameReader {
+  readonly #payloadBytesMax: number
+  readonly #onFrame: FrameListener
+  /** The beginning of a frame. Its length is that of the frame, or of a header while the frame's is unknown. */
+  #partial: Buffer | undefined
+  #partialBytes = 0
+
+  constructor(payloadBytesMax: number, onFrame: FrameListener) {
+    this.#payloadBytesMax = payloadBytesMax
+    this.#onFrame = onFrame
+  }
+
+  /** The received part of an incomplete frame. */
+  get bufferedBytes(): number {
+    return this.#partialBytes
+  }
+
+  /** Throws an `OversizedFrameError` as soon as it has read such a header. Nothing can be read after that. */
+  read(piece: Buffer): void {
+    let at = 0
+    while (at < piece.length) {
+      const hasHeader = this.#partial === undefined && piece.length - at >= HEADER_BYTES
+      const end = hasHeader ? at + this.#lengthAt(piece, at) : Number.POSITIVE_INFINITY
+      if (end <= piece.length) {
+        this.#deliver(piece, at, end)
+        at = end
+      } else at += this.#keep(piece, at)
+    }
+  }
+
+  /** Returns how many bytes it has taken. */
+  #keep(piece: Buffer, at: number): number {
+    const partial = this.#partial ?? Buffer.allocUnsafe(HEADER_BYTES)
+    const taken = piece.copy(partial, this.#partialBytes, at)
+    this.#partial = partial
+    this.#partialBytes += taken
+    if (this.#partialBytes < partial.length) return taken
+    const length = this.#lengthAt(partial, 0)
+    if (length > partial.length) {
+      this.#partial = Buffer.allocUnsafe(length)
+      partial.copy(this.#partial)
+    } else {
+      this.#partial = undefined
+      this.#partialBytes = 0
+      this.#deliver(partial, 0, length)
+    }
+    return taken
+  }
+
+  #lengthAt(bytes: Buffer, at: number): number {
+    const length = bytes.readUInt32BE(at)
+    if (length <= this.#payloadBytesMax) return HEADER_BYTES + length
+    throw new OversizedFrameError(`a frame of ${length} bytes; the limit is ${this.#payloadBytesMax} bytes`)
+  }
+
+  #deliver(bytes: Buffer, at: number, end: number): void {
+    this.#onFrame(bytes[at + 4]!, bytes.readUInt32BE(at + 5), bytes.subarray(at + HEADER_BYTES, end))
+  }
+}
+
+/** Gathers the frames of one turn of the event loop, so that they share one write. */
+export class CallFrameWriter {
+  readonly #clock: { soon(action: () => void): void }
+  readonly #write: (bytes: Buffer) => void
+  /** The type and the call of each frame. */
+  #numbers: number[] = []
+  #payloads: Uint8Array[] = []
+  #bytes = 0
+
+  constructor(clock: { soon(action: () => void): void }, write: (bytes: Buffer) => void) {
+    this.#clock = clock
+    this.#write = write
+  }
+
+  get bufferedBytes(): number {
+    return this.#bytes
+  }
+
+  /** `payload` must not change until it is written. */
+  add(type: number, call: number, payload: Uint8Array = NO_PAYLOAD): void {
+    if (this.#bytes === 0) this.#clock.soon(this.flush)
+    this.#numbers.push(type, call)
+    this.#payloads.push(payload)
+    this.#bytes += HEADER_BYTES + payload.length
+  }
+
+  /** Writes now what would be written at the end of this turn. */
+  readonly flush = (): void => {
+    if (this.#bytes === 0) return
+    const bytes = Buffer.allocUnsafe(this.#bytes)
+    const numbers = this.#numbers
+    const payloads = this.#payloads
+    this.#numbers = []
+    this.#payloads = []
+    this.#bytes = 0
+    for (let k = 0, at = 0; k < payloads.length; k++) {
+      const payload = payloads[k]!
+      bytes.writeUInt32BE(payload.length, at)
+      bytes[at + 4] = numbers[2 * k]!
+      bytes.writeUInt32BE(numbers[2 * k + 1]!, at + 5)
+      bytes.set(payload, at + HEADER_BYTES)
+      at += HEADER_BYTES + payload.length
+    }
+    this.#write(bytes)
+  }
+}

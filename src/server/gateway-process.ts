@@ -1,0 +1,198 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import type { Socket } from 'node:net'
+import { fileURLToPath } from 'node:url'
+import { systemClock } from '../platform/clock.js'
+import type { NodeConfig } from '../platform/config.js'
+import {
+  type GatewayMessage,
+  type GatewaySetup,
+  type PortFigures,
+  REPORT_MS,
+  SILENT_REPORTS_MAX,
+  type WantedState,
+} from '../platform/gateway-control.js'
+import { heapLimitBytes } from '../platform/heap.js'
+import { ListenError } from '../platform/listen.js'
+import type { Logger } from '../platform/logger.js'
+import { CredentialsError } from '../platform/tls/credential-files.js'
+import { RefusalError } from '../protocol/refusal.js'
+import type { ClientCalls } from '../service/client-calls.js'
+import { GatewayLink } from '../service/gateway-link.js'
+
+const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
+const MIB = 1024 * 1024
+/** The ceiling for the resident memory of the gateway is half of the heap of the core, within these bounds. */
+const MEMORY_BYTES = { min: 192 * MIB, max: 1024 * MIB } as const
+/** A process that starts on a busy machine may take this many intervals until it first reports. */
+const STARTING_REPORTS_MAX = 60
+/** A gateway that ends again within this time is restarted only after it. */
+const RESTART_MS = 1_000
+/** While the gateway has this much to read, streams get no further responses. */
+const UNREAD_BYTES_MAX = 1 * MIB
+const LOADING = new RefusalError('BUSY', 'this node loads its data, or is being repaired by its peers')
+
+interface StateWaiter {
+  readonly sequence: number
+  readonly resolve: () => void
+  readonly reject: (error: Error) => void
+}
+
+/** Starts the gateway of a node, and restarts it if it ends, hangs or takes too much memory. Sessions don't depend on it. */
+export class GatewayProcess {
+  /** Resolves when the admin port listens. Rejects with a `ListenError` or a `CredentialsError`. */
+  readonly started: Promise<void>
+  /** Serves the calls of clients. While it is undefined, they are refused. */
+  calls: ClientCalls | undefined
+  /** As of its last report. */
+  figures: PortFigures | undefined
+  residentBytes = 0
+  restarts = 0
+  readonly #setup: GatewaySetup
+  readonly #logger: Logger
+  readonly #watch: NodeJS.Timeout
+  #wanted: WantedState = { sequence: 0, isListening: false, isServing: false }
+  #waiters: StateWaiter[] = []
+  #child: ChildProcess | undefined
+  #link: GatewayLink | undefined
+  #spawnedAtMs = 0
+  #restart: NodeJS.Timeout | undefined
+  #reportsLeft = 0
+  #hasStarted = false
+  #isClosed = false
+
+  constructor(config: NodeConfig, logger: Logger) {
+    const memoryBytesMax = Math.min(MEMORY_BYTES.max, Math.max(MEMORY_BYTES.min, heapLimitBytes() / 2))
+    this.#setup = { config, memoryBytesMax }
+    this.#logger = logger
+    this.started = this.#want({})
+    // `startNode` reports it.
+    this.started.catch(() => undefined)
+    this.#spawn()
+    this.#watch = setInterval(() => {
+      if (this.#reportsLeft-- === 0) this.#kill('it does not respond')
+    }, REPORT_MS)
+  }
+
+  /** Opens the ports for clients. Rejects with a `ListenError`. */
+  async listen(): Promise<void> {
+    await this.#want({ isListening: true }).catch((error: unknown) => {
+      this.#wanted = { ...this.#wanted, isListening: false }
+      throw error
+    })
+  }
+
+  /** Closes them. Resolves when their clients have left, or were cut off. */
+  async drain(): Promise<void> {
+    await this.#want({ isListening: false, isServing: false }).catch(() => undefined)
+  }
+
+  /** For the health service: whether there is a leader. Without one, requests can't succeed. */
+  setServing(isServing: boolean): void {
+    this.#wanted = { ...this.#wanted, isServing }
+    this.#link?.sendControl(this.#wanted)
+  }
+
+  /** Resolves when the process has ended, and its ports are free. */
+  async close(): Promise<void> {
+    const child = this.#child
+    this.#isClosed = true
+    clearInterval(this.#watch)
+    clearTimeout(this.#restart)
+    this.#settle(Number.POSITIVE_INFINITY, new Error('the gateway has been stopped'))
+    if (child?.kill('SIGKILL')) await new Promise((resolve) => child.once('exit', resolve))
+  }
+
+  #want(change: Partial<WantedState>): Promise<void> {
+    if (this.#isClosed) return Promise.reject(new Error('the gateway has been stopped'))
+    const sequence = this.#wanted.sequence + 1
+    this.#wanted = { ...this.#wanted, ...change, sequence }
+    this.#link?.sendControl(this.#wanted)
+    return new Promise((resolve, reject) => this.#waiters.push({ sequence, resolve, reject }))
+  }
+
+  #spawn(): void {
+    const heapMib = Math.floor(this.#setup.memoryBytesMax / MIB)
+    const flags = [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=4']
+    const child = spawn(process.execPath, [...flags, MAIN], {
+      stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
+    })
+    this.#child = child
+    this.#spawnedAtMs = performance.now()
+    this.#reportsLeft = STARTING_REPORTS_MAX
+    child.on('error', (error) => this.#onEnded(child, error.message))
+    child.once('exit', (code, signal) => this.#onEnded(child, signal ?? `exit code ${code}`))
+    // Without descriptors, no process was started, and 'error' follows.
+    const socket = child.stdio?.[3] as Socket | undefined
+    if (socket === undefined) return
+    const link = new GatewayLink({
+      clock: systemClock,
+      write: (bytes) => socket.write(bytes) || socket.writableLength < UNREAD_BYTES_MAX,
+      onCall: (call, start) => (this.calls === undefined ? call.end(LOADING) : this.calls.open(call, start)),
+      onControl: (message) => this.#onMessage(message as GatewayMessage),
+    })
+    socket.on('data', (piece: Buffer) => link.receive(piece))
+    socket.on('drain', () => link.onDrained())
+    // The process has ended, and 'exit' follows.
+    socket.on('error', () => undefined)
+    this.#link = link
+    link.sendControl({ ...this.#wanted, setup: this.#setup })
+  }
+
+  #onMessage(message: GatewayMessage): void {
+    if (message.kind === 'log') this.#logger[message.level](message.fields, message.text)
+    else if (message.kind === 'applied') this.#onApplied(message)
+    else {
+      this.#reportsLeft = SILENT_REPORTS_MAX
+      this.figures = message.figures
+      this.residentBytes = message.residentBytes
+      const { memoryBytesMax } = this.#setup
+      if (message.residentBytes > memoryBytesMax)
+        this.#kill(`it takes more than ${memoryBytesMax} bytes of memory`)
+      else this.#link?.sendControl(this.#wanted)
+    }
+  }
+
+  #onApplied({ sequence, failure }: Extract<GatewayMessage, { kind: 'applied' }>): void {
+    this.#hasStarted = true
+    const isAwaited = this.#waiters.some((waiter) => waiter.sequence <= sequence)
+    this.#settle(sequence, failure && errorOf(failure))
+    if (failure !== undefined && !isAwaited) this.#kill(failure.message)
+  }
+
+  #settle(upTo: number, error: Error | undefined): void {
+    const due = this.#waiters.filter(({ sequence }) => sequence <= upTo)
+    this.#waiters = this.#waiters.filter(({ sequence }) => sequence > upTo)
+    for (const { resolve, reject } of due)
+      if (error === undefined) resolve()
+      else reject(error)
+  }
+
+  #kill(reason: string): void {
+    if (this.#child?.killed !== false) return
+    this.#logger.error({ reason }, 'ending the gateway')
+    this.#child.kill('SIGKILL')
+  }
+
+  #onEnded(child: ChildProcess, reason: string): void {
+    if (child !== this.#child) return
+    this.#child = undefined
+    this.#link?.close()
+    this.#link = undefined
+    if (this.#isClosed) return
+    // A signal to the whole process group can arrive before the gateway ignores it.
+    if (!this.#hasStarted && !/^SIG(INT|TERM|HUP|QUIT)$/.test(reason))
+      return this.#settle(Number.POSITIVE_INFINITY, new Error(`the gateway could not start (${reason})`))
+    // A node that stops does not wait for a new gateway.
+    if (this.#hasStarted && !this.#wanted.isListening) this.#settle(Number.POSITIVE_INFINITY, undefined)
+    this.restarts++
+    this.#logger.error({ reason }, 'the gateway has ended, and is started again; its clients reconnect')
+    const delayMs = this.#spawnedAtMs + RESTART_MS - performance.now()
+    this.#restart = setTimeout(() => this.#spawn(), Math.max(0, delayMs))
+  }
+}
+
+/** The class of an error decides the exit code. */
+function errorOf({ name, message }: { readonly name: string; readonly message: string }): Error {
+  if (name === 'ListenError') return new ListenError(message)
+  return name === 'CredentialsError' ? new CredentialsError(message) : new Error(message)
+}
