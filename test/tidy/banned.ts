@@ -14,6 +14,17 @@ export const SHORTCUTS: readonly Ban[] = [
     'clients can choose keys that collide: use the secret seed',
     /^src\//,
   ],
+  [
+    /[\w)\]]\??\._(?!tcp\b)[a-zA-Z]\w*|\b(process\.binding|internalBinding)\b|'@grpc\/[\w-]+\//,
+    'private parts of Node.js and gRPC change without notice: use a documented API',
+    // The interface for implementations of abstract-level is documented.
+    /^src\/(?!storage\/leveldb\/reused-batches).*\.ts$/,
+  ],
+  [
+    /\b(setFlagsFromString|poolSize)\b|\b(socket|stream|session|call)\.(emit|push|write|destroy|close|resume) = /,
+    'Node.js must run as it is: set no flags at run time, and replace no methods',
+    /^src\//,
+  ],
   [/\b(TODO|FIXME|XXX)\b/, 'do it now, or open an issue'],
   [/@ts-(ignore|nocheck|expect-error)\b/, 'repair the type', TYPESCRIPT],
   [/\.todo\(/, 'write the test, or open an issue', TYPESCRIPT],

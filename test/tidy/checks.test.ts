@@ -52,6 +52,20 @@ describe('the checks find', () => {
     ])
   })
 
+  it('private parts of Node.js and gRPC, and flags that are set at run time', () => {
+    const lines = [
+      'socket._handle.readStop()',
+      "import { x } from '@grpc/grpc-js/build/src/server.js'",
+      "setFlagsFromString('--x')",
+      'socket.push = () => true',
+    ]
+    const found = bannedText(plant({ 'src/gateway/a.ts': lines.join('\n') }), SHORTCUTS)
+    assert.deepEqual(
+      places(found).sort(),
+      [1, 2, 3, 4].map((line) => `src/gateway/a.ts:${line}`),
+    )
+  })
+
   it('old terms in the names of variables, constants and files, and in prose', () => {
     const files = plant({
       'docs/a.md': 'All is well: there is no leader, and a node is no longer asked.\n\nThe client is told.',
