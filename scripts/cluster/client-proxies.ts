@@ -1,4 +1,5 @@
 import type { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import { createConnector } from '../../src/client/connector.js'
 import {
   type ConnectOptions,
   type Connector,
@@ -10,7 +11,6 @@ import {
   type Reads,
 } from '../../src/client/index.js'
 import { startBackgroundRenewer } from '../../src/client/renewal/background-renewer-thread.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
 import { processClock } from '../../src/client/system.js'
 import { random } from '../../src/platform/random.js'
 import type { WatchRequest, WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
@@ -97,7 +97,7 @@ function connectTranslated(
 /** Replaces the addresses to which a client connects, as network address translation (NAT) does. */
 class TranslatingConnector implements Connector {
   readonly #translation: ReadonlyMap<string, string>
-  readonly #connector = new GrpcConnector()
+  readonly #connector = createConnector()
 
   constructor(translation: ReadonlyMap<string, string>) {
     this.#translation = translation

@@ -28,11 +28,11 @@ export async function connect(
 }
 
 /** The real clocks, network and threads. Throws a `CredentialsError`. */
-export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token'>): Ports {
+export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'>): Ports {
   return {
     clock: processClock,
     wallMs: () => Date.now(),
-    connector: createConnector(options.tls, options.token),
+    connector: createConnector(options.tls, options.token, options.protocol),
     random,
     startBackgroundRenewer: (config, owner) => startBackgroundRenewer(config, owner, options),
   }

@@ -1,11 +1,34 @@
 import { unquoted } from '../platform/input/text.js'
 import { plainToken, readTokenFile } from '../platform/input/tokens.js'
-import type { BearerToken } from './options.js'
-import { GrpcConnector } from './session/grpc-connector.js'
+import { processConnections } from './connection/connections.js'
+import { NodeConnector } from './connection/node-connector.js'
+import { RefusedError } from './errors.js'
+import type { BearerToken, ConnectOptions } from './options.js'
 
-/** Connects with these credentials, or with those of the environment: see `ConnectOptions`. Throws a `CredentialsError`. */
-export function createConnector(tls?: string, token?: BearerToken): GrpcConnector {
-  return new GrpcConnector(tls, bearerTokenOf(token))
+/**
+ * Connects with these settings, or with those of the environment: see `ConnectOptions`. Throws a `CredentialsError`, or a
+ * `RefusedError` for an unknown protocol.
+ */
+export function createConnector(
+  tls = process.env.LOCKKEEPER_TLS ?? '',
+  token?: BearerToken,
+  protocol?: ConnectOptions['protocol'],
+  connections = processConnections,
+): NodeConnector {
+  return new NodeConnector({
+    connections,
+    credentials: tls === '' ? undefined : connections.credentialsIn(tls),
+    token: bearerTokenOf(token),
+    isGrpcForced: isGrpc(protocol),
+  })
+}
+
+function isGrpc(given: string | undefined): boolean {
+  const written = String(given ?? process.env.LOCKKEEPER_PROTOCOL ?? '')
+  const protocol = unquoted(written).toLowerCase()
+  if (protocol === '' || protocol === 'auto' || protocol === 'grpc') return protocol === 'grpc'
+  const source = given === undefined ? 'LOCKKEEPER_PROTOCOL' : 'protocol'
+  throw new RefusedError('INVALID', `${source} is ${JSON.stringify(written)}; give 'auto' or 'grpc'`)
 }
 
 /** A blank token is passed on as it is, and refused: it must not come to mean "without a token". */

@@ -25,6 +25,11 @@ export interface ConnectOptions {
    * names a file (LOCKKEEPER_AUTH_TOKEN_FILE) or a token (LOCKKEEPER_AUTH_TOKEN); '': without a token.
    */
   readonly token?: BearerToken
+  /**
+   * `auto`: the native protocol, or gRPC where an HTTP/2 proxy or an older node answers. `grpc`: always gRPC. By default the
+   * environment variable LOCKKEEPER_PROTOCOL, or `auto`.
+   */
+  readonly protocol?: 'auto' | 'grpc'
   /** Shown to operators: which client this is. By default the name of the program, the host and the process id. */
   readonly label?: string
   /** How long to look for a node that can be used, in ms; 5,000 by default. Also limits each read. */
@@ -56,6 +61,7 @@ export const CONNECT_OPTIONS = {
   ttlMs: true,
   tls: true,
   token: true,
+  protocol: true,
   label: true,
   connectTimeoutMs: true,
   lostMarginMs: true,
@@ -102,7 +108,7 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
   }
 }
 
-/** Wider than `parseAddress`: the host is whatever gRPC or the resolver can find, such as an IPv6 address with a zone. */
+/** Wider than `parseAddress`: the host is whatever the resolver can find, such as an IPv6 address with a zone. */
 const HOST_PORT = /^[^\s/]+:\d{1,5}$/
 
 /** `host:port` or `srv:_service._tcp.domain` each, in a list or separated by commas. @throws RefusedError `INVALID` if there is none */

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { basename } from 'node:path'
-import type { Clock } from '../platform/clock.js'
+import { type Clock, systemClock } from '../platform/clock.js'
 import { bootTimeMs } from './boot-time.js'
 
 /** Node's timers stop while the machine is suspended. Longer ones look at the clock this often. */
@@ -26,9 +26,8 @@ export const processClock: Clock = {
     wait(delayMs)
     return { cancel: () => clearTimeout(timer) }
   },
-  soon: (action) => {
-    setImmediate(action)
-  },
+  // The requests of a turn and the write that carries them share one phase of the event loop.
+  soon: systemClock.soon,
 }
 
 /** For people who look at sessions: which process this is. Within the limit of a label, whatever the program is called. */

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { build } from 'esbuild'
 
-test('the command line starts with the libraries of the client, and without those of a node', async () => {
-  const start = ['errors', 'program'].map((name) => `dist/src/cli/${name}.js`)
+/** The libraries that these files of `src` import, directly or not. Dynamic imports count only for paths that match `later`. */
+async function librariesOf(names: readonly string[], later = /^$/): Promise<string[]> {
+  const start = names.map((name) => `dist/src/${name}.js`)
   const { metafile } = await build({
     entryPoints: start,
     outdir: 'unused',
@@ -17,7 +18,18 @@ test('the command line starts with the libraries of the client, and without thos
   const loaded = new Set(start)
   for (const file of loaded)
     for (const { path, kind } of metafile.inputs[file]?.imports ?? [])
-      if (kind !== 'dynamic-import') loaded.add(path)
-  const libraries = [...loaded].filter((path) => !/^(node:|dist\/)/.test(path))
-  assert.deepEqual(libraries.sort(), ['@bufbuild/protobuf/wire', '@grpc/grpc-js', 'commander', 'croner'])
+      if (kind !== 'dynamic-import' || later.test(path)) loaded.add(path)
+  return [...loaded].filter((path) => !/^(node:|dist\/)/.test(path)).sort()
+}
+
+test('the command line starts with the libraries of the client, and without those of a node', async () => {
+  const libraries = await librariesOf(['cli/errors', 'cli/program'])
+  assert.deepEqual(libraries, ['@bufbuild/protobuf/wire', 'commander', 'croner'])
+})
+
+test('the client, the guards, the command line and the core of a node load gRPC only to fall back to it', async () => {
+  const client = ['client/index', 'client/guards/index', 'client/renewal/background-renewer-worker']
+  const start = [...client, 'cli/main', 'server/node']
+  assert.ok(!(await librariesOf(start, /^(?!.*grpc-transport)/)).includes('@grpc/grpc-js'))
+  assert.ok((await librariesOf(client, /./)).includes('@grpc/grpc-js'))
 })

@@ -3,14 +3,14 @@ import { appendFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
+import { createConnector } from '../../src/client/connector.js'
 import { runCli } from './cli.js'
 import { eventually } from './eventually.js'
 
 const SOON_MS = 30_000
 
 describe('lockkeeper debug, with one node of three and no leader', { timeout: 180_000 }, () => {
-  const connector = new GrpcConnector()
+  const connector = createConnector()
   let cluster: LocalCluster
   before(async () => {
     cluster = await LocalCluster.create()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { createConnector } from '../../src/client/connector.js'
 import { connect } from '../../src/client/index.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
 import type { GetStatusResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { ChangingCluster } from './changing-cluster.js'
 import { eventually, within } from './eventually.js'
@@ -18,7 +18,7 @@ test('nodes that join after the log was compacted get a snapshot and a vote, and
 }, async (t) => {
   await using cluster = await ChangingCluster.start(SMALL)
   await using keeper = await connect(cluster.addresses, { label: 'holder', ttlMs: TTL_MS })
-  const connector = new GrpcConnector()
+  const connector = createConnector()
   t.after(() => connector.close())
   const status = (address: string): Promise<GetStatusResponse> =>
     connector.call(address, 'getStatus', {}, 5_000)

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EXIT } from '../../src/cli/exit-codes.js'
+import { createConnector } from '../../src/client/connector.js'
 import { connect } from '../../src/client/index.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
 import { ChangingCluster } from './changing-cluster.js'
 import { assertNothingLost, Load } from './load.js'
 
@@ -140,7 +140,7 @@ test('an invalid change is refused, and the error says what to do', TIMEOUT, asy
   assert.match(foreign.node.output(), /you are of cluster 'local', and node 4 is of cluster 'green'/)
   await cluster.operate('members', 'remove', '4')
 
-  const connector = new GrpcConnector()
+  const connector = createConnector()
   t.after(() => connector.close())
 
   const address = cluster.original.clientAddress(leader.id)
@@ -210,7 +210,7 @@ test('the last voter is not removed, and a removed node serves nobody', TIMEOUT,
   assert.match(stderr, /node 1 is the last voter; add and promote another one first/)
   assert.equal(code, EXIT.usage)
 
-  const connector = new GrpcConnector()
+  const connector = createConnector()
   t.after(() => connector.close())
   const removed = cluster.original.clientAddress(2)
   await assert.rejects(connector.call(removed, 'getName', { name: 'a' }, 5_000), {

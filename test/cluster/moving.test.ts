@@ -2,7 +2,7 @@ import { test } from 'node:test'
 import { askAll } from '../../src/cli/commands/status.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { leaderOf, rowsOf } from '../../src/cli/printing/cluster.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
+import { createConnector } from '../../src/client/connector.js'
 import { ChangingCluster } from './changing-cluster.js'
 import { configure } from './configure.js'
 import { eventually } from './eventually.js'
@@ -45,7 +45,7 @@ test('three secured nodes are restarted in turn, moved, grown and shrunk under l
 
 /** Asks as `lockkeeper status` does, until the node has applied what was committed at first. */
 async function caughtUp(cluster: ChangingCluster, id: number): Promise<void> {
-  const connector = new GrpcConnector(cluster.original.tls)
+  const connector = createConnector(cluster.original.tls)
   let committed: number | undefined
   await eventually(`node ${id} catches up`, SOON_MS, async () => {
     const reports = await askAll(connector, cluster.addresses.split(','))

@@ -6,8 +6,8 @@ import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, test } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import { createConnector } from '../../src/client/connector.js'
 import { connect, type Keeper } from '../../src/client/index.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
 import { FRESH_MS, KnownName } from '../../src/platform/dns/known-names.js'
 import { Lookup } from '../../src/platform/dns/lookup.js'
 import { runCli } from '../cluster/cli.js'
@@ -86,7 +86,7 @@ await test('a client connects, and outlasts each node, while the thread pool is 
 await test('a name with several addresses leads to each node, past a dead one, also if IPv6 queries get no reply', async (t) => {
   dns.set('all.example.test', '127.0.0.9', '127.0.1.1', '127.0.1.2', '127.0.1.3')
   dns.ignored = ['AAAA']
-  const connector = new GrpcConnector(cluster.tls)
+  const connector = createConnector(cluster.tls)
   t.after(() => connector.close())
   const seen = new Set<number>()
   await eventually('all nodes have replied', SOON_MS, async () => {
@@ -105,7 +105,7 @@ await test('clients and operators find the nodes in SRV records', async () => {
 await test('an error names a host that does not exist, and the domain of SRV records that the certificate lacks', async (t) => {
   const name = '_client._tcp.forged.test'
   dns.records.push({ type: 'SRV', name, data: { target: 'all.example.test', port: 7101 } })
-  const connector = new GrpcConnector(cluster.tls)
+  const connector = createConnector(cluster.tls)
   t.after(() => connector.close())
   const call = (address: string) => connector.call(address, 'getStatus', {}, SOON_MS)
   dns.set('all.example.test', '127.0.1.1')

@@ -4,11 +4,11 @@ import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
+import { explained } from '../../src/client/connection/problems.js'
+import { createConnector } from '../../src/client/connector.js'
 import { UnreachableError } from '../../src/client/errors.js'
 import { connect } from '../../src/client/index.js'
-import { explained } from '../../src/client/session/connection-problems.js'
 import { Failures } from '../../src/client/session/failures.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
 import { credentialsOf } from '../../src/platform/credentials.js'
 import { createLogger } from '../../src/platform/logger.js'
 import { CredentialFiles, clientCredentials } from '../../src/platform/tls/credential-files.js'
@@ -123,14 +123,14 @@ describe('a node whose authority expires first, and whose files were joined with
       [[other], /not in the ca.crt of this client/],
     ]
     for (const [authorities, message] of cases) {
-      const connector = new GrpcConnector(await writeCredentials(next(), authorities, [await of(other)]), '')
+      const connector = createConnector(await writeCredentials(next(), authorities, [await of(other)]), '')
       await assert.rejects(connector.call(node.address, 'getStatus', {}, 20_000), message)
       connector.close()
     }
   })
 
   it('lets a client know that its token is too large', async () => {
-    for (const length of [8_100, 20_000, 100_000])
+    for (const length of [8_193, 20_000, 100_000])
       await assert.rejects(attempt([root], [await of(root)], 'x'.repeat(length)), {
         code: 'LIMIT',
         message: /^the token is too large: .* 8192 bytes; let its issuer/,
@@ -152,10 +152,10 @@ describe('a node whose authority expires first, and whose files were joined with
       await writeCredentials(next(), [root], [await of(root, { days: 1 })]),
     )
     const ended = 'Bandwidth exhausted or memory limit exceeded'
-    assert.match(explained(ended, credentials), /^the node has ended the connection/)
+    assert.match(explained(ended, credentials.current()), /^the node has ended the connection/)
     t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 2 * DAY_MS })
     assert.match(
-      explained(ended, credentials),
+      explained(ended, credentials.current()),
       /^the certificate of this client, or its authority, expired at/,
     )
   })

@@ -1,5 +1,5 @@
+import { createConnector } from '../../../src/client/connector.js'
 import { connect } from '../../../src/client/index.js'
-import { GrpcConnector } from '../../../src/client/session/grpc-connector.js'
 import type { Attack } from '../attack.js'
 
 const WATCHES = 5_000
@@ -12,7 +12,7 @@ export const attack: Attack = {
   summary: `${WATCHES} clients watch one name that changes hands ${CYCLES} times, and leave all at once`,
   run: async (cluster) => {
     const leader = await cluster.leader()
-    const connector = new GrpcConnector()
+    const connector = createConnector()
     const ending = new AbortController()
     let parts = 0
     let ended = 0

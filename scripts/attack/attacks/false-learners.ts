@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
 import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { GrpcConnector } from '../../../src/client/session/grpc-connector.js'
+import { createConnector } from '../../../src/client/connector.js'
 import { FRAME_TYPE, withHeader } from '../../../src/cluster/transport/frame-reader.js'
 import type { Attack } from '../attack.js'
 import { withSlowExtension, withSlowKeys } from './slow-certificates.js'
@@ -44,7 +44,7 @@ async function answerNodes(
     }).listen(0, '127.0.0.1'),
   )
   await Promise.all(servers.map((server) => once(server, 'listening')))
-  const grpc = new GrpcConnector(cluster.tls)
+  const grpc = createConnector(cluster.tls)
   try {
     const leader = cluster.clientAddress((await cluster.leader()).id)
     for (const [k, server] of servers.entries()) {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { GrpcConnector } from '../../../src/client/session/grpc-connector.js'
+import { createConnector } from '../../../src/client/connector.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import { LockkeeperService } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { CHANGES_MAX } from '../../../src/service/attachments/history.js'
@@ -21,7 +21,7 @@ export const attack: Attack = {
   summary: `a watch searches ${CHANGES_MAX} changes of names with ${LIMITS.nameBytesMax} bytes while such names are listed`,
   run: async (cluster) => {
     const address = cluster.clientAddress((await cluster.leader()).id)
-    const [client, connector] = [http2To(address), new GrpcConnector()]
+    const [client, connector] = [http2To(address), createConnector()]
     const [stream, watcher] = await Promise.all([AttackStream.open(client), RawHttp2.open(address)])
     const requests = Array.from({ length: LIMITS.pageMax }, (_, slot) =>
       acquire(slot, 1, [longName(`${slot}`)]),

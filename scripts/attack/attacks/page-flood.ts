@@ -1,5 +1,5 @@
+import { createConnector } from '../../../src/client/connector.js'
 import { connect } from '../../../src/client/index.js'
-import { GrpcConnector } from '../../../src/client/session/grpc-connector.js'
 import { ClaimRole } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { Attack } from '../attack.js'
 
@@ -22,7 +22,7 @@ export const attack: Attack = {
   },
   run: async (cluster) => {
     const leader = await cluster.leader()
-    const connector = new GrpcConnector()
+    const connector = createConnector()
     let pages = 0
     let claims = 0
     let refused = 0

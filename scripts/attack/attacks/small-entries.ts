@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { GrpcConnector } from '../../../src/client/session/grpc-connector.js'
+import { createConnector } from '../../../src/client/connector.js'
 import { AttackStream, acquire, http2To, RENEWAL } from '../attached.js'
 import type { Attack } from '../attack.js'
 
@@ -45,7 +45,7 @@ export const attack: Attack = {
       ),
     )
     const writer = await AttackStream.open(http2To(leader))
-    const connector = new GrpcConnector()
+    const connector = createConnector()
     const endMs = performance.now() + ATTACK_MS
     const repeat = async (action: (k: number) => Promise<unknown>): Promise<void> => {
       for (let k = 0; performance.now() < endMs; k++) await Promise.allSettled([action(k), sleep(1)])

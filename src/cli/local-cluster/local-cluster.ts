@@ -2,8 +2,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
+import type { NodeConnector } from '../../client/connection/node-connector.js'
+import { createConnector } from '../../client/connector.js'
 import { type NodeInfo, toNodeInfo } from '../../client/reading/info.js'
-import { GrpcConnector } from '../../client/session/grpc-connector.js'
 import { type ConfiguredNode, DEFAULT_STORAGE } from '../../platform/config.js'
 import type { LogLevel } from '../../platform/logger.js'
 import { numberOf } from '../../platform/member-id.js'
@@ -53,7 +54,7 @@ export class LocalCluster {
   readonly redisAddresses: readonly string[]
   /** The credentials of a client: see `ConnectOptions`. */
   readonly tls: string
-  readonly #connector: GrpcConnector
+  readonly #connector: NodeConnector
 
   private constructor(
     directory: string,
@@ -62,7 +63,7 @@ export class LocalCluster {
     tls: string,
   ) {
     this.tls = tls
-    this.#connector = new GrpcConnector(tls)
+    this.#connector = createConnector(tls)
     this.directory = directory
     this.nodes = nodes
     this.clientAddresses = members.map(({ client }) => client)

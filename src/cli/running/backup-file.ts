@@ -1,6 +1,6 @@
+import type { NodeConnector } from '../../client/connection/node-connector.js'
 import { createConnector } from '../../client/connector.js'
 import { LockkeeperError } from '../../client/index.js'
-import type { GrpcConnector } from '../../client/session/grpc-connector.js'
 import type { VerifiedBackup } from '../../cluster/recovery/backup/read.js'
 import { diskBackup } from '../../cluster/recovery/disk-backup.js'
 import { verifyDisk } from '../../cluster/recovery/verify-disk.js'
@@ -58,14 +58,14 @@ async function saveTo(
   }
 }
 
-async function* download(connector: GrpcConnector, address: string): AsyncGenerator<Uint8Array> {
+async function* download(connector: NodeConnector, address: string): AsyncGenerator<Uint8Array> {
   for await (const { data } of connector.backup(address)) yield data
 }
 
 /** Uses the first node that is available. Rejects with a `CliError` that names all addresses if none is. */
 async function fromFirstOf(
   addresses: readonly string[],
-  connector: GrpcConnector,
+  connector: NodeConnector,
   target: BackupTarget,
 ): Promise<VerifiedBackup> {
   const problems: string[] = []

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeConnector } from '../connection/node-connector.js'
 import { createConnector } from '../connector.js'
 import { ConnectError, RefusedError, UnreachableError } from '../errors.js'
 import type { LeaderCalls } from '../ports.js'
-import type { GrpcConnector } from '../session/grpc-connector.js'
 import { Route } from '../session/route.js'
 
 /** To find the leader, elections included. */
@@ -17,7 +17,7 @@ export type LeaderView = LeaderCalls['listMembers']['response']
 
 /** Lists and changes the members of the cluster, through any node that reaches the leader. */
 export class Operator implements Disposable {
-  readonly #connector: GrpcConnector
+  readonly #connector: NodeConnector
   readonly #route: Route
   /** In use until it fails. */
   #address: string

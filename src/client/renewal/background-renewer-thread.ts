@@ -8,6 +8,7 @@ export interface RenewerThreadData {
   readonly config: RenewalConfig
   /** See `ConnectOptions`. */
   readonly tls: string | undefined
+  readonly protocol: ConnectOptions['protocol']
   /** `isSent`: the owner has a function for it, and sends what that returns. */
   readonly token: string | undefined | { readonly isSent: true }
 }
@@ -22,7 +23,7 @@ const TOKEN_AGE_MS_MAX = 5_000
 export function startBackgroundRenewer(
   config: RenewalConfig,
   owner: BackgroundRenewerOwner,
-  { tls, token }: Pick<ConnectOptions, 'tls' | 'token'> = {},
+  { tls, token, protocol }: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'> = {},
 ): BackgroundRenewerThread {
   let isOver = false
   const ended = (problem: string): void => {
@@ -38,6 +39,7 @@ export function startBackgroundRenewer(
       workerData: {
         config,
         tls,
+        protocol,
         token: typeof token === 'function' ? { isSent: true } : token,
       } satisfies RenewerThreadData,
       execArgv: [],

@@ -5,14 +5,14 @@ import { BackgroundRenewer } from './background-renewer.js'
 import type { RenewerMessage, RenewerThreadData } from './background-renewer-thread.js'
 
 /** The thread that `startBackgroundRenewer` starts. It runs until it is terminated. */
-const { config, tls, token } = workerData as RenewerThreadData
+const { config, tls, token, protocol } = workerData as RenewerThreadData
 
 let receivedFirst: (token: string) => void
 let newestToken = new Promise<string>((resolve) => {
   receivedFirst = resolve
 })
 
-const connector = createConnector(tls, typeof token === 'object' ? () => newestToken : token)
+const connector = createConnector(tls, typeof token === 'object' ? () => newestToken : token, protocol)
 const renewer = new BackgroundRenewer({ clock: processClock, connector }, config, () =>
   parentPort?.postMessage('ready'),
 )

@@ -1,7 +1,7 @@
+import { createConnector } from '../../client/connector.js'
 import { LockkeeperError } from '../../client/errors.js'
 import { pause } from '../../client/pause.js'
 import type { Reads } from '../../client/ports.js'
-import { GrpcConnector } from '../../client/session/grpc-connector.js'
 import { clientAddressForNodes } from '../../platform/address.js'
 import { systemClock } from '../../platform/clock.js'
 import { listenAddresses, type NodeConfig } from '../../platform/config.js'
@@ -92,7 +92,7 @@ async function lookForCluster(
       onSeen(foundByHello(hello, config))
     },
   })
-  const connector = new GrpcConnector(tlsOf(config))
+  const connector = createConnector(tlsOf(config))
   const ask = async (address: string): Promise<void> => {
     while (!over.signal.aborted) {
       try {

@@ -11,7 +11,7 @@ const NAMES_MAX = 1_024
 /** An address with a name in it, and what it last resolved to. All connections of the process share one lookup at a time. */
 export class KnownName {
   static readonly #all = new Map<string, KnownName>()
-  /** The channels and sockets that are open to it. */
+  /** Whatever connects to it now. */
   readonly users = new Set<object>()
   readonly #address: string
   #endpoints: readonly IpEndpoint[] = []

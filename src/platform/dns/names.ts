@@ -1,3 +1,5 @@
+import { isIP } from 'node:net'
+
 /** `srv:_service._tcp.domain`: the hosts and ports in the SRV records of that name (RFC 2782). */
 const SRV_ADDRESS = /^srv:(_[\w-]+\._tcp\.([\w.-]+))$/
 
@@ -19,4 +21,10 @@ export function hostOf(address: string): string {
 /** Of `host:port`. */
 export function portOf(address: string): number {
   return Number(address.slice(address.lastIndexOf(':') + 1))
+}
+
+/** What a client names in its TLS handshake (SNI). That can't be an IP address, or end with a dot. */
+export function serverNameOf(address: string): string {
+  const host = hostOf(address)
+  return isIP(host) === 0 ? host.replace(/\.$/, '') : 'node.lockkeeper'
 }

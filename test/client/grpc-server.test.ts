@@ -10,9 +10,9 @@ import {
   type sendUnaryData,
   status,
 } from '@grpc/grpc-js'
+import { createConnector } from '../../src/client/connector.js'
 import { RefusedError, UnreachableError } from '../../src/client/errors.js'
 import type { Problem } from '../../src/client/ports.js'
-import { GrpcConnector } from '../../src/client/session/grpc-connector.js'
 import {
   type AttachRequest,
   type AttachResponse,
@@ -37,7 +37,7 @@ function refusal(code: number, details: string, name: string) {
   return Object.assign(new Error(details), { code, details, metadata })
 }
 
-describe('the gRPC connector', () => {
+describe('the connector, at a server that speaks only gRPC', () => {
   const server = new Server()
   let address = ''
   let onStream: (stream: ServerStream) => void = () => undefined
@@ -68,7 +68,7 @@ describe('the gRPC connector', () => {
 
   /** Attaches with a hello, and resolves with how the stream ended. */
   async function attachUntilClosed(to: string): Promise<{ frames: AttachResponse[]; problem: Problem }> {
-    const connector = new GrpcConnector()
+    const connector = createConnector()
     const frames: AttachResponse[] = []
     const problem = await new Promise<Problem>((onClosed) => {
       connector.attach(to, { onFrame: (frame) => frames.push(frame), onClosed }).send(HELLO)
@@ -107,18 +107,18 @@ describe('the gRPC connector', () => {
   it('says which node could not be reached', async () => {
     const { problem } = await attachUntilClosed('127.0.0.1:1')
     assert.ok(problem instanceof UnreachableError)
-    assert.match(problem.message, /^UNAVAILABLE: .*ECONNREFUSED 127.0.0.1:1$/, 'and no more than that')
+    assert.match(problem.message, /^connect ECONNREFUSED 127.0.0.1:1$/, 'and no more than that')
   })
 
   it('says that an address may be that for peers if it has no such method', async () => {
-    const connector = new GrpcConnector()
+    const connector = createConnector()
     const call = connector.call(address, 'getStatus', {}, 5_000)
     await assert.rejects(call, /^UnreachableError: UNIMPLEMENTED: .*use the node's address for clients/)
     connector.close()
   })
 
   it('makes unary calls, and distinguishes refusals from unreachable nodes', async () => {
-    const connector = new GrpcConnector()
+    const connector = createConnector()
     const answer = await connector.call(address, 'getName', { name: 'a' }, 5_000)
     assert.equal(answer.name?.waiterCount, 3)
     await assert.rejects(connector.call(address, 'getName', { name: 'bad' }, 5_000), { code: 'INVALID' })
@@ -134,7 +134,7 @@ describe('the gRPC connector', () => {
     }
     const attach = () =>
       new Promise<Problem | undefined>((resolve) => {
-        const connector = new GrpcConnector()
+        const connector = createConnector()
         t.after(() => connector.close())
         const count = peers.length
         connector.attach(address, { onFrame: () => undefined, onClosed: resolve }).send(HELLO)
@@ -154,7 +154,7 @@ describe('the gRPC connector', () => {
       peers.add(stream.getPeer())
       attached++
     }
-    const connectors = Array.from({ length: 100 }, () => new GrpcConnector())
+    const connectors = Array.from({ length: 100 }, () => createConnector())
     for (const connector of connectors)
       connector.attach(address, { onFrame: () => undefined, onClosed: () => undefined }).send(HELLO)
     await until(() => attached === connectors.length)

@@ -1,0 +1,42 @@
+import { type ClientCredentials, clientCredentials } from '../../platform/tls/credential-files.js'
+import { SharedConnection } from './shared-connection.js'
+import type { Destination } from './transport.js'
+
+/**
+ * The connections of this process. Sessions share them: when a leader is lost, each of its clients tries one node and then another, and new
+ * connections each time took 500 clients of one process longer than the election.
+ */
+export class Connections {
+  /** Those that are not retired. */
+  readonly #byAddress = new Map<string, Set<SharedConnection>>()
+  /** By directory. */
+  readonly #credentials = new Map<string, ClientCredentials>()
+
+  /** The same object for all clients with this directory, so that they share connections. Throws a `CredentialsError`. */
+  credentialsIn(directory: string): ClientCredentials {
+    const known = this.#credentials.get(directory) ?? clientCredentials(directory)
+    this.#credentials.set(directory, known)
+    return known
+  }
+
+  /** One that has room. It must be given a user at once. */
+  to(destination: Destination): SharedConnection {
+    const { address, credentials, isGrpcForced } = destination
+    const all = this.#byAddress.get(address) ?? new Set()
+    for (const each of all)
+      if (
+        each.hasRoom &&
+        each.destination.credentials === credentials &&
+        each.destination.isGrpcForced === isGrpcForced
+      )
+        return each
+    const connection = new SharedConnection(destination, () => {
+      all.delete(connection)
+      if (all.size === 0) this.#byAddress.delete(address)
+    })
+    this.#byAddress.set(address, all.add(connection))
+    return connection
+  }
+}
+
+export const processConnections = new Connections()

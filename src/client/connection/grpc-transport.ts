@@ -1,0 +1,136 @@
+import { checkServerIdentity } from 'node:tls'
+import { Client, credentials as grpcCredentials, Metadata, type StatusObject, status } from '@grpc/grpc-js'
+import { hostOf, serverNameOf, srvNameOf } from '../../platform/dns/names.js'
+import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusedError, UnreachableError } from '../errors.js'
+import type { Problem } from '../ports.js'
+import { toRefusalName } from '../session/refusals.js'
+import { explained, NOT_FOR_CLIENTS } from './problems.js'
+import {
+  type CallHeader,
+  type CallReceiver,
+  type CallTransport,
+  type Destination,
+  PING_AFTER_MS,
+  PONG_WITHIN_MS,
+  RESPONSE_BYTES_MAX,
+  type TransportCall,
+} from './transport.js'
+
+/** Streams on one HTTP/2 connection. Proxies often allow a hundred, and a node some hundreds. */
+const CHANNEL_CALLS_MAX = 64
+/** gRPC ends its message with this when it has no note. */
+const EMPTY_NOTE = /\.? Resolution note: *$/
+
+const CHANNEL_OPTIONS = {
+  'grpc.max_receive_message_length': RESPONSE_BYTES_MAX,
+  // It would count every message, and nobody reads that.
+  'grpc.enable_channelz': 0,
+  // The addresses are those of the nodes: no proxy of the environment, no configuration from DNS.
+  'grpc.enable_http_proxy': 0,
+  'grpc.service_config_disable_resolution': 1,
+  // The session repeats requests, with their numbers; a second mechanism underneath would hide what happens.
+  'grpc.enable_retries': 0,
+  'grpc.keepalive_time_ms': PING_AFTER_MS,
+  'grpc.keepalive_timeout_ms': PONG_WITHIN_MS,
+  // Closed with its channel, so that the process can end.
+  'grpc.use_local_subchannel_pool': 1,
+}
+
+const asItIs = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+
+/** gRPC, for HTTP/2 proxies and older nodes. This file is loaded on demand, and no other file of the client imports gRPC. */
+export class GrpcTransport implements CallTransport {
+  readonly #destination: Destination
+  readonly #endpoint: string
+  /** With the number of their calls. */
+  readonly #channels = new Map<Client, number>()
+
+  /** `endpoint`: an IP address of the destination, and its port. */
+  constructor(destination: Destination, endpoint: string) {
+    this.#destination = destination
+    this.#endpoint = endpoint
+  }
+
+  /** On the wire, every kind of call is a stream in both directions. */
+  open({ method, request, authorization, timeoutMs }: CallHeader, receiver: CallReceiver): TransportCall {
+    const { path, requestStream, responseStream } = LockkeeperService[method]
+    const metadata = new Metadata()
+    if (authorization !== '') metadata.set('authorization', authorization)
+    const options = timeoutMs === 0 ? {} : { deadline: Date.now() + timeoutMs }
+    const channel = this.#use()
+    const stream = channel.makeBidiStreamRequest(path, asItIs, asItIs, metadata, options)
+    let isCancelled = false
+    stream.on('data', (response: Buffer) => {
+      if (isCancelled) return
+      if (responseStream && !requestStream) stream.pause()
+      receiver.onResponse(response)
+    })
+    // The status always comes, and has everything that an error has. Responses may still be buffered then.
+    stream.on('error', () => undefined)
+    stream.once('status', (ended: StatusObject) => {
+      this.#unuse(channel)
+      stream.once('end', () => isCancelled || receiver.onEnd(this.#problemOf(ended)))
+    })
+    if (request !== undefined) stream.write(request)
+    if (!requestStream) stream.end()
+    return {
+      send: (further) => void stream.write(further),
+      resume: () => void stream.resume(),
+      cancel: () => {
+        isCancelled = true
+        stream.resume().cancel()
+      },
+    }
+  }
+
+  /** A channel without calls lets the process end by itself. */
+  setIdle(): void {}
+
+  close(): void {
+    for (const channel of this.#channels.keys()) channel.close()
+    this.#channels.clear()
+  }
+
+  #use(): Client {
+    const [channel, calls] = [...this.#channels].find(([, each]) => each < CHANNEL_CALLS_MAX) ?? [
+      this.#connect(),
+      0,
+    ]
+    this.#channels.set(channel, calls + 1)
+    return channel
+  }
+
+  #unuse(channel: Client): void {
+    const calls = this.#channels.get(channel)
+    if (calls === undefined) return
+    if (calls > 1 || this.#channels.size === 1) return void this.#channels.set(channel, calls - 1)
+    this.#channels.delete(channel)
+    channel.close()
+  }
+
+  #connect(): Client {
+    const { address, credentials } = this.#destination
+    const host = hostOf(address)
+    const security =
+      credentials === undefined
+        ? grpcCredentials.createInsecure()
+        : grpcCredentials.createFromSecureContext(credentials.context, {
+            checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
+          })
+    return new Client(this.#endpoint, security, {
+      ...CHANNEL_OPTIONS,
+      'grpc.default_authority': srvNameOf(address) === undefined ? address : host,
+      'grpc.ssl_target_name_override': serverNameOf(address),
+    })
+  }
+
+  #problemOf({ code, details, metadata }: StatusObject): Problem | undefined {
+    if (code === status.OK) return undefined
+    const refusal = toRefusalName(metadata.get('lockkeeper-code')[0]?.toString())
+    if (refusal !== undefined) return new RefusedError(refusal, details)
+    const text = explained(details.replace(EMPTY_NOTE, ''), this.#destination.credentials)
+    const hint = code === status.UNIMPLEMENTED ? `; ${NOT_FOR_CLIENTS}` : ''
+    return new UnreachableError(`${status[code] ?? code}: ${text}${hint}`)
+  }
+}

@@ -1,0 +1,150 @@
+import { KnownName } from '../../platform/dns/known-names.js'
+import type { ClientCredentials } from '../../platform/tls/credential-files.js'
+import type { BackupResponse, WatchRequest, WatchResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
+import { UnreachableError } from '../errors.js'
+import type { BearerToken } from '../options.js'
+import type { Connector, LeaderCalls, Link, LinkHandlers, Problem, Reads } from '../ports.js'
+import type { Connections } from './connections.js'
+import { type CallHandlers, type CallOwner, OutgoingCall } from './outgoing-call.js'
+import { TokenSource } from './token-source.js'
+import type { CallName } from './transport.js'
+
+/** A frozen node accepts a connection and never replies. A live one makes a checkpoint before the first part. */
+const BACKUP_PART_MS_MAX = 15_000
+
+interface UnaryCalls extends Reads, LeaderCalls {}
+
+export interface ConnectorSettings {
+  readonly connections: Connections
+  /** Undefined without TLS. */
+  readonly credentials: ClientCredentials | undefined
+  readonly token: BearerToken
+  readonly isGrpcForced: boolean
+}
+
+/** Calls nodes over the network: in the native protocol, or in gRPC where that is not spoken. */
+export class NodeConnector implements Connector {
+  readonly #settings: ConnectorSettings
+  readonly #owner: CallOwner
+
+  constructor(settings: ConnectorSettings) {
+    this.#settings = settings
+    this.#owner = { tokens: new TokenSource(settings.token), calls: new Set() }
+  }
+
+  attach(address: string, { onFrame, onClosed }: LinkHandlers): Link {
+    // A session that is attached at this address looks for another node there.
+    for (const { method, connection } of this.#owner.calls)
+      if (method === 'attach' && connection.destination.address === address) connection.retire()
+    return this.#callTo(address, 'attach', {
+      onResponse: onFrame,
+      onEnd: (problem) => onClosed(problem ?? new UnreachableError('the node ended the stream')),
+    }).begin()
+  }
+
+  call<M extends keyof UnaryCalls>(
+    address: string,
+    method: M,
+    request: UnaryCalls[M]['request'],
+    timeoutMs: number,
+  ): Promise<UnaryCalls[M]['response']> {
+    return new Promise((resolve, reject) => {
+      let response: UnaryCalls[M]['response'] | undefined
+      this.#callTo<keyof UnaryCalls>(address, method, {
+        onResponse: (only) => {
+          response = only
+        },
+        onEnd: (problem) => {
+          if (problem === undefined && response !== undefined) resolve(response)
+          else reject(problem ?? new UnreachableError('the node sent no response'))
+        },
+      }).begin(request, timeoutMs)
+    })
+  }
+
+  watch(
+    address: string,
+    request: WatchRequest,
+    signal: AbortSignal,
+  ): AsyncGenerator<WatchResponse, void, undefined> {
+    return this.#responses(address, 'watch', request, signal)
+  }
+
+  /** A backup of one node in parts, as fast as they are asked for. Throws a `Problem`, also if no part comes for too long. */
+  async *backup(address: string): AsyncGenerator<BackupResponse, void, undefined> {
+    const silence = new AbortController()
+    const awaitPart = (): NodeJS.Timeout => setTimeout(() => silence.abort(), BACKUP_PART_MS_MAX)
+    let timeout = awaitPart()
+    try {
+      for await (const part of this.#responses(address, 'backup', {}, silence.signal)) {
+        // The time that a slow reader takes is not the node's.
+        clearTimeout(timeout)
+        yield part
+        timeout = awaitPart()
+      }
+    } catch (error) {
+      if (!silence.signal.aborted) throw error
+      throw new UnreachableError(`no part of the backup came within ${BACKUP_PART_MS_MAX} ms`)
+    } finally {
+      clearTimeout(timeout)
+    }
+  }
+
+  close(): void {
+    for (const call of [...this.#owner.calls])
+      if (call.method === 'attach') call.close()
+      else call.fail(cancelled())
+    KnownName.cancelUnusedLookups()
+  }
+
+  /** The node sends the next response while the reader has the one before it, and no more. Throws a `Problem`. */
+  async *#responses<M extends 'watch' | 'backup'>(
+    address: string,
+    method: M,
+    request: RequestTo<M>,
+    signal: AbortSignal,
+  ): AsyncGenerator<ResponseOf<M>, void, undefined> {
+    signal.throwIfAborted()
+    const arrived: ({ readonly response: ResponseOf<M> } | { readonly end: Problem | undefined })[] = []
+    let wake = (): void => undefined
+    const add = (item: (typeof arrived)[number]): void => {
+      arrived.push(item)
+      wake()
+    }
+    const call = this.#callTo(address, method, {
+      onResponse: (response) => add({ response }),
+      onEnd: (end) => add({ end }),
+    }).begin(request)
+    const stop = (): void => call.fail(cancelled())
+    signal.addEventListener('abort', stop)
+    try {
+      for (;;) {
+        if (arrived.length === 0)
+          await new Promise<void>((resolve) => {
+            wake = resolve
+          })
+        const item = arrived.shift()!
+        if ('response' in item) {
+          call.resume()
+          yield item.response
+        } else if (item.end === undefined) return
+        else throw item.end
+      }
+    } finally {
+      signal.removeEventListener('abort', stop)
+      call.close()
+    }
+  }
+
+  /** With the newest certificates. */
+  #callTo<M extends CallName>(address: string, method: M, handlers: CallHandlers<M>): OutgoingCall<M> {
+    const { connections, credentials, isGrpcForced } = this.#settings
+    const connection = connections.to({ address, credentials: credentials?.current(), isGrpcForced })
+    return new OutgoingCall(this.#owner, connection, method, handlers)
+  }
+}
+
+function cancelled(): Problem {
+  return new UnreachableError('this client has cancelled the call')
+}

@@ -1,0 +1,156 @@
+import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
+import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+import { RefusedError, UnreachableError } from '../errors.js'
+import type { Problem } from '../ports.js'
+import { isTransient } from '../session/refusals.js'
+import type { ConnectionUser, SharedConnection } from './shared-connection.js'
+import type { TokenSource } from './token-source.js'
+import type { CallName, CallReceiver, CallTransport, TransportCall } from './transport.js'
+
+/** Timers and the protocols take 32 bits. */
+const TIMEOUT_MS_MAX = 2 ** 31 - 1
+
+/** Never called from within a method of the call, except `onEnd` from within `fail`. */
+export interface CallHandlers<M extends CallName> {
+  onResponse(response: ResponseOf<M>): void
+  /** Once, unless the call was closed first. Without a problem, it has succeeded. */
+  onEnd(problem: Problem | undefined): void
+}
+
+/** What the calls of one connector share. */
+export interface CallOwner {
+  readonly tokens: TokenSource
+  /** Each call is in here until its end. */
+  readonly calls: Set<OutgoingCall<CallName>>
+}
+
+/** One call of any kind, in either protocol. It waits for its connection, then for its token, and is sent at most once. */
+export class OutgoingCall<M extends CallName> implements ConnectionUser, CallReceiver {
+  readonly method: M
+  readonly connection: SharedConnection
+  readonly #owner: CallOwner
+  /** Undefined when the call is over. */
+  #handlers: CallHandlers<M> | undefined
+  /** The requests that wait until it is opened. */
+  #early: Uint8Array[] | undefined = []
+  #opened: TransportCall | undefined
+  #deadline: { readonly atMs: number; readonly timer: NodeJS.Timeout } | undefined
+  #isSecondAttempt = false
+  #isAnswered = false
+
+  constructor(owner: CallOwner, connection: SharedConnection, method: M, handlers: CallHandlers<M>) {
+    this.method = method
+    this.connection = connection
+    this.#owner = owner
+    this.#handlers = handlers
+  }
+
+  /** Only `attach` may begin without a request. */
+  begin(request?: RequestTo<M>, timeoutMs?: number): this {
+    if (timeoutMs !== undefined) {
+      const ms = Math.min(Math.max(1, Math.ceil(timeoutMs)), TIMEOUT_MS_MAX)
+      const timer = setTimeout(() => this.fail(new UnreachableError(`no reply within ${ms} ms`)), ms)
+      this.#deadline = { atMs: performance.now() + ms, timer }
+    }
+    if (request !== undefined) this.send(request)
+    this.#owner.calls.add(this)
+    this.connection.add(this)
+    return this
+  }
+
+  send(request: RequestTo<M>): void {
+    if (this.#handlers === undefined) return
+    const encoded = encode(this.method, request)
+    if (!(encoded instanceof Error)) {
+      this.#opened?.send(encoded)
+      this.#early?.push(encoded)
+      return
+    }
+    // Nothing more is sent: the node must not get the requests after a missing one.
+    this.#opened?.cancel()
+    this.#opened = this.#early = undefined
+    queueMicrotask(() => this.fail(encoded))
+  }
+
+  /** Asks for the next response of `watch` or `backup`. */
+  resume(): void {
+    this.#opened?.resume()
+  }
+
+  /** No handler is called after this. */
+  close(): void {
+    this.#opened?.cancel()
+    this.#finish()
+  }
+
+  fail(problem: Problem): void {
+    this.#opened?.cancel()
+    this.#finish()?.onEnd(problem)
+  }
+
+  // ---- called by the connection and its transport
+
+  start(transport: CallTransport): void {
+    const { tokens } = this.#owner
+    this.#isSecondAttempt = tokens.isRefused
+    const authorization = tokens.authorization()
+    if (typeof authorization === 'string') return this.#open(transport, authorization)
+    authorization.then(
+      (asked) => this.#open(transport, asked),
+      (problem: Problem) => this.fail(problem),
+    )
+  }
+
+  onResponse(bytes: Buffer): void {
+    if (!this.#isAnswered) this.#owner.tokens.onAccepted()
+    this.#isAnswered = true
+    let response: ResponseOf<M>
+    try {
+      response = LockkeeperService[this.method].responseDeserialize(bytes) as ResponseOf<M>
+    } catch (error) {
+      return this.fail(
+        new UnreachableError(`the node sent a malformed response: ${(error as Error).message}`),
+      )
+    }
+    this.#handlers?.onResponse(response)
+  }
+
+  onEnd(problem: Problem | undefined): void {
+    if (problem === undefined) return this.#finish()?.onEnd(undefined)
+    if (problem instanceof UnreachableError || isTransient(problem)) this.connection.retire()
+    const isSecondAttempt = this.#isSecondAttempt && !this.#isAnswered
+    this.#finish()?.onEnd(this.#owner.tokens.problemFor(problem, isSecondAttempt))
+  }
+
+  #open(transport: CallTransport, authorization: string): void {
+    if (this.#early === undefined) return
+    const [request, ...further] = this.#early
+    const timeoutMs = this.#deadline ? Math.max(1, Math.floor(this.#deadline.atMs - performance.now())) : 0
+    this.#early = undefined
+    this.#opened = transport.open({ method: this.method, request, authorization, timeoutMs }, this)
+    for (const each of further) this.#opened.send(each)
+  }
+
+  /** Returns the handlers, unless the call was over before. */
+  #finish(): CallHandlers<M> | undefined {
+    const handlers = this.#handlers
+    this.#handlers = this.#opened = this.#early = undefined
+    clearTimeout(this.#deadline?.timer)
+    this.#owner.calls.delete(this)
+    // After any other call, a new connection may lead to another node behind the same address.
+    this.connection.remove(this, this.method === 'attach' && this.#isAnswered)
+    return handlers
+  }
+}
+
+/** A node would close the connection, which other sessions share, for a frame that is too large. */
+function encode<M extends CallName>(method: M, request: RequestTo<M>): Uint8Array | Problem {
+  try {
+    const encoded = LockkeeperService[method].requestSerialize(request as never)
+    if (encoded.length <= MESSAGE_BYTES_MAX.attach) return encoded
+    return new RefusedError('LIMIT', `a request of ${encoded.length} bytes is too large; use shorter texts`)
+  } catch (error) {
+    return new RefusedError('INVALID', `the request can't be encoded: ${(error as Error).message}`)
+  }
+}

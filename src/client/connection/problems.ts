@@ -1,0 +1,62 @@
+import { oneLine, trustProblem } from '../../platform/tls/certificate-chain.js'
+import type { Destination } from './transport.js'
+
+type OwnCredentials = Destination['credentials']
+
+export const NOT_FOR_CLIENTS = "use the node's address for clients, not that for peers"
+export const CLOSED_AT_ONCE = 'the new connection was closed'
+const GIVE_TLS = 'give the directory of the certificates (the option tls, --tls or LOCKKEEPER_TLS)'
+
+/** How gRPC reports a node that ends a connection on purpose. */
+const ENDED = /Bandwidth exhausted or memory limit exceeded/
+/** A node refuses a certificate after the client's side of the handshake is done, and without an alert. */
+const CLOSED_EARLY = new RegExp(`${CLOSED_AT_ONCE}|Failed to connect|(read|write) (ECONNRESET|EPIPE)`)
+/** OpenSSL's reasons for not trusting a node. */
+const UNTRUSTED = /self.signed certificate|certificate signature failure|unable to (get|verify)/
+const NOT_TLS = /wrong version number|packet length too long/
+const OTHER_ALPN = /no application protocol/
+const TLS_ALERT = '\x15\x03'
+
+/** Why a connection could not be made, with what the client knows of its own certificates. */
+export function explained(details: string, credentials: OwnCredentials): string {
+  if (UNTRUSTED.test(details))
+    return `${details}; the authority of the node's certificate is not in the ca.crt of this client`
+  if (NOT_TLS.test(details)) return 'this client uses TLS, and that port does not'
+  if (OTHER_ALPN.test(details))
+    return `that port serves neither gRPC nor the native protocol; ${NOT_FOR_CLIENTS}`
+  if (ENDED.test(details))
+    return expiryOf(credentials) ?? 'the node has ended the connection; its log says why'
+  if (!CLOSED_EARLY.test(details)) return details
+  if (credentials === undefined) return `${details}; if the node uses TLS, ${GIVE_TLS}`
+  const { chain } = credentials
+  if (chain === undefined) return details
+  const issuer = oneLine(chain.certificates[0]!.issuer)
+  const cause = trustProblem(chain) ?? `see the log of the node, and check that "${issuer}" is in its ca.crt`
+  return (
+    expiryOf(credentials) ?? `${details}; the node may have refused the certificate of this client: ${cause}`
+  )
+}
+
+/** Why a connection that has worked is over. */
+export function endedProblem(credentials: OwnCredentials, error?: Error): string {
+  return (
+    expiryOf(credentials) ?? `the connection was closed${error === undefined ? '' : ` (${textOf(error)})`}`
+  )
+}
+
+/** `reply`: the first bytes of a server that does not speak the native protocol. Undefined if it may speak gRPC. */
+export function wrongPortProblem(reply: string): string | undefined {
+  if (reply.startsWith(TLS_ALERT)) return `that port uses TLS; ${GIVE_TLS}`
+  return reply.includes('not the peer protocol') ? NOT_FOR_CLIENTS : undefined
+}
+
+/** OpenSSL adds its own file names to the message. */
+export function textOf({ library, reason, message }: Error & { library?: string; reason?: string }): string {
+  return library === undefined ? message : `TLS: ${reason}`
+}
+
+function expiryOf(credentials: OwnCredentials): string | undefined {
+  const expiresMs = credentials?.chain?.expiresMs
+  if (expiresMs === undefined || expiresMs >= Date.now()) return undefined
+  return `the certificate of this client, or its authority, expired at ${new Date(expiresMs).toISOString()}; renew it`
+}
