@@ -40,11 +40,13 @@ function hashOf(kind: Kind, value: string): string {
     case 'integer':
       return `hashNumber(next, ${value})`
     case 'text':
+    case 'choice':
       return `hashText(next, ${value})`
     case 'flag':
       return `hashNumber(next, ${value} ? 1 : 0)`
     case 'list':
-      return `hashTexts(next, ${value})`
+      if (kind.of.kind === 'text') return `hashTexts(next, ${value})`
+      return `${value}.reduce(hash${typeNameOf(kind)}, hashNumber(next, ${value}.length))`
     case 'optional':
       return `${value} === undefined ? hashAbsent(next) : ${hashOf(kind.of, value)}`
     default:
@@ -53,6 +55,6 @@ function hashOf(kind: Kind, value: string): string {
 }
 
 function typeNameOf(kind: Kind): string {
-  if (kind.kind === 'optional') return typeNameOf(kind.of)
+  if (kind.kind === 'optional' || kind.kind === 'list') return typeNameOf(kind.of)
   return 'name' in kind ? kind.name : ''
 }

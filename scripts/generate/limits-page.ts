@@ -6,7 +6,11 @@ import { ownFields } from './model.js'
 
 /** What the cluster as a whole has room for. */
 const TOTALS: readonly (readonly [what: string, max: number])[] = [
-  ['sessions', LIMITS.sessionsMax],
+  ['sessions, with leases and with keys that have no lease', LIMITS.sessionsMax],
+  [
+    'adapter sessions: one for each node and credential that has written a key in the last ten seconds',
+    LIMITS.adapterSessionsMax,
+  ],
   ['claims, held and waiting', LIMITS.claimsMax],
   ['claims of one session', LIMITS.claimsPerSessionMax],
   ['claims on one name', LIMITS.claimsPerNameMax],
@@ -24,7 +28,8 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
 
 export function limitsPage(): string {
   const requests = Object.entries(COMMAND.variants).filter(
-    ([name, { base }]) => name === 'openSession' || base?.name === 'RequestId',
+    ([name, { base }]) =>
+      name === 'openSession' || name === 'keepAliveSessions' || base?.name === 'RequestId',
   )
   const fields = requests.flatMap(fieldRows)
   const totals = TOTALS.map(([what, max]) => [what, count(max)])
@@ -50,7 +55,8 @@ A deadlock beyond that is not found, and ends with a wait limit.
 ## Requests
 
 The names are those of [lockkeeper.proto](../../src/protocol/lockkeeper/v1/lockkeeper.proto), in camel case. Texts are
-counted in bytes of UTF-8. Only data and results may have control characters.
+counted in bytes of UTF-8. Only data and results may have control characters. \`swap\` and \`grantLease\` are what
+the commands of other protocols become; the values of one swap have at most ${count(LIMITS.swapValueBytesMax)} bytes together.
 
 ${table(['request', 'field', 'limit'], fields)}
 `
@@ -70,6 +76,9 @@ function rowsOfField(name: string, kind: Kind): Cells[] {
   switch (kind.kind) {
     case 'optional':
       return rowsOfField(name, kind.of).map(([field, limit]) => [field!, `${limit}, or not set`])
+    case 'list':
+      if (kind.of.kind !== 'struct') return [[`\`${name}\``, limitOf(kind)!]]
+      return [[`\`${name}\``, `${kind.min} to ${count(kind.max)}`], ...rowsOf(kind.of)]
     case 'inline':
       return rowsOf(kind.of)
     case 'struct':

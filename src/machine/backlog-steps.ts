@@ -18,6 +18,8 @@ export class BacklogSteps {
     const { sessions, entryEvents, at } = this.lifecycle
     const lateMs = Math.max(0, at - session.expiry.at)
     sessions.end(session, reason, at)
+    // An adapter session expires whenever it is not in use, and nobody loses anything.
+    if (session.use === 'adapter') return
     entryEvents.event({ kind: 'sessionEnded', session: session.id, reason, lateMs })
   }
 

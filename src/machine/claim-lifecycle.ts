@@ -6,14 +6,14 @@
 import { assert } from '../../raft/assert.js'
 import type { AccessControl } from './access/access-control.js'
 import { Budget, examinationOf, permissionWorkOf, workOf, workOfName } from './budget.js'
-import type { Claims } from './claims.js'
+import type { ClaimRequest, Claims } from './claims.js'
 import type {
-  Acquire,
   ClaimOutcome,
   CommandReply,
   GrantedReply,
   Refused,
   StoredResultReply,
+  Token,
   WorkResult,
 } from './commands/command.js'
 import { LIMITS } from './commands/limits.js'
@@ -81,6 +81,11 @@ export class ClaimLifecycle {
     return this.evictions.size + this.sessions.endedBySize.size > 0 || this.expiries.isDue(this.at)
   }
 
+  /** From level 3 on, a token is the revision of its grant: clients of etcd use revisions as tokens. */
+  get #nextToken(): Token {
+    return this.level >= 3 ? this.entryEvents.revision + 1 : this.claims.nextToken
+  }
+
   advanceTo(at: number): void {
     const isLater = Number.isSafeInteger(at) && at >= this.#at
     assert(isLater, 'the clock of the log never goes back', { from: this.#at, to: at })
@@ -103,8 +108,8 @@ export class ClaimLifecycle {
   }
 
   /** Adds the claim to the queues of all its names. The caller then lets it wait, grants it or retracts it. */
-  enter(session: Session, command: Acquire): Claim {
-    const claim = this.claims.enter(session.id, command, this.at)
+  enter(session: Session, request: ClaimRequest): Claim {
+    const claim = this.claims.enter(session.id, request, this.at)
     this.sessions.addClaim(claim)
     return claim
   }
@@ -119,7 +124,7 @@ export class ClaimLifecycle {
 
   /** A claim that has just entered. */
   grant(claim: Claim): GrantedReply {
-    const granted = this.claims.grant(claim, this.at)
+    const granted = this.claims.grant(claim, this.#nextToken, this.at)
     this.#granted(claim, 0)
     return granted
   }
@@ -194,6 +199,8 @@ export class ClaimLifecycle {
     const denied = rules.check(principal, 'acquire', claim.names)
     if (denied === undefined) return false
     this.budget.spend(workOf(claim))
+    if (claim.keyed !== undefined)
+      this.sessions.recordLoss(this.sessions.get(claim.session)!, { kind: 'lost', token: 0, note: '' })
     this.endWait(claim, denied, 'cancelled')
     return true
   }
@@ -202,7 +209,7 @@ export class ClaimLifecycle {
     this.budget.spend(workOf(claim))
     const waitedMs = this.at - claim.since
     this.claims.waits.remove(claim.since)
-    this.#decide(claim, this.claims.grant(claim, this.at))
+    this.#decide(claim, this.claims.grant(claim, this.#nextToken, this.at))
     this.#granted(claim, waitedMs)
   }
 
@@ -316,11 +323,12 @@ export class ClaimLifecycle {
     this.endWait(upgrade, refusals.BASE_GONE, 'cancelled')
   }
 
-  /** Takes the claim from its session, which is notified, and records the intervention. */
+  /** Takes the claim from its session, which is notified, and records the intervention. Only a key may still be waiting. */
   evict(claim: Claim, { kind, name, session: by, note }: Omit<Eviction, 'upTo'>): void {
-    this.interventions.add({ kind, name, token: claim.token!, session: by, note, at: this.at })
+    const { token = 0 } = claim
+    this.interventions.add({ kind, name, token, session: by, note, at: this.at })
     const session = this.sessions.get(claim.session)!
-    const notice = { kind: 'lost', token: claim.token!, note } as const
+    const notice = { kind: 'lost', token, note } as const
     this.sessions.recordLoss(session, notice)
     this.entryEvents.event({ kind: 'noticed', session: session.id, notice })
     this.leave(claim, 'forced')
@@ -361,11 +369,13 @@ export class ClaimLifecycle {
   suspend(name: string, forMs: number | undefined, note: string): void {
     const untilAt = forMs === undefined ? undefined : this.at + forMs
     this.nameAttributes.set({ kind: 'suspension', id: this.claims.nextId++, name, untilAt, note })
+    this.entryEvents.noteAttribute(name)
   }
 
   /** The next waiter of the name may be granted it now. */
   endAttribute(attribute: NameAttribute): void {
     this.claims.reconsider(this.nameAttributes.remove(attribute))
+    this.entryEvents.noteAttribute(attribute.name)
   }
 
   /** `LIMIT` if one more attribute of a name would be one too many. */
@@ -406,8 +416,9 @@ export class ClaimLifecycle {
     return this.sessions.get(session)!.principal.name
   }
 
-  /** Stores the outcome as the reply of the request that waits, and reports it. */
+  /** Stores the outcome as the reply of the request that waits, and reports it. No request waits for a key. */
   #decide(claim: Claim, outcome: ClaimOutcome): void {
+    if (claim.keyed !== undefined) return
     const session = this.sessions.get(claim.session)!
     const slot = session.slots.get(claim.slot)!
     assert(slot.seq === claim.seq, 'the slot of a waiting claim stays with it', { claim: claim.id })

@@ -11,6 +11,8 @@ export interface ClaimValues {
   /** For work that is done once. */
   readonly isOnce: boolean
   readonly data: string
+  /** '' unless it is a queue key. */
+  readonly queueKey: string
   readonly owner: string
   readonly traceParent: string
   readonly priority: number
@@ -35,6 +37,7 @@ export function valuesOf(claim: Claim): ClaimValues {
     mode,
     isOnce: options.fingerprint !== undefined,
     data,
+    queueKey: claim.keyed?.key ?? '',
     owner: options.owner,
     traceParent: options.traceParent,
     priority: options.priority,

@@ -22,11 +22,12 @@ import type { Deadlines } from './deadlines.js'
 import { GrantQueue, type WaiterGroup } from './grant-queue.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import { BYTES, claimBytes, heapBytesOf, permitsBytes, textBytes } from './held-bytes.js'
+import { QueueKeys } from './keys/queue-keys.js'
 import { NewWaiters } from './new-waiters.js'
 import { PermitNumbers } from './permit-numbers.js'
 import { type Claim, type Queue, type QueuePlace, Queues } from './queues.js'
 import type { ChangeTracker } from './records/dirty-records.js'
-import type { ClaimRecord } from './records/generated.js'
+import type { ClaimRecord, KeyFields } from './records/generated.js'
 import { forEach, type Steps, sorted, sortedById } from './steps.js'
 import { WaitAges } from './wait-ages.js'
 
@@ -35,14 +36,21 @@ const SHARED = { kind: 'shared' } as const
 const RANK = { first: LIMITS.priorityMax + 1, stealing: Number.MAX_SAFE_INTEGER } as const
 const NOWHERE: readonly QueuePlace[] = []
 
+/** What a claim is made from. */
+export interface ClaimRequest
+  extends Pick<Acquire, 'slot' | 'seq' | 'names' | 'mode' | 'label' | 'data' | 'options'> {
+  readonly keyed?: KeyFields
+}
+
 export class Claims {
   readonly queues: Queues
+  readonly queueKeys: QueueKeys
   readonly grantQueue: GrantQueue
   readonly newWaiters: NewWaiters
   /** Of claims that were queued. */
   readonly waits = new WaitAges()
   nextId: ClaimId = 1
-  /** The token of the next grant. There is one counter for all names, which is never reset (P2). */
+  /** Greater than all tokens. There is one counter for all names, which is never reset (P2). */
   nextToken: Token = 1
 
   readonly #deadlines: Deadlines
@@ -61,6 +69,7 @@ export class Claims {
     hashSeed: number,
   ) {
     this.queues = new Queues(hashSeed)
+    this.queueKeys = new QueueKeys(hashSeed)
     this.grantQueue = new GrantQueue(this, dirtyRecords, groupMax)
     this.newWaiters = new NewWaiters(this.grantQueue)
     this.#deadlines = deadlines
@@ -99,7 +108,7 @@ export class Claims {
   }
 
   /** `LIMIT` if there are too many claims, `CONFLICT` if a name is used in another way. */
-  checkRoom({ names, mode, options }: Acquire): Refused | undefined {
+  checkRoom({ names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>): Refused | undefined {
     if (this.#byId.size >= LIMITS.claimsMax) return limitReached('claims in the cluster', LIMITS.claimsMax)
     for (const name of names) {
       const queue = this.queues.get(name)
@@ -115,7 +124,8 @@ export class Claims {
   }
 
   /** Enters the queues of all its names, each behind the claims of the same rank. */
-  enter(session: SessionId, { slot, seq, names, mode, label, data, options }: Acquire, at: number): Claim {
+  enter(session: SessionId, request: ClaimRequest, at: number): Claim {
+    const { slot, seq, names, mode, label, data, options, keyed } = request
     const rank = options.steal ? RANK.stealing : options.upgradeToken > 0 ? RANK.first : options.priority
     const claim = newClaim({
       id: this.nextId++,
@@ -127,6 +137,7 @@ export class Claims {
       label,
       options,
       data,
+      keyed,
       rank,
       holdCount: 1,
       permitNumbers: undefined,
@@ -173,11 +184,12 @@ export class Claims {
     this.#deadlines.move(claim.waitLimit!, deadline)
   }
 
-  grant(claim: Claim, at: number): GrantedReply {
+  grant(claim: Claim, token: Token, at: number): GrantedReply {
     assert(isGrantable(claim), 'only a grantable claim is granted', { claim: claim.id })
     this.#dirtyRecords.touch(claim)
     this.#endWait(claim)
-    const token = this.nextToken++
+    assert(token >= this.nextToken, 'P2: a token is greater than all before it', { token })
+    this.nextToken = token + 1
     claim.since = at
     this.#hold(claim, token)
     for (const place of claim.places) this.reconsider(place.queue)
@@ -211,6 +223,12 @@ export class Claims {
     claim.data = data
   }
 
+  /** `keyed` must have the same key as before. */
+  setKeyed(claim: Claim, keyed: KeyFields): void {
+    this.#dirtyRecords.touch(claim)
+    claim.keyed = keyed
+  }
+
   /** From now on the claim is a shared one. */
   downgrade(claim: Claim): void {
     this.#dirtyRecords.touch(claim)
@@ -231,6 +249,7 @@ export class Claims {
     this.#heldBytes -= claimBytes(claim)
     if (claim.options.fingerprint !== undefined) this.#onceCount--
     if (claim.token !== undefined) this.#byToken.delete(claim.token)
+    this.queueKeys.remove(claim)
     for (const place of claim.places) {
       if (claim.mode.kind === 'permits' && claim.token !== undefined) this.#returnPermits(place.queue, claim)
       this.queues.leave(place)
@@ -243,6 +262,7 @@ export class Claims {
   #add(claim: Claim): void {
     claim.places = claim.names.map((name) => this.queues.enter(name, claim))
     this.#byId.add(claim.id, claim)
+    this.queueKeys.add(claim)
     this.#dataHeapBytes += claim.dataHeapBytes
     this.#heldBytes += claimBytes(claim)
     if (claim.options.fingerprint !== undefined) this.#onceCount++
@@ -304,6 +324,7 @@ function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Cl
     label,
     options,
     data,
+    keyed: record.keyed,
     dataHeapBytes: heapBytesOf(data),
     rank,
     holdCount,

@@ -50,6 +50,13 @@ export class Digest {
       case 'opened':
         this.#mix(reply.session)
         break
+      case 'renewedEach':
+        for (const ttlMs of reply.ttlsMs) this.#lanes(ttlMs)
+        break
+      case 'swapped':
+        this.#mix(reply.revision)
+        for (const token of reply.tokens) this.#mix(token)
+        break
       case 'refused':
         this.#text(reply.code)
         break

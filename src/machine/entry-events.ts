@@ -9,6 +9,7 @@ export class EntryEvents {
   revision = 0
   #events: MachineEvent[] = []
   #changes: NameChange[] = []
+  #otherNames: string[] = []
 
   get events(): readonly MachineEvent[] {
     return this.#events
@@ -18,13 +19,28 @@ export class EntryEvents {
     return this.#changes
   }
 
+  get otherNames(): readonly string[] {
+    return this.#otherNames
+  }
+
   beginEntry(): void {
+    this.#otherNames = []
     this.#events = []
     this.#changes = []
   }
 
   event(event: MachineEvent): void {
     this.#events.push(event)
+  }
+
+  /** The next change gets a greater revision than this. */
+  skipTo(revision: number): void {
+    this.revision = Math.max(this.revision, revision)
+  }
+
+  /** An attribute of the name has begun or ended, perhaps without a change of any claim. */
+  noteAttribute(name: string): void {
+    this.#otherNames.push(name)
   }
 
   /** One for each name of the claim. */

@@ -9,7 +9,7 @@ import { refuse } from './commands/refusals.js'
 /** 2020-01-01T00:00:00Z. */
 const TOKENS_EPOCH_MS = 1_577_836_800_000
 /**
- * A cluster with fewer grants than this, a million a second, never reaches the first token of a cluster that is
+ * A cluster with fewer changes of claims than this, a million a second, never reaches the first token of a cluster that is
  * restored at the same time. Tokens end at 2^53, in the year 2298.
  */
 const TOKENS_PER_MS = 2 ** 10

@@ -19,6 +19,12 @@ export const BYTES = {
   options: 150,
   /** Of a claim that names an owner. */
   owner: 340,
+  /** Of a claim that is a key, and in addition of a queue key. */
+  key: 70,
+  queueKey: 200,
+  /** Of the reply to a swap in a slot, and for each of its steps. */
+  swapReply: 400,
+  swapStep: 16,
   /** Of a claim on a semaphore. */
   semaphore: 640,
   /** For each permit of a claim, and of a grant that a slot stores: the grant may keep the numbers after the release. */
@@ -46,11 +52,14 @@ export const BYTES = {
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/
 
 export function claimBytes(claim: Claim): number {
-  const { names, label, options, data, mode, token } = claim
+  const { names, label, options, data, mode, token, keyed } = claim
   const { owner, fingerprint = '', traceParent } = options
   let bytes = BYTES.claim + textBytes(label) + textBytes(data)
   for (const name of names) bytes += BYTES.place + textBytes(name)
   if (mode.kind === 'permits') bytes += BYTES.semaphore + (token === undefined ? 0 : permitsBytes(claim))
+  if (keyed !== undefined)
+    bytes +=
+      BYTES.key + (keyed.key === '' ? 0 : BYTES.queueKey + textBytes(names[0]!) + 2 * textBytes(keyed.key))
   if (options === DEFAULT_ACQUIRE_OPTIONS) return bytes
   if (owner !== '') bytes += BYTES.owner
   return bytes + BYTES.options + textBytes(owner) + textBytes(fingerprint) + textBytes(traceParent)
@@ -83,6 +92,7 @@ const SHARED_MESSAGE_MAX = 140
 
 export function slotBytes({ reply }: { readonly reply: CommandReply }): number {
   if (reply.kind === 'granted') return BYTES.slot + (reply.permitNumbers?.length ?? 0) * BYTES.permit
+  if (reply.kind === 'swapped') return BYTES.slot + BYTES.swapReply + reply.tokens.length * BYTES.swapStep
   const hasOwnMessage = reply.kind === 'refused' && reply.message.length > SHARED_MESSAGE_MAX
   return hasOwnMessage ? BYTES.slot + textBytes(reply.message) : BYTES.slot
 }

@@ -23,7 +23,9 @@ import type {
   EntryCommands,
   ForgetMember,
   FoundCluster,
+  KeepAliveSessions,
   MachineEvent,
+  OpenAdapter,
   OpenSession,
   Refused,
   Request,
@@ -42,6 +44,8 @@ import { Founding, firstTokenAt } from './founding.js'
 import * as views from './inspection/views.js'
 import { InterventionHandler } from './intervention-handler.js'
 import { InterventionLog } from './intervention-log.js'
+import { AdapterRequests } from './keys/adapter-requests.js'
+import { KeyViews } from './keys/key-views.js'
 import { NameAttributes } from './name-attributes.js'
 import type { NameChange } from './name-change.js'
 import { DirtyRecords, type RecordChange } from './records/dirty-records.js'
@@ -49,7 +53,7 @@ import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
 import { Requests } from './requests.js'
 import type { ResultQuota } from './result-quota.js'
-import { isOver, Sessions } from './sessions.js'
+import { isOver, isRenewable, NEVER, Sessions } from './sessions.js'
 import { finish, forEach, type Steps, sortedById } from './steps.js'
 
 export interface EntryResult {
@@ -59,6 +63,8 @@ export interface EntryResult {
   readonly events: readonly MachineEvent[]
   /** In the order in which they took effect. */
   readonly changes: readonly NameChange[]
+  /** Names whose suspension has begun, or whose cooldown, suspension or stored result has ended. */
+  readonly otherNames: readonly string[]
 }
 
 const CLOSED: CommandReply = { kind: 'closed' }
@@ -76,6 +82,7 @@ export class Machine {
   readonly disks = new Disks(this.dirtyRecords)
   readonly nameAttributes: NameAttributes
   readonly interventions: InterventionLog
+  readonly keys: KeyViews
   readonly founding = new Founding()
   readonly access = new AccessControl(this.dirtyRecords)
 
@@ -114,7 +121,9 @@ export class Machine {
       this.#entryEvents,
     )
     const interventionHandler = new InterventionHandler(this.#lifecycle)
-    this.#requests = new Requests(this.#lifecycle, interventionHandler)
+    this.keys = new KeyViews(this.#lifecycle)
+    const adapterRequests = new AdapterRequests(this.#lifecycle, this.keys)
+    this.#requests = new Requests(this.#lifecycle, interventionHandler, adapterRequests)
     this.#backlog = new Backlog(this.#lifecycle, interventionHandler, workMax)
   }
 
@@ -157,7 +166,8 @@ export class Machine {
    * entries have left work, the current time.
    */
   nextDeadline(): number | undefined {
-    return this.hasWorkLeft ? this.at : this.#backlog.nextDue?.at
+    const at = this.hasWorkLeft ? this.at : this.#backlog.nextDue?.at
+    return at === NEVER ? undefined : at
   }
 
   /** Earlier entries have left work to the next one, which does it even if no deadline has passed by then. */
@@ -171,9 +181,9 @@ export class Machine {
     this.#entryEvents.beginEntry()
     this.#backlog.beginEntry()
     const replies = entry.commands.map((command) => this.#perform(command))
-    const { events, changes } = this.#entryEvents
+    const { events, changes, otherNames } = this.#entryEvents
     this.#digestStep(replies, events)
-    return { replies, events, changes }
+    return { replies, events, changes, otherNames }
   }
 
   /**
@@ -345,6 +355,8 @@ export class Machine {
   #dispatch(command: Command, refusal: Refused | undefined): CommandReply {
     if (command.op === 'unknown') return refusals.UNSUPPORTED
     if (command.op === 'openSession') return this.#openSession(command)
+    if (command.op === 'openAdapter') return this.#openAdapter(command)
+    if (command.op === 'keepAliveSessions') return this.#keepAliveSessions(command)
     if (command.op === 'foundCluster') return this.#foundCluster(command)
     if (command.op === 'setMemberAddresses') return this.members.setAddresses(command)
     if (command.op === 'forgetMember') return this.#forgetMember(command)
@@ -361,12 +373,18 @@ export class Machine {
     const session = this.sessions.get(command.session)!
     switch (command.op) {
       case 'keepAlive':
+        if (!isRenewable(session, this.at)) return refusals.LEASE_GONE
         this.sessions.renew(session, this.at)
         return { kind: 'renewed', ttlMs: session.ttlMs }
       case 'closeSession':
         this.#backlog.endAndRemove(session, 'closed')
         return CLOSED
+      case 'swap':
+      case 'grantLease':
+      case 'unknownRequest':
+        return this.#requests.perform(session, command, refusal)
       default:
+        if (session.use !== 'client') return refusals.SESSION_FOREIGN
         return this.#requests.perform(session, command, refusal)
     }
   }
@@ -413,6 +431,18 @@ export class Machine {
     return this.#lifecycle.unlessBehind(reply)
   }
 
+  #openAdapter(command: OpenAdapter): CommandReply {
+    if (this.level < 3) return refusals.UNSUPPORTED
+    if (this.founding.isAwaited) return refusals.NOT_FOUNDED
+    return this.access.rules.checkRole(command.principal) ?? this.sessions.openAdapter(command, this.at)
+  }
+
+  #keepAliveSessions({ sessions }: KeepAliveSessions): CommandReply {
+    if (this.level < 3) return refusals.UNSUPPORTED
+    const ttlsMs = sessions.map(({ session, key }) => this.sessions.keepAlive(session, key, this.at))
+    return { kind: 'renewedEach', ttlsMs }
+  }
+
   #foundCluster(command: FoundCluster): CommandReply {
     const first = this.founding.start(command)
     if (typeof first === 'object') return first
@@ -432,6 +462,8 @@ export class Machine {
   #raise(level: number): void {
     if (level > this.levelMax) throw new FeatureLevelError(level, this.levelMax)
     this.#lifecycle.level = Math.max(this.#lifecycle.level, level)
+    // Tokens become revisions. A cluster that was migrated from format 0 may have more tokens than revisions.
+    if (level >= 3) this.#entryEvents.skipTo(this.claims.nextToken - 1)
   }
 }
 

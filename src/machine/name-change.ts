@@ -14,7 +14,7 @@ export type EndReason =
 
 /** A change of one claim on one name, for watches. */
 export interface NameChange {
-  /** Counts the changes of all names, from 1; the same on every node. */
+  /** Counts the changes of all names, from 1; the same on every node. It may skip numbers when level 3 begins. */
   readonly revision: number
   readonly kind: 'queued' | 'granted' | 'updated' | 'left'
   readonly name: string

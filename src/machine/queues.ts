@@ -12,13 +12,13 @@ import type { Deadline } from './deadlines.js'
 import type { PermitNumbers } from './permit-numbers.js'
 import { RankMap } from './rank-map.js'
 import type { Bookkeeping } from './records/dirty-records.js'
-import type { CooldownRecord, StoredResultRecord, SuspensionRecord } from './records/generated.js'
+import type { CooldownRecord, KeyFields, StoredResultRecord, SuspensionRecord } from './records/generated.js'
 
 export interface Claim extends Bookkeeping {
   readonly kind: 'claim'
   readonly id: ClaimId
   readonly session: SessionId
-  /** The acquire that made it. While it waits, that is the newest request of the slot. */
+  /** The acquire that made it. While it waits, that is the newest request of the slot. Both are 0 for a key. */
   readonly slot: number
   readonly seq: number
   readonly names: readonly string[]
@@ -27,6 +27,8 @@ export interface Claim extends Bookkeeping {
   readonly label: string
   readonly options: AcquireOptions
   data: string
+  /** Set if it is a key: a claim that a swap has made. */
+  keyed: KeyFields | undefined
   /** Stored, because `heapBytesOf` may read the whole text. */
   dataHeapBytes: number
   /**
@@ -183,6 +185,8 @@ export class Queue {
   readonly waiting = new LinkedClaims()
   /** In the order of their tokens. They neither wait nor block others. */
   members: LinkedClaims | undefined
+  /** Those of `granted` and `waiting` that are queue keys, in the same order. See `QueueKeys`. */
+  keys: LinkedClaims | undefined
   /** Set while the name is a semaphore with holders. */
   permitNumbers: PermitNumbers | undefined
   cooldown: (CooldownRecord & TimedRecord) | undefined

@@ -32,6 +32,7 @@ export interface ReadonlyMachine
   > {
   readonly sessions: ReadonlySessions
   readonly claims: ReadonlyClaims
+  readonly keys: Omit<Machine['keys'], 'claimOf'>
   readonly members: Readonly<Pick<Machine['members'], 'all' | 'get' | 'revision'>>
   readonly disks: Readonly<Pick<Machine['disks'], 'all' | 'revision'>>
   readonly access: Readonly<Pick<Machine['access'], 'policy' | 'revision' | 'rules'>>
@@ -51,10 +52,13 @@ interface ReadonlySessions {
   readonly promisedBytes: number
   get(id: SessionId): ReadonlySession | undefined
   withKey(key: number): ReadonlySession | undefined
+  withLease(lease: string): ReadonlySession | undefined
 }
 
-interface ReadonlySession
-  extends Readonly<Pick<Session, 'id' | 'key' | 'label' | 'losses' | 'openedAt' | 'principal' | 'ttlMs'>> {
+export interface ReadonlySession
+  extends Readonly<
+    Pick<Session, 'ended' | 'id' | 'key' | 'label' | 'losses' | 'openedAt' | 'principal' | 'ttlMs' | 'use'>
+  > {
   readonly expiry: Readonly<Pick<Session['expiry'], 'at'>>
   readonly slots: Pick<PagedMap<Readonly<RequestSlot>>, 'get' | 'size'>
   readonly claims: Pick<Session['claims'], 'heldCount' | 'size'>

@@ -23,6 +23,7 @@ import { hashRequest } from './commands/request-hash.js'
 import { findDeadlock, looksAt } from './deadlock.js'
 import { isGrantable, useOf } from './grant-rule.js'
 import type { InterventionHandler } from './intervention-handler.js'
+import type { AdapterRequests } from './keys/adapter-requests.js'
 import { clearGroup, clearNames, hasLeftoverFirst, waitsOnlyForBacklog } from './leftovers.js'
 import { expireHeads } from './level-1.js'
 import type { Claim, Queue } from './queues.js'
@@ -36,8 +37,14 @@ const DONE: CommandReply = { kind: 'done', count: 1 }
 export class Requests {
   readonly #lifecycle: ClaimLifecycle
   readonly #interventionHandler: InterventionHandler
+  readonly #adapterRequests: AdapterRequests
 
-  constructor(lifecycle: ClaimLifecycle, interventionHandler: InterventionHandler) {
+  constructor(
+    lifecycle: ClaimLifecycle,
+    interventionHandler: InterventionHandler,
+    adapterRequests: AdapterRequests,
+  ) {
+    this.#adapterRequests = adapterRequests
     this.#lifecycle = lifecycle
     this.#interventionHandler = interventionHandler
   }
@@ -52,7 +59,9 @@ export class Requests {
     if (slot !== undefined && request.seq < slot.seq) return refusals.STALE_REQUEST
     if (slot !== undefined && this.#isBusy(slot, request)) return refusals.SLOT_BUSY
     const reply = refusal ?? this.#performNew(session, request)
-    if (reply !== refusals.LEFTOVERS_IN_THE_WAY) this.#remember(session, request, hash, reply)
+    // An adapter reports `BUSY` as not done, so a copy of its request must not be performed later.
+    if (reply !== refusals.LEFTOVERS_IN_THE_WAY || session.use === 'adapter')
+      this.#remember(session, request, hash, reply)
     return reply
   }
 
@@ -120,6 +129,8 @@ export class Requests {
         return isPlainRelease(request)
           ? undefined
           : rules.check(principal, 'acquire', this.#namesHeld(session, request.token))
+      case 'swap':
+      case 'grantLease':
       case 'unknownRequest':
         return undefined
     }
@@ -147,6 +158,9 @@ export class Requests {
         return this.#update(session, request)
       case 'downgrade':
         return this.#downgrade(session, request)
+      case 'swap':
+      case 'grantLease':
+        return this.#adapterRequests.perform(session, request)
       default:
         return this.#interventionHandler.perform(session, request)
     }
@@ -335,7 +349,8 @@ export class Requests {
   #promote(id: number, { names, mode }: Claim): boolean {
     const successor = this.#lifecycle.claims.get(id)
     if (successor === undefined || successor.token !== undefined || mode.kind !== 'exclusive') return false
-    if (this.#lifecycle.isOver(successor)) return false
+    // The client of a queue key would go on waiting for the older keys.
+    if (successor.keyed !== undefined || this.#lifecycle.isOver(successor)) return false
     if (!successor.names.every((name) => names.includes(name))) return false
     this.#lifecycle.claims.promote(successor)
     return true

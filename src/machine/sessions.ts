@@ -10,6 +10,7 @@ import { type UserUsage, UserUsages } from './access/user-usage.js'
 import type {
   CommandReply,
   Notice,
+  OpenAdapter,
   OpenSession,
   Principal,
   Refused,
@@ -35,11 +36,23 @@ import type { SessionRecord, SlotRecord } from './records/generated.js'
 import { SessionClaims } from './session-claims.js'
 import { Tasks } from './tasks.js'
 
+/** The expiry of a key without a TTL. */
+export const NEVER = Number.MAX_SAFE_INTEGER
+/** Adapter sessions count as those of this user, which is not a valid name. */
+const ADAPTERS = '\0'
+
 export interface Session extends Bookkeeping {
   readonly kind: 'session'
   readonly id: SessionId
+  /**
+   * `client`: a client has opened it. `adapter`: a node numbers the swaps of one principal in it. `lease`: it has keys,
+   * and nodes renew it for a client that knows its `lease` id. `key`: it is the lifetime of one key, and ends with that.
+   */
+  readonly use: SessionRecord['use']
+  readonly lease: string
   readonly key: number
-  readonly ttlMs: number
+  /** Only that of a `key` changes, and is 0 if it never expires. */
+  ttlMs: number
   readonly label: string
   readonly openedAt: number
   /** The session is over as soon as the cluster time reaches it, at that very millisecond. */
@@ -95,7 +108,9 @@ export class Sessions {
   readonly #deadlines: Deadlines
   readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
   readonly #byId = new IdMap<Session>()
-  /** By the key as text: clients choose it, and V8 hashes numbers without a secret. */
+  /** The sessions of single keys are apart, so that a listing of the others need not skip a million of them. */
+  readonly #ofKeys = new IdMap<Session>()
+  /** By `handleOf`, which is text: clients choose keys, and V8 hashes numbers without a secret. */
   readonly #byKey: LinearHashMap<Session>
   #heldBytes = 0
   #promisedBytes = 0
@@ -110,12 +125,12 @@ export class Sessions {
 
   /** Includes sessions that have ended and are being removed. */
   get size(): number {
-    return this.#byId.size
+    return this.#byId.size + this.#ofKeys.size
   }
 
   /** Sessions that have not ended. */
   get openCount(): number {
-    return this.#byId.size - this.endings.size
+    return this.size - this.endings.size
   }
 
   /** Estimated memory: see `BYTES`. */
@@ -129,15 +144,26 @@ export class Sessions {
   }
 
   get(id: SessionId): Session | undefined {
-    return this.#byId.get(id)
+    return this.#byId.get(id) ?? this.#ofKeys.get(id)
   }
 
   withKey(key: number): Session | undefined {
     return this.#byKey.get(String(key))
   }
 
-  /** By id, from `first` on. */
-  values(first?: SessionId): IterableIterator<Session> {
+  /** It may be over. */
+  withLease(lease: string): Session | undefined {
+    return this.#byKey.get(handleOf({ use: 'lease', lease, key: 0 }))
+  }
+
+  /** Those of `listed`, and then those of single keys. */
+  *values(): Generator<Session, void> {
+    yield* this.#byId.values()
+    yield* this.#ofKeys.values()
+  }
+
+  /** All but those of single keys, by id, from `first` on. */
+  listed(first: SessionId): IterableIterator<Session> {
     return this.#byId.values(first)
   }
 
@@ -148,27 +174,68 @@ export class Sessions {
   open(command: OpenSession, at: number, quota: UserQuota, level: number): CommandReply {
     const known = this.withKey(command.key)
     const isKnown = known !== undefined && !isOver(known, at)
-    const refused = isKnown ? this.#reopen(known, command, at) : this.#checkRoom(command, quota, level)
+    const { key, ttlMs, label, principal } = command
+    const refused = isKnown
+      ? this.#reopen(known, command, at)
+      : this.checkRoom(principal.name, 1, quota, level)
     if (refused !== undefined) return refused
-    const { id, ttlMs } = isKnown ? known : this.#create(command, at)
-    return { kind: 'opened', session: id, ttlMs }
+    const session = isKnown
+      ? known
+      : this.create({ use: 'client', lease: '', key, ttlMs, label, principal }, at, at + ttlMs)
+    return { kind: 'opened', session: session.id, ttlMs: session.ttlMs }
   }
 
-  #checkRoom({ principal: { name } }: OpenSession, quota: UserQuota, level: number): Refused | undefined {
-    if (this.size >= LIMITS.sessionsMax)
+  openAdapter({ key, label, principal }: OpenAdapter, at: number): CommandReply {
+    const { adapterTtlMs: ttlMs, adapterSessionsMax: max } = LIMITS
+    const fields = { use: 'adapter', lease: '', key, ttlMs, label, principal } as const
+    const known = this.#byKey.get(handleOf(fields))
+    if (known !== undefined && !isOver(known, at))
+      return known.principal.name === principal.name
+        ? { kind: 'opened', session: known.id, ttlMs }
+        : SESSION_FOREIGN
+    if ((this.usages.get(ADAPTERS)?.sessions ?? 0) >= max)
+      return limitReached('adapter sessions', max, 'use fewer credentials, or try again later')
+    return { kind: 'opened', session: this.create(fields, at, at + ttlMs).id, ttlMs }
+  }
+
+  /** `LIMIT` if the user can't have `count` more sessions. */
+  checkRoom(name: string, count: number, quota: UserQuota, level: number): Refused | undefined {
+    if (this.size + count > LIMITS.sessionsMax)
       return limitReached('sessions', LIMITS.sessionsMax, 'close some first')
     const { sessions = 0, endedSessions = 0 } = this.usages.get(name) ?? {}
-    if (quota.sessions === 0 || sessions - (level < 2 ? 0 : endedSessions) < quota.sessions) return undefined
+    if (quota.sessions === 0 || sessions - (level < 2 ? 0 : endedSessions) + count <= quota.sessions)
+      return undefined
     return limitReached('sessions of this user', quota.sessions, 'close some first')
   }
 
   #reopen(session: Session, { principal }: OpenSession, at: number): Refused | undefined {
     if (session.principal.name !== principal.name) return SESSION_FOREIGN
     this.renew(session, at)
+    this.setPrincipal(session, principal)
+    return undefined
+  }
+
+  /** It must have the same name as before. */
+  setPrincipal(session: Session, principal: Principal): void {
+    this.#dirtyRecords.touch(session)
     this.#heldBytes -= sessionBytes(session)
     session.principal = principal
     this.#heldBytes += sessionBytes(session)
-    return undefined
+  }
+
+  /** The key of this session expires this long after `at`; 0: never. */
+  setTtl(session: Session, ttlMs: number, at: number): void {
+    this.#dirtyRecords.touch(session)
+    session.ttlMs = ttlMs
+    this.#deadlines.move(session.expiry, ttlMs === 0 ? NEVER : at + ttlMs)
+  }
+
+  /** Renews the session if that is allowed. Returns its TTL then, and otherwise 0. */
+  keepAlive(id: SessionId, key: number, at: number): number {
+    const session = this.#byId.get(id)
+    if (session === undefined || session.key !== key || !isRenewable(session, at)) return 0
+    this.renew(session, at)
+    return session.ttlMs
   }
 
   renew(session: Session, at: number): void {
@@ -215,7 +282,8 @@ export class Sessions {
     this.#dirtyRecords.touch(session)
     this.#deadlines.remove(session.expiry)
     // A newer session may have this key by now.
-    if (this.withKey(session.key) === session) this.#byKey.delete(String(session.key))
+    const handle = handleOf(session)
+    if (this.#byKey.get(handle) === session) this.#byKey.delete(handle)
     session.ended = reason
     session.expiry.at = Math.min(session.expiry.at, at)
     this.endings.put(session.expiry)
@@ -242,6 +310,7 @@ export class Sessions {
     }
     if (session.slots.size === 0) {
       this.endings.remove(session.expiry)
+      session.usage.endedSessions--
       this.#drop(session)
     }
     return slots.length
@@ -250,12 +319,15 @@ export class Sessions {
   #drop(session: Session): void {
     this.#heldBytes -= sessionBytes(session)
     this.#dirtyRecords.remove(session)
-    this.#byId.delete(session.id)
-    session.usage.endedSessions--
-    this.usages.leave(session.principal.name)
+    this.#mapOf(session).delete(session.id)
+    this.usages.leave(accountOf(session))
   }
 
-  /** Undefined if the key is that of the session, and the session is not over. */
+  #mapOf({ use }: Session): IdMap<Session> {
+    return use === 'key' ? this.#ofKeys : this.#byId
+  }
+
+  /** Undefined if the key is that of the session, and the session is not over. That of a single key can't be used. */
   authenticate(id: SessionId, key: number, at: number): Refused | undefined {
     const session = this.#byId.get(id)
     if (session !== undefined && session.key === key && isOver(session, at)) return SESSION_EXPIRED
@@ -279,16 +351,30 @@ export class Sessions {
     return slot
   }
 
-  #create({ key, ttlMs, label, principal }: OpenSession, at: number): Session {
+  /** Without any check. */
+  create(
+    {
+      use,
+      lease,
+      key,
+      ttlMs,
+      label,
+      principal,
+    }: Pick<Session, 'use' | 'lease' | 'key' | 'ttlMs' | 'label' | 'principal'>,
+    at: number,
+    expiresAt: number,
+  ): Session {
     const id = this.nextId++
     const session = this.#add({
       kind: 'session',
       id,
+      use,
+      lease,
       key,
       ttlMs,
       label,
       openedAt: at,
-      expiry: { at: at + ttlMs },
+      expiry: { at: expiresAt },
       losses: [],
       ended: '',
       principal,
@@ -329,6 +415,9 @@ export class Sessions {
     usage.names -= claim.names.length
     if (claim.token === undefined) usage.waiters--
     this.tasks.remove(claim)
+    if (session.use !== 'key' || session.ended !== '') return
+    this.#deadlines.remove(session.expiry)
+    this.#drop(session)
   }
 
   /** With the numbers of released permits, the slots of one session could keep 700 MiB. Clients can't use a grant without them. */
@@ -337,11 +426,13 @@ export class Sessions {
   }
 
   #add(record: SessionRecord): Session {
-    const { id, key, ttlMs, label, openedAt, expiry, losses, ended, principal } = record
+    const { id, use, lease, key, ttlMs, label, openedAt, expiry, losses, ended, principal } = record
     const deadlines = ended === '' ? this.#deadlines : this.endings
     const session: Session = {
       kind: 'session',
       id,
+      use,
+      lease,
       key,
       ttlMs,
       label,
@@ -353,23 +444,41 @@ export class Sessions {
       claims: new SessionClaims(),
       losses,
       principal,
-      usage: this.usages.join(principal.name),
+      usage: this.usages.join(accountOf(record)),
       isRecorded: false,
       isGone: false,
       dirty: undefined,
     }
-    this.#byId.add(id, session)
+    this.#mapOf(session).add(id, session)
     // This takes the key from an older session that is over.
-    if (ended === '') this.#byKey.set(String(key), session)
-    else session.usage.endedSessions++
+    if (ended !== '') session.usage.endedSessions++
+    else if (use !== 'key') this.#byKey.set(handleOf(session), session)
     this.#heldBytes += sessionBytes(session)
     return session
   }
 }
 
 /** Whether or not its end has been reported. */
-export function isOver({ ended, expiry }: Session, at: number): boolean {
+export function isOver({ ended, expiry }: Pick<SessionRecord, 'ended' | 'expiry'>, at: number): boolean {
   return ended !== '' || expiry.at <= at
+}
+
+/** The client of a lease notices a lost key only by losing the lease. That runs out, so that its other keys last as long as it expects. */
+export function isRenewable(
+  session: Pick<SessionRecord, 'use' | 'losses' | 'ended' | 'expiry'>,
+  at: number,
+): boolean {
+  return !isOver(session, at) && (session.use !== 'lease' || session.losses.length === 0)
+}
+
+/** The user in whose quota the session counts. */
+export function accountOf({ use, principal }: Pick<Session, 'use' | 'principal'>): string {
+  return use === 'adapter' ? ADAPTERS : principal.name
+}
+
+/** What an open session is found by. A client can find no other kind of session with a key. */
+function handleOf({ use, key, lease }: Pick<Session, 'use' | 'key' | 'lease'>): string {
+  return use === 'client' ? String(key) : `${use} ${use === 'lease' ? lease : key}`
 }
 
 function toStored(reply: CommandReply, slot: number): CommandReply {

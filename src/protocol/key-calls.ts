@@ -144,8 +144,9 @@ export type KeyWrite =
    * value, which keeps the present one, for a key that is absent. A queue key is refused with `CONFLICT` if its name is a
    * semaphore, or work that is done once.
    *
-   * A raw key gets a new holder if `isNewHolder` is set, or if it moves to or from a lease: a new claim of the caller
-   * succeeds the old one, with a new token and the same create revision. That is a `CONFLICT` on a suspended name.
+   * A raw key gets a new holder if `isNewHolder` is set, if it moves to or from a lease, or if it was another user's: a
+   * new claim of the caller succeeds the old one, with a new token and the same create revision. That is a `CONFLICT` on
+   * a suspended name, and `INVALID` for a queue key.
    */
   | {
       readonly kind: 'put'

@@ -26,6 +26,8 @@ export const AUTHORIZATION_LENGTH_MAX = 8 * 1024 + 'Bearer '.length
 export const ESSENTIAL_CALLS: ReadonlySet<string> = new Set([
   'keepAlive',
   'keepAliveSessions',
+  'renewLease',
+  'revokeLease',
   'closeSession',
   'release',
   'cancel',

@@ -37,6 +37,8 @@ export interface AppliedEntry {
   readonly events: readonly MachineEvent[]
   /** Of names, for watches. */
   readonly changes: readonly NameChange[]
+  /** See `EntryResult`. */
+  readonly otherNames: readonly string[]
   /** To decode and apply it, on this node. */
   readonly tookMs: number
 }
@@ -193,7 +195,7 @@ export class Applier {
     const commands = commandsOf(batches, this.#machine.level, ({ origin }, op) =>
       this.#handlers.onForbidden(origin, op),
     )
-    const { replies, events, changes } = this.#machine.apply({ at, commands })
+    const { replies, events, changes, otherNames } = this.#machine.apply({ at, commands })
     this.#divergence.onApplied(index, before, at, this.#machine.digest)
     this.#appliedAtMs = this.#clock.nowMs()
     let start = 0
@@ -207,6 +209,7 @@ export class Applier {
       batches: replied,
       events,
       changes,
+      otherNames,
       tookMs: this.#appliedAtMs - beganMs,
     })
     return replies.length

@@ -217,7 +217,7 @@ export class Node {
       onApplied: (applied) => {
         proposals.onApplied(applied)
         attachments.onEvents(applied.events)
-        attachments.onChanges(applied.changes)
+        attachments.onChanges(applied.changes, applied.otherNames)
         frontEnd.onApplied()
         reconciler.onApplied()
         // Entries that an earlier process has applied are not news.

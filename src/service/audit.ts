@@ -2,6 +2,7 @@ import type { ClaimId, Policy } from '../machine/commands/command.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import type { PolicyVerb } from '../machine/commands/policy.js'
 import type { NameChange } from '../machine/name-change.js'
+import type { KeyId } from '../protocol/key-calls.js'
 import type { AccessPolicy, SetAccessPolicyRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { METHODS } from '../protocol/methods.js'
 import type { CodeName } from '../protocol/refusal.js'
@@ -35,6 +36,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   attach: 'if refused',
   openSession: 'if refused',
   keepAlive: 'if refused',
+  keepAliveSessions: 'if refused',
   closeSession: 'with all',
   // With `steal` it is an intervention.
   acquire: 'with all',
@@ -68,7 +70,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   checkAccess: 'if refused',
   readKeys: 'if refused',
   watchKeys: 'if refused',
-  // With a write to another user's key it is an intervention.
+  // A write to another user's key is also recorded as a `forceRelease`.
   swap: 'with all',
   grantLease: 'if refused',
   renewLease: 'if refused',
@@ -104,8 +106,9 @@ const REQUEST_FIELDS = [
   'clientAddress',
   'level',
   'quotaBytes',
+  'lease',
 ]
-const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen']
+const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome']
 
 /** Characters. Nothing has checked how long the texts of a refused request are. */
 const REFUSED_DETAILS_MAX = 1_000
@@ -186,15 +189,22 @@ export class Audit {
     { client, method, details, policy }: AuditedCall,
     kind: (typeof RECORDED)[AuditedMethod],
   ): boolean {
-    if (isTooLarge(details) || (method === 'setAccessPolicy' && policy === undefined)) return false
+    const namesMax = method === 'swap' ? LIMITS.swapKeysMax : LIMITS.namesPerClaimMax
+    if (isTooLarge(details, namesMax) || (method === 'setAccessPolicy' && policy === undefined)) return false
     if (kind === 'with all' || kind === 'if refused') return true
     const { rules } = this.#context.replica.machine.access
     return rules.check(client, kind, details.names.length === 0 ? [''] : details.names) === undefined
   }
 
   /** A claim that is released or changed is named by its token. */
-  #namesIn(request: { names?: readonly string[]; name?: string; token?: number }): readonly string[] {
-    const { names, name, token } = request
+  #namesIn(request: {
+    names?: readonly string[]
+    name?: string
+    token?: number
+    keys?: readonly KeyId[]
+  }): readonly string[] {
+    const { names, name, token, keys } = request
+    if (keys !== undefined) return keys.map((key) => key.name)
     if (names !== undefined) return names
     if (name !== undefined) return [name]
     return (token && this.#context.replica.machine.claims.withToken(token)?.names) || []
@@ -217,12 +227,10 @@ function decoded(method: AuditedMethod, response: unknown): object {
  * A call may end before anything else has checked its size. This runs for hundreds of replies in a turn, so it only looks at lengths:
  * a search for unprintable characters takes 0.3 ms for the names of one claim.
  */
-function isTooLarge({ names, ...fields }: AuditedCall['details']): boolean {
+function isTooLarge({ names, ...fields }: AuditedCall['details'], namesMax: number): boolean {
   const isTooLong = (value: unknown): boolean =>
     typeof value === 'string' && value.length > LIMITS.nameBytesMax
-  return (
-    names.length > LIMITS.namesPerClaimMax || names.some(isTooLong) || Object.values(fields).some(isTooLong)
-  )
+  return names.length > namesMax || names.some(isTooLong) || Object.values(fields).some(isTooLong)
 }
 
 function shortened(details: object): object {

@@ -27,14 +27,13 @@ import {
 } from './operations.js'
 import { PendingRequest } from './pending-request.js'
 import { toPolicy } from './policy-messages.js'
+import { LEADER_TIMEOUT_MS } from './proposal.js'
 import { openingOf, resumptionOf } from './session-commands.js'
 import { boundKey } from './session-key.js'
 import type { StateReads } from './state-reads.js'
 import { submit } from './submit.js'
 import { TimedCall } from './timed-call.js'
 
-/** How long a call without a deadline waits for a leader. */
-const LEADER_TIMEOUT_MS = 10_000
 /** Copies of an acquire that may wait on one node, with the first. A grant notifies all of them at once, but counts as the work of one. */
 export const REQUESTS_PER_CLAIM_MAX = 4
 const NOTHING = Buffer.alloc(0)

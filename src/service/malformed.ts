@@ -9,6 +9,13 @@ import { RequestReader } from './request-reader.js'
 /** The limit of a policy is in bytes of JSON. There, every field takes at least ten bytes, except for a role of a user. */
 const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)
 
+/** Three for each session, and room for more sessions than are allowed, so that the refusal can name the limit. */
+const RENEWAL_FIELDS_MAX = 4 * LIMITS.renewalsMax
+const FIELDS_MAX: { readonly [M in AnyMethod]?: number } = {
+  setAccessPolicy: POLICY_FIELDS_MAX,
+  keepAliveSessions: RENEWAL_FIELDS_MAX,
+}
+
 /** Decodes a received request. @throws RefusalError if the bytes are not that message */
 export type Undecoded<Request> = () => Request | Promise<Request>
 
@@ -38,7 +45,7 @@ export function decodedLater(method: AnyMethod, received: Buffer): () => never {
 
 function decodeBounded(method: AnyMethod, bytes: Buffer): unknown {
   const reader = new RequestReader(bytes)
-  const fieldsMax = method === 'setAccessPolicy' ? POLICY_FIELDS_MAX : REQUEST_LIMITS.fieldsMax
+  const fieldsMax = FIELDS_MAX[method] ?? REQUEST_LIMITS.fieldsMax
   // The generated functions also take a reader.
   const request = reader.limited(fieldsMax, () =>
     METHODS[method].requestDeserialize(reader as unknown as Buffer),

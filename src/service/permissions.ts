@@ -14,6 +14,7 @@ type Need = readonly [verb: PolicyVerb, name: string] | 'a role'
 const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>) => Need) } = {
   openSession: 'in the log',
   keepAlive: 'in the log',
+  keepAliveSessions: 'in the log',
   closeSession: 'in the log',
   acquire: 'in the log',
   release: 'in the log',
@@ -47,12 +48,13 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   getDiagnostics: () => ['admin', ''],
   setLogLevel: () => ['admin', ''],
   checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),
-  // The names in these are checked one by one: see `KeyCalls`.
+  // The names in these are checked one by one: see `KeysQuery`.
   readKeys: () => 'a role',
   watchKeys: () => 'a role',
   getLease: () => 'a role',
   swap: 'in the log',
   grantLease: 'in the log',
+  // They need nothing but a lease of the same user.
   renewLease: 'in the log',
   revokeLease: 'in the log',
 }

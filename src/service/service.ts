@@ -10,13 +10,14 @@ import {
 import { RefusalError } from '../protocol/refusal.js'
 import { AccessCalls } from './access-calls.js'
 import { Backups } from './backups.js'
+import { BatchedRenewals } from './batched-renewals.js'
 import { encodedInStep } from './call-step.js'
 import type { Caller, ConnectedClient } from './caller.js'
 import { Calls } from './calls.js'
 import { DebugCalls, type Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { Inspection, type PortsStatus } from './inspection.js'
-import { KeyCalls } from './keys/key-calls.js'
+import { keyCalls, maintainsKeys } from './keys/key-calls.js'
 import type { Undecoded } from './malformed.js'
 import { MemberCalls } from './member-calls.js'
 import { Permission } from './permissions.js'
@@ -54,7 +55,8 @@ export class Service {
     this.#frontEnd = frontEnd
     const reads = new StateReads(frontEnd)
     this.#policyRequests = new PolicyRequests(frontEnd, reads)
-    const { watchKeys, ...keyCalls } = new KeyCalls()
+    const watches = new Watches(frontEnd, reads)
+    const { watchKeys, ...unaryKeyCalls } = keyCalls(frontEnd, reads, watches, randomKey)
     // The public fields of each are the handlers of the calls with their names.
     this.#unary = {
       ...new Calls(frontEnd, reads, randomKey).handlers,
@@ -62,9 +64,10 @@ export class Service {
       ...new MemberCalls(frontEnd, reads),
       ...new AccessCalls(frontEnd, reads),
       ...new DebugCalls(frontEnd, diagnose),
-      ...keyCalls,
+      ...new BatchedRenewals(frontEnd),
+      ...unaryKeyCalls,
     }
-    this.#streaming = { ...new Watches(frontEnd, reads), ...new Backups(frontEnd, reads), watchKeys }
+    this.#streaming = { ...watches, ...new Backups(frontEnd, reads), watchKeys }
   }
 
   async call<M extends UnaryMethod>(
@@ -120,8 +123,8 @@ export class Service {
   #callerOf<M extends AnyMethod>(method: M, request: RequestTo<M>, client: ConnectedClient): Caller {
     const { principal } = client
     // `PolicyRequests` has checked the rate already, before it decoded the request.
-    const tooMany =
-      method === 'setAccessPolicy' ? undefined : this.#frontEnd.rates.refusalOf(method, principal)
+    const isExempt = method === 'setAccessPolicy' || maintainsKeys(method, request)
+    const tooMany = isExempt ? undefined : this.#frontEnd.rates.refusalOf(method, principal)
     if (tooMany !== undefined) throw tooMany
     const { replica } = this.#frontEnd.context
     return { ...client, permission: Permission.for(method, request, principal, replica) }

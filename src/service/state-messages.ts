@@ -3,6 +3,7 @@
 import type { ClaimView, NameView, SessionView } from '../machine/inspection/views.js'
 import type { NameChange } from '../machine/name-change.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
+import { NEVER } from '../machine/sessions.js'
 import {
   ChangeKind,
   type ClaimChange,
@@ -75,7 +76,7 @@ export function claimState(claim: ClaimView, now: number, isShown: (name: string
     id: claim.id,
     sessionId: claim.session,
     sessionLabel: claim.sessionLabel,
-    ttlLeftMs: leftMs(claim.expiresAt, now),
+    ttlLeftMs: claim.expiresAt === NEVER ? 0 : leftMs(claim.expiresAt, now),
     names: claim.names.filter(isShown),
     mode: claim.isOnce ? ClaimMode.ONCE : CLAIM_MODES[mode.kind],
     token: claim.token ?? 0,
@@ -89,6 +90,7 @@ export function claimState(claim: ClaimView, now: number, isShown: (name: string
     permitNumbers: [...claim.permitNumbers],
     holdCount: claim.holdCount,
     traceParent: claim.traceParent,
+    neverExpires: claim.expiresAt === NEVER || undefined,
   }
 }
 

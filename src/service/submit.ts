@@ -1,5 +1,6 @@
-import type { Command, Release } from '../machine/commands/command.js'
+import type { Command, KeyStep, Release } from '../machine/commands/command.js'
 import { BYTES, promisedBytes, textBytes } from '../machine/held-bytes.js'
+import { createsKey, isPut } from '../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 import { isPlainRelease } from '../machine/requests.js'
 import { RefusalError } from '../protocol/refusal.js'
@@ -21,6 +22,8 @@ export function submit(
   listener: ReplyListener,
 ): RefusalError | undefined {
   if (command.op === 'keepAlive') lateRenewals.onRenewal(command.session)
+  if (command.op === 'keepAliveSessions')
+    for (const { session } of command.sessions) lateRenewals.onRenewal(session)
   const { shortage, nearShortage, criticalShortage } = reserves
   if (shortage !== undefined && growsState(command, replica.machine))
     return new RefusalError(
@@ -52,7 +55,7 @@ const LARGE_SESSION = { claims: 100, slots: 1_024 } as const
 
 function growsLargeSession(command: Command, machine: ReadonlyMachine): boolean {
   const session = 'slot' in command ? machine.sessions.get(command.session) : undefined
-  if (session === undefined) return false
+  if (session === undefined || session.use === 'adapter') return false
   if (session.claims.size < LARGE_SESSION.claims && session.slots.size < LARGE_SESSION.slots) return false
   return command.op === 'acquire' ? growsState(command, machine) : takesNeedlessSlot(command, machine)
 }
@@ -67,6 +70,8 @@ const SPARE_SLOTS = 64
 function growsState(command: Command, machine: ReadonlyMachine): boolean {
   const { sessions, claims } = machine
   if (command.op === 'openSession') return sessions.withKey(command.key) === undefined
+  if (command.op === 'grantLease') return true
+  if (command.op === 'swap') return command.steps.some((step) => growsKey(step, machine))
   if (!('slot' in command)) return false
   const seq = sessions.get(command.session)?.slots.get(command.slot)?.seq
   if (command.op === 'acquire' || command.op === 'suspend') return command.seq > (seq ?? 0)
@@ -74,6 +79,14 @@ function growsState(command: Command, machine: ReadonlyMachine): boolean {
     return true
   if (command.op === 'release' && leavesMore(command, machine)) return true
   return takesNeedlessSlot(command, machine)
+}
+
+/** A key that leaves its lease gets a session of its own. */
+function growsKey(step: KeyStep, { keys }: ReadonlyMachine): boolean {
+  if (!isPut(step)) return false
+  const known = createsKey(step) ? undefined : keys.get(step.name, step.key)
+  if (known === undefined) return createsKey(step)
+  return (step.value?.length ?? 0) > known.data.length || (known.lease !== '' && step.ttlMs !== undefined)
 }
 
 /** Each slot remembers a reply, whatever was asked in it. */
@@ -96,7 +109,8 @@ function isSureRelease(command: Command, { claims }: ReadonlyMachine): boolean {
  */
 function takesMemory(command: Command, machine: ReadonlyMachine): boolean {
   if (growsState(command, machine)) return true
-  if (!('slot' in command)) return false
+  // A node has no more slots for swaps than it has had calls in progress.
+  if (!('slot' in command) || command.op === 'swap') return false
   const session = machine.sessions.get(command.session)
   if (session === undefined) return false
   const slot = session.slots.get(command.slot)

@@ -33,26 +33,7 @@ export class Watches {
   ): Promise<never> => {
     await this.#reads.confirm(caller)
     this.#check(afterRevision)
-    this.#checkQuota(caller)
-    return await new Promise<never>((_, reject) => {
-      let isOver = false
-      const end = (error: unknown): void => {
-        if (isOver) return
-        isOver = true
-        leave()
-        this.#count(caller, -1)
-        watch.stop()
-        if (!watched.isWatched) this.#forget(watched)
-        reject(error)
-      }
-      const leave = this.#frontEnd.enter({
-        principal: caller.principal,
-        needsLeader: false,
-        isWatch: true,
-        refuse: end,
-      })
-      this.#count(caller, 1)
-      caller.onGone(() => end(CALLER_LEFT))
+    return await this.run(caller, (end) => {
       const watched = this.#watched(name, this.#viewerOf(caller))
       const watch = new Watch(this.#frontEnd.context, watched, afterRevision, {
         connection: caller.connection,
@@ -63,6 +44,38 @@ export class Watches {
         },
         onFailed: end,
       })
+      return () => {
+        watch.stop()
+        if (!watched.isWatched) this.#forget(watched)
+      }
+    })
+  }
+
+  /**
+   * Counts a watch of any kind in the quota of its user until it ends, and then rejects. `start` begins it, and returns how to
+   * stop it. It must not call `end` before it has returned.
+   */
+  run(caller: Caller, start: (end: (error: unknown) => void) => () => void): Promise<never> {
+    return new Promise<never>((_, reject) => {
+      this.#checkQuota(caller)
+      let isOver = false
+      const end = (error: unknown): void => {
+        if (isOver) return
+        isOver = true
+        leave()
+        this.#count(caller, -1)
+        stop()
+        reject(error)
+      }
+      const leave = this.#frontEnd.enter({
+        principal: caller.principal,
+        needsLeader: false,
+        isWatch: true,
+        refuse: end,
+      })
+      this.#count(caller, 1)
+      caller.onGone(() => end(CALLER_LEFT))
+      const stop = start(end)
     })
   }
 

@@ -65,9 +65,10 @@ describe('a lock that is handed to another process', () => {
     await until(async () => (await other.get('lossy')).holders[0]?.token !== lock.token)
     assert.throws(() => lock.assertHeld(), { code: 'LOCK_LOST' })
     const adopted = await bob.adopt((await exporting).reveal())
-    assert.equal(adopted.token, lock.token + 2)
+    // Tokens are revisions: the waiter is queued, and each hand-over queues a claim, releases one and grants one.
+    assert.equal(adopted.token, lock.token + 7)
     await adopted.release()
-    assert.equal((await waiter).token, lock.token + 3)
+    assert.equal((await waiter).token, lock.token + 9)
   })
 
   it('goes to one of many adopters, and to none afterwards', async () => {

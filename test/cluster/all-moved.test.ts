@@ -41,6 +41,6 @@ test('nodes that have all moved find each other by their configuration, and keep
     members.map(({ clientAddress }) => clientAddress),
     clients,
   )
-  assert.equal((await keeper.lock('b')).token, lock.token + 1)
+  assert.ok((await keeper.lock('b')).token > lock.token)
   assert.notEqual(lock.state, 'lost')
 })

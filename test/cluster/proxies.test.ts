@@ -62,7 +62,7 @@ describe('where the addresses of the members cannot be reached', { timeout: 240_
       () => proxy.accepted >= accepted + 3 || undefined,
     )
     await lock.release()
-    assert.equal((await next).token, lock.token + 1)
+    assert.ok((await next).token > lock.token)
   })
 })
 

@@ -8,7 +8,9 @@ import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 import { acquire, CheckedMachine, machineWith, options, release } from './commands.js'
 import { crowdedEntriesWith } from './crowded-stories.js'
-import { entriesWith, portrait } from './stories.js'
+import { keyEntriesWith } from './key-stories.js'
+import { portrait } from './portrait.js'
+import { entriesWith } from './stories.js'
 import { appliedInWords } from './twin-words.js'
 
 /** What a checkpoint writes to: all of it or nothing. */
@@ -40,7 +42,8 @@ function checkpoint(machine: Machine): readonly RecordChange[] {
   return changes
 }
 
-const storiesWith = (workMax: number) => fc.oneof(entriesWith(workMax), crowdedEntriesWith(workMax))
+const storiesWith = (workMax: number) =>
+  fc.oneof(entriesWith(workMax), crowdedEntriesWith(workMax), keyEntriesWith(workMax))
 
 /** What one entry does of what nobody asked for in it: all, or so little that much is left to the next. */
 for (const workMax of [LIMITS.workMax, 1, 3])

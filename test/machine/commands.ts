@@ -18,6 +18,12 @@ import { type EntryResult, Machine } from '../../src/machine/machine.js'
 export const EXCLUSIVE = { kind: 'exclusive' } as const
 export const SHARED = { kind: 'shared' } as const
 
+/**
+ * The last level at which tokens are 1, 2, 3, so that tests can name them. For native claims, level 3 differs in nothing
+ * but their numbers: `twin.test.ts` compares all levels with one model.
+ */
+export const COUNTING_LEVEL = 2
+
 export const RAISE: Command = { op: 'raiseFeatureLevel', level: FEATURE_LEVEL }
 
 export function open(key: number, ttlMs = 10_000): Command {
@@ -102,7 +108,7 @@ export class CheckedMachine extends Machine {
 }
 
 /** A machine at 1000 ms with sessions 1 to `count`, each with a TTL of ten seconds. */
-export function machineWith(count: number, level = FEATURE_LEVEL): CheckedMachine {
+export function machineWith(count: number, level = COUNTING_LEVEL): CheckedMachine {
   const machine = new CheckedMachine()
   machine.apply({
     at: 1_000,

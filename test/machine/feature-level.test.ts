@@ -4,7 +4,7 @@ import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { Command } from '../../src/machine/commands/command.js'
 import { Machine } from '../../src/machine/machine.js'
 import { CheckedMachine, outcome } from './commands.js'
-import { disksOf } from './stories.js'
+import { disksOf } from './portrait.js'
 
 function named(node: number, disk: number): Command {
   return { op: 'registerDisk', node, disk }

@@ -8,7 +8,7 @@ import type {
 } from '../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import type { PolicyVerb } from '../../src/machine/commands/policy.js'
-import { CheckedMachine, open, outcome, RAISE } from './commands.js'
+import { CheckedMachine, COUNTING_LEVEL, open, outcome } from './commands.js'
 
 export const ROOT: Principal = { name: 'root', roles: ['admin'] }
 export const NOTHING: Policy = { isEnabled: true, roles: [], users: [], tokens: [] }
@@ -28,7 +28,7 @@ export class GuardedMachine extends CheckedMachine {
 
   constructor(rules: Readonly<Record<string, readonly PolicyRule[]>>, workMax?: number) {
     super(workMax)
-    this.do(RAISE)
+    this.do({ op: 'raiseFeatureLevel', level: COUNTING_LEVEL })
     this.setRules(rules)
     for (const [k, principal] of [ROOT, ...Object.keys(rules).map(named)].entries())
       assert.equal(outcome(this.do({ ...open(101 + k), principal } as Command, 1_000)), 'opened')

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { CheckedMachine, outcome } from './commands.js'
-import { membersOf } from './stories.js'
+import { membersOf } from './portrait.js'
 
 function addresses(node: number, peer = 'a:1', client = 'a:2'): Command {
   return { op: 'setMemberAddresses', node, peer, client }

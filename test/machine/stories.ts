@@ -9,9 +9,8 @@ import type { Acquire, Command, EntryCommands, Mode, RequestId } from '../../src
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
-import type { Machine } from '../../src/machine/machine.js'
 import fc from '../fast-check.js'
-import { namesQuery, options as optionsOf } from './commands.js'
+import { options as optionsOf } from './commands.js'
 import { Twin } from './twin.js'
 import { isHeld, type TwinClaim } from './twin-names.js'
 
@@ -48,7 +47,7 @@ const requester: fc.Arbitrary<Requester> = fc.record({
 
 /** Mostly of a session that lives, with the next number of a slot that is free. */
 export function requestOf({ session, who, slot, turn }: Requester, twin: Twin): RequestId {
-  const live = who === 'the past' ? undefined : among(twin.sessions, session)
+  const live = who === 'the past' ? undefined : among(clientsOf(twin), session)
   const id = live?.id ?? session + 1
   const known = twin.answers.filter((each) => each.session === id)
   const isBusy = (number: number): boolean =>
@@ -394,7 +393,7 @@ export const entriesWith = (
   workMax: number,
   steps = fc.array(step, { maxLength: 40 }),
 ): fc.Arbitrary<EntryCommands[]> =>
-  fc.tuple(steps, fc.constantFrom(FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL, 1)).map(([all, level]) => {
+  fc.tuple(steps, fc.constantFrom(FEATURE_LEVEL, FEATURE_LEVEL, 2, 1)).map(([all, level]) => {
     const twin = new Twin(workMax)
     const story: EntryCommands[] = [{ at: 10, commands: [{ op: 'raiseFeatureLevel', level }, ...FIRST] }]
     twin.apply(story[0]!)
@@ -418,78 +417,16 @@ function fulfilled(wish: Wish, twin: Twin): Command {
   return wished
 }
 
-function among<T>(several: readonly T[], which: number): T | undefined {
+function clientsOf({ sessions }: Twin): Twin['sessions'] {
+  return sessions.filter(({ use }) => use === 'client')
+}
+
+export function among<T>(several: readonly T[], which: number): T | undefined {
   return several[which % Math.max(several.length, 1)]
 }
 
 /** As the session that the claim is of. */
 function ofSession(by: Requester, claim: TwinClaim | undefined, twin: Twin): Requester {
-  const index = twin.sessions.findIndex(({ id }) => id === claim?.session)
+  const index = clientsOf(twin).findIndex(({ id }) => id === claim?.session)
   return index < 0 ? by : { ...by, session: index }
-}
-
-/** In the order of their ids. */
-export function membersOf(machine: Machine): { id: number; peer: string; client: string }[] {
-  const members = machine.members.all.map(({ id, peer, client }) => ({ id, peer, client }))
-  return members.sort((a, b) => a.id - b.id)
-}
-
-/** In the order of the nodes' ids. */
-export function disksOf(machine: Machine): { node: number; disk: number }[] {
-  const disks = [...machine.disks.all].map(([node, disk]) => ({ node, disk }))
-  return disks.sort((a, b) => a.node - b.node)
-}
-
-/** All there is to see of a machine from outside, and what it will decide by later. */
-export function portrait(machine: Machine): object {
-  const { nextId, nextToken, dataHeapBytes } = machine.claims
-  const byId = [...machine.sessions.values()].sort((a, b) => a.id - b.id)
-  const sessions = byId.map(({ id, slots, losses }) => [
-    machine.session(id),
-    [...slots.values()]
-      .map(({ number, seq, hash, reply, refusedSeq }) => [number, seq, hash, reply, refusedSeq])
-      .sort(),
-    losses,
-  ])
-  const claims = [...machine.claims.values()].sort((a, b) => a.id - b.id)
-  const ranks = claims.map(({ id, rank, options }) => [id, rank, options])
-  const tasks = [...machine.sessions.tasks.values()]
-    .map(({ held, waiting }) =>
-      [held, waiting].map((list) => [...list].map(({ claim }) => claim.id)).join(' | '),
-    )
-    .sort()
-  const { views, more } = machine.names(namesQuery('', '', 100))
-  const names = { views: [...views], more }
-  const nameAttributes = [...machine.nameAttributes.values()].map(({ id, kind, name, untilAt }) => [
-    id,
-    kind,
-    name,
-    untilAt,
-  ])
-  const { level, digest, revision } = machine
-  const nodes = {
-    members: membersOf(machine),
-    disks: disksOf(machine),
-    level,
-    revision,
-    founding: { id: machine.founding.id, awaitedAfter: machine.founding.awaitedAfter },
-  }
-  const counters = {
-    nextId,
-    nextToken,
-    dataHeapBytes,
-    heldBytes: machine.heldBytes,
-    kept: machine.nameAttributes.dataHeapBytes,
-    results: [machine.resultQuota.usedBytes, machine.resultQuota.quotaBytes],
-    grantQueue: { ...machine.claims.grantQueue.summary, all: machine.claims.grantQueue.ids },
-  }
-  const state = {
-    sessions,
-    ranks,
-    tasks,
-    names,
-    nameAttributes: nameAttributes.sort(),
-    interventions: machine.interventions.all,
-  }
-  return { ...counters, ...state, ...nodes, due: machine.nextDeadline(), digest }
 }

@@ -23,6 +23,7 @@ export interface TwinClaim {
   deadline: number
   /** It was taken by force, and is yet to be removed. */
   isLost: boolean
+  keyed?: { key: string; modRevision: number }
 }
 
 export interface TwinAttribute {
@@ -45,6 +46,7 @@ export class TwinNames {
   ids = 0
   tokens = 0
   revision = 0
+  resultQuota = 64 * 1024 * 1024
   claims: TwinClaim[] = []
   nameAttributes: TwinAttribute[] = []
   /** Those who were first in a name in which something has changed, and have not been looked at since; and of those, who is next. */
@@ -247,7 +249,8 @@ export class TwinNames {
       for (let permitNumber = 0; claim.permitNumbers.length < claim.permits; permitNumber++)
         if (!taken.includes(permitNumber)) claim.permitNumbers.push(permitNumber)
     }
-    claim.token = ++this.tokens
+    this.tokens = 1 + (this.level >= 3 ? this.revision : this.tokens)
+    claim.token = this.tokens
     claim.since = this.at
     claim.deadline = Infinity
     this.stir(claim.names)
@@ -313,6 +316,33 @@ export class TwinNames {
       ({ name, kind }) => name !== what.name || kind !== what.kind,
     )
     this.nameAttributes.push({ ...what, id: ++this.ids })
+  }
+
+  /** The results of the stories are Latin text. */
+  resultRoom(): number {
+    if (this.level < 2) return Infinity
+    const stored = this.nameAttributes.filter(({ kind }) => kind === 'storedResult')
+    const reserved = this.claims.filter(({ options }) => options.fingerprint !== undefined)
+    const used = stored.reduce((sum, { data }) => sum + Math.max(64, data.length), 64 * reserved.length)
+    return this.resultQuota - used
+  }
+
+  keepResult({ names, token, options }: TwinClaim, result: string, ttlMs: number): void {
+    const fits = result.length <= 64 + Math.max(0, this.resultRoom())
+    if (!fits) this.saw('marker for a result')
+    const data = fits ? result : '(done)'
+    const { fingerprint } = options
+    const name = names[0]!
+    this.keep({
+      kind: 'storedResult',
+      name,
+      until: this.at + ttlMs,
+      note: '',
+      token: token!,
+      fingerprint,
+      data,
+    })
+    this.stir([name])
   }
 
   end(attribute: TwinAttribute): void {

@@ -7,6 +7,8 @@ import { isHeld, type TwinClaim, TwinNames } from './twin-names.js'
 
 export interface TwinSession {
   id: number
+  use: 'client' | 'adapter' | 'lease' | 'key'
+  lease: string
   key: number
   ttlMs: number
   principal: Principal
@@ -41,6 +43,7 @@ export interface TwinAnswer {
 export type Spoken = Extract<Command, { slot: number }>
 
 export class TwinSessions extends TwinNames {
+  sessionIds = 0
   policy = NO_POLICY
   policyRevision = 0
   sessions: TwinSession[] = []
@@ -58,10 +61,26 @@ export class TwinSessions extends TwinNames {
     return due.sort((a, b) => a.at - b.at || (a.kind < b.kind ? -1 : a.kind > b.kind ? 1 : a.id - b.id))
   }
 
+  addSession(
+    fields: Pick<TwinSession, 'use' | 'key' | 'ttlMs' | 'principal'> & { lease?: string },
+  ): TwinSession {
+    const deadline = this.at + fields.ttlMs
+    this.sessions.push({ id: ++this.sessionIds, lease: '', ...fields, deadline, losses: [], ended: '' })
+    return this.sessions.at(-1)!
+  }
+
+  /** The session of a single key goes with it, unless it has ended before. */
+  override drop(claim: TwinClaim): void {
+    super.drop(claim)
+    this.sessions = this.sessions.filter(
+      ({ id, use, ended }) => id !== claim.session || use !== 'key' || ended !== '',
+    )
+  }
+
   endSession(session: TwinSession, reason: 'expired' | 'closed'): void {
     session.ended = reason
     session.deadline = Math.min(session.deadline, this.at)
-    this.events.push(`session ${session.id} ${reason}`)
+    if (session.use !== 'adapter') this.events.push(`session ${session.id} ${reason}`)
   }
 
   isPast({ ended, deadline }: TwinSession): boolean {
@@ -142,10 +161,11 @@ export class TwinSessions extends TwinNames {
 
   force(claim: TwinClaim, { kind, name, session, note }: Omit<TwinEviction, 'upTo'>): void {
     if (kind === 'steal') this.saw('stolen')
-    this.intervene(kind, name, claim.token!, session, note)
-    this.events.push(`session ${claim.session} lost ${claim.token} '${note}'`)
+    const { token = 0 } = claim
+    this.intervene(kind, name, token, session, note)
+    this.events.push(`session ${claim.session} lost ${token} '${note}'`)
     const { losses } = this.sessions.find(({ id }) => id === claim.session)!
-    losses.push(`${claim.token} '${note}'`)
+    losses.push(`${token} '${note}'`)
     this.leave(claim, 'forced')
   }
 
@@ -154,6 +174,11 @@ export class TwinSessions extends TwinNames {
   }
 
   override decide(claim: TwinClaim, outcome: string): void {
+    if (claim.keyed !== undefined) {
+      const { losses } = this.sessions.find(({ id }) => id === claim.session)!
+      if (outcome === 'PERMISSION_DENIED') losses.push("0 ''")
+      return this.saw(`queue key: ${outcome.split(' ')[0]}`)
+    }
     for (const each of this.answers) if (each.claim === claim.id) each.answer = outcome
     super.decide(claim, outcome)
   }

@@ -4,6 +4,7 @@ import type { CommandReply, MachineEvent } from '../../src/machine/commands/comm
 import type { EntryResult, Machine } from '../../src/machine/machine.js'
 import type { NameChange } from '../../src/machine/name-change.js'
 import { namesQuery } from './commands.js'
+import { ROOT } from './guarded-machine.js'
 import type { Twin, TwinApplied } from './twin.js'
 
 /** All that came of an entry. */
@@ -21,6 +22,10 @@ function replyInWords(reply: CommandReply): string {
       return `opened ${reply.session} ${reply.ttlMs}`
     case 'renewed':
       return `renewed ${reply.ttlMs}`
+    case 'renewedEach':
+      return `renewedEach ${reply.ttlsMs.join()}`
+    case 'swapped':
+      return `swapped ${reply.revision} ${reply.revisions.map((revision, k) => `${revision}/${reply.tokens[k]}`).join()}`
     case 'granted':
       return `granted ${reply.claim} token ${reply.token} permit numbers ${(reply.permitNumbers ?? []).join()}`
     case 'storedResult':
@@ -51,7 +56,7 @@ function changeInWords(change: NameChange): string {
 
 /** What reads show: each name in use, with its holders, waiters, members and attributes. */
 export function namesInWords(machine: Machine): string[] {
-  return [...machine.names(namesQuery('', '', 1_000)).views].map((view) => {
+  return [...machine.names({ ...namesQuery('', '', 1_000), principal: ROOT }).views].map((view) => {
     const { name, holders, waiters, members, cooldownUntil, suspension, storedResult } = view
     const counts = [view.holderCount, view.waiterCount, view.memberCount]
     return nameInWords(name, [holders, waiters, members], counts, [cooldownUntil, suspension, storedResult])

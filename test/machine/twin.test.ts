@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
 import fc from '../fast-check.js'
 import { CheckedMachine, outcome } from './commands.js'
 import { crowdedEntriesWith } from './crowded-stories.js'
-import { disksOf, entries, entriesWith, membersOf, portrait } from './stories.js'
+import { keyEntriesWith } from './key-stories.js'
+import { disksOf, membersOf, portrait } from './portrait.js'
+import { entries, entriesWith } from './stories.js'
 import { Twin } from './twin.js'
 import { appliedInWords, interventionsInWords, namesInWords, twinNamesInWords } from './twin-words.js'
 
@@ -67,6 +70,28 @@ const WITH_LEFTOVERS = [
   'acquire: BUSY',
 ]
 
+const WITH_KEYS = [
+  'raw key',
+  'queue key held',
+  'queue key waits',
+  'queue key: granted',
+  'queue key: SESSION_EXPIRED',
+  'queue key: PERMISSION_DENIED',
+  'key updated',
+  'key removed',
+  'key removed by force',
+  'key succeeded',
+  'key succeeded by force',
+  'lease that has lost a key',
+  'swap: changed',
+  'swap: CONFLICT',
+  'swap: PERMISSION_DENIED',
+  'swap: SESSION_EXPIRED',
+  'grantLease: CONFLICT',
+  'keepAliveSessions: renewedEach',
+  'keepAliveSessions: UNSUPPORTED',
+]
+
 /** How often a command came to something, and a rule decided. */
 const tally = new Map<string, number>()
 
@@ -119,7 +144,11 @@ describe('the machine', () => {
         fc.property(entriesWith(workMax), (story) => play(story, workMax)),
         { numRuns: 300 },
       )
-      assert.ok(tally.get('left to the next entry at level 2')! > 100, 'entries leave something to the next')
+      for (const level of [2, 3])
+        assert.ok(
+          tally.get(`left to the next entry at level ${level}`)! > 50,
+          'entries leave something to the next',
+        )
     })
 
   it('replies like the model when many claims end at once and commands meet what is left of them', () => {
@@ -131,6 +160,19 @@ describe('the machine', () => {
       )
     assert.deepEqual(
       WITH_LEFTOVERS.filter((what) => !tally.has(what)),
+      [],
+    )
+  })
+
+  it('replies like the model when adapters swap keys on the names of native claims', () => {
+    tally.clear()
+    for (const workMax of [1, 2, LIMITS.workMax])
+      fc.assert(
+        fc.property(keyEntriesWith(workMax), (story) => play(story, workMax)),
+        { numRuns: 150 },
+      )
+    assert.deepEqual(
+      WITH_KEYS.filter((what) => !tally.has(what)),
       [],
     )
   })

@@ -13,9 +13,9 @@ import type {
   SetAccessPolicy,
 } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import { isAllowed, rolesOf, verbsFor } from './twin-access.js'
+import { isAllowed, verbsFor } from './twin-access.js'
 import { waitsForItself } from './twin-deadlock.js'
-import { TwinInterventions } from './twin-interventions.js'
+import { TwinKeys } from './twin-keys.js'
 import { FIRST, isHeld, type TwinClaim } from './twin-names.js'
 import { brokenPromise, wouldHold } from './twin-promises.js'
 import type { Spoken, TwinAnswer } from './twin-sessions.js'
@@ -26,12 +26,10 @@ export interface TwinApplied {
   changes: string[]
 }
 
-export class Twin extends TwinInterventions {
+export class Twin extends TwinKeys {
   members: { id: number; peer: string; client: string }[] = []
   disks: { node: number; disk: number }[] = []
   foundingId = 0
-  resultQuota = 64 * 1024 * 1024
-  sessionIds = 0
 
   apply({ at, commands }: EntryCommands): TwinApplied {
     this.at = at
@@ -66,6 +64,10 @@ export class Twin extends TwinInterventions {
         return 'UNSUPPORTED'
       case 'openSession':
         return this.open(command)
+      case 'openAdapter':
+        return this.openAdapter(command)
+      case 'keepAliveSessions':
+        return this.keepAliveSessions(command)
       case 'setMemberAddresses':
         this.members = this.members.filter(({ id }) => id !== command.node)
         this.members.push({ id: command.node, peer: command.peer, client: command.client })
@@ -105,7 +107,9 @@ export class Twin extends TwinInterventions {
   }
 
   open({ key, ttlMs, principal }: OpenSession): string {
-    let session = this.sessions.find((each) => each.key === key && !this.isPast(each))
+    let session = this.sessions.find(
+      (each) => each.use === 'client' && each.key === key && !this.isPast(each),
+    )
     if (session !== undefined) {
       if (session.principal.name !== principal.name) return 'SESSION_FOREIGN'
       const all = this.claims.filter((each) => each.session === session!.id).sort((a, b) => a.id - b.id)
@@ -113,9 +117,8 @@ export class Twin extends TwinInterventions {
       const hasRoom = this.budget > 0 && (this.level < 2 || this.fullGroups.length === 0)
       if (this.policy.isEnabled && hasRoom) for (const claim of waiting) this.addHead(claim)
     } else {
-      if (this.policy.isEnabled && rolesOf(this.policy, principal).length === 0) return 'PERMISSION_DENIED'
-      session = { id: ++this.sessionIds, key, ttlMs, principal, deadline: Infinity, losses: [], ended: '' }
-      this.sessions.push(session)
+      if (this.hasNoRole(principal)) return 'PERMISSION_DENIED'
+      session = this.addSession({ use: 'client', key, ttlMs, principal })
     }
     session.principal = principal
     session.deadline = this.at + session.ttlMs
@@ -143,12 +146,13 @@ export class Twin extends TwinInterventions {
   }
 
   hear(command: Extract<Command, { session: number }>): string {
-    const session = this.sessions.find(({ id }) => id === command.session)
+    const session = this.sessions.find(({ id, use }) => id === command.session && use !== 'key')
     if (session === undefined)
       return command.session <= this.sessionIds ? 'SESSION_EXPIRED' : 'SESSION_UNKNOWN'
     if (session.key !== command.key) return 'SESSION_FOREIGN'
     if (this.isPast(session)) return 'SESSION_EXPIRED'
     if (command.op === 'keepAlive') {
+      if (!this.mayRenew(session)) return 'SESSION_EXPIRED'
       session.deadline = this.at + session.ttlMs
       return `renewed ${session.ttlMs}`
     }
@@ -157,7 +161,8 @@ export class Twin extends TwinInterventions {
       this.removeSession(session)
       return 'closed'
     }
-    return this.request(command)
+    const isOfClient = !['swap', 'grantLease', 'unknownRequest'].includes(command.op)
+    return isOfClient && session.use !== 'client' ? 'SESSION_FOREIGN' : this.request(command)
   }
 
   request(command: Spoken): string {
@@ -174,7 +179,7 @@ export class Twin extends TwinInterventions {
     if (known !== undefined && command.seq < known.seq) return 'STALE_REQUEST'
     if (known !== undefined && this.isBusy(known, command)) return 'INVALID'
     const answer = this.answerNew(command)
-    if (answer === 'BUSY') return answer
+    if (answer === 'BUSY' && this.sessionWith(command.session).use !== 'adapter') return answer
     // Claims are numbered, and the answer that speaks of one says its number.
     const [, number] = /^(?:granted|queued) (\d+)/.exec(answer) ?? []
     this.remember(command, answer, number === undefined ? undefined : Number(number), payload)
@@ -259,6 +264,9 @@ export class Twin extends TwinInterventions {
         return this.suspend(command)
       case 'resume':
         return this.resume(command)
+      case 'swap':
+      case 'grantLease':
+        return this.adapterRequest(command)
       case 'unknownRequest':
         return 'UNSUPPORTED'
     }
@@ -418,6 +426,7 @@ export class Twin extends TwinInterventions {
     const successor = this.claims.find((claim) => claim.id === id)
     if (successor === undefined || isHeld(successor) || kind !== 'exclusive' || this.isOver(successor))
       return false
+    if (successor.keyed !== undefined) return false
     if (!successor.names.every((name) => names.includes(name))) return false
     const others = successor.names.flatMap((name) => this.waiters(name))
     this.saw(
@@ -428,33 +437,6 @@ export class Twin extends TwinInterventions {
     successor.rank = Math.max(FIRST, ...others.map(({ rank }) => (rank === Infinity ? 0 : rank + 1)))
     if (others.some(({ options }) => options.steal)) this.saw('successor behind a thief')
     return true
-  }
-
-  /** The results of the stories are Latin text. */
-  resultRoom(): number {
-    if (this.level < 2) return Infinity
-    const stored = this.nameAttributes.filter(({ kind }) => kind === 'storedResult')
-    const reserved = this.claims.filter(({ options }) => options.fingerprint !== undefined)
-    const used = stored.reduce((sum, { data }) => sum + Math.max(64, data.length), 64 * reserved.length)
-    return this.resultQuota - used
-  }
-
-  keepResult({ names, token, options }: TwinClaim, result: string, ttlMs: number): void {
-    const fits = result.length <= 64 + Math.max(0, this.resultRoom())
-    if (!fits) this.saw('marker for a result')
-    const data = fits ? result : '(done)'
-    const { fingerprint } = options
-    const name = names[0]!
-    this.keep({
-      kind: 'storedResult',
-      name,
-      until: this.at + ttlMs,
-      note: '',
-      token: token!,
-      fingerprint,
-      data,
-    })
-    this.stir([name])
   }
 
   cancel(command: Cancel, known: TwinAnswer | undefined): string {

@@ -12,6 +12,7 @@ describe('views of the machine', () => {
     machine.do(acquire(2, { label: 'by hand' }), 3_000)
     const plain = {
       data: '',
+      queueKey: '',
       owner: '',
       traceParent: '',
       priority: 0,

@@ -73,7 +73,7 @@ describe('proposals: the capacity of the log, shared among sessions', () => {
       const before = logged(node).length
       node.diskStalled = true
       for (let slot = 0; slot < 8; slot++) {
-        const token = slot + 1
+        const token = 64 * slot + 1
         if (isQueued) node.submit({ op: 'cancel', session: 2, key: 102, slot, seq: 1 })
         else if (ending === 'undo') node.submit({ op: 'cancel', session: 1, key: 101, slot, seq: 1 })
         else if (ending === 'forceRelease') {

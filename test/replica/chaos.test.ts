@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { CommandReply } from '../../src/machine/commands/command.js'
 import fc from '../fast-check.js'
 import { acquire, open, release } from '../machine/commands.js'
-import { portrait } from '../machine/stories.js'
+import { portrait } from '../machine/portrait.js'
 import { HandDrivenCluster } from './hand-driven-cluster.js'
 
 /** A fault of the cluster of three, while its clients continue. */

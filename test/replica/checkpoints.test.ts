@@ -4,7 +4,7 @@ import { entryBytes, type Message } from '../../raft/index.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { BATCH_COMMANDS_MAX } from '../../src/replica/ports/proposal-batch.js'
 import { acquire, open, options, release } from '../machine/commands.js'
-import { portrait } from '../machine/stories.js'
+import { portrait } from '../machine/portrait.js'
 import { HandDrivenNode } from './hand-driven.js'
 
 const CHECKPOINT_BYTES = 4_000

@@ -3,7 +3,7 @@ import type { RaftConfig } from '../../raft/index.js'
 import type { CommandReply } from '../../src/machine/commands/command.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { acquire, open, release } from '../machine/commands.js'
-import { portrait } from '../machine/stories.js'
+import { portrait } from '../machine/portrait.js'
 import type { HandDrivenNode } from './hand-driven.js'
 import { HandDrivenCluster } from './hand-driven-cluster.js'
 

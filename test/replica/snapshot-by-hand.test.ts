@@ -6,7 +6,7 @@ import type { Claim } from '../../src/machine/queues.js'
 import { Sessions } from '../../src/machine/sessions.js'
 import type { Backup } from '../../src/replica/ports/snapshot.js'
 import { acquire, open } from '../machine/commands.js'
-import { portrait } from '../machine/stories.js'
+import { portrait } from '../machine/portrait.js'
 import { snapshotChunks } from '../suites/checkpoint.js'
 import { HandDrivenNode, heartbeat } from './hand-driven.js'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { acquire, open } from '../machine/commands.js'
-import { portrait } from '../machine/stories.js'
+import { portrait } from '../machine/portrait.js'
 import { assertEqual, chunks, cycle, loseSight, TTL_MS, withOneLeftBehind } from './left-behind.js'
 
 describe('a follower that needs compacted entries', () => {

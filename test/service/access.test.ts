@@ -52,6 +52,7 @@ const CALLS: {
 } = {
   openSession: [{ key: 8, ttlMs: 1_000, label: '' }, undefined],
   keepAlive: [{ session: SESSION }, undefined],
+  keepAliveSessions: [{ sessions: [SESSION] }, undefined],
   closeSession: [{ session: SESSION }, undefined],
   acquire: [{ ...PLAIN_CLAIM, ...NUMBERS, names: ['gate'], mode: ClaimMode.EXCLUSIVE }, 'acquire'],
   release: [{ ...PLAIN_RELEASE, ...NUMBERS, token: 1 }, undefined],
@@ -260,6 +261,8 @@ describe('access control of the calls', () => {
         const again = { ...request, seq: 2 } as never
         assert.notEqual(await codeOf(node.call(method, again)), 'PERMISSION_DENIED')
       })
+    // It reports each session of another client as not renewed: see `batched-renewals.test.ts`.
+    if (method === 'keepAliveSessions') continue
     it(`${method} is refused without a credential`, async () => {
       const code = await call(await GuardedNode.start(), ANONYMOUS)
       // The session of another client.

@@ -81,7 +81,7 @@ describe('unary calls', () => {
     const responses = (await Promise.allSettled(calls)).flatMap((call) =>
       'value' in call ? [call.value] : [],
     )
-    assert.deepEqual(responses, Array(REQUESTS_PER_CLAIM_MAX).fill(granted(token + 1)))
+    assert.deepEqual(responses, Array(REQUESTS_PER_CLAIM_MAX).fill(granted(token + 3)))
     await node.call('closeSession', { session: waiter })
   })
 
@@ -134,8 +134,8 @@ describe('unary calls', () => {
     assert.equal(await waiting('slow'), 1)
     const repeated = node.call('acquire', asking(theirs, 3, 1, 'slow'))
     await node.call('release', releasing(mine, 3, 2, token))
-    assert.deepEqual(await repeated, granted(token + 1))
-    assert.deepEqual(await node.call('acquire', asking(theirs, 3, 1, 'slow')), granted(token + 1))
+    assert.deepEqual(await repeated, granted(token + 3))
+    assert.deepEqual(await node.call('acquire', asking(theirs, 3, 1, 'slow')), granted(token + 3))
   })
 
   it('cancel an acquire that waits in another call', async () => {

@@ -40,9 +40,10 @@ describe('the log entries of a lock', () => {
       waiter.ask(2, seq, acquire('contended'))
       await until(async () => (await node.call('getName', { name: 'contended' })).name!.waiterCount === 1)
       assert.equal(await holder.answerTo(3, seq, release(token)), 'released')
-      await waiter.answered(2, seq, `granted ${token + 1}`)
+      // The changes since the last grant: queued, left, granted.
+      token += 3
+      await waiter.answered(2, seq, `granted ${token}`)
       ;[holder, waiter] = [waiter, holder]
-      token++
     }
     const written = (await entries()) - before
     assert.ok(written >= 2 * CYCLES && written <= 2 * CYCLES + OF_TIME_MAX, `${written} entries`)

@@ -87,8 +87,8 @@ describe('requests on a stream', () => {
     assert.equal(await again.answerTo(90, 1, CANCEL), 'cancelled', 'the repeat has arrived')
     assert.equal(await waiting('queue'), 1, 'in the queue once')
     assert.equal(await holder.answerTo(7, 2, release(token)), 'released')
-    await again.answered(7, 1, `granted ${token + 1}`)
-    await other.answered(7, 1, `granted ${token + 1}`)
+    await again.answered(7, 1, `granted ${token + 3}`)
+    await other.answered(7, 1, `granted ${token + 3}`)
     again.close()
   })
 

@@ -46,7 +46,7 @@ it('a response with changes is small, whatever makes the changes large', async (
   for (let seq = 1; seq <= 600; seq += 2) {
     node.submit(acquire(1, { seq, mode, names: ['door'] }))
     await node.clock.pass(10)
-    const token = (seq + 1) / 2
+    const token = node.machine.revision
     node.submit(release(1, token, { seq: seq + 1 }))
     await node.clock.pass(10)
   }

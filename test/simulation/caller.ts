@@ -1,5 +1,8 @@
 import { RefusedError, UnreachableError } from '../../src/client/errors.js'
-import type { SessionCredentials } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type {
+  KeepAliveSessionsResponse,
+  SessionCredentials,
+} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { UnaryMethod } from '../../src/protocol/methods.js'
 import type { ClientNetwork } from '../../src/testing/simulated/client-network.js'
 import type { Process } from '../../src/testing/simulated/process.js'
@@ -75,11 +78,24 @@ export class UnaryCaller extends Actor {
     if (claim?.label !== label)
       history.broken('P5 exactly once: a grant that is not in the log', { label, answer, claim })
     await this.#pause(random.exponential(holdMs))
-    await this.#ask('keepAlive', { session })
+    await (random.chance(0.5) ? this.#ask('keepAlive', { session }) : this.#renewInBatch(session))
     const { token } = answer
     await this.#ask('release', { ...PLAIN_RELEASE, session, slot: 2, seq: this.#seq, token })
     if (claim?.end === undefined)
       history.broken('P5 exactly once: a release was acknowledged that is not in the log', { label, claim })
+  }
+
+  /** Together with a session that is not its own. */
+  async #renewInBatch(session: SessionCredentials): Promise<void> {
+    const { log, history, ttlMs } = this.#parts
+    const sessions = [{ id: session.id + 1, key: session.key }, session]
+    const answer = (await this.#ask('keepAliveSessions', { sessions })) as KeepAliveSessionsResponse
+    const [other, own] = answer.ttlMs
+    const isOpen = log.sessions.some((each) => each.id === session.id && !log.isPast(each))
+    // A late copy of `openSession` may have opened the next session with the same key.
+    if ((other !== 0 && isOpen) || (own === 0 ? isOpen : own !== ttlMs))
+      history.broken('P7 honest TTL: a batched renewal has the wrong reply', { sessions, answer })
+    if (own === 0) throw new SessionOver()
   }
 
   /** Another request with the same numbers, made once. The log shows whether the reply is right. */

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { LogIndex } from '../../raft/index.js'
-import type { Acquire, EntryCommands, Policy } from '../../src/machine/commands/command.js'
+import type { Acquire, EntryCommands, KeyStep, Policy, Swap } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import { outcome } from '../machine/commands.js'
 import { Twin } from '../machine/twin.js'
 import { waitsForItself } from '../machine/twin-deadlock.js'
 import { isHeld, type TwinClaim } from '../machine/twin-names.js'
+import type { TwinSession } from '../machine/twin-sessions.js'
 import { appliedInWords } from '../machine/twin-words.js'
 
 export interface LoggedClaim extends TwinClaim {
@@ -62,7 +63,13 @@ export class LogModel extends Twin {
   readonly #changes = new Map<string, EntryResult['changes'][number][]>()
   /** Labels of calls that have ended without a claim. */
   readonly #ended = new Set<string>()
+  /** Labels of swaps that were performed, or that their callers know as not done. */
+  readonly #swaps = new Set<string>()
+  readonly #notDone = new Set<string>()
+  /** The open sessions that adapters have made, with their last deadlines. */
+  readonly #deadlines = new Map<TwinSession, number>()
   #granted: LoggedClaim[] = []
+  #nowMs = 0
 
   constructor(workMax: number | undefined, contradiction: Contradiction) {
     super(workMax)
@@ -74,6 +81,7 @@ export class LogModel extends Twin {
     this.newestIndex = index
     this.applied.set(index, applied)
     this.#granted = []
+    this.#nowMs = nowMs
     const before = this.at
     this.at = entry.at
     const passed = this.due().filter(({ at }) => at > before)
@@ -85,7 +93,9 @@ export class LogModel extends Twin {
     for (const change of applied.changes) this.#changes.get(change.name)?.push(change)
     for (const [name, versions] of this.versions) this.#addVersion(name, versions)
     this.#renew(entry, applied, nowMs)
-    return { at: entry.at, granted: this.#granted, sessionsEnded: this.#endSessions(applied, nowMs), due }
+    const sessionsEnded = this.#endSessions(applied, nowMs)
+    this.#followAdapters(nowMs)
+    return { at: entry.at, granted: this.#granted, sessionsEnded, due }
   }
 
   changesOf(name: string): EntryResult['changes'] {
@@ -102,6 +112,38 @@ export class LogModel extends Twin {
   /** The caller knows that it has no claim. */
   callEnded(label: string): void {
     this.#ended.add(label)
+  }
+
+  /** A node has replied that the swap has had no effect, and never will. */
+  swapNotDone(label: string): void {
+    this.#notDone.add(label)
+    if (this.#swaps.has(label))
+      this.#contradiction('P5 exactly once: a swap was done, and reported as not done', { label })
+  }
+
+  override swap(adapter: TwinSession, command: Swap): string {
+    const reply = super.swap(adapter, command)
+    if (!reply.startsWith('swapped')) return reply
+    if (this.#swaps.has(command.label) || this.#notDone.has(command.label))
+      this.#contradiction('P5 exactly once: a swap was done twice, or after it was reported as not done', {
+        command,
+      })
+    this.#swaps.add(command.label)
+    return reply
+  }
+
+  override addKey(session: TwinSession, step: KeyStep, data: string): TwinClaim {
+    this.#follow(step.name)
+    return super.addKey(session, step, data)
+  }
+
+  override addSession(fields: Parameters<Twin['addSession']>[0]): TwinSession {
+    const session = super.addSession(fields)
+    if (session.use === 'client') return session
+    const { id, ttlMs, deadline } = session
+    this.everySession.set(id, { id, ttlMs, renewedAtMs: this.#nowMs, end: undefined })
+    this.#deadlines.set(session, deadline)
+    return session
   }
 
   override broken(promise: string, facts: Record<string, unknown>): void {
@@ -140,10 +182,26 @@ export class LogModel extends Twin {
         claim,
       })
     this.byLabel.set(label, claim)
-    for (const name of names) {
-      if (this.versions.has(name)) continue
-      this.versions.set(name, [])
-      this.#changes.set(name, [])
+    for (const name of names) this.#follow(name)
+  }
+
+  #follow(name: string): void {
+    if (this.versions.has(name)) return
+    this.versions.set(name, [])
+    this.#changes.set(name, [])
+  }
+
+  /** Swaps renew and end sessions without a reply or an event that says so. */
+  #followAdapters(nowMs: number): void {
+    for (const [session, deadline] of this.#deadlines) {
+      const logged = this.everySession.get(session.id)!
+      if (session.ended !== '' || !this.sessions.includes(session)) {
+        logged.end ??= 'closed'
+        this.#deadlines.delete(session)
+      } else if (session.deadline !== deadline) {
+        this.everySession.set(session.id, { ...logged, ttlMs: session.ttlMs, renewedAtMs: nowMs })
+        this.#deadlines.set(session, session.deadline)
+      }
     }
   }
 
@@ -177,7 +235,10 @@ export class LogModel extends Twin {
       const command = commands[k]!
       if (reply.kind === 'renewed' && 'session' in command)
         this.everySession.get(command.session)!.renewedAtMs = nowMs
-      if (reply.kind !== 'opened') return
+      if (reply.kind === 'renewedEach' && command.op === 'keepAliveSessions')
+        for (const [i, { session }] of command.sessions.entries())
+          if (reply.ttlsMs[i]! > 0) this.everySession.get(session)!.renewedAtMs = nowMs
+      if (reply.kind !== 'opened' || command.op !== 'openSession') return
       const { session: id, ttlMs } = reply
       this.everySession.set(id, { id, ttlMs, renewedAtMs: nowMs, end: undefined })
     })

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { Worker } from 'node:worker_threads'
 import { Command, InvalidArgumentError } from 'commander'
+import type { SimulationResult } from './options.js'
 import type { SeedWorkerSettings } from './seed-worker.js'
-import type { SimulationResult } from './simulation.js'
 
 interface Arguments {
   readonly seeds: number

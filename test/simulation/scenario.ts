@@ -13,6 +13,8 @@ export interface Scenario {
   readonly clients: number
   /** Programs that use unary calls instead of our client. */
   readonly callers: number
+  /** Programs that take keys, as the adapters of other protocols do. */
+  readonly keyClients: number
   /** For one more client, which has far more requests in progress than the others. */
   readonly floodWorkers: number
   /** Programs that use all operations, by streams of their own. */
@@ -61,7 +63,7 @@ const DISKS: readonly SyncMs[] = [
 /** With the small ones, a few claims take several entries. */
 const WORK_BUDGETS = [1, 1, 2, 4, LIMITS.workMax, LIMITS.workMax]
 
-/** `company` decides on the other programs, and `machine` on the budget and the level; neither influences what the clients do. */
+/** `company` decides on the other programs, and `machine` on the budget, the level and the keys; neither influences what the clients do. */
 export function drawScenario(random: Random, company: Random, machine: Random): Scenario {
   const scenario = {
     nodes: random.pick([1, 3, 3, 3, 3, 5]),
@@ -89,7 +91,13 @@ export function drawScenario(random: Random, company: Random, machine: Random): 
   const heapBytes = company.pick([SMALL_HEAP_BYTES, Number.MAX_SAFE_INTEGER])
   const workMax = machine.pick(WORK_BUDGETS)
   const level1Share = machine.chance(0.25) ? machine.between(0.1, 0.7) : 0
-  return { ...scenario, level1Share, tuning: { ...scenario.tuning, proposalLimits, heapBytes, workMax } }
+  const keyClients = machine.pick([0, 1, 2])
+  return {
+    ...scenario,
+    level1Share,
+    keyClients,
+    tuning: { ...scenario.tuning, proposalLimits, heapBytes, workMax },
+  }
 }
 
 /**

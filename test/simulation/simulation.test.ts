@@ -3,7 +3,8 @@ import { describe, it } from 'node:test'
 import { NO_MEMBERS } from '../../raft/index.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { type DiskChange, MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
-import { type Seams, Simulation, type SimulationResult } from './simulation.js'
+import type { Seams, SimulationResult } from './options.js'
+import { Simulation } from './simulation.js'
 
 const TROUBLE_MS = 8_000
 
@@ -33,10 +34,17 @@ const WAYS_TO_COORDINATE = [
   'denied while it waited',
   'acquire: PERMISSION_DENIED',
   'left to the next entry at level 1',
-  'left to the next entry at level 2',
+  'left to the next entry at level 3',
   'level rose with work left',
   'cleared by who asked',
   'wait limit extended',
+  'raw key',
+  'key updated',
+  'key removed',
+  'queue key: granted',
+  'oldest key holds',
+  'swap: changed',
+  'keepAliveSessions: renewedEach',
 ]
 
 /** Events of clients and nodes. */

@@ -1,13 +1,11 @@
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
-import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { ANONYMOUS } from '../../src/service/client-identity.js'
 import { addressOf, ClientNetwork } from '../../src/testing/simulated/client-network.js'
-import { MemoryDisk, type MemoryDiskOptions } from '../../src/testing/simulated/memory-disk.js'
 import { Paths, type Weather } from '../../src/testing/simulated/paths.js'
 import { PeerNetwork } from '../../src/testing/simulated/peer-network.js'
-import { DRIFT_MAX, Process } from '../../src/testing/simulated/process.js'
+import { Process } from '../../src/testing/simulated/process.js'
 import { Random } from '../../src/testing/simulated/random.js'
 import { SimulatedWorld } from '../../src/testing/simulated/world.js'
 import { wholeMachine } from '../suites/whole-machine.js'
@@ -18,7 +16,8 @@ import { Client, drawOptions } from './client.js'
 import { ClientChecks } from './client-checks.js'
 import { Cluster } from './cluster.js'
 import { Faults } from './faults.js'
-import { type Breach, History } from './history.js'
+import { History } from './history.js'
+import { KeyClient } from './key-client.js'
 import {
   type Calm,
   checkDueInTime,
@@ -34,41 +33,11 @@ import { NameReader } from './name-reader.js'
 import type { SimulatedNode } from './node.js'
 import { Observer } from './observer.js'
 import { type ClusterOperator, startOperators } from './operator.js'
+import { INTEGRITY, type Seams, type SimulationOptions, type SimulationResult } from './options.js'
 import { Participant } from './participant.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { PARTICIPANTS_NAMES, story } from './stories.js'
 import { Upgrade } from './upgrade.js'
-
-/** Where a test may inject a defect, to see that it is detected. */
-export interface Seams {
-  readonly createDisk: (options: MemoryDiskOptions) => MemoryDisk
-  readonly tamper: (item: PeerItem) => PeerItem
-  /** For the machines that clients run on. */
-  readonly clientClockRate: (random: Random) => number
-}
-
-export interface SimulationOptions {
-  readonly seed: number
-  /** How long there are faults, in ms of simulated time. What follows takes about as long again. */
-  readonly troubleMs: number
-  readonly print?: (line: string) => void
-  readonly seams?: Partial<Seams>
-}
-
-export interface SimulationResult {
-  readonly seed: number
-  readonly hash: string
-  readonly breach: Breach | undefined
-  readonly simulatedMs: number
-  /** How often each event has occurred, to see that the simulation covers it. */
-  readonly counts: Readonly<Record<string, number>>
-}
-
-const INTEGRITY: Seams = {
-  createDisk: (options) => new MemoryDisk(options),
-  tamper: (item) => item,
-  clientClockRate: (random) => 1 + random.between(-DRIFT_MAX, DRIFT_MAX),
-}
 
 const PARTICIPANT_HOLD_MS = 30
 /** The part of the runs in which clients have roles, and an access policy that changes. */
@@ -106,7 +75,7 @@ export class Simulation {
   readonly #peers: PeerNetwork
   readonly #cluster: Cluster
   readonly #clients: Client[] = []
-  readonly #callers: UnaryCaller[] = []
+  readonly #callers: (UnaryCaller | KeyClient)[] = []
   readonly #participants: readonly Participant[]
   readonly #observers: readonly Observer[]
   readonly #readers: NameReader[] = []
@@ -182,6 +151,7 @@ export class Simulation {
     )
     this.#observers = Array.from({ length: scenario.observers }, (_, k) => this.#startObserver(k, company))
     if (scenario.floodWorkers > 0) this.#startClient(scenario.floodWorkers)
+    this.#startKeyClients(new Random(options.seed, 4))
     this.#lookRegularly()
   }
 
@@ -426,6 +396,12 @@ export class Simulation {
         names,
       }),
     )
+  }
+
+  #startKeyClients(random: Random): void {
+    const { names, keyClients } = this.#scenario
+    for (let k = 1; k <= keyClients; k++)
+      this.#callers.push(new KeyClient({ ...this.#partsOf(`k${k}`, 2_000, random.fork()), names }))
   }
 
   #startParticipant(k: number, random: Random): Participant {

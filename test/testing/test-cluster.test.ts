@@ -39,7 +39,7 @@ describe('a test cluster', () => {
     const waiting = other.lock('a')
     await t.expire(lock)
     assert.ok(lock.signal.reason instanceof LockLostError)
-    assert.equal((await waiting).token, lock.token + 1)
+    assert.equal((await waiting).token, lock.token + 3)
     assert.equal((await holder.lock('b')).state, 'held')
     await assert.rejects(t.expire(lock), /token 1 is not held/)
   })
@@ -76,7 +76,7 @@ describe('a test cluster', () => {
   itAlways('opens a new session without advance() while a node is down', async ({ t, holder, lock }) => {
     await t.killLeader()
     await t.expire(lock)
-    assert.equal((await holder.lock('a')).token, 2)
+    assert.equal((await holder.lock('a')).token, 3)
   })
 
   itAlways('hands a lock to another client without advance()', async ({ t, other, lock }) => {

@@ -55,7 +55,11 @@ const COLUMNS: readonly Column<LockRow>[] = [
   { title: 'MODE', cell: ofHolder(modeText) },
   { title: 'TOKEN', align: 'right', cell: ofHolder(({ token }) => String(token)) },
   { title: 'HELD FOR', align: 'right', cell: ofHolder(({ elapsedMs }) => formatDuration(elapsedMs)) },
-  { title: 'TTL LEFT', align: 'right', cell: ofHolder(({ ttlLeftMs }) => formatDuration(ttlLeftMs)) },
+  {
+    title: 'TTL LEFT',
+    align: 'right',
+    cell: ofHolder(({ ttlLeftMs, neverExpires }) => (neverExpires ? 'no TTL' : formatDuration(ttlLeftMs))),
+  },
   { title: 'WAITING', align: 'right', cell: ({ state }) => String(state.waiterCount) },
   { title: 'MEMBERS', align: 'right', cell: ({ state }) => String(state.memberCount) },
 ]

@@ -109,7 +109,7 @@ const TOKEN: Column<ClaimInfo> = { title: 'TOKEN', align: 'right', cell: ({ toke
 const TTL_LEFT: Column<ClaimInfo> = {
   title: 'TTL LEFT',
   align: 'right',
-  cell: ({ ttlLeftMs }) => formatDuration(ttlLeftMs),
+  cell: ({ ttlLeftMs, neverExpires }) => (neverExpires ? 'no TTL' : formatDuration(ttlLeftMs)),
 }
 const DATA: Column<ClaimInfo> = { title: 'DATA', cell: ({ data }) => data }
 

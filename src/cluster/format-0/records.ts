@@ -104,6 +104,8 @@ export function toSession([id, key, ttlMs, label, openedAt, at, losses = []]: Ol
     expiry: { at },
     losses: losses.map(([token, note]: OldFields) => ({ kind: 'lost', token, note })),
     ended: '',
+    use: 'client',
+    lease: '',
     principal: { name: '', roles: [] },
   } satisfies MachineRecord
 }
@@ -125,6 +127,7 @@ function toClaim(fields: OldFields): MachineRecord {
     waitLimit: waitUntil === null ? undefined : { at: waitUntil },
     permitNumbers: permitNumbers ?? undefined,
     options: options ? toOptions(options) : NO_OLD_OPTIONS,
+    keyed: undefined,
   }
 }
 

@@ -6,7 +6,7 @@
  */
 
 /** The highest level that this version knows. The numbers of each level are in `LIMITS_BY_LEVEL`. */
-export const FEATURE_LEVEL = 2
+export const FEATURE_LEVEL = 3
 
 /** The cluster is on a level that this version does not know: this node would apply the log differently. */
 export class FeatureLevelError extends Error {

@@ -14,7 +14,7 @@ export type SessionId = number
 /** Drawn from a counter in the log when a claim enters its queues; orders claims by arrival. */
 export type ClaimId = number
 
-/** Fencing token: greater than every token granted before it in this cluster (P2). From 1. */
+/** Fencing token: greater than every token granted before it in this cluster (P2). From feature level 3 on, the revision of its grant. */
 export type Token = number
 
 /** The commands of one log entry. `at` never decreases from one entry to the next. */
@@ -38,10 +38,22 @@ export interface StoredResultReply {
   readonly data: string
 }
 
+export interface SwappedReply {
+  readonly kind: 'swapped'
+  /** Right after the last write. */
+  readonly revision: number
+  /** For each step, the revision of its write; 0 if it has none. */
+  readonly revisions: readonly number[]
+  /** For each put, the token of its key; 0 if that waits, and for other steps. */
+  readonly tokens: readonly number[]
+}
+
 /** The immediate reply to a command. `queued`: an event with this claim will follow. */
 export type CommandReply =
   | { readonly kind: 'opened'; readonly session: SessionId; readonly ttlMs: number }
   | { readonly kind: 'renewed'; readonly ttlMs: number }
+  /** For each session its TTL, or 0 if it was not renewed. */
+  | { readonly kind: 'renewedEach'; readonly ttlsMs: readonly number[] }
   | { readonly kind: 'closed' }
   | GrantedReply
   | StoredResultReply
@@ -50,6 +62,9 @@ export type CommandReply =
   /** `count`: of the claims that it concerned. */
   | { readonly kind: 'done'; readonly count: number }
   | { readonly kind: 'cancelled' }
+  | SwappedReply
+  /** A key was not as the swap had seen it. */
+  | { readonly kind: 'changed' }
   /** A command of the cluster itself. */
   | { readonly kind: 'accepted' }
   | Refused

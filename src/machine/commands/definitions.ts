@@ -160,6 +160,33 @@ export const POLICY = struct('Policy', {
   },
 })
 
+const RENEWED = struct('RenewedSession', { common: { session: [ID], key: [ID_OR_0] } })
+
+const KEY_STEP = struct('KeyStep', {
+  doc: 'What a swap expects of one key, and does to it.',
+  common: {
+    name: [NAME],
+    key: [text(LIMITS.queueKeyBytesMax), "'': the raw key, which is the whole name. Otherwise a queue key."],
+    seen: [
+      ID_OR_0,
+      'The mod revision that the key must have. 0: it is absent, and the name of a raw key is free. 1: the name of a raw key is in use in another way.',
+    ],
+    action: [
+      choice('compare', 'remove', 'put', 'succeed'),
+      '`succeed` is a put with a new claim, and so a new token. So is a put that changes the lease or the user of a key.',
+    ],
+  },
+  rare: {
+    value: [optional(DATA), 'The data of the claim. Undefined: it stays.'],
+    isBinary: [flag, 'The value is base64.'],
+    lease: [text(LIMITS.leaseIdBytesMax), "The id of the lease that the key ends with; '': none."],
+    ttlMs: [
+      optional(integer(0, LIMITS.keyTtlMsMax)),
+      'The key ends this long from now; 0: never. Undefined without a lease: its lease or its expiry stays.',
+    ],
+  },
+})
+
 /**
  * Numbers from 64 on are requests of sessions, so that a node that does not know the command can still remember its
  * reply: see `decodeCommands`.
@@ -231,6 +258,19 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     doc: 'An administrator sets the quota of stored results. What is stored or reserved stays, even if it exceeds the quota.',
     common: { quotaBytes: [integer(1, LIMITS.resultQuotaBytesMax)] },
     rare: { by: [inline(PRINCIPAL)] },
+  },
+  keepAliveSessions: {
+    number: 12,
+    since: 3,
+    doc: 'Renews each of these sessions as `keepAlive` does. One that is refused does not affect the others.',
+    common: { sessions: [list(RENEWED, 1, LIMITS.renewalsMax)] },
+  },
+  openAdapter: {
+    number: 13,
+    since: 3,
+    doc: 'Opens the session in which a node numbers the swaps of one principal. It holds nothing. Repeated with the same key while it lives, it returns the same session.',
+    common: { key: [ID], label: [LABEL] },
+    rare: { principal: [inline(PRINCIPAL)] },
   },
   acquire: {
     number: 64,
@@ -309,5 +349,29 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     },
   },
   resume: { number: 72, doc: 'Ends a suspension.', base: REQUEST, common: INTERVENTION },
+  swap: {
+    number: 73,
+    since: 3,
+    doc: 'A compare-and-swap on keys, in an adapter session: if all are as it has seen them, it performs all its writes, and otherwise none.',
+    base: REQUEST,
+    common: {
+      steps: [list(KEY_STEP, 1, LIMITS.swapKeysMax)],
+      label: [
+        LABEL,
+        'Of the sessions that it makes for keys without a lease, and the note of what it does by force.',
+      ],
+    },
+  },
+  grantLease: {
+    number: 74,
+    since: 3,
+    doc: 'Opens a session for keys that is found by a public id, in an adapter session. It is numbered, so that a late copy can not revive a lease that has ended.',
+    base: REQUEST,
+    common: {
+      lease: [text(LIMITS.leaseIdBytesMax, 1)],
+      ttlMs: [integer(LIMITS.ttlMsMin, LIMITS.keyTtlMsMax)],
+      label: [LABEL],
+    },
+  },
   unknownRequest: { number: 127, doc: 'Like `unknown`, but its reply is remembered.', base: REQUEST },
 })

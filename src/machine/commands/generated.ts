@@ -71,6 +71,11 @@ export interface Policy {
   readonly tokens: readonly PolicyToken[]
 }
 
+export interface RenewedSession {
+  readonly session: number
+  readonly key: number
+}
+
 /**
  * A request is known by (session, slot, seq). A session has many slots. In each, requests are numbered upwards,
  * and one is in progress at a time. The newest reply of a slot is remembered until the next request uses the
@@ -141,6 +146,31 @@ export interface AcquireOptions {
 export interface WorkResult {
   readonly result: string
   readonly resultTtlMs: number
+}
+
+/** What a swap expects of one key, and does to it. */
+export interface KeyStep {
+  readonly name: string
+  /** '': the raw key, which is the whole name. Otherwise a queue key. */
+  readonly key: string
+  /**
+   * The mod revision that the key must have. 0: it is absent, and the name of a raw key is free. 1: the name of a
+   * raw key is in use in another way.
+   */
+  readonly seen: number
+  /**
+   * `succeed` is a put with a new claim, and so a new token. So is a put that changes the lease or the user of a
+   * key.
+   */
+  readonly action: 'compare' | 'remove' | 'put' | 'succeed'
+  /** The data of the claim. Undefined: it stays. */
+  readonly value: string | undefined
+  /** The value is base64. */
+  readonly isBinary: boolean
+  /** The id of the lease that the key ends with; '': none. */
+  readonly lease: string
+  /** The key ends this long from now; 0: never. Undefined without a lease: its lease or its expiry stays. */
+  readonly ttlMs: number | undefined
 }
 
 /** Is above the feature level of the cluster, or can not be read. All nodes refuse it alike. */
@@ -241,6 +271,23 @@ export interface SetResultQuota {
   readonly by: Principal
 }
 
+/** Renews each of these sessions as `keepAlive` does. One that is refused does not affect the others. */
+export interface KeepAliveSessions {
+  readonly op: 'keepAliveSessions'
+  readonly sessions: readonly RenewedSession[]
+}
+
+/**
+ * Opens the session in which a node numbers the swaps of one principal. It holds nothing. Repeated with the same
+ * key while it lives, it returns the same session.
+ */
+export interface OpenAdapter {
+  readonly op: 'openAdapter'
+  readonly key: number
+  readonly label: string
+  readonly principal: Principal
+}
+
 /** Claims names. */
 export interface Acquire extends RequestId {
   readonly op: 'acquire'
@@ -328,6 +375,28 @@ export interface Resume extends RequestId {
   readonly note: string
 }
 
+/**
+ * A compare-and-swap on keys, in an adapter session: if all are as it has seen them, it performs all its writes,
+ * and otherwise none.
+ */
+export interface Swap extends RequestId {
+  readonly op: 'swap'
+  readonly steps: readonly KeyStep[]
+  /** Of the sessions that it makes for keys without a lease, and the note of what it does by force. */
+  readonly label: string
+}
+
+/**
+ * Opens a session for keys that is found by a public id, in an adapter session. It is numbered, so that a late
+ * copy can not revive a lease that has ended.
+ */
+export interface GrantLease extends RequestId {
+  readonly op: 'grantLease'
+  readonly lease: string
+  readonly ttlMs: number
+  readonly label: string
+}
+
 /** Like `unknown`, but its reply is remembered. */
 export interface UnknownRequest extends RequestId {
   readonly op: 'unknownRequest'
@@ -347,6 +416,8 @@ export type Command =
   | SetAccessPolicy
   | EndSession
   | SetResultQuota
+  | KeepAliveSessions
+  | OpenAdapter
   | Acquire
   | Release
   | Cancel
@@ -356,6 +427,8 @@ export type Command =
   | RequestRelease
   | Suspend
   | Resume
+  | Swap
+  | GrantLease
   | UnknownRequest
 
 export const DEFAULT_PRINCIPAL: Principal = Object.freeze({ name: '', roles: [] })
@@ -452,6 +525,10 @@ export function writePolicy(value: Policy): unknown[] {
   ]
 }
 
+export function writeRenewedSession(value: RenewedSession): unknown[] {
+  return [value.session, value.key]
+}
+
 export function writeMode(value: Mode): unknown[] {
   switch (value.kind) {
     case 'exclusive':
@@ -467,6 +544,21 @@ export function writeMode(value: Mode): unknown[] {
 
 export function writeWorkResult(value: WorkResult): unknown[] {
   return [value.result, value.resultTtlMs]
+}
+
+export function writeKeyStep(value: KeyStep): unknown[] {
+  if (value.value === undefined && !value.isBinary && value.lease === '' && value.ttlMs === undefined)
+    return [value.name, value.key, value.seen, value.action]
+  return [
+    value.name,
+    value.key,
+    value.seen,
+    value.action,
+    value.value ?? null,
+    value.isBinary,
+    value.lease,
+    value.ttlMs ?? null,
+  ]
 }
 
 export function writeCommand(value: Command): unknown[] {
@@ -495,6 +587,10 @@ export function writeCommand(value: Command): unknown[] {
       return writeEndSession(value)
     case 'setResultQuota':
       return writeSetResultQuota(value)
+    case 'keepAliveSessions':
+      return [12, value.sessions.map(writeRenewedSession)]
+    case 'openAdapter':
+      return writeOpenAdapter(value)
     case 'acquire':
       return writeAcquire(value)
     case 'release':
@@ -522,6 +618,10 @@ export function writeCommand(value: Command): unknown[] {
       ]
     case 'resume':
       return [72, value.session, value.key, value.slot, value.seq, value.name, value.note]
+    case 'swap':
+      return [73, value.session, value.key, value.slot, value.seq, value.steps.map(writeKeyStep), value.label]
+    case 'grantLease':
+      return [74, value.session, value.key, value.slot, value.seq, value.lease, value.ttlMs, value.label]
     case 'unknownRequest':
       return [127, value.session, value.key, value.slot, value.seq]
   }
@@ -552,6 +652,15 @@ function writeSetResultQuota(value: SetResultQuota): unknown[] {
   if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
     return [11, value.quotaBytes]
   return [11, value.quotaBytes, value.by.name, value.by.roles]
+}
+
+function writeOpenAdapter(value: OpenAdapter): unknown[] {
+  if (
+    value.principal === DEFAULT_PRINCIPAL ||
+    (value.principal.name === '' && value.principal.roles.length === 0)
+  )
+    return [13, value.key, value.label]
+  return [13, value.key, value.label, value.principal.name, value.principal.roles]
 }
 
 function writeAcquire(value: Acquire): unknown[] {
@@ -703,6 +812,14 @@ export function readPolicy(tuple: unknown): Policy | undefined {
   return { isEnabled, roles, users, tokens }
 }
 
+export function readRenewedSession(tuple: unknown): RenewedSession | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const session = tuple[0]
+  const key = tuple[1]
+  if (tuple.length !== 2 || typeof session !== 'number' || typeof key !== 'number') return undefined
+  return { session, key }
+}
+
 export function readMode(tuple: unknown): Mode | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -749,6 +866,36 @@ export function readWorkResult(tuple: unknown): WorkResult | undefined {
   return { result, resultTtlMs }
 }
 
+export function readKeyStep(tuple: unknown): KeyStep | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const name = tuple[0]
+  const key = tuple[1]
+  const seen = tuple[2]
+  const action = tuple[3]
+  if (
+    typeof name !== 'string' ||
+    typeof key !== 'string' ||
+    typeof seen !== 'number' ||
+    (action !== 'compare' && action !== 'remove' && action !== 'put' && action !== 'succeed')
+  )
+    return undefined
+  if (tuple.length === 4)
+    return { name, key, seen, action, value: undefined, isBinary: false, lease: '', ttlMs: undefined }
+  const value = tuple[4]
+  const isBinary = tuple[5]
+  const lease = tuple[6]
+  const ttlMs = tuple[7]
+  if (
+    tuple.length !== 8 ||
+    (value !== null && typeof value !== 'string') ||
+    typeof isBinary !== 'boolean' ||
+    typeof lease !== 'string' ||
+    (ttlMs !== null && typeof ttlMs !== 'number')
+  )
+    return undefined
+  return { name, key, seen, action, value: value ?? undefined, isBinary, lease, ttlMs: ttlMs ?? undefined }
+}
+
 export function readCommand(tuple: unknown): Command | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -776,6 +923,10 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readEndSession(tuple)
     case 11:
       return readSetResultQuota(tuple)
+    case 12:
+      return readKeepAliveSessions(tuple)
+    case 13:
+      return readOpenAdapter(tuple)
     case 64:
       return readAcquire(tuple)
     case 65:
@@ -794,6 +945,10 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readSuspend(tuple)
     case 72:
       return readResume(tuple)
+    case 73:
+      return readSwap(tuple)
+    case 74:
+      return readGrantLease(tuple)
     case 127:
       return readUnknownRequest(tuple)
     default:
@@ -915,6 +1070,28 @@ function readSetResultQuota(tuple: readonly unknown[]): SetResultQuota | undefin
     op: 'setResultQuota',
     quotaBytes,
     by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+  }
+}
+
+function readKeepAliveSessions(tuple: readonly unknown[]): KeepAliveSessions | undefined {
+  const sessions = readList(tuple[1], readRenewedSession)
+  if (tuple.length !== 2 || sessions === undefined) return undefined
+  return { op: 'keepAliveSessions', sessions }
+}
+
+function readOpenAdapter(tuple: readonly unknown[]): OpenAdapter | undefined {
+  const key = tuple[1]
+  const label = tuple[2]
+  if (typeof key !== 'number' || typeof label !== 'string') return undefined
+  if (tuple.length === 3) return { op: 'openAdapter', key, label, principal: DEFAULT_PRINCIPAL }
+  const name = tuple[3]
+  const roles = tuple[4]
+  if (tuple.length !== 5 || typeof name !== 'string' || !isTexts(roles)) return undefined
+  return {
+    op: 'openAdapter',
+    key,
+    label,
+    principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
   }
 }
 
@@ -1181,6 +1358,48 @@ function readResume(tuple: readonly unknown[]): Resume | undefined {
   return { op: 'resume', session, key, slot, seq, name, note }
 }
 
+function readSwap(tuple: readonly unknown[]): Swap | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const steps = readList(tuple[5], readKeyStep)
+  const label = tuple[6]
+  if (
+    tuple.length !== 7 ||
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    steps === undefined ||
+    typeof label !== 'string'
+  )
+    return undefined
+  return { op: 'swap', session, key, slot, seq, steps, label }
+}
+
+function readGrantLease(tuple: readonly unknown[]): GrantLease | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const lease = tuple[5]
+  const ttlMs = tuple[6]
+  const label = tuple[7]
+  if (
+    tuple.length !== 8 ||
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    typeof lease !== 'string' ||
+    typeof ttlMs !== 'number' ||
+    typeof label !== 'string'
+  )
+    return undefined
+  return { op: 'grantLease', session, key, slot, seq, lease, ttlMs, label }
+}
+
 function readUnknownRequest(tuple: readonly unknown[]): UnknownRequest | undefined {
   const session = tuple[1]
   const key = tuple[2]
@@ -1246,6 +1465,13 @@ export function checkPolicyFields(value: Policy): Refused | undefined {
   )
 }
 
+export function checkRenewedSessionFields(value: RenewedSession): Refused | undefined {
+  return (
+    checkInteger('session', value.session, 1, Number.MAX_SAFE_INTEGER) ??
+    checkInteger('key', value.key, 0, Number.MAX_SAFE_INTEGER)
+  )
+}
+
 export function checkRequestIdFields(value: RequestId): Refused | undefined {
   return (
     checkSessionAndKeyFields(value) ??
@@ -1288,6 +1514,17 @@ export function checkWorkResultFields(value: WorkResult): Refused | undefined {
   )
 }
 
+export function checkKeyStepFields(value: KeyStep): Refused | undefined {
+  return (
+    checkText('name', value.name, 1, 512) ??
+    checkText('key', value.key, 0, 64) ??
+    checkInteger('seen', value.seen, 0, Number.MAX_SAFE_INTEGER) ??
+    (value.value === undefined ? undefined : checkData('value', value.value, 16_384)) ??
+    checkText('lease', value.lease, 0, 20) ??
+    (value.ttlMs === undefined ? undefined : checkInteger('ttl_ms', value.ttlMs, 0, 2_678_400_000))
+  )
+}
+
 export function checkCommandFields(value: Command): Refused | undefined {
   switch (value.op) {
     case 'openSession':
@@ -1312,6 +1549,10 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkEndSessionFields(value)
     case 'setResultQuota':
       return checkSetResultQuotaFields(value)
+    case 'keepAliveSessions':
+      return checkKeepAliveSessionsFields(value)
+    case 'openAdapter':
+      return checkOpenAdapterFields(value)
     case 'acquire':
       return checkAcquireFields(value)
     case 'release':
@@ -1330,6 +1571,10 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkSuspendFields(value)
     case 'resume':
       return checkResumeFields(value)
+    case 'swap':
+      return checkSwapFields(value)
+    case 'grantLease':
+      return checkGrantLeaseFields(value)
     case 'unknownRequest':
       return checkRequestIdFields(value)
     default:
@@ -1395,6 +1640,18 @@ export function checkSetResultQuotaFields(value: SetResultQuota): Refused | unde
   return (
     checkInteger('quota_bytes', value.quotaBytes, 1, 4_294_967_296) ??
     (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
+  )
+}
+
+export function checkKeepAliveSessionsFields(value: KeepAliveSessions): Refused | undefined {
+  return checkEach('sessions', value.sessions, 1, 1_000, checkRenewedSessionFields)
+}
+
+export function checkOpenAdapterFields(value: OpenAdapter): Refused | undefined {
+  return (
+    checkInteger('key', value.key, 1, Number.MAX_SAFE_INTEGER) ??
+    checkText('label', value.label, 0, 256) ??
+    (value.principal === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.principal))
   )
 }
 
@@ -1467,6 +1724,23 @@ export function checkResumeFields(value: Resume): Refused | undefined {
   )
 }
 
+export function checkSwapFields(value: Swap): Refused | undefined {
+  return (
+    checkRequestIdFields(value) ??
+    checkEach('steps', value.steps, 1, 128, checkKeyStepFields) ??
+    checkText('label', value.label, 0, 256)
+  )
+}
+
+export function checkGrantLeaseFields(value: GrantLease): Refused | undefined {
+  return (
+    checkRequestIdFields(value) ??
+    checkText('lease', value.lease, 1, 20) ??
+    checkInteger('ttl_ms', value.ttlMs, 100, 2_678_400_000) ??
+    checkText('label', value.label, 0, 256)
+  )
+}
+
 /** How many elements the tuple of each has at most, by feature level from 1; 0: that level does not have it. */
 export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   0: [1],
@@ -1481,6 +1755,8 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   9: [5],
   10: [4],
   11: [0, 4],
+  12: [0, 0, 2],
+  13: [0, 0, 5],
   64: [19],
   65: [9],
   66: [5],
@@ -1490,6 +1766,8 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   70: [8],
   71: [8],
   72: [7],
+  73: [0, 0, 7],
+  74: [0, 0, 8],
   127: [5],
 }
 
@@ -1513,6 +1791,10 @@ export function hashCommand(hash: number, value: Command): number {
       return hashSuspend(hash, value)
     case 'resume':
       return hashResume(hash, value)
+    case 'swap':
+      return hashSwap(hash, value)
+    case 'grantLease':
+      return hashGrantLease(hash, value)
     case 'unknownRequest':
       return hashNumber(hash, 127)
     default:
@@ -1609,6 +1891,21 @@ function hashResume(hash: number, value: Resume): number {
   return next
 }
 
+function hashSwap(hash: number, value: Swap): number {
+  let next = hashNumber(hash, 73)
+  next = value.steps.reduce(hashKeyStep, hashNumber(next, value.steps.length))
+  next = hashText(next, value.label)
+  return next
+}
+
+function hashGrantLease(hash: number, value: GrantLease): number {
+  let next = hashNumber(hash, 74)
+  next = hashText(next, value.lease)
+  next = hashNumber(next, value.ttlMs)
+  next = hashText(next, value.label)
+  return next
+}
+
 function hashMode(hash: number, value: Mode): number {
   switch (value.kind) {
     case 'exclusive':
@@ -1633,5 +1930,20 @@ function hashWorkResult(hash: number, value: WorkResult): number {
   let next = hash
   next = hashText(next, value.result)
   next = hashNumber(next, value.resultTtlMs)
+  return next
+}
+
+function hashKeyStep(hash: number, value: KeyStep): number {
+  let next = hash
+  next = hashText(next, value.name)
+  next = hashText(next, value.key)
+  next = hashNumber(next, value.seen)
+  next = hashText(next, value.action)
+  if (value.value === undefined && !value.isBinary && value.lease === '' && value.ttlMs === undefined)
+    return next
+  next = value.value === undefined ? hashAbsent(next) : hashText(next, value.value)
+  next = hashNumber(next, value.isBinary ? 1 : 0)
+  next = hashText(next, value.lease)
+  next = value.ttlMs === undefined ? hashAbsent(next) : hashNumber(next, value.ttlMs)
   return next
 }

@@ -123,7 +123,27 @@ const LEVEL_2 = {
   waitExtensionMs: 10,
 } as const
 
-export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2 } as const
+const LEVEL_3 = {
+  /** Sessions that one command renews. */
+  renewalsMax: 1_000,
+  /** Keys that one swap compares or writes, and the bytes of all its values in UTF-8. */
+  swapKeysMax: 128,
+  swapValueBytesMax: 64 * 1024,
+  /** Bytes of the text that tells the queue keys of a name apart. */
+  queueKeyBytesMax: 64,
+  /** A 64-bit integer in decimal. */
+  leaseIdBytesMax: 20,
+  /** Of a key or a lease. */
+  keyTtlMsMax: 31 * 24 * 60 * 60 * 1000,
+  /** An adapter session ends this long after its last request. */
+  adapterTtlMs: 10_000,
+  /** They are opened even at `sessionsMax`, and count in no quota: keys can't be released without them. */
+  adapterSessionsMax: 16_384,
+  /** A name with more claims than this is taken, even if all of them have ended. */
+  leftoversOfFreeNameMax: 64,
+} as const
+
+export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3 } as const
 
 /** Each node makes its own views, so their limits may change at any time. */
 const OF_VIEWS = {
@@ -137,4 +157,4 @@ const OF_VIEWS = {
   claimsShownMax: 100,
 } as const
 
-export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...OF_VIEWS } as const
+export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...LEVEL_3, ...OF_VIEWS } as const

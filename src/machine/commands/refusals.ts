@@ -76,7 +76,7 @@ export const TOKEN_FOREIGN = refuse(
 )
 export const NOT_A_SUCCESSOR = refuse(
   'INVALID',
-  'the successor must be a waiting claim on names of this exclusive claim, and on no others; see ListClaims',
+  'the successor must be a waiting native claim on names of this exclusive claim, and on no others; see ListClaims',
 )
 export const NOT_SHARED = refuse(
   'INVALID',
@@ -104,6 +104,15 @@ export const STORED_RESULT_GONE = refuse(
   'STALE_REQUEST',
   'the result that this request returned is no longer stored; acquire again with the next seq',
 )
+export const LEASE_GONE = refuse(
+  'SESSION_EXPIRED',
+  'the lease has ended, has lost a key by force, or was never granted; use a new one',
+)
+export const LEASE_FOREIGN = refuse(
+  'PERMISSION_DENIED',
+  'the lease belongs to another user; use one of your own',
+)
+export const LEASE_EXISTS = refuse('CONFLICT', 'a lease with this id exists; use another id')
 
 export function endedByForce(note: string): Refused {
   return refuse(

@@ -7,6 +7,7 @@ import { type Command, checkCommandFields } from './generated.js'
 import { type Refused, UNSUPPORTED } from './refusals.js'
 import { validateClaim } from './validate-claim.js'
 import { validatePolicy } from './validate-policy.js'
+import { validateSwap } from './validate-swap.js'
 
 /** `INVALID`, `LIMIT` or `UNSUPPORTED`, with a message that says what to do; undefined if all is well. */
 export function validateCommand(command: Command): Refused | undefined {
@@ -14,5 +15,6 @@ export function validateCommand(command: Command): Refused | undefined {
   const problem = checkCommandFields(command)
   if (problem !== undefined) return problem
   if (command.op === 'acquire') return validateClaim(command)
+  if (command.op === 'swap') return validateSwap(command)
   return command.op === 'setAccessPolicy' ? validatePolicy(command.policy) : undefined
 }

@@ -16,7 +16,8 @@ import {
 } from '../held-bytes.js'
 import type { Machine } from '../machine.js'
 import type { Claim, LinkedClaims, NameAttribute, Queue, QueuePlace } from '../queues.js'
-import { isOver, type Session } from '../sessions.js'
+import { accountOf, isOver, NEVER, type Session } from '../sessions.js'
+import { checkKeys } from './key-invariants.js'
 
 export function checkMachine(machine: Machine): void {
   for (const queue of machine.claims.queues.values()) checkQueue(machine, queue)
@@ -30,6 +31,7 @@ export function checkMachine(machine: Machine): void {
   checkDeadlines(machine)
   checkHeldBytes(machine)
   checkResultQuota(machine)
+  checkKeys(machine)
 }
 
 function checkQueue(machine: Machine, queue: Queue): void {
@@ -156,6 +158,7 @@ function checkClaim(machine: Machine, claim: Claim): void {
     id,
   })
   assert(waitLimit === undefined || deadlines.has(waitLimit), 'each wait limit is a deadline', { id })
+  if (claim.keyed !== undefined) return
   const slot = sessions.get(claim.session)?.slots.get(claim.slot)
   const queuedClaim = slot?.seq === claim.seq && slot.reply.kind === 'queued' ? slot.reply.claim : undefined
   assert(queuedClaim === id, 'P5: the slot of a waiter has the reply queued', { id, slot })
@@ -189,12 +192,15 @@ function checkSession(machine: Machine, session: Session): void {
   const { id, expiry } = session
   assert(id < machine.sessions.nextId, 'session ids are drawn from the counter', { id })
   const { sessions, expiries, at } = machine
-  const isFound = sessions.withKey(session.key) === session
-  assert(isFound || isOver(session, at), 'a session that is not over is found by its key', { id })
+  const isFound = (sessions.withKey(session.key) === session) === (session.use === 'client')
+  assert(isFound || isOver(session, at), 'the session of a client is found by its key, and no other is', {
+    id,
+  })
   const isScheduled =
     session.ended === '' ? expiries.has(expiry) : sessions.endings.has(expiry) && expiry.at <= at
   assert(isScheduled, 'each session will expire, or is being removed', { id })
-  assert(expiry.at <= machine.at + session.ttlMs, 'no session lives longer than its TTL from now', { id })
+  const expiryMax = session.use === 'key' && session.ttlMs === 0 ? NEVER : at + session.ttlMs
+  assert(expiry.at <= expiryMax, 'no session lives longer than its TTL from now', { id })
   const claims = [...session.claims]
   const { placeBySize } = session
   const size = placeBySize !== undefined && sessions.endedBySize.has(placeBySize) ? placeBySize.at : 0
@@ -258,8 +264,8 @@ function checkUsages({ sessions, nameAttributes }: Machine): void {
   const expected = new UserUsages(0)
   for (const each of nameAttributes.values())
     if (each.kind !== 'suspension') expected.countAttribute(each.user, 1)
-  for (const { principal, claims, ended } of sessions.values()) {
-    const usage = expected.join(principal.name)
+  for (const { use, principal, claims, ended } of sessions.values()) {
+    const usage = expected.join(accountOf({ use, principal }))
     if (ended !== '') usage.endedSessions++
     for (const { names, token } of claims) {
       usage.names += names.length
@@ -271,8 +277,8 @@ function checkUsages({ sessions, nameAttributes }: Machine): void {
       const isCounted = sessions.usages.get(each.user)?.names === expected.get(each.user)!.names
       assert(isCounted, 'what a user has left counts as its names', { user: each.user })
     }
-  for (const { principal, usage } of sessions.values()) {
-    const { names, waiters, sessions: count, endedSessions } = expected.get(principal.name)!
+  for (const { use, principal, usage } of sessions.values()) {
+    const { names, waiters, sessions: count, endedSessions } = expected.get(accountOf({ use, principal }))!
     const isRight =
       usage.names === names &&
       usage.waiters === waiters &&

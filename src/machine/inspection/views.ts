@@ -198,7 +198,7 @@ export function viewNames(state: State, query: NamesQuery): NamesPage {
 }
 
 /**
- * Without sessions that are over at the time `at`. A million may have expired at once, and are removed over many
+ * Without those of single keys, and without sessions that are over at the time `at`. A million may have expired at once, and are removed over many
  * entries: beyond `LIMITS.sessionsSkippedMax` of them, the page ends. Undefined if it would be empty.
  */
 export function viewSessions(
@@ -211,7 +211,7 @@ export function viewSessions(
   const count = Math.min(limit, LIMITS.pageMax)
   const open: Session[] = []
   let skipped = 0
-  for (const session of sessions.values(after + 1)) {
+  for (const session of sessions.listed(after + 1)) {
     const isLive = !isOver(session, at)
     if (isLive && open.length < count) open.push(session)
     else if (isLive || ++skipped > LIMITS.sessionsSkippedMax)

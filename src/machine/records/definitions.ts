@@ -9,6 +9,7 @@
 
 import {
   choice,
+  flag,
   inline,
   integer,
   list,
@@ -52,6 +53,24 @@ const REPLY = union('CommandReply', 'Reply', 'kind', '', {
     number: 11,
     common: { code: [choice(...REFUSAL_CODES)], message: [TEXT] },
     rare: { limit: [optionalProperty(NUMBER)] },
+  },
+  renewedEach: { number: 12, since: 3, common: { ttlsMs: [list(NUMBER)] } },
+  swapped: {
+    number: 13,
+    since: 3,
+    common: { revision: [NUMBER], revisions: [list(NUMBER)], tokens: [list(NUMBER)] },
+  },
+  changed: { number: 14, since: 3 },
+})
+
+const KEY_FIELDS = struct('KeyFields', {
+  doc: 'What a claim has if it is a key. Its value is the data of the claim.',
+  common: {
+    key: [TEXT, 'See `KeyStep`, also for `isBinary`.'],
+    createRevision: [NUMBER],
+    modRevision: [NUMBER, 'Of the last put.'],
+    version: [NUMBER, 'Counts the puts.'],
+    isBinary: [flag],
   },
 })
 
@@ -141,6 +160,12 @@ export const RECORD = union(
         ended: [choice('', 'expired', 'closed'), "'': its end has not been reported."],
         principal: [inline(PRINCIPAL), 'That opened it.'],
       },
+      later: {
+        3: {
+          use: [choice('client', 'adapter', 'lease', 'key'), 'See `Session`.'],
+          lease: [TEXT, "Its id if it is a lease; otherwise ''."],
+        },
+      },
     },
     slot: {
       number: 3,
@@ -168,6 +193,7 @@ export const RECORD = union(
         mode: [MODE],
         options: [inline(OPTIONS)],
       },
+      later: { 3: { keyed: [optional(KEY_FIELDS)] } },
     },
     cooldown: {
       number: 5,

@@ -32,6 +32,18 @@ export interface RecordedDeadline {
   readonly at: number
 }
 
+/** What a claim has if it is a key. Its value is the data of the claim. */
+export interface KeyFields {
+  /** See `KeyStep`, also for `isBinary`. */
+  readonly key: string
+  readonly createRevision: number
+  /** Of the last put. */
+  readonly modRevision: number
+  /** Counts the puts. */
+  readonly version: number
+  readonly isBinary: boolean
+}
+
 /** Where a member is reached. */
 export interface MemberAddresses {
   readonly id: number
@@ -99,6 +111,10 @@ export interface SessionRecord {
   readonly losses: readonly Notice[]
   /** '': its end has not been reported. */
   readonly ended: '' | 'expired' | 'closed'
+  /** See `Session`. */
+  readonly use: 'client' | 'adapter' | 'lease' | 'key'
+  /** Its id if it is a lease; otherwise ''. */
+  readonly lease: string
   readonly principal: Principal
 }
 
@@ -128,6 +144,7 @@ export interface ClaimRecord {
   readonly rank: number
   readonly permitNumbers: readonly number[] | undefined
   readonly mode: Mode
+  readonly keyed: KeyFields | undefined
   readonly options: AcquireOptions
 }
 
@@ -250,6 +267,12 @@ export function writeCommandReply(value: CommandReply): unknown[] {
       return [10]
     case 'refused':
       return writeRefusedReply(value)
+    case 'renewedEach':
+      return [12, value.ttlsMs]
+    case 'swapped':
+      return [13, value.revision, value.revisions, value.tokens]
+    case 'changed':
+      return [14]
   }
 }
 
@@ -266,6 +289,10 @@ function writeStoredResultReply(value: Extract<CommandReply, { kind: 'storedResu
 function writeRefusedReply(value: Extract<CommandReply, { kind: 'refused' }>): unknown[] {
   if (value.limit === undefined) return [11, value.code, value.message]
   return [11, value.code, value.message, value.limit]
+}
+
+export function writeKeyFields(value: KeyFields): unknown[] {
+  return [value.key, value.createRevision, value.modRevision, value.version, value.isBinary]
 }
 
 export function writeMemberAddresses(value: MemberAddresses): unknown[] {
@@ -372,6 +399,8 @@ function writeSessionRecord(value: SessionRecord): unknown[] {
   if (
     value.losses.length === 0 &&
     value.ended === '' &&
+    value.use === 'client' &&
+    value.lease === '' &&
     (value.principal === DEFAULT_PRINCIPAL ||
       (value.principal.name === '' && value.principal.roles.length === 0))
   )
@@ -383,6 +412,20 @@ function writeSessionRecord(value: SessionRecord): unknown[] {
       value.label,
       value.openedAt,
       writeRecordedDeadline(value.expiry),
+    ]
+  if (value.use === 'client' && value.lease === '')
+    return [
+      2,
+      value.id,
+      value.key,
+      value.ttlMs,
+      value.label,
+      value.openedAt,
+      writeRecordedDeadline(value.expiry),
+      value.losses.map(writeNotice),
+      value.ended,
+      value.principal.name,
+      value.principal.roles,
     ]
   return [
     2,
@@ -396,6 +439,8 @@ function writeSessionRecord(value: SessionRecord): unknown[] {
     value.ended,
     value.principal.name,
     value.principal.roles,
+    value.use,
+    value.lease,
   ]
 }
 
@@ -419,6 +464,7 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
     value.rank === 0 &&
     value.permitNumbers === undefined &&
     value.mode.kind === 'exclusive' &&
+    value.keyed === undefined &&
     (value.options === DEFAULT_ACQUIRE_OPTIONS ||
       (value.options.owner === '' &&
         !value.options.reentrant &&
@@ -442,6 +488,33 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
       value.token ?? null,
       value.since,
       value.waitLimit === undefined ? null : writeRecordedDeadline(value.waitLimit),
+    ]
+  if (value.keyed === undefined)
+    return [
+      4,
+      value.id,
+      value.session,
+      value.slot,
+      value.seq,
+      value.names,
+      value.label,
+      value.holdCount,
+      value.token ?? null,
+      value.since,
+      value.waitLimit === undefined ? null : writeRecordedDeadline(value.waitLimit),
+      value.data,
+      value.rank,
+      value.permitNumbers ?? null,
+      writeMode(value.mode),
+      value.options.owner,
+      value.options.reentrant,
+      value.options.priority,
+      value.options.steal,
+      value.options.upgradeToken,
+      value.options.lockDelayMs,
+      value.options.minHoldMs,
+      value.options.fingerprint ?? null,
+      value.options.traceParent,
     ]
   return [
     4,
@@ -468,6 +541,7 @@ function writeClaimRecord(value: ClaimRecord): unknown[] {
     value.options.minHoldMs,
     value.options.fingerprint ?? null,
     value.options.traceParent,
+    value.keyed === undefined ? null : writeKeyFields(value.keyed),
   ]
 }
 
@@ -548,6 +622,12 @@ export function readCommandReply(tuple: unknown): CommandReply | undefined {
       return readAcceptedReply(tuple)
     case 11:
       return readRefusedReply(tuple)
+    case 12:
+      return readRenewedEachReply(tuple)
+    case 13:
+      return readSwappedReply(tuple)
+    case 14:
+      return readChangedReply(tuple)
     default:
       return undefined
   }
@@ -649,6 +729,47 @@ function readRefusedReply(tuple: readonly unknown[]): Extract<CommandReply, { ki
   const limit = tuple[3]
   if (tuple.length !== 4 || typeof limit !== 'number') return undefined
   return { kind: 'refused', code, message, limit }
+}
+
+function readRenewedEachReply(
+  tuple: readonly unknown[],
+): Extract<CommandReply, { kind: 'renewedEach' }> | undefined {
+  const ttlsMs = tuple[1]
+  if (tuple.length !== 2 || !isNumbers(ttlsMs)) return undefined
+  return { kind: 'renewedEach', ttlsMs }
+}
+
+function readSwappedReply(tuple: readonly unknown[]): Extract<CommandReply, { kind: 'swapped' }> | undefined {
+  const revision = tuple[1]
+  const revisions = tuple[2]
+  const tokens = tuple[3]
+  if (tuple.length !== 4 || typeof revision !== 'number' || !isNumbers(revisions) || !isNumbers(tokens))
+    return undefined
+  return { kind: 'swapped', revision, revisions, tokens }
+}
+
+function readChangedReply(tuple: readonly unknown[]): Extract<CommandReply, { kind: 'changed' }> | undefined {
+  if (tuple.length !== 1) return undefined
+  return { kind: 'changed' }
+}
+
+export function readKeyFields(tuple: unknown): KeyFields | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const key = tuple[0]
+  const createRevision = tuple[1]
+  const modRevision = tuple[2]
+  const version = tuple[3]
+  const isBinary = tuple[4]
+  if (
+    tuple.length !== 5 ||
+    typeof key !== 'string' ||
+    typeof createRevision !== 'number' ||
+    typeof modRevision !== 'number' ||
+    typeof version !== 'number' ||
+    typeof isBinary !== 'boolean'
+  )
+    return undefined
+  return { key, createRevision, modRevision, version, isBinary }
 }
 
 export function readMemberAddresses(tuple: unknown): MemberAddresses | undefined {
@@ -844,6 +965,8 @@ function readSessionRecord(tuple: readonly unknown[]): SessionRecord | undefined
       expiry,
       losses: [],
       ended: '',
+      use: 'client',
+      lease: '',
       principal: DEFAULT_PRINCIPAL,
     }
   const losses = readList(tuple[7], readNotice)
@@ -851,11 +974,33 @@ function readSessionRecord(tuple: readonly unknown[]): SessionRecord | undefined
   const name = tuple[9]
   const roles = tuple[10]
   if (
-    tuple.length !== 11 ||
     losses === undefined ||
     (ended !== '' && ended !== 'expired' && ended !== 'closed') ||
     typeof name !== 'string' ||
     !isTexts(roles)
+  )
+    return undefined
+  if (tuple.length === 11)
+    return {
+      kind: 'session',
+      id,
+      key,
+      ttlMs,
+      label,
+      openedAt,
+      expiry,
+      losses,
+      ended,
+      use: 'client',
+      lease: '',
+      principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+    }
+  const use = tuple[11]
+  const lease = tuple[12]
+  if (
+    tuple.length !== 13 ||
+    (use !== 'client' && use !== 'adapter' && use !== 'lease' && use !== 'key') ||
+    typeof lease !== 'string'
   )
     return undefined
   return {
@@ -868,6 +1013,8 @@ function readSessionRecord(tuple: readonly unknown[]): SessionRecord | undefined
     expiry,
     losses,
     ended,
+    use,
+    lease,
     principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
   }
 }
@@ -933,6 +1080,7 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
       rank: 0,
       permitNumbers: undefined,
       mode: DEFAULT_MODE,
+      keyed: undefined,
       options: DEFAULT_ACQUIRE_OPTIONS,
     }
   const data = tuple[11]
@@ -949,7 +1097,6 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
   const fingerprint = tuple[22]
   const traceParent = tuple[23]
   if (
-    tuple.length !== 24 ||
     typeof data !== 'string' ||
     typeof rank !== 'number' ||
     (permitNumbers !== null && !isNumbers(permitNumbers)) ||
@@ -965,6 +1112,49 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
     typeof traceParent !== 'string'
   )
     return undefined
+  if (tuple.length === 24)
+    return {
+      kind: 'claim',
+      id,
+      session,
+      slot,
+      seq,
+      names,
+      label,
+      holdCount,
+      token: token ?? undefined,
+      since,
+      waitLimit,
+      data,
+      rank,
+      permitNumbers: permitNumbers ?? undefined,
+      mode,
+      keyed: undefined,
+      options:
+        owner === '' &&
+        !reentrant &&
+        priority === 0 &&
+        !steal &&
+        upgradeToken === 0 &&
+        lockDelayMs === 0 &&
+        minHoldMs === 0 &&
+        fingerprint === null &&
+        traceParent === ''
+          ? DEFAULT_ACQUIRE_OPTIONS
+          : {
+              owner,
+              reentrant,
+              priority,
+              steal,
+              upgradeToken,
+              lockDelayMs,
+              minHoldMs,
+              fingerprint: fingerprint ?? undefined,
+              traceParent,
+            },
+    }
+  const keyed = tuple[24] === null ? undefined : readKeyFields(tuple[24])
+  if (tuple.length !== 25 || (keyed === undefined && tuple[24] !== null)) return undefined
   return {
     kind: 'claim',
     id,
@@ -981,6 +1171,7 @@ function readClaimRecord(tuple: readonly unknown[]): ClaimRecord | undefined {
     rank,
     permitNumbers: permitNumbers ?? undefined,
     mode,
+    keyed,
     options:
       owner === '' &&
       !reentrant &&

@@ -1,9 +1,10 @@
-import { workOf } from '../../machine/budget.js'
-import type { Acquire, Command, Principal } from '../../machine/commands/command.js'
+import { workOf, workOfName } from '../../machine/budget.js'
+import type { Acquire, Command, KeyStep, Principal } from '../../machine/commands/command.js'
+import { createsKey, SEEN } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
 /** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
-const COMMAND_BYTES = 512
+export const COMMAND_BYTES = 512
 /** A name takes about as much time and memory in the state machine as a small command. */
 const NAME_BYTES = COMMAND_BYTES
 /** An access policy of short names takes up to this many times the memory of its JSON. */
@@ -12,6 +13,10 @@ const POLICY_FACTOR = 8
 const UNKNOWN_CLAIM_WORK = 16
 /** In names: the shortest searches for a deadlock and for a claim to hold again, which are made even if the budget of the entry is spent. */
 const SEARCH_WORK = 3
+/** Each session of a batched renewal. It takes the machine about an eighth of the time of a small command. */
+const RENEWAL_BYTES = 64
+/** A swap with more steps, or longer values, does not overtake other requests. */
+const URGENT_SWAP = { stepsMax: 8, valueLengthMax: 256 } as const
 const UNKNOWN_SESSION_LANE = 0
 const ADMINISTRATIVE_LANE = -1
 const OPENING_LANE = -2
@@ -23,6 +28,11 @@ const OPENING_LANE = -2
  */
 export function laneOf(command: Command, { sessions }: ReadonlyMachine): number {
   if (command.op === 'openSession') return OPENING_LANE
+  if (command.op === 'keepAliveSessions')
+    return (
+      command.sessions.find(({ session, key }) => sessions.get(session)?.key === key)?.session ??
+      UNKNOWN_SESSION_LANE
+    )
   if (!('session' in command)) return ADMINISTRATIVE_LANE
   return sessions.get(command.session)?.key === command.key ? command.session : UNKNOWN_SESSION_LANE
 }
@@ -43,7 +53,17 @@ export function groupOf(lane: number, { sessions }: ReadonlyMachine): string {
  */
 export function isUrgent(command: Command): boolean {
   if (command.op === 'keepAlive') return true
+  if (command.op === 'swap')
+    return command.steps.length <= URGENT_SWAP.stepsMax && command.steps.every(onlyExtends)
   return !('session' in command || command.op === 'openSession' || 'by' in command)
+}
+
+/** A put with a TTL on a key that exists is how that key is renewed. */
+function onlyExtends({ action, seen, ttlMs, value = '' }: KeyStep): boolean {
+  if (action === 'compare') return true
+  return (
+    action === 'put' && seen > SEEN.taken && ttlMs !== undefined && value.length <= URGENT_SWAP.valueLengthMax
+  )
 }
 
 /**
@@ -93,6 +113,16 @@ function textBytesOf(command: Command): number {
       return bytesOf(command.result?.result)
     case 'update':
       return bytesOf(command.data)
+    case 'swap':
+      return command.steps.reduce(
+        (bytes, { name, key, value }) => bytes + bytesOf(name) + bytesOf(key) + bytesOf(value),
+        bytesOf(command.label),
+      )
+    case 'grantLease':
+      return bytesOf(command.label)
+    case 'keepAliveSessions':
+      return RENEWAL_BYTES * command.sessions.length
+    case 'openAdapter':
     case 'openSession':
       return bytesOf(command.label) + bytesOfPrincipal(command.principal)
     case 'setAccessPolicy':
@@ -126,6 +156,12 @@ function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine):
       const setsCooldown = command.op === 'release' && command.cooldownMs > 0
       return workOfClaim(claims.withToken(command.token)) * (setsCooldown ? 2 : 1)
     }
+    case 'swap':
+      // A new key may bring a session.
+      return command.steps.reduce(
+        (work, step) => work + workOfName(step.name) + (createsKey(step) ? 1 : 0),
+        0,
+      )
     case 'cancel': {
       const { reply } = sessions.get(command.session)!.slots.get(command.slot)!
       return reply.kind === 'queued' || reply.kind === 'granted' ? workOfClaim(claims.get(reply.claim)) : 0

@@ -1,6 +1,7 @@
 import { NOBODY, type NodeId, type Status } from '../../../raft/index.js'
 import { FairQueue } from '../../collections/fair-queue.js'
 import type { Command, CommandReply, SessionId } from '../../machine/commands/command.js'
+import { createsKey } from '../../machine/keys/steps.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { WorkQueue } from '../../platform/work-queue.js'
 import type { AppliedEntry } from '../applier.js'
@@ -353,6 +354,8 @@ export class Proposals {
 }
 
 /** May be dropped if its client has left before it was sent. Commands that end or renew something may not. */
-function isDroppable({ op }: Command): boolean {
-  return op === 'acquire' || op === 'openSession' || op === 'setAccessPolicy'
+function isDroppable(command: Command): boolean {
+  const { op } = command
+  if (op === 'swap') return command.steps.some(createsKey)
+  return op === 'acquire' || op === 'grantLease' || op === 'openSession' || op === 'setAccessPolicy'
 }

@@ -1,6 +1,7 @@
 import type { Queued } from '../../collections/fair-queue.js'
 import { FairScheduler, QUANTUM_MS } from '../../collections/fair-scheduler.js'
 import { Fifo } from '../../collections/fifo.js'
+import { COMMAND_BYTES } from './lanes.js'
 
 /** The user of all lanes whose items follow each other without a pause. A well-behaved session waits for the reply to a renewal. */
 const REPEATING = 'repeating'
@@ -63,9 +64,9 @@ export class RenewalQueue<T> {
   take(): Queued<T> | undefined {
     const lane = this.#order.take()
     if (lane === undefined) return undefined
-    // All renewals take the same time.
-    this.#order.charge(QUANTUM_MS)
     const queued = lane.queued.shift()!
+    // All single renewals take the same time, and a batch takes longer.
+    this.#order.charge(QUANTUM_MS * Math.max(1, queued.bytes / COMMAND_BYTES))
     this.#count(lane, -queued.bytes)
     if (lane.bytes > 0) this.#order.add(REPEATING, lane)
     else this.#lanes.delete(lane.id)

@@ -5,6 +5,7 @@ import type {
   Notice,
   SessionId,
 } from '../../machine/commands/command.js'
+import { pathOf } from '../../machine/keys/queue-keys.js'
 import type { NameChange } from '../../machine/name-change.js'
 import { ChangeHistory } from './history.js'
 import { Listeners } from './listeners.js'
@@ -33,6 +34,7 @@ export class Attachments {
   readonly #claims: Listeners<ClaimId, ClaimOutcome>
   readonly #sessions: Listeners<SessionId, 'expired' | 'closed'>
   readonly #notices: Listeners<SessionId, Notice>
+  readonly #keys: Listeners<string, undefined>
   readonly #changeListeners: ((change: NameChange) => void)[] = []
 
   /** `hashSeed`: see `LinearHashMap`. */
@@ -43,6 +45,7 @@ export class Attachments {
     this.#claims = new Listeners(hashSeed)
     this.#sessions = new Listeners(hashSeed)
     this.#notices = new Listeners(hashSeed)
+    this.#keys = new Listeners(hashSeed)
   }
 
   /** Approximate memory of all requests that wait for claims. */
@@ -75,10 +78,21 @@ export class Attachments {
     this.#changeListeners.push(listener)
   }
 
-  onChanges(changes: readonly NameChange[]): void {
+  /** Calls `listener` when the queue key with this `pathOf`, or anything about this name, has changed. Returns a function that removes it. */
+  onKeyChanged(path: string, listener: () => void): () => void {
+    return this.#keys.add(path, listener)
+  }
+
+  /** `otherNames`: see `EntryResult`. */
+  onChanges(changes: readonly NameChange[], otherNames: readonly string[] = []): void {
     this.history.onChanges(changes)
     this.usage.onChanges(changes)
     for (const listener of this.#changeListeners) changes.forEach(listener)
+    if (this.#keys.size === 0) return
+    // Once for each: a name may have thousands of changes, and as many listeners.
+    const changed = changes.flatMap(({ name, claim }) => [name, pathOf(name, claim.queueKey)])
+    for (const path of new Set([...changed, ...otherNames].filter((each) => this.#keys.has(each))))
+      this.#keys.notify(path, undefined)
   }
 
   onEvents(events: readonly MachineEvent[]): void {

@@ -44,8 +44,10 @@ export class ChangeHistory {
   onChanges(changes: readonly NameChange[]): void {
     if (changes.length === 0) return
     const before = this.#newest
-    if (changes[0]!.revision !== this.#newest + 1) this.#restartAt(changes[0]!.revision)
-    for (const change of changes) this.#append(change)
+    for (const change of changes) {
+      if (change.revision !== this.#newest + 1) this.#restartAt(change.revision)
+      this.#append(change)
+    }
     if (this.#watchers.size > 0) this.#wakeWatchersOf(changes)
     if (half(before) !== half(this.#newest)) this.onHalfReplaced()
   }

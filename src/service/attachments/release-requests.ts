@@ -50,6 +50,11 @@ export class ReleaseRequests {
     if (this.#byClaim.size > REQUESTS_MAX) this.#forgetFirst(this.#sessions.oldest!)
   }
 
+  /** The claims that they are for may have been released. */
+  has(session: SessionId): boolean {
+    return this.#byClaim.size > 0 && this.#bySession.get(String(session)) !== undefined
+  }
+
   /**
    * The requests for one reply, of claims that are still held. If there are more, the next call returns the next ones.
    * Requests for other claims are forgotten, up to `FORGOTTEN_PER_REPLY_MAX` of them: the reply ends there.

@@ -1,17 +1,26 @@
-import { UNSUPPORTED } from '../../machine/commands/refusals.js'
-import { RefusalError } from '../../protocol/refusal.js'
+import { ABSENT, type ReadKeysRequest, type SwapRequest } from '../../protocol/key-calls.js'
+import type { FrontEnd } from '../front-end.js'
+import type { StateReads } from '../state-reads.js'
+import type { Watches } from '../watches.js'
+import { AdapterSessions } from './adapter-sessions.js'
+import { KeyReads } from './key-reads.js'
+import { Leases } from './leases.js'
+import { Swaps } from './swaps.js'
 
-function refuse(): Promise<never> {
-  return Promise.reject(RefusalError.of(UNSUPPORTED))
+/** The handlers of the calls of adapters, by name. `randomKey` gives secrets from 1 to 2^53 - 1. */
+export function keyCalls(frontEnd: FrontEnd, reads: StateReads, watches: Watches, randomKey: () => number) {
+  const sessions = new AdapterSessions(frontEnd, randomKey)
+  return {
+    ...new KeyReads(frontEnd, reads, watches),
+    ...new Swaps(frontEnd, reads, sessions),
+    ...new Leases(frontEnd, reads, sessions, randomKey),
+  }
 }
 
-/** The calls of adapters need feature level 3, which no cluster of this version reaches. */
-export class KeyCalls {
-  readonly readKeys = refuse
-  readonly swap = refuse
-  readonly watchKeys = refuse
-  readonly grantLease = refuse
-  readonly renewLease = refuse
-  readonly getLease = refuse
-  readonly revokeLease = refuse
+/** Whether the call renews or releases keys, or is the guess for a swap that may. No rate limit applies to those. */
+export function maintainsKeys(method: string, request: object): boolean {
+  if (method === 'readKeys') return !(request as ReadKeysRequest).isConfirmed
+  if (method !== 'swap') return false
+  const written = (request as SwapRequest).keys.filter(({ write }) => write !== undefined)
+  return written.length > 0 && written.every(({ seen }) => seen !== ABSENT)
 }

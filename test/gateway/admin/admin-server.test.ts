@@ -153,7 +153,7 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
     const waiting = call('Acquire', { ...claim, session: other })
     await until(async () => (await call('GetName', { name: 'a' })).name.waiterCount === 1)
     assert.equal((await call('Release', { session, slot: 1, seq: 2, token })).status, 200)
-    assert.equal((await waiting).token, '2')
+    assert.equal((await waiting).token, '4')
   })
 
   it('are refused in the form of the Connect protocol, with the details of the refusal', async () => {
@@ -228,6 +228,6 @@ describe('the calls of the contract with JSON', TIMEOUT, () => {
     assert.deepEqual([status, code], [504, 'deadline_exceeded'])
     const repeated = call('Acquire', again)
     await call('Release', { session, slot: 1, seq: 2, token })
-    assert.equal(Number((await repeated).token), Number(token) + 1)
+    assert.equal(Number((await repeated).token), Number(token) + 3)
   })
 })

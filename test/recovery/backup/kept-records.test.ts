@@ -55,7 +55,7 @@ function machineWithEverything(): Machine {
   perform(acquire(1, { names: ['done'], options: ONCE }))
   perform(release(1, 1, { result: { result: 'receipt', resultTtlMs: 5_000 } }))
   perform(acquire(1, { names: ['cooling'], seq: 2 }))
-  perform(release(1, 2, { seq: 2, cooldownMs: 5_000 }))
+  perform(release(1, 3, { seq: 2, cooldownMs: 5_000 }))
   perform({
     op: 'suspend',
     session: 1,

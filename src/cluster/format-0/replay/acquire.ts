@@ -51,6 +51,7 @@ function claimOf(
     waitLimit: waitMs === null ? undefined : { at: at + waitMs },
     token: undefined,
     permitNumbers: undefined,
+    keyed: undefined,
   }
 }
 

@@ -234,6 +234,22 @@ export interface KeepAliveResponse {
   notices: ClaimNotice[];
 }
 
+export interface KeepAliveSessionsRequest {
+  /** From 1 to 1,000. */
+  sessions: SessionCredentials[];
+}
+
+/** If the call is refused, some of the sessions may have been renewed: send it again. */
+export interface KeepAliveSessionsResponse {
+  /**
+   * For each session of the request, in the same order: its TTL, which has started again. 0: it was not renewed, and never will be,
+   * because it has ended, is unknown, or has another key or user.
+   */
+  ttlMs: number[];
+  /** The ids of renewed sessions that may have notices. KeepAlive returns those, and so does an Attach stream. */
+  idsWithNotices: number[];
+}
+
 export interface CloseSessionRequest {
   session: SessionCredentials | undefined;
 }
@@ -662,6 +678,8 @@ export interface ClaimState {
   /** How many times its owner holds it: see AcquireRequest.reentrant. */
   holdCount: number;
   traceParent: string;
+  /** Set for a key of a Redis client that has no TTL: it is held until it is deleted or force-released. `ttl_left_ms` is 0 then. */
+  neverExpires?: boolean | undefined;
 }
 
 export interface NameSuspension {
@@ -1316,6 +1334,137 @@ export const KeepAliveResponse: MessageFns<KeepAliveResponse> = {
 
             message.notices.push(ClaimNotice.decode(reader, reader.uint32()));
             continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKeepAliveSessionsRequest(): KeepAliveSessionsRequest {
+  return { sessions: [] };
+}
+
+export const KeepAliveSessionsRequest: MessageFns<KeepAliveSessionsRequest> = {
+  encode(message: KeepAliveSessionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.sessions) {
+      SessionCredentials.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeepAliveSessionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeepAliveSessionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sessions.push(SessionCredentials.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKeepAliveSessionsResponse(): KeepAliveSessionsResponse {
+  return { ttlMs: [], idsWithNotices: [] };
+}
+
+export const KeepAliveSessionsResponse: MessageFns<KeepAliveSessionsResponse> = {
+  encode(message: KeepAliveSessionsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.ttlMs.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.ttlMs) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.idsWithNotices.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.idsWithNotices) {
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KeepAliveSessionsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKeepAliveSessionsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.ttlMs.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ttlMs.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.idsWithNotices.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.idsWithNotices.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
@@ -4739,6 +4888,7 @@ function createBaseClaimState(): ClaimState {
     permitNumbers: [],
     holdCount: 0,
     traceParent: "",
+    neverExpires: undefined,
   };
 }
 
@@ -4798,6 +4948,9 @@ export const ClaimState: MessageFns<ClaimState> = {
     }
     if (message.traceParent !== "") {
       writer.uint32(138).string(message.traceParent);
+    }
+    if (message.neverExpires !== undefined) {
+      writer.uint32(144).bool(message.neverExpires);
     }
     return writer;
   },
@@ -4959,6 +5112,14 @@ export const ClaimState: MessageFns<ClaimState> = {
             }
 
             message.traceParent = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.neverExpires = reader.bool();
             continue;
           }
         }
@@ -8143,6 +8304,18 @@ export const LockkeeperService = {
     responseSerialize: (value: KeepAliveResponse): Buffer => Buffer.from(KeepAliveResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): KeepAliveResponse => KeepAliveResponse.decode(value),
   },
+  /** Renews up to 1,000 sessions, each as KeepAlive does, at a small part of the cost. */
+  keepAliveSessions: {
+    path: "/lockkeeper.v1.Lockkeeper/KeepAliveSessions" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: KeepAliveSessionsRequest): Buffer =>
+      Buffer.from(KeepAliveSessionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): KeepAliveSessionsRequest => KeepAliveSessionsRequest.decode(value),
+    responseSerialize: (value: KeepAliveSessionsResponse): Buffer =>
+      Buffer.from(KeepAliveSessionsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): KeepAliveSessionsResponse => KeepAliveSessionsResponse.decode(value),
+  },
   /** Ends the session and releases everything it holds. */
   closeSession: {
     path: "/lockkeeper.v1.Lockkeeper/CloseSession" as const,
@@ -8481,6 +8654,8 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   openSession: handleUnaryCall<OpenSessionRequest, OpenSessionResponse>;
   /** Renews the session: its TTL starts again. */
   keepAlive: handleUnaryCall<KeepAliveRequest, KeepAliveResponse>;
+  /** Renews up to 1,000 sessions, each as KeepAlive does, at a small part of the cost. */
+  keepAliveSessions: handleUnaryCall<KeepAliveSessionsRequest, KeepAliveSessionsResponse>;
   /** Ends the session and releases everything it holds. */
   closeSession: handleUnaryCall<CloseSessionRequest, CloseSessionResponse>;
   /**

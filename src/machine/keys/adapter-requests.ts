@@ -1,0 +1,158 @@
+/**
+ * The requests of adapter sessions, through which a node acts for clients that have no session and don't number their
+ * requests. The keys that they make belong to a lease, or each to a session of its own.
+ */
+import type { ClaimLifecycle } from '../claim-lifecycle.js'
+import type { CommandReply, GrantLease, KeyStep, Swap } from '../commands/command.js'
+import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_MODE } from '../commands/generated.js'
+import * as refusals from '../commands/refusals.js'
+import { isGrantable } from '../grant-rule.js'
+import { clearNames } from '../leftovers.js'
+import type { Claim } from '../queues.js'
+import type { KeyFields } from '../records/generated.js'
+import { isOver, NEVER, type Session } from '../sessions.js'
+import type { KeyViews } from './key-views.js'
+import { denialOfSteps, SEEN } from './steps.js'
+import { type PlannedWrite, planSwap } from './swap-plan.js'
+
+const CHANGED: CommandReply = { kind: 'changed' }
+
+export class AdapterRequests {
+  readonly #lifecycle: ClaimLifecycle
+  readonly #keys: KeyViews
+
+  constructor(lifecycle: ClaimLifecycle, keys: KeyViews) {
+    this.#lifecycle = lifecycle
+    this.#keys = keys
+  }
+
+  /** Each request renews the session, so that a node needs no timer for it. */
+  perform(adapter: Session, request: Swap | GrantLease): CommandReply {
+    if (adapter.use !== 'adapter') return refusals.UNSUPPORTED
+    this.#lifecycle.sessions.renew(adapter, this.#lifecycle.at)
+    return request.op === 'swap' ? this.#swap(adapter, request) : this.#grantLease(adapter, request)
+  }
+
+  /** The lease gets the key of the adapter session, which no client knows. */
+  #grantLease({ key, principal }: Session, { lease, ttlMs, label }: GrantLease): CommandReply {
+    const { sessions, access, at, level } = this.#lifecycle
+    const known = sessions.withLease(lease)
+    const refused =
+      access.rules.checkRole(principal) ??
+      (known === undefined || isOver(known, at) ? undefined : refusals.LEASE_EXISTS) ??
+      sessions.checkRoom(principal.name, 1, access.rules.quotaOf(principal), level)
+    if (refused !== undefined) return refused
+    const { id } = sessions.create({ use: 'lease', lease, key, ttlMs, label, principal }, at, at + ttlMs)
+    return { kind: 'opened', session: id, ttlMs }
+  }
+
+  #swap(adapter: Session, { steps, label }: Swap): CommandReply {
+    const lifecycle = this.#lifecycle
+    const denied = denialOfSteps(lifecycle.access.rules, adapter.principal, steps)
+    if (denied !== undefined) return denied
+    this.#clear(steps)
+    if (steps.some(({ name, key, seen }) => this.#keys.modRevisionOf(name, key) !== seen)) return CHANGED
+    const claims = steps.map(({ name, key, seen }) =>
+      seen > SEEN.taken ? this.#keys.claimOf(name, key) : undefined,
+    )
+    const writes = planSwap(lifecycle, adapter, steps, claims)
+    if ('code' in writes) return writes
+    const revisions: number[] = []
+    const tokens: number[] = []
+    for (const write of writes) {
+      const claim = this.#write(adapter, write, label)
+      revisions.push(write.kind === 'compare' ? 0 : lifecycle.entryEvents.revision)
+      tokens.push(claim?.token ?? 0)
+    }
+    return { kind: 'swapped', revision: lifecycle.entryEvents.revision, revisions, tokens }
+  }
+
+  /** A queue key that has ended may be anywhere in its queue, and a new one would have the same key. */
+  #clear(steps: readonly KeyStep[]): void {
+    const lifecycle = this.#lifecycle
+    if (!lifecycle.isBehind) return
+    for (const { name, key } of steps) {
+      clearNames(lifecycle, [name])
+      if (key !== '') lifecycle.removeIfEnded(this.#keys.claimOf(name, key))
+    }
+    lifecycle.grantNewWaiters()
+  }
+
+  /** Returns the claim of the key after a put. */
+  #write(adapter: Session, write: PlannedWrite, label: string): Claim | undefined {
+    switch (write.kind) {
+      case 'compare':
+        return undefined
+      case 'remove':
+        this.#remove(adapter, write, label)
+        return undefined
+      case 'update':
+        return this.#update(write)
+      default:
+        return this.#create(adapter, write, label)
+    }
+  }
+
+  #remove(adapter: Session, { kind, old, isForced, step }: PlannedWrite, label: string): void {
+    if (!isForced) return this.#lifecycle.leave(old!, old!.token === undefined ? 'cancelled' : 'released')
+    const intervention = kind === 'remove' ? 'forceRelease' : 'steal'
+    this.#lifecycle.evict(old!, { kind: intervention, name: step.name, session: adapter.id, note: label })
+  }
+
+  #update({ old, step }: PlannedWrite): Claim {
+    const { sessions, claims, at } = this.#lifecycle
+    const claim = old!
+    if (step.ttlMs !== undefined) sessions.setTtl(sessions.get(claim.session)!, step.ttlMs, at)
+    claims.setKeyed(claim, this.#nextFields(step, claim.keyed))
+    this.#lifecycle.update(claim, step.value ?? claim.data)
+    return claim
+  }
+
+  #create(adapter: Session, write: PlannedWrite, label: string): Claim {
+    const lifecycle = this.#lifecycle
+    const { step, old } = write
+    const session = this.#sessionFor(adapter, write, label)
+    if (old !== undefined) this.#remove(adapter, write, label)
+    // Revision 1 stands for a name that is taken.
+    lifecycle.entryEvents.skipTo(SEEN.taken)
+    const claim = lifecycle.enter(session, {
+      slot: 0,
+      seq: 0,
+      names: [step.name],
+      mode: DEFAULT_MODE,
+      label: '',
+      data: step.value ?? old!.data,
+      options: DEFAULT_ACQUIRE_OPTIONS,
+      keyed: this.#nextFields(step, old?.keyed),
+    })
+    if (old !== undefined) lifecycle.claims.promote(claim)
+    if (step.key === '' || isGrantable(claim)) lifecycle.grant(claim)
+    else lifecycle.wait(claim, undefined)
+    return claim
+  }
+
+  /** A lease gets the roles of this request: they are checked again when its key has waited. */
+  #sessionFor({ principal }: Session, { step, old, lease }: PlannedWrite, label: string): Session {
+    const { sessions, at } = this.#lifecycle
+    if (lease !== undefined) {
+      sessions.setPrincipal(lease, principal)
+      return lease
+    }
+    const kept = step.ttlMs === undefined ? sessions.get(old!.session) : undefined
+    const ttlMs = kept?.ttlMs ?? step.ttlMs!
+    const expiresAt = kept?.expiry.at ?? (ttlMs === 0 ? NEVER : at + ttlMs)
+    return sessions.create({ use: 'key', lease: '', key: 0, ttlMs, label, principal }, at, expiresAt)
+  }
+
+  /** The fields of a key after a put, which must be the next change. */
+  #nextFields({ key, value, isBinary }: KeyStep, before: KeyFields | undefined): KeyFields {
+    const modRevision = this.#lifecycle.entryEvents.revision + 1
+    return {
+      key,
+      createRevision: before?.createRevision ?? modRevision,
+      modRevision,
+      version: (before?.version ?? 0) + 1,
+      isBinary: value === undefined ? before!.isBinary : isBinary,
+    }
+  }
+}

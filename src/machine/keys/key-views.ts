@@ -1,0 +1,148 @@
+/**
+ * Keys, as swaps compare them and reads show them. A raw key is the only claim that its name had when it was created. A
+ * queue key waits among the other claims of its name. As everywhere, leftovers don't count.
+ */
+import type { ClaimLifecycle } from '../claim-lifecycle.js'
+import type { Token } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import { isDue } from '../leftovers.js'
+import type { Claim, LinkedClaims, Queue, QueuePlace } from '../queues.js'
+import type { KeyFields } from '../records/generated.js'
+import { SEEN } from './steps.js'
+
+export interface KeyView extends KeyFields {
+  readonly data: string
+  /** Undefined while it waits. */
+  readonly token: Token | undefined
+  readonly user: string
+  /** '' if it has none. */
+  readonly lease: string
+  /** Cluster clock; `NEVER` without a TTL. */
+  readonly expiresAt: number
+}
+
+export interface QueueKeyRange {
+  readonly isNewestFirst: boolean
+  /** Inclusive. */
+  readonly createRevisionMax: number
+  readonly limit: number
+}
+
+export interface QueueView {
+  readonly keys: readonly KeyView[]
+  readonly hasMore: boolean
+  /** Includes leftovers. */
+  readonly count: number
+  readonly isFree: boolean
+  /** Whether the oldest queue key holds the name. */
+  readonly isHeldByOldest: boolean
+  readonly holder: Pick<Claim, 'data' | 'keyed'> | undefined
+}
+
+export class KeyViews {
+  readonly #state: ClaimLifecycle
+
+  constructor(state: ClaimLifecycle) {
+    this.#state = state
+  }
+
+  /** The claim of a key, even if it has ended. */
+  claimOf(name: string, key: string): Claim | undefined {
+    const { queues, queueKeys } = this.#state.claims
+    if (key !== '') return queueKeys.get(name, key)
+    const holder = queues.get(name)?.granted.first?.claim
+    return holder?.keyed?.key === '' ? holder : undefined
+  }
+
+  /** What `KeyStep.seen` is compared with. */
+  modRevisionOf(name: string, key: string): number {
+    const claim = this.claimOf(name, key)
+    if (claim !== undefined && !this.#state.hasEnded(claim)) return claim.keyed!.modRevision
+    return key !== '' || this.#isFree(this.#state.claims.queues.get(name)) ? SEEN.absent : SEEN.taken
+  }
+
+  get(name: string, key: string): KeyView | undefined {
+    const claim = this.claimOf(name, key)
+    return claim === undefined || this.#state.hasEnded(claim) ? undefined : this.#view(claim)
+  }
+
+  queue(name: string, { isNewestFirst, createRevisionMax, limit }: QueueKeyRange): QueueView {
+    const queue = this.#state.claims.queues.get(name)
+    const first = isNewestFirst ? newestUpTo(queue?.keys, createRevisionMax) : queue?.keys?.first
+    const keys: KeyView[] = []
+    let hasMore = false
+    for (const claim of this.#live(first, isNewestFirst)) {
+      if (claim.keyed!.createRevision > createRevisionMax) break
+      hasMore = keys.length === limit
+      if (hasMore) break
+      keys.push(this.#view(claim))
+    }
+    const [oldest] = this.#live(queue?.keys?.first, false)
+    const [holder] = this.#live(queue?.granted.first, false)
+    const isHeldByOldest = oldest?.token !== undefined
+    return {
+      keys,
+      hasMore,
+      count: queue?.keys?.count ?? 0,
+      isFree: this.#isFree(queue),
+      isHeldByOldest,
+      holder,
+    }
+  }
+
+  /** The first keys of a session, by age. */
+  ofSession(id: number, limit: number): { readonly name: string; readonly key: string }[] {
+    const keys = []
+    for (const claim of this.#state.sessions.get(id)?.claims ?? []) {
+      if (keys.length === limit) break
+      if (!this.#state.hasEnded(claim)) keys.push({ name: claim.names[0]!, key: claim.keyed!.key })
+    }
+    return keys
+  }
+
+  /** Members of a group are in nobody's way. A name with many leftovers is not free before most of them are removed. */
+  #isFree(queue: Queue | undefined): boolean {
+    if (queue === undefined) return true
+    const { at, mayHaveLeftovers } = this.#state
+    const { granted, waiting, cooldown, suspension, storedResult } = queue
+    if (granted.count + waiting.count > (mayHaveLeftovers ? LIMITS.leftoversOfFreeNameMax : 0)) return false
+    if ([cooldown, suspension, storedResult].some((each) => each !== undefined && !isDue(each, at)))
+      return false
+    return [...granted, ...waiting].every((claim) => this.#state.hasEnded(claim))
+  }
+
+  *#live(first: QueuePlace | undefined, isBackwards: boolean): Generator<Claim, void> {
+    for (let place = first; place !== undefined; place = isBackwards ? place.previous : place.next)
+      if (!this.#state.hasEnded(place.claim)) yield place.claim
+  }
+
+  #view({ keyed, data, token, session }: Claim): KeyView {
+    const { principal, lease, expiry } = this.#state.sessions.get(session)!
+    const { key, createRevision, modRevision, version, isBinary } = keyed!
+    const user = principal.name
+    return {
+      key,
+      createRevision,
+      modRevision,
+      version,
+      isBinary,
+      data,
+      token,
+      user,
+      lease,
+      expiresAt: expiry.at,
+    }
+  }
+}
+
+/** Searches from both ends: a waiter asks for its predecessor when it is last, and again when it is nearly first. */
+function newestUpTo(keys: LinkedClaims | undefined, revision: number): QueuePlace | undefined {
+  const isWithin = ({ claim }: QueuePlace): boolean => claim.keyed!.createRevision <= revision
+  let [front, back] = [keys?.first, keys?.last]
+  while (front !== undefined && back !== undefined) {
+    if (isWithin(back)) return back
+    if (!isWithin(front)) return front.previous
+    ;[front, back] = [front.next, back.previous]
+  }
+  return undefined
+}

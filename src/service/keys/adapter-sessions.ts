@@ -1,0 +1,126 @@
+import type { CommandReply, GrantLease, RequestId, Swap } from '../../machine/commands/command.js'
+import { LEFTOVERS_IN_THE_WAY, SESSION_EXPIRED } from '../../machine/commands/refusals.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import type { Caller } from '../caller.js'
+import { principalOf } from '../client-identity.js'
+import type { FrontEnd } from '../front-end.js'
+import { propose } from '../proposal.js'
+
+/** A request is repeated this often if the machine has not performed it for a reason that passes. */
+const ATTEMPTS_MAX = 20
+const RETRY_MS = 10
+
+interface AdapterSession {
+  readonly key: number
+  /** 0 until it is open. */
+  id: number
+  /** Calls that are using it. */
+  users: number
+  /** One counter for all slots, so that a slot can be used again even if its last request never got a reply. */
+  seq: number
+  slotCount: number
+  readonly freeSlots: number[]
+}
+
+/**
+ * The adapter sessions of this node, one for each principal. The state machine performs a request of such a session once,
+ * however often its batch is in the log: otherwise a late copy could take a lock again after its release.
+ */
+export class AdapterSessions {
+  readonly #frontEnd: FrontEnd
+  readonly #randomKey: () => number
+  readonly #byPrincipal = new Map<string, AdapterSession>()
+  /** Sessions that have expired are forgotten when there are this many. */
+  #sizeToPrune = 0
+
+  constructor(frontEnd: FrontEnd, randomKey: () => number) {
+    this.#frontEnd = frontEnd
+    this.#randomKey = randomKey
+  }
+
+  /** Resolves with the reply. Rejects with a `RefusalError`, for which `wasNotDone` is right. */
+  async perform(caller: Caller, make: (numbers: RequestId) => Swap | GrantLease): Promise<CommandReply> {
+    const session = this.#sessionOf(caller)
+    session.users++
+    try {
+      for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+        if (!this.#isOpen(session)) await beforeProposing(this.#open(session, caller))
+        const reply = await this.#attempt(session, caller, make)
+        if (reply === SESSION_EXPIRED) session.id = 0
+        else if (reply.kind !== 'refused' || reply.code !== 'BUSY') return reply
+        else await new Promise<void>((resolve) => this.#frontEnd.context.clock.after(RETRY_MS, resolve))
+      }
+      return LEFTOVERS_IN_THE_WAY
+    } finally {
+      session.users--
+    }
+  }
+
+  async #attempt(
+    session: AdapterSession,
+    caller: Caller,
+    make: (numbers: RequestId) => Swap | GrantLease,
+  ): Promise<CommandReply> {
+    const slot = session.freeSlots.pop() ?? session.slotCount++
+    let isProposed = false
+    try {
+      const command = make({ session: session.id, key: session.key, slot, seq: ++session.seq })
+      return await propose(this.#frontEnd, caller, command, () => {
+        isProposed = true
+      })
+    } catch (error) {
+      throw isProposed ? error : asNotProposed(error)
+    } finally {
+      session.freeSlots.push(slot)
+    }
+  }
+
+  /** Calls that arrive meanwhile send the same command, and get the same session. */
+  async #open(session: AdapterSession, caller: Caller): Promise<void> {
+    const label = `adapters of node ${this.#frontEnd.context.nodeId}`
+    const principal = principalOf(caller.principal)
+    const reply = await propose(this.#frontEnd, caller, {
+      op: 'openAdapter',
+      key: session.key,
+      label,
+      principal,
+    })
+    if (reply.kind === 'refused') throw RefusalError.of(reply)
+    if (reply.kind === 'opened') session.id = reply.session
+  }
+
+  #isOpen({ id }: AdapterSession): boolean {
+    return this.#frontEnd.context.replica.machine.sessions.get(id)?.ended === ''
+  }
+
+  #sessionOf({ principal: { name, roles } }: Caller): AdapterSession {
+    const principal = roles.length === 0 ? name : [name, ...roles].join('\n')
+    const known = this.#byPrincipal.get(principal)
+    if (known !== undefined) return known
+    if (this.#byPrincipal.size >= this.#sizeToPrune) this.#prune()
+    const session = { key: this.#randomKey(), id: 0, users: 0, seq: 0, slotCount: 0, freeSlots: [] }
+    this.#byPrincipal.set(principal, session)
+    return session
+  }
+
+  #prune(): void {
+    for (const [principal, session] of this.#byPrincipal)
+      if (session.users === 0 && !this.#isOpen(session)) this.#byPrincipal.delete(principal)
+    this.#sizeToPrune = 2 * this.#byPrincipal.size
+  }
+}
+
+/** For a step that comes before a write is proposed. */
+export async function beforeProposing<T>(step: Promise<T>): Promise<T> {
+  try {
+    return await step
+  } catch (error) {
+    throw asNotProposed(error)
+  }
+}
+
+/** `NO_LEADER` and `STOPPING` leave the outcome open, and `NOT_LEADER` does not: see `wasNotDone`. */
+function asNotProposed(error: unknown): unknown {
+  const isOpen = error instanceof RefusalError && (error.code === 'NO_LEADER' || error.code === 'STOPPING')
+  return isOpen ? new RefusalError('NOT_LEADER', error.message) : error
+}

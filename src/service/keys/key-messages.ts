@@ -1,0 +1,153 @@
+/** Converts between the calls of adapters and what the machine has of keys. */
+import type { KeyStep, Principal } from '../../machine/commands/command.js'
+import { checkCount, checkInteger, checkText } from '../../machine/commands/fields.js'
+import { LIMITS } from '../../machine/commands/limits.js'
+import { limitReached } from '../../machine/commands/refusals.js'
+import type { KeyView } from '../../machine/keys/key-views.js'
+import { denialOfKey } from '../../machine/keys/steps.js'
+import { NEVER } from '../../machine/sessions.js'
+import {
+  ABSENT,
+  KEY_LIMITS,
+  type KeyId,
+  type KeyState,
+  type KeysQuery,
+  type KeysSnapshot,
+  type QueueQuery,
+  type QueueState,
+  type SwappedKey,
+} from '../../protocol/key-calls.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import type { Replica } from '../../replica/replica.js'
+
+const NO_BYTES = Buffer.alloc(0)
+const NO_KEY = {
+  modRevision: ABSENT,
+  createRevision: 0,
+  version: 0,
+  value: undefined,
+  isGranted: false,
+  token: 0,
+  lease: '',
+  ttlLeftMs: undefined,
+  isOwn: false,
+} as const
+const NO_PUT = { value: undefined, isBinary: false, lease: '', ttlMs: undefined } as const
+
+/** @throws RefusalError */
+export function toStep({ name, key, seen, write }: SwappedKey): KeyStep {
+  if (write?.kind !== 'put') return { name, key, seen, action: write?.kind ?? 'compare', ...NO_PUT }
+  const { lifetime } = write
+  // To the machine, a TTL of 0 is none at all, and a put without a lease keeps the present one.
+  const problem =
+    lifetime.kind === 'ttl'
+      ? checkInteger('the TTL in ms', lifetime.ttlMs, 1, KEY_LIMITS.ttlMsMax)
+      : lifetime.kind === 'lease'
+        ? checkText('lease', lifetime.lease, 1, LIMITS.leaseIdBytesMax)
+        : undefined
+  if (problem !== undefined) throw RefusalError.of(problem)
+  const text = write.value?.toString('utf8')
+  // U+FFFD stands for bytes that are not UTF-8, and the data of a claim can't have it.
+  const isBinary = text?.includes('\ufffd') ?? false
+  return {
+    name,
+    key,
+    seen,
+    action: write.isNewHolder ? 'succeed' : 'put',
+    value: isBinary ? write.value!.toString('base64') : text,
+    isBinary,
+    lease: lifetime.kind === 'lease' ? lifetime.lease : '',
+    ttlMs: lifetime.kind === 'ttl' ? lifetime.ttlMs : lifetime.kind === 'forever' ? 0 : undefined,
+  }
+}
+
+/** @throws RefusalError if it is invalid in any state */
+export function checkQuery({ keys, queues }: KeysQuery): void {
+  const checkName = (name: string) => checkText('name', name, 1, LIMITS.nameBytesMax)
+  let problem =
+    checkCount('keys', keys.length, 0, KEY_LIMITS.keysMax) ??
+    checkCount('queues', queues.length, 0, KEY_LIMITS.queuesMax)
+  for (const { name, key } of keys)
+    problem ??= checkName(name) ?? checkText('key', key, 0, LIMITS.queueKeyBytesMax)
+  for (const { name, limit } of queues)
+    problem ??= checkName(name) ?? checkInteger('limit', limit, 0, KEY_LIMITS.listedMax)
+  if (problem !== undefined) throw RefusalError.of(problem)
+}
+
+/** What this node has now, as far as the principal may see it. @throws RefusalError */
+export function snapshotOf(
+  replica: Pick<Replica, 'machine' | 'clusterNow'>,
+  principal: Principal,
+  { keys, queues }: KeysQuery,
+): KeysSnapshot {
+  const reader = new KeyReader(replica, principal)
+  return {
+    revision: replica.machine.revision,
+    keys: keys.map((id) => reader.key(id)),
+    queues: queues.map((query) => reader.queue(query)),
+  }
+}
+
+/** Makes the parts of one response. */
+class KeyReader {
+  readonly #machine: Replica['machine']
+  readonly #now: number
+  readonly #principal: Principal
+  #bytes = 0
+
+  constructor(replica: Pick<Replica, 'machine' | 'clusterNow'>, principal: Principal) {
+    this.#machine = replica.machine
+    this.#now = replica.clusterNow()
+    this.#principal = principal
+  }
+
+  key({ name, key }: KeyId): KeyState {
+    const { access, keys } = this.#machine
+    const denied = denialOfKey(access.rules, this.#principal, name)
+    if (denied !== undefined) throw RefusalError.of(denied)
+    const view = keys.get(name, key)
+    if (view === undefined) return { key, ...NO_KEY, modRevision: keys.modRevisionOf(name, key) }
+    const isShown =
+      view.user === this.#principal.name || access.rules.authorize(this.#principal, 'read', name).isAllowed
+    return this.#state(view, isShown)
+  }
+
+  queue({ name, order, createRevisionMax, limit }: QueueQuery): QueueState {
+    const denied = this.#machine.access.rules.check(this.#principal, 'read', [name])
+    if (denied !== undefined) throw RefusalError.of(denied)
+    const { keys, hasMore, count, isFree, isHeldByOldest, holder } = this.#machine.keys.queue(name, {
+      isNewestFirst: order === 'newestFirst',
+      createRevisionMax: createRevisionMax || Number.MAX_SAFE_INTEGER,
+      limit,
+    })
+    const hasGate = !isFree && !isHeldByOldest
+    const holderData =
+      hasGate && holder ? this.#value(holder.data, holder.keyed?.isBinary ?? false) : NO_BYTES
+    return { keys: keys.map((view) => this.#state(view, true)), hasMore, count, isFree, hasGate, holderData }
+  }
+
+  #state(view: KeyView, isShown: boolean): KeyState {
+    const { key, modRevision, createRevision, version, token, expiresAt } = view
+    return {
+      key,
+      modRevision,
+      createRevision,
+      version,
+      value: isShown ? this.#value(view.data, view.isBinary) : undefined,
+      isGranted: token !== undefined,
+      token: isShown ? (token ?? 0) : 0,
+      lease: isShown ? view.lease : '',
+      ttlLeftMs: expiresAt === NEVER ? undefined : Math.max(0, expiresAt - this.#now),
+      isOwn: view.user === this.#principal.name,
+    }
+  }
+
+  #value(data: string, isBinary: boolean): Buffer {
+    const value = Buffer.from(data, isBinary ? 'base64' : 'utf8')
+    this.#bytes += value.length
+    if (this.#bytes <= KEY_LIMITS.readBytesMax) return value
+    throw RefusalError.of(
+      limitReached('bytes of values in one read', KEY_LIMITS.readBytesMax, 'read fewer keys'),
+    )
+  }
+}

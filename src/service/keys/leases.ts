@@ -1,0 +1,111 @@
+import { LEASE_FOREIGN } from '../../machine/commands/refusals.js'
+import type { ReadonlySession } from '../../machine/readonly-machine.js'
+import { isOver } from '../../machine/sessions.js'
+import {
+  type GrantLeaseRequest,
+  KEY_CALLS,
+  KEY_LIMITS,
+  type LeaseId,
+  type LeaseRequest,
+} from '../../protocol/key-calls.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import type { Caller } from '../caller.js'
+import type { FrontEnd } from '../front-end.js'
+import { propose } from '../proposal.js'
+import type { StateReads } from '../state-reads.js'
+import { type AdapterSessions, beforeProposing } from './adapter-sessions.js'
+import { checkLevel } from './key-reads.js'
+
+const LEASE_ID = /^-?[1-9]\d{0,18}$/
+
+/** The calls for leases, by name. A lease is a session whose key only the nodes know, so they check whose it is. */
+export class Leases {
+  readonly #frontEnd: FrontEnd
+  readonly #reads: StateReads
+  readonly #sessions: AdapterSessions
+  readonly #randomKey: () => number
+
+  constructor(frontEnd: FrontEnd, reads: StateReads, sessions: AdapterSessions, randomKey: () => number) {
+    this.#frontEnd = frontEnd
+    this.#reads = reads
+    this.#sessions = sessions
+    this.#randomKey = randomKey
+  }
+
+  readonly grantLease = async (request: GrantLeaseRequest, caller: Caller): Promise<Buffer> => {
+    const { ttlMs, label } = request
+    const lease = request.lease || String(this.#randomKey())
+    if (!LEASE_ID.test(lease))
+      throw new RefusalError('INVALID', 'the id of a lease must be a 64-bit integer other than 0')
+    if (this.#frontEnd.context.replica.machine.level < 3) await beforeProposing(this.#reads.confirm(caller))
+    checkLevel(this.#frontEnd)
+    const reply = await this.#sessions.perform(caller, (numbers) => ({
+      op: 'grantLease',
+      ...numbers,
+      lease,
+      ttlMs,
+      label,
+    }))
+    if (reply.kind === 'refused') throw RefusalError.of(reply)
+    return this.#encoded(lease, ttlMs)
+  }
+
+  readonly renewLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
+    this.#perform('keepAlive', lease, caller)
+
+  readonly revokeLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
+    this.#perform('closeSession', lease, caller)
+
+  readonly getLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
+    this.#reads.read(caller, () => {
+      const { replica } = this.#frontEnd.context
+      const session = this.#own(lease, caller)
+      return KEY_CALLS.getLease.responseSerialize({
+        revision: replica.machine.revision,
+        lease,
+        ttlMs: session?.ttlMs ?? 0,
+        ttlLeftMs: Math.max(0, (session?.expiry.at ?? 0) - replica.clusterNow()),
+        keys: session === undefined ? [] : replica.machine.keys.ofSession(session.id, KEY_LIMITS.listedMax),
+      })
+    })
+
+  /** This node may not know the lease yet, or may still know an earlier one with the same id. */
+  async #perform(op: 'keepAlive' | 'closeSession', lease: LeaseId, caller: Caller): Promise<Buffer> {
+    const known = this.#open(lease)
+    const isOwn = known?.principal.name === caller.principal.name
+    if (isOwn && (await this.#isPerformed(op, known, caller))) return this.#encoded(lease, known.ttlMs)
+    // A reply from the log is as new as a confirmed read.
+    if (!isOwn) await this.#reads.confirm(caller)
+    const session = this.#own(lease, caller)
+    const isOther = session !== undefined && !(isOwn && session.id === known.id)
+    return this.#encoded(lease, isOther && (await this.#isPerformed(op, session, caller)) ? session.ttlMs : 0)
+  }
+
+  async #isPerformed(
+    op: 'keepAlive' | 'closeSession',
+    { id, key }: ReadonlySession,
+    caller: Caller,
+  ): Promise<boolean> {
+    return (await propose(this.#frontEnd, caller, { op, session: id, key })).kind !== 'refused'
+  }
+
+  #open(lease: LeaseId): ReadonlySession | undefined {
+    const { sessions, at } = this.#frontEnd.context.replica.machine
+    const session = sessions.withLease(lease)
+    return session === undefined || isOver(session, at) ? undefined : session
+  }
+
+  /** This node's state must be at least as new as the call. @throws RefusalError */
+  #own(lease: LeaseId, { principal }: Caller): ReadonlySession | undefined {
+    checkLevel(this.#frontEnd)
+    const session = this.#open(lease)
+    if (session !== undefined && session.principal.name !== principal.name)
+      throw RefusalError.of(LEASE_FOREIGN)
+    return session
+  }
+
+  #encoded(lease: LeaseId, ttlMs: number): Buffer {
+    const { revision } = this.#frontEnd.context.replica.machine
+    return KEY_CALLS.grantLease.responseSerialize({ revision, lease, ttlMs })
+  }
+}

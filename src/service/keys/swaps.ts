@@ -1,0 +1,114 @@
+import type { KeyStep, Swap } from '../../machine/commands/command.js'
+import { validateCommand } from '../../machine/commands/validate.js'
+import { createsKey, denialOfSteps, SEEN } from '../../machine/keys/steps.js'
+import { KEY_CALLS, type SwapRequest, type SwapResponse } from '../../protocol/key-calls.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import type { EndAudit } from '../audit.js'
+import type { Caller } from '../caller.js'
+import type { FrontEnd } from '../front-end.js'
+import type { StateReads } from '../state-reads.js'
+import { type AdapterSessions, beforeProposing } from './adapter-sessions.js'
+import { snapshotOf, toStep } from './key-messages.js'
+import { checkLevel } from './key-reads.js'
+
+const NOTHING = Buffer.alloc(0)
+const ANY_NUMBERS = { session: 1, key: 1, slot: 0, seq: 1 } as const
+const encoded = KEY_CALLS.swap.responseSerialize
+
+/** The call `swap`. One that would fail is answered by a confirmed read, so clients that poll write nothing to the log. */
+export class Swaps {
+  readonly #frontEnd: FrontEnd
+  readonly #reads: StateReads
+  readonly #sessions: AdapterSessions
+
+  constructor(frontEnd: FrontEnd, reads: StateReads, sessions: AdapterSessions) {
+    this.#frontEnd = frontEnd
+    this.#reads = reads
+    this.#sessions = sessions
+  }
+
+  readonly swap = async ({ keys, label }: SwapRequest, caller: Caller): Promise<Buffer> => {
+    const steps = keys.map(toStep)
+    const problem = validateCommand({ op: 'swap', ...ANY_NUMBERS, steps, label })
+    if (problem !== undefined) throw RefusalError.of(problem)
+    if (!this.#mayApply(steps, caller)) {
+      const response = await beforeProposing(this.#reads.read(caller, () => this.#withoutLog(steps, caller)))
+      if (response !== NOTHING) return response
+    }
+    const audits = this.#auditForced(steps, label, caller)
+    try {
+      const response = await this.#propose(steps, label, caller)
+      if (response.outcome === 'applied') for (const end of audits) end('OK')
+      return encoded(response)
+    } catch (error) {
+      for (const end of audits) end(error instanceof RefusalError ? error.code : 'INTERNAL')
+      throw error
+    }
+  }
+
+  async #propose(steps: readonly KeyStep[], label: string, caller: Caller): Promise<SwapResponse> {
+    const reply = await this.#sessions.perform(
+      caller,
+      ({ session, key, slot, seq }): Swap => ({ op: 'swap', session, key, slot, seq, steps, label }),
+    )
+    if (reply.kind === 'changed') return this.#changed(steps, caller)
+    if (reply.kind === 'refused') throw RefusalError.of(reply)
+    if (reply.kind !== 'swapped') throw new Error(`a swap got the reply '${reply.kind}'`)
+    const keys = reply.revisions.map((revision, k) => ({ revision, token: reply.tokens[k]! }))
+    return { outcome: 'applied', revision: reply.revision, keys }
+  }
+
+  /** Whether it writes something, and this node's state, which may be old, gives no reason against it. */
+  #mayApply(steps: readonly KeyStep[], { principal }: Caller): boolean {
+    const { machine } = this.#frontEnd.context.replica
+    if (machine.level < 3 || denialOfSteps(machine.access.rules, principal, steps) !== undefined) return false
+    return steps.some(isWrite) && steps.every((step) => this.#isAsSeen(step) || this.#mayBeFreeSoon(step))
+  }
+
+  #isAsSeen({ name, key, seen }: KeyStep): boolean {
+    return this.#frontEnd.context.replica.machine.keys.modRevisionOf(name, key) === seen
+  }
+
+  /** The TTL of the key has passed, and the entry of the swap may be the first one to say so. */
+  #mayBeFreeSoon(step: KeyStep): boolean {
+    const { replica } = this.#frontEnd.context
+    const view = createsKey(step) ? replica.machine.keys.get(step.name, step.key) : undefined
+    return view !== undefined && view.expiresAt <= replica.clusterNow()
+  }
+
+  /** The response, if the confirmed state decides it; otherwise `NOTHING`. */
+  #withoutLog(steps: readonly KeyStep[], caller: Caller): Buffer {
+    const { machine } = this.#frontEnd.context.replica
+    checkLevel(this.#frontEnd)
+    const denied = denialOfSteps(machine.access.rules, caller.principal, steps)
+    if (denied !== undefined) throw RefusalError.of(denied)
+    if (!steps.every((step) => this.#isAsSeen(step))) return encoded(this.#changed(steps, caller))
+    if (steps.some(isWrite)) return NOTHING
+    const keys = steps.map(() => ({ revision: 0, token: 0 }))
+    return encoded({ outcome: 'applied', revision: machine.revision, keys })
+  }
+
+  /** This node's state must be at least as new as the call. */
+  #changed(steps: readonly KeyStep[], { principal }: Caller): SwapResponse {
+    const { revision, keys } = snapshotOf(this.#frontEnd.context.replica, principal, {
+      keys: steps,
+      queues: [],
+    })
+    return { outcome: 'changed', revision, keys }
+  }
+
+  /** A write to another user's key is an intervention. This node has each key as the swap has seen it. */
+  #auditForced(steps: readonly KeyStep[], note: string, { audit, principal }: Caller): EndAudit[] {
+    if (audit === undefined) return []
+    const { keys } = this.#frontEnd.context.replica.machine
+    return steps.flatMap((step) => {
+      const view = isWrite(step) && step.seen > SEEN.taken ? keys.get(step.name, step.key) : undefined
+      if (view === undefined || view.user === principal.name) return []
+      return audit('forceRelease', { name: step.name, token: view.token, note })
+    })
+  }
+}
+
+function isWrite({ action }: KeyStep): boolean {
+  return action !== 'compare'
+}
