@@ -36,15 +36,18 @@ describe('the table of locks', () => {
     assert.equal(
       locksTable([HELD, other]),
       [
-        'NAME       HOLDER                 MODE       TOKEN  HELD FOR  TTL LEFT  WAITING  MEMBERS',
-        'orders/42  backup.sh (ann@web-1)  exclusive     17     1m 1s      7.2s        3        0',
-        'z          session 5              exclusive      9     1m 1s      7.2s        0        0',
+        'NAME       HOLDER                 MODE       TOKEN  HELD FOR  TTL LEFT  WAITING  MEMBERS  KIND  STATE',
+        'orders/42  backup.sh (ann@web-1)  exclusive     17     1m 1s      7.2s        3        0  lock  contended',
+        'z          session 5              exclusive      9     1m 1s      7.2s        0        0  lock  held',
       ].join('\n'),
     )
   })
 
   it('shows a lock that is waited for but not held', () => {
-    assert.match(locksTable([{ ...PLAIN_NAME_INFO, name: 'a', waiterCount: 2 }]), /^a +- +- +- +- +- +2 +0$/m)
+    assert.match(
+      locksTable([{ ...PLAIN_NAME_INFO, name: 'a', waiterCount: 2 }]),
+      /^a +- +- +- +- +- +2 +0 +- +contended$/m,
+    )
   })
 
   it('shows why a lock that nobody holds is not granted', () => {

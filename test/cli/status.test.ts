@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { askAll } from '../../src/cli/commands/status.js'
 import { leaderOf, type Report, statusJson } from '../../src/cli/printing/cluster.js'
 import { statusText } from '../../src/cli/printing/cluster-text.js'
+import { healthOf } from '../../src/cli/printing/health.js'
 import { type Connector, type NodeInfo, UnreachableError } from '../../src/client/index.js'
 import { GetStatusResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 
@@ -54,7 +55,53 @@ const silent = (nodeId: number): Report => ({ address: `h:710${nodeId}`, problem
 const fencedOff = (nodeId: number, role: NodeInfo['role'] = 'candidate') =>
   replied(nodeId, role, 0, { commitIndex: 0, fenceReason: 'its disk was replaced' })
 
+describe('the health of a cluster', () => {
+  const healthText = (...reports: Report[]) => `${healthOf(reports).text}: ${healthOf(reports).detail}`
+  const without3 = {
+    topology: { leaderId: 1, members: MEMBERS.map((it) => ({ ...it, connected: it.id !== 3 })) },
+  }
+
+  it('says how many failures the voters tolerate', () => {
+    const two = [replied(1, 'leader', 7), replied(2, 'follower', 7)]
+    assert.equal(
+      healthText(...two, replied(3, 'follower', 7)),
+      'Healthy: 3 of 3 nodes are up. It tolerates 1 failure.',
+    )
+    assert.equal(
+      healthText(...two, replied(3, 'learner', 7)),
+      'Healthy: 3 of 3 nodes are up. One failure can stop it.',
+    )
+  })
+
+  it('is degraded if a node is down or fenced off, or if new locks are refused', () => {
+    const two = [replied(1, 'leader', 7, without3), replied(2, 'follower', 7, without3)]
+    assert.equal(
+      healthText(...two, silent(3)),
+      'Degraded: 2 of 3 nodes are up. Node 3: unreachable. One failure can stop it.',
+    )
+    assert.match(healthText(...two, fencedOff(3)), /^Degraded: 2 of 3 nodes are up. Node 3: fenced off./)
+    assert.match(
+      healthText(replied(1, 'leader', 7, { shortage: 'low memory' })),
+      /^Degraded: .* New locks are refused/,
+    )
+  })
+
+  it('counts nodes that only their peers can reach as up', () => {
+    assert.equal(healthText(replied(1, 'leader', 7)), 'Healthy: 3 of 3 nodes are up.')
+  })
+
+  it('is not healthy without a leader or a reply', () => {
+    assert.match(healthText(replied(1, 'candidate', 7)), /^No leader/)
+    assert.equal(healthText(silent(1)), 'Unknown: No node answers.')
+  })
+})
+
 describe('lockkeeper status', () => {
+  it('shows free space in the largest unit that fits', () => {
+    const reserves = [{ resource: 'disk', freeBytes: 71_536 * MIB, reserveBytes: 0 }] as const
+    assert.match(statusText([replied(1, 'leader', 7, { reserves })]), / 69\.9 GiB /)
+  })
+
   it('says first that two foundings answer, and shows no node of one as a member of the other', () => {
     const of = (foundingId: number, leaderId: number, members = MEMBERS) => ({
       topology: { leaderId, members: [...members], foundingId },
@@ -77,8 +124,8 @@ describe('lockkeeper status', () => {
         'Cluster three: node 2 is the leader (term 7).',
         '',
         'NODE  ADDRESS  ROLE         TERM  COMMITTED  APPLIED  SESSIONS  NAMES  DISK FREE  HEAP FREE  VERSION',
-        '   1  h:7101   follower        7          9        9         2      4    500 MiB      0 MiB  0.1.0',
-        '   2  h:7102   leader          7          9        9         2      4    500 MiB      0 MiB  0.1.0',
+        '   1  h:7101   follower        7          9        9         2      4    500 MiB        0 B  0.1.0',
+        '   2  h:7102   leader          7          9        9         2      4    500 MiB        0 B  0.1.0',
         '   3  h:7103   unreachable     -          -        -         -      -          -          -  -',
       ].join('\n'),
     )

@@ -49,6 +49,20 @@ describe('lockkeeper why', () => {
     assert.doesNotMatch(whyText('a', [name('a', 1, 1, 1)]), /It has waited/)
   })
 
+  it('escapes control characters in names, labels and notes', () => {
+    const held = name('a\u202e', 1)
+    const holders = [{ ...held.holders[0]!, label: 'x\u2066' }]
+    assert.equal(
+      whyText('a\u202e', [{ ...held, holders, suspension: { leftMs: 0, note: '\u200f' } }]),
+      [
+        'Nobody waits for "a\\u{202e}".',
+        'It is granted to nobody now: suspended until it is resumed (\\u{200f}).',
+        '"a\\u{202e}" is held by x\\u{2066} (ada) for 1.0s, token 1.',
+      ].join('\n'),
+    )
+    assert.equal(whyText('c\u202e', []), '"c\\u{202e}" is not in use.')
+  })
+
   it('says that a name is free', () => {
     assert.equal(whyText('c', [name('a', 1)]), '"c" is not in use.')
   })

@@ -4,7 +4,7 @@ import { EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption } from '../options.js'
 import { repeated, validLabel } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print, printError } from '../printing/print.js'
+import { printError, printEscaped } from '../printing/print.js'
 import { withReaders } from '../reader.js'
 import { nameWarnings, oneRole } from '../rules.js'
 
@@ -47,7 +47,7 @@ export function addCan(program: Command): void {
         const unknown = roles.length > 0 ? '' : '; add --role for those in its certificate or token'
         const why =
           rule === undefined ? `no rule allows it${unknown}` : `role "${role}" has "${ruleText(rule)}"`
-        print(`${allowed ? 'Yes' : 'No'}: ${why}.`)
+        printEscaped(`${allowed ? 'Yes' : 'No'}: ${why}.`)
         for (const warning of nameWarnings('user', user)) printError(warning)
         if (!allowed && !enabled)
           printError('warning: access control is disabled, so it is allowed until "lockkeeper auth enable"')

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { addressesOf, connectOption, type HoldFlags, labelOption, ttlOption, waitOption } from '../options.js'
 import { validData, validName } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { printEscaped } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
 import { runAndRelease } from '../running/held-command.js'
 import { withSession } from '../running/session.js'
@@ -50,7 +50,7 @@ export function addElect(program: Command): void {
         const leadership = await acquire(session, [name], (waiting) =>
           election.campaign(value, { ...waiting, label, ifAvailable: false }),
         )
-        if (command.length === 0) print(`elected leader of "${name}" with token ${leadership.token}`)
+        if (command.length === 0) printEscaped(`elected leader of "${name}" with token ${leadership.token}`)
         return await runAndRelease(leadership, command, session)
       })
     })

@@ -6,7 +6,7 @@ import { addressesOf, connectOption, type HolderFlags, noteOption, tokenOption }
 import { validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print, printError } from '../printing/print.js'
+import { printError, printEscaped } from '../printing/print.js'
 import { withReaders } from '../reader.js'
 import { intervene } from '../running/intervene.js'
 
@@ -40,7 +40,7 @@ export function addForceRelease(program: Command): void {
     .action(async (name: string, { prefix = false, token = 0, note = '' }: ForceFlags, self: Command) => {
       const release = async (keeper: Keeper, each: string): Promise<void> => {
         const count = await keeper.forceRelease(each, { token, note })
-        print(`Took "${each}" from ${formatCount(count, 'holder')}.`)
+        printEscaped(`Took "${each}" from ${formatCount(count, 'holder')}.`)
       }
       await intervene(addressesOf(self), async (keeper) => {
         if (!prefix) return await release(keeper, name)

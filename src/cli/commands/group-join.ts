@@ -3,7 +3,7 @@ import { addressesOf, connectOption, type HoldFlags, labelOption, ttlOption } fr
 import { validData, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfRunning } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { printEscaped } from '../printing/print.js'
 import { runAndRelease } from '../running/held-command.js'
 import { withSession } from '../running/session.js'
 
@@ -44,7 +44,7 @@ export function addGroupJoin(parent: Command): void {
         if (command.length === 0) {
           const ahead = await group.ahead(membership)
           const members = formatCount(ahead.length, 'member')
-          print(`joined "${name}" with token ${membership.token}, behind ${members}`)
+          printEscaped(`joined "${name}" with token ${membership.token}, behind ${members}`)
         }
         return await runAndRelease(membership, command, session)
       })

@@ -4,7 +4,7 @@ import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printList } from '../printing/list.js'
 import { MEMBERS } from '../printing/name.js'
-import { renderTable } from '../printing/table.js'
+import { printable, renderTable } from '../printing/table.js'
 import { withReaders } from '../reader.js'
 
 const HELP = `
@@ -26,7 +26,7 @@ export function addGroupList(parent: Command): void {
     .action(async (name: string, { json = false }: JsonFlag, self: Command) => {
       await withReaders(addressesOf(self), ({ reader }) =>
         printList(reader.claims(name, 'members'), json, (members) =>
-          members.length === 0 ? `"${name}" has no members.` : renderTable(MEMBERS, members),
+          members.length === 0 ? `"${printable(name)}" has no members.` : renderTable(MEMBERS, members),
         ),
       )
     })

@@ -10,6 +10,7 @@ import { unavailability } from '../printing/name.js'
 import { noLocksText } from '../printing/no-locks.js'
 import { printError } from '../printing/print.js'
 import { type Column, renderTable } from '../printing/table.js'
+import { TOP } from '../printing/top.js'
 import { withReaders } from '../reader.js'
 
 const HELP = `
@@ -62,6 +63,8 @@ const COLUMNS: readonly Column<LockRow>[] = [
   },
   { title: 'WAITING', align: 'right', cell: ({ state }) => String(state.waiterCount) },
   { title: 'MEMBERS', align: 'right', cell: ({ state }) => String(state.memberCount) },
+  { title: TOP.kind.title, cell: ({ state }) => TOP.kind.cell(state) },
+  { title: TOP.state.title, cell: ({ state }) => TOP.state.cell(state) },
 ]
 
 /** With a row for each holder. */

@@ -3,7 +3,7 @@ import { addressesOf, connectOption, type HolderFlags, noteOption, tokenOption }
 import { validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { printEscaped } from '../printing/print.js'
 import { intervene } from '../running/intervene.js'
 
 const HELP = `
@@ -29,6 +29,6 @@ export function addRequestRelease(program: Command): void {
       const count = await intervene(addressesOf(self), (keeper) =>
         keeper.requestRelease(name, { token, note }),
       )
-      print(`Asked ${formatCount(count, 'holder')} to release "${name}".`)
+      printEscaped(`Asked ${formatCount(count, 'holder')} to release "${name}".`)
     })
 }

@@ -3,11 +3,11 @@ import { LIMITS } from '../../machine/commands/limits.js'
 import { parseSize } from '../../platform/input/sizes.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption, type JsonFlag, jsonOption } from '../options.js'
+import { formatBytes } from '../printing/bytes.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
 import { withReaders } from '../reader.js'
 
-const UNITS = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, B: 1 } as const
 const NOT_UPGRADED =
   'stored results have no quota of their own until all nodes are upgraded; see "lockkeeper status"'
 
@@ -32,7 +32,7 @@ export function addResults(program: Command): void {
     .command('results')
     .summary('show or set the quota of stored results')
     .description('Shows how much of their quota the stored results use, or sets the quota.')
-    .option('--set-quota <size>', `such as 256MiB; up to ${sizeText(LIMITS.resultQuotaBytesMax)}`, size)
+    .option('--set-quota <size>', `such as 256MiB; up to ${formatBytes(LIMITS.resultQuotaBytesMax)}`, size)
     .addOption(jsonOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
@@ -45,7 +45,7 @@ export function addResults(program: Command): void {
         return { ...results, quotaBytes: setQuota }
       })
       const { count, usedBytes, quotaBytes } = usage
-      const share = `${sizeText(usedBytes)} of ${sizeText(quotaBytes)} (${Math.floor((100 * usedBytes) / quotaBytes)}%)`
+      const share = `${formatBytes(usedBytes)} of ${formatBytes(quotaBytes)} (${Math.floor((100 * usedBytes) / quotaBytes)}%)`
       print(json ? JSON.stringify(usage) : `Stored results: ${count}, using ${share}`)
     })
 }
@@ -54,11 +54,6 @@ function size(text: string): number {
   const bytes = parseSize(text) ?? 0
   if (bytes >= 1 && bytes <= LIMITS.resultQuotaBytesMax) return bytes
   throw new InvalidArgumentError(
-    `It must be a size with a unit, such as 256MiB, up to ${sizeText(LIMITS.resultQuotaBytesMax)}.`,
+    `It must be a size with a unit, such as 256MiB, up to ${formatBytes(LIMITS.resultQuotaBytesMax)}.`,
   )
-}
-
-function sizeText(bytes: number): string {
-  const [unit, factor] = Object.entries(UNITS).find(([, factor]) => bytes >= factor) ?? ['B', 1]
-  return `${Number((bytes / factor).toFixed(1))} ${unit}`
 }

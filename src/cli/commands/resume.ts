@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { addressesOf, connectOption, type NoteFlag, noteOption } from '../options.js'
 import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { printEscaped } from '../printing/print.js'
 import { intervene } from '../running/intervene.js'
 
 const HELP = `
@@ -22,6 +22,6 @@ export function addResume(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (name: string, { note = '' }: NoteFlag, self: Command) => {
       await intervene(addressesOf(self), (keeper) => keeper.resume(name, { note }))
-      print(`Resumed "${name}".`)
+      printEscaped(`Resumed "${name}".`)
     })
 }

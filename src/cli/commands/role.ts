@@ -5,7 +5,7 @@ import { validLabel } from '../parsers.js'
 import { changePolicy, withOne, withoutOne } from '../policy.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodes, exitCodesOfConnecting } from '../printing/help.js'
-import { print, printError } from '../printing/print.js'
+import { printError, printEscaped } from '../printing/print.js'
 import { nameWarnings, parseRules, ruleWarnings } from '../rules.js'
 
 const HELP = `
@@ -74,7 +74,7 @@ export function addRole(program: Command): void {
     .action(async (name: string, { allow = [], deny = [], limit: quota }: RuleFlags, self: Command) => {
       const rules = [...allow, ...deny]
       await changePolicy(self, ({ roles }) => ({ roles: withOne(roles, { name, rules, quota }) }))
-      print(`The role "${name}" has ${formatCount(rules.length, 'rule')}.`)
+      printEscaped(`The role "${name}" has ${formatCount(rules.length, 'rule')}.`)
       for (const warning of [...nameWarnings('role', name), ...ruleWarnings(name, rules)]) printError(warning)
     })
   role
@@ -86,7 +86,7 @@ export function addRole(program: Command): void {
     .addHelpText('after', REMOVE_HELP)
     .action(async (name: string, _: object, self: Command) => {
       await changePolicy(self, ({ roles }) => ({ roles: withoutOne(roles, name, 'role') }))
-      print(`There is no role "${name}" any more.`)
+      printEscaped(`There is no role "${name}" any more.`)
     })
 }
 

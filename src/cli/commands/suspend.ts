@@ -4,7 +4,7 @@ import { addressesOf, connectOption, type NoteFlag, noteOption } from '../option
 import { duration, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { print } from '../printing/print.js'
+import { printEscaped } from '../printing/print.js'
 import { intervene } from '../running/intervene.js'
 
 const HELP = `
@@ -38,6 +38,6 @@ export function addSuspend(program: Command): void {
     .action(async (name: string, { for: forMs, note }: SuspendFlags, self: Command) => {
       const options = { ...(forMs !== undefined && { forMs }), ...(note !== undefined && { note }) }
       const count = await intervene(addressesOf(self), (keeper) => keeper.suspend(name, options))
-      print(`Suspended "${name}", and asked ${formatCount(count, 'holder')} to release it.`)
+      printEscaped(`Suspended "${name}", and asked ${formatCount(count, 'holder')} to release it.`)
     })
 }

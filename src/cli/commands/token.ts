@@ -6,6 +6,7 @@ import { connectOption } from '../options.js'
 import { changePolicy } from '../policy.js'
 import { exitCodes, exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
+import { printable } from '../printing/table.js'
 
 const SECRET_BYTES = 32
 
@@ -52,7 +53,9 @@ export function addToken(program: Command): void {
       const hash = createHash('sha256').update(secret).digest('hex')
       await changePolicy(self, ({ tokens }) => ({ tokens: [...tokens, { hash, user }] }))
       print(secret)
-      process.stderr.write(`This is token ${tokenId(hash)} of ${user}, for "lockkeeper token revoke".\n`)
+      process.stderr.write(
+        `This is token ${tokenId(hash)} of ${printable(user)}, for "lockkeeper token revoke".\n`,
+      )
     })
   token
     .command('revoke')

@@ -6,7 +6,7 @@ import type { Reader } from '../../client/reading/reads.js'
 import { addressesOf, connectOption } from '../options.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { print } from '../printing/print.js'
-import { topText } from '../printing/top.js'
+import { type TopScreen, topText } from '../printing/top.js'
 import { withReaders } from '../reader.js'
 import { onEndSignal } from '../running/signals.js'
 import { askAll } from './status.js'
@@ -43,7 +43,7 @@ export function addTop(program: Command): void {
             const beganMs = performance.now()
             const reports = await askAll(connector, addressesOf(self))
             const { names, isPartial } = await namesIn(reader)
-            const text = topText(reports, names, process.stdout.rows ?? ROWS, isPartial)
+            const text = topText(reports, names, screenOf(process.stdout), isPartial)
             if (!process.stdout.isTTY) return print(text)
             print(CLEAR + text)
             const tookMs = performance.now() - beganMs
@@ -55,6 +55,11 @@ export function addTop(program: Command): void {
         connector.close()
       }
     })
+}
+
+function screenOf(output: NodeJS.WriteStream): TopScreen {
+  const hasColors = output.isTTY === true && output.hasColors()
+  return { rows: output.rows || ROWS, columns: output.columns || Number.POSITIVE_INFINITY, hasColors }
 }
 
 /** Without names if no node can say. */

@@ -3,7 +3,7 @@ import { connectOption } from '../options.js'
 import { repeated, validLabel } from '../parsers.js'
 import { changePolicy, withOne, withoutOne } from '../policy.js'
 import { exitCodes, exitCodesOfConnecting } from '../printing/help.js'
-import { print, printError } from '../printing/print.js'
+import { printError, printEscaped } from '../printing/print.js'
 import { nameWarnings } from '../rules.js'
 
 const HELP = `
@@ -47,7 +47,7 @@ export function addUser(program: Command): void {
     .addHelpText('after', SET_HELP)
     .action(async (name: string, { role: roles }: { role: string[] }, self: Command) => {
       await changePolicy(self, ({ users }) => ({ users: withOne(users, { name, roles }) }))
-      print(`User "${name}" has ${roles.length === 1 ? 'the role' : 'the roles'} ${roles.join(', ')}.`)
+      printEscaped(`User "${name}" has ${roles.length === 1 ? 'the role' : 'the roles'} ${roles.join(', ')}.`)
       for (const warning of nameWarnings('user', name)) printError(warning)
     })
   user
@@ -59,6 +59,6 @@ export function addUser(program: Command): void {
     .addHelpText('after', REMOVE_HELP)
     .action(async (name: string, _: object, self: Command) => {
       await changePolicy(self, ({ users }) => ({ users: withoutOne(users, name, 'user') }))
-      print(`User "${name}" has no roles of its own any more.`)
+      printEscaped(`User "${name}" has no roles of its own any more.`)
     })
 }

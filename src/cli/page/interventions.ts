@@ -22,19 +22,19 @@ const INTERVENTIONS: readonly InterventionChoice[] = [
     call: 'requestRelease',
   },
   {
-    title: 'Force release',
-    effect:
-      'The holders lose it now, and the next in the queue gets it. A holder that is still working is stopped only by its fencing token.',
-    verb: AccessVerb.FORCE,
-    call: 'forceRelease',
-  },
-  {
     title: 'Suspend',
     effect: 'Nobody gets it until you resume it. The holders keep it, and are asked to release it.',
     verb: AccessVerb.FORCE,
     call: 'suspend',
   },
   { title: 'Resume', effect: 'It is granted again.', verb: AccessVerb.FORCE, call: 'resume' },
+  {
+    title: 'Force release',
+    effect:
+      'This cannot be undone. The holders lose it now, and the next in the queue gets it. A holder that is still working is stopped only by its fencing token.',
+    verb: AccessVerb.FORCE,
+    call: 'forceRelease',
+  },
 ]
 
 /** Those that the user may do. Without access control, all. */
@@ -55,18 +55,31 @@ export async function allowedInterventions(
   return INTERVENTIONS.filter(({ verb }) => (verb === AccessVerb.FORCE ? forces : asks))
 }
 
-/** Rejects if the cluster refuses. `note` is shown to the holders. */
+/** What an intervention is aimed at. */
+interface InterventionTarget {
+  readonly name: string
+  /** The claim to release; 0: those of all holders. */
+  readonly token: number
+  /** Shown to the holders. */
+  readonly note: string
+}
+
+/** Rejects if the cluster refuses, or if there is nothing to release any more. */
 export async function intervene(
   nodes: Nodes,
   { call }: InterventionChoice,
-  name: string,
-  note: string,
+  { name, token, note }: InterventionTarget,
 ): Promise<void> {
   const key = 1 + Math.floor(Math.random() * KEY_MAX)
   const { session } = await nodes.call(CALLS.openSession, { ttlMs: SESSION_TTL_MS, label: 'web page', key })
   const numbers = { session, slot: 0, seq: 1, name, note }
-  if (call === 'suspend') await nodes.call(CALLS.suspend, { ...numbers, forMs: 0 })
-  else if (call === 'resume') await nodes.call(CALLS.resume, numbers)
-  else await nodes.call(CALLS[call], { ...numbers, token: 0 })
-  await nodes.call(CALLS.closeSession, { session })
+  try {
+    if (call === 'suspend') await nodes.call(CALLS.suspend, { ...numbers, forMs: 0 })
+    else if (call === 'resume') await nodes.call(CALLS.resume, numbers)
+    else if ((await nodes.call(CALLS[call], { ...numbers, token })).count === 0)
+      throw new Error('nothing was done: that claim has ended in the meantime')
+  } finally {
+    // If this fails, the session expires by itself, and the outcome is the same.
+    await nodes.call(CALLS.closeSession, { session }).catch(() => undefined)
+  }
 }

@@ -13,15 +13,21 @@ const EVERY_MS = 1_000
 /** Of the time, the part in which the cluster is read: there may be thousands of locks. */
 const READING_SHARE = 1 / 5
 
-/** Reads every second while the page is visible, and at once when `key` changes. */
-export function useLive<Value>(read: () => Promise<Value>, key: string): Live<Value> {
+/** Reads every second while the page is visible, and at once when `key` changes. A hidden page reads every `hiddenEveryMs`. */
+export function useLive<Value>(
+  read: () => Promise<Value>,
+  key: string,
+  hiddenEveryMs = Number.POSITIVE_INFINITY,
+): Live<Value> {
   const [live, setLive] = useState<Live<Value> & { readonly key: string }>()
   useEffect(() => {
     let isOver = false
     let timer: ReturnType<typeof setTimeout> | undefined
+    let lastBegan = 0
     const refresh = async (): Promise<void> => {
       const began = performance.now()
-      if (!document.hidden) {
+      if (!document.hidden || began - lastBegan >= hiddenEveryMs) {
+        lastBegan = began
         const next = await read().then(
           (value) => ({ value, problem: undefined, readAt: new Date() }),
           (problem: unknown) => ({ problem }),

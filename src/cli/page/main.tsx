@@ -1,20 +1,35 @@
 import { render } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { Report } from '../printing/cluster.js'
+import type { LockReading } from '../printing/lock-figures.js'
+import { printable } from '../printing/table.js'
+import { useFigures } from './figures.js'
 import { useLive } from './live.js'
 import { isUnauthenticated, Nodes } from './nodes.js'
-import { Charts, NodeTable, Summary } from './views/cluster.js'
+import { type PageRoute, useRoute } from './route.js'
+import { Charts } from './views/chart.js'
+import { Advice, Health, HealthLink, NodeTable } from './views/cluster.js'
 import { Name } from './views/name.js'
 import { Names } from './views/names.js'
 import { Problem } from './views/problem.js'
 import { Session, Sessions } from './views/sessions.js'
 import { SignIn } from './views/sign-in.js'
+import { TopBar } from './views/top-bar.js'
 
 const nodes = new Nodes()
 
+const TABS = [
+  { to: '#/', title: 'Overview', views: ['overview', 'name'] },
+  { to: '#/sessions', title: 'Sessions', views: ['sessions', 'session'] },
+  { to: '#/nodes', title: 'Nodes', views: ['nodes'] },
+]
+
 function Page() {
-  const path = usePath()
+  const route = useRoute()
+  const main = useAnnounced(route)
   const [signIns, setSignIns] = useState(0)
   const live = useLive(() => nodes.reports(), `nodes ${signIns}`)
+  const figures = useFigures(nodes)
   const { value: reports, problem } = live
   if (isUnauthenticated(problem)) {
     const signIn = (token: string): void => {
@@ -25,65 +40,63 @@ function Page() {
   }
   return (
     <>
-      <header>
-        <a class="brand" href="#/">
-          Lockkeeper
-        </a>
+      <TopBar>
         <nav aria-label="Views">
-          <Link to="#/" path={path} title="Locks" />
-          <Link to="#/sessions" path={path} title="Sessions" />
+          {TABS.map(({ to, title, views }) => (
+            <a key={to} href={to} aria-current={views.includes(route.view) ? 'page' : undefined}>
+              {title}
+            </a>
+          ))}
         </nav>
-      </header>
-      <main>
+        {reports && <HealthLink reports={reports} />}
+      </TopBar>
+      <main ref={main} tabIndex={-1}>
         <Problem of={live} />
-        {reports && (
-          <>
-            <Summary reports={reports} />
-            <View path={path} />
-            {path === '#/' && <NodeTable reports={reports} />}
-          </>
-        )}
+        {reports && <View route={route} reports={reports} figures={figures} />}
       </main>
     </>
   )
 }
 
-function View({ path }: { readonly path: string }) {
-  const [, kind, value = ''] = path.split('/')
-  if (kind === 'name') return <Name nodes={nodes} name={decodeURIComponent(value)} />
-  if (kind === 'session') return <Session nodes={nodes} id={Number(value)} />
-  if (kind === 'sessions') return <Sessions nodes={nodes} />
+interface ViewProps {
+  readonly route: PageRoute
+  readonly reports: readonly Report[]
+  readonly figures: readonly LockReading[]
+}
+
+function View({ route, reports, figures }: ViewProps) {
+  const hasHealth = route.view === 'overview' || route.view === 'nodes'
   return (
     <>
-      <Charts nodes={nodes} />
-      <Names nodes={nodes} />
+      {hasHealth && <Health reports={reports} />}
+      <Advice reports={reports} />
+      {route.view === 'name' && <Name key={route.name} nodes={nodes} name={route.name} />}
+      {route.view === 'session' && <Session nodes={nodes} id={route.id} />}
+      {route.view === 'sessions' && <Sessions nodes={nodes} />}
+      {route.view === 'overview' && <Charts readings={figures} />}
+      {route.view === 'overview' && <Names nodes={nodes} />}
+      {hasHealth && <NodeTable reports={reports} />}
     </>
   )
 }
 
-interface LinkProps {
-  readonly to: string
-  readonly path: string
-  readonly title: string
+/** Names the window after the view, and moves the focus to a new view, as loading another page would. */
+function useAnnounced(route: PageRoute) {
+  const main = useRef<HTMLElement>(null)
+  const first = useRef(route)
+  useLayoutEffect(() => {
+    document.title = `${titleOf(route)} · Lockkeeper`
+    if (route === first.current) return
+    scrollTo(0, 0)
+    main.current?.focus({ preventScroll: true })
+  }, [route])
+  return main
 }
 
-function Link({ to, path, title }: LinkProps) {
-  return (
-    <a href={to} aria-current={path === to ? 'page' : undefined}>
-      {title}
-    </a>
-  )
-}
-
-/** The view is in the address, after '#', so that it can be linked to. */
-function usePath(): string {
-  const [hash, setHash] = useState(location.hash)
-  useEffect(() => {
-    const follow = (): void => setHash(location.hash)
-    addEventListener('hashchange', follow)
-    return () => removeEventListener('hashchange', follow)
-  }, [])
-  return hash === '' ? '#/' : hash
+function titleOf(route: PageRoute): string {
+  if (route.view === 'name') return printable(route.name)
+  if (route.view === 'session') return `Session ${route.id}`
+  return TABS.find(({ views }) => views.includes(route.view))!.title
 }
 
 render(<Page />, document.body)

@@ -1,13 +1,14 @@
 import { type NameInfo, toNameInfo } from '../../client/reading/info.js'
 import { HiddenNames } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { CALLS } from './calls.js'
+import { claimHistory } from './claim-history.js'
 import type { Nodes } from './nodes.js'
 
 const PAGE_SIZE = 1_000
 /** More would take too long to read every second. */
 export const NAMES_MAX = 10_000
 
-/** The names in use that begin with `prefix`, at most `NAMES_MAX`. */
+/** The names in use that begin with `prefix`, at most `NAMES_MAX`. Their claims are added to the history. */
 export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly NameInfo[]> {
   const names: NameInfo[] = []
   for (let hasMore = true; hasMore && names.length < NAMES_MAX; ) {
@@ -16,6 +17,7 @@ export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly Na
     names.push(...page.names.map(toNameInfo))
     hasMore = page.hasMore
   }
+  claimHistory.record(names, Date.now())
   return names
 }
 
@@ -23,9 +25,4 @@ export async function namesIn(nodes: Nodes, prefix: string): Promise<readonly Na
 export async function isPartlyHidden(nodes: Nodes, prefix: string): Promise<boolean> {
   const { hidden } = await nodes.call(CALLS.listNames, { prefix, after: '', pageSize: 1 })
   return hidden !== HiddenNames.UNSPECIFIED
-}
-
-/** The address of the view of a name. */
-export function linkToName(name: string): string {
-  return `#/name/${encodeURIComponent(name)}`
 }

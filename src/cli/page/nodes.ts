@@ -44,8 +44,10 @@ export class Nodes {
     return response.decode(new Uint8Array(await reply.arrayBuffer()))
   }
 
-  async metrics(): Promise<string> {
-    return await (await this.#ask('/metrics')).text()
+  /** The metrics of one node, and where they came from. */
+  async metrics(): Promise<{ url: string; text: string }> {
+    const reply = await this.#ask('/metrics')
+    return { url: reply.url, text: await reply.text() }
   }
 
   /** What each node says of itself. Rejects if the user has to sign in. */

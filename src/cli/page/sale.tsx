@@ -4,10 +4,12 @@ import { conclusionOf, introductionText, PROTECTIONS, type SaleReport } from '..
 import type { SaleOptions } from '../sale/sale.js'
 import { SALE_LIMITS } from '../sale/sale-limits.js'
 import type { SalePageState } from '../sale/sale-page.js'
+import { useFigures } from './figures.js'
 import { useLive } from './live.js'
 import { Nodes } from './nodes.js'
-import { Charts } from './views/cluster.js'
+import { Charts } from './views/chart.js'
 import { Problem } from './views/problem.js'
+import { TopBar } from './views/top-bar.js'
 
 const LABELS: Readonly<Record<keyof SaleOptions, string>> = {
   stock: 'Items',
@@ -24,6 +26,7 @@ const nodes = new Nodes()
 
 function SaleView() {
   const [starts, setStarts] = useState(0)
+  const figures = useFigures(nodes)
   const [refusal, setRefusal] = useState<unknown>()
   const {
     value: state,
@@ -41,17 +44,21 @@ function SaleView() {
   }
   return (
     <>
-      <header>
-        <span class="brand">Flash sale</span>
+      <TopBar>
         {state && (
-          <a href={`${state.clusterUrl}/#/name/sale%2Fstock`}>The lock, in the page of the cluster</a>
+          <a class="end" href={`${state.clusterUrl}/#/name/sale%2Fstock`}>
+            The lock, in the page of the cluster →
+          </a>
         )}
-      </header>
+      </TopBar>
       <main>
+        <div>
+          <h1>Flash sale</h1>
+          {state && <p class="note">{introductionText(state.options)}</p>}
+        </div>
         <Problem of={{ problem: problem && new Error('The command lockkeeper sale has ended'), readAt }} />
         <Problem of={{ problem: refusal, readAt: undefined }} />
         {state && <Settings key={starts} state={state} start={start} />}
-        {state && <p>{introductionText(state.options)}</p>}
         <section class="sales" aria-live="polite">
           {state?.reports.map((report) => (
             <Outcome
@@ -62,7 +69,7 @@ function SaleView() {
             />
           ))}
         </section>
-        <Charts nodes={nodes} />
+        <Charts readings={figures} />
       </main>
     </>
   )

@@ -1,6 +1,7 @@
 import type { NodeInfo } from '../../client/index.js'
 import { isLoopback, parseAddress } from '../../platform/address.js'
 import { memberName } from '../../platform/member-id.js'
+import { formatBytes } from './bytes.js'
 import {
   FENCED_OFF,
   followerOf,
@@ -151,6 +152,5 @@ export const NODES: readonly Column<NodeRow>[] = [
 function freeText({ reserves }: NodeInfo, resource: string): string {
   const reserve = reserves.find((each) => each.resource === resource)
   if (reserve === undefined) return '-'
-  const mib = Math.floor((reserve.freeBytes - reserve.reserveBytes) / (1024 * 1024))
-  return `${Math.max(0, mib)} MiB`
+  return formatBytes(Math.max(0, reserve.freeBytes - reserve.reserveBytes))
 }

@@ -58,7 +58,7 @@ function headingText(state: NameInfo): string {
   return lines.map(printable).join('\n')
 }
 
-export function usageRows({
+function usageRows({
   grants,
   waitedMs,
   waitedMsMax,
@@ -88,7 +88,7 @@ interface UsageRow {
   readonly maxMs?: number
 }
 
-export const USAGE: readonly Column<UsageRow>[] = [
+const USAGE: readonly Column<UsageRow>[] = [
   { title: '', cell: ({ what }) => what },
   { title: 'TIMES', align: 'right', cell: ({ count }) => String(count) },
   {

@@ -5,6 +5,11 @@ export function print(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 
+/** Writes a line for people to stdout, which may contain names or other text of clients. */
+export function printEscaped(line: string): void {
+  print(printable(line))
+}
+
 /** Writes a message for the user to stderr. It may have several lines. */
 export function printError(message: string): void {
   const lines = message.split('\n').map(printable)

@@ -1,10 +1,22 @@
+/** How much attention something needs. It chooses a colour, which only repeats what words say. */
+export type Tone = 'good' | 'busy' | 'warning' | 'bad' | 'paused' | 'quiet'
+
 export interface Column<Row> {
   readonly title: string
   readonly cell: (row: Row) => string
   readonly align?: 'right'
+  readonly tone?: (row: Row) => Tone
 }
 
 const GAP = '  '
+const ANSI: Record<Tone, string> = {
+  good: '32',
+  busy: '36',
+  warning: '33',
+  bad: '1;31',
+  paused: '35',
+  quiet: '0',
+}
 
 /** The web page imports this file too, and has no `process`. */
 const { process } = globalThis as { process?: { stdout: { columns?: number } } }
@@ -17,26 +29,41 @@ export function renderTable<Row>(
   columns: readonly Column<Row>[],
   rows: readonly Row[],
   width = process?.stdout.columns || Number.POSITIVE_INFINITY,
+  hasColors = false,
 ): string {
-  const [first = [], ...others] = columns.map((column) => cellsOf(column, rows))
+  const [first, ...others] = columns.map((column) => cellsOf(column, rows, hasColors))
+  if (first === undefined) return ''
   const tables = [first]
   for (const cells of others) {
     const last = tables.at(-1)!
-    const fits = last === first || (last[0] + GAP + cells[0]).length <= width
-    const lines = fits ? tables.pop()! : first
-    tables.push(lines.map((line, index) => line + GAP + cells[index]))
+    const fits = last === first || last.width + GAP.length + cells.width <= width
+    const left = fits ? tables.pop()! : first
+    const lines = left.lines.map((line, index) => line + GAP + cells.lines[index])
+    tables.push({ lines, width: left.width + GAP.length + cells.width })
   }
-  return tables.map((lines) => lines.map((line) => line.trimEnd()).join('\n')).join('\n\n')
+  return tables.map(({ lines }) => lines.map((line) => line.trimEnd()).join('\n')).join('\n\n')
 }
 
 /** The title and the cells of a column, all of the same width. */
-function cellsOf<Row>({ title, cell, align }: Column<Row>, rows: readonly Row[]): string[] {
+function cellsOf<Row>(
+  { title, cell, align, tone }: Column<Row>,
+  rows: readonly Row[],
+  hasColors: boolean,
+): { readonly lines: readonly string[]; readonly width: number } {
   const cells = [title, ...rows.map((row) => printable(cell(row)))]
   const width = cells.reduce((widest, { length }) => Math.max(widest, length), 0)
-  return cells.map((text) => (align === 'right' ? text.padStart(width) : text.padEnd(width)))
+  const lines = cells
+    .map((text) => (align === 'right' ? text.padStart(width) : text.padEnd(width)))
+    .map((text, line) => (hasColors && tone && line > 0 ? painted(text, tone(rows[line - 1]!)) : text))
+  return { lines, width }
 }
 
-/** Names, labels and data come from clients: a control character in them must not reach the terminal. */
+/** For a terminal with colours. */
+export function painted(text: string, tone: Tone): string {
+  return `\u001b[${ANSI[tone]}m${text}\u001b[0m`
+}
+
+/** Names, labels and data come from clients: a control character in them must not act on the terminal, or reorder text. */
 export function printable(text: string): string {
   return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (char) => `\\u{${char.codePointAt(0)!.toString(16)}}`)
 }

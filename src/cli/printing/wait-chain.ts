@@ -5,11 +5,14 @@ export interface WaitingHolder {
   readonly holder: ClaimInfo
   readonly waits: readonly Wait[]
   /** Why `waits` is empty although it waits: those are shown at an earlier holder, or lead back to this one. */
-  readonly repeated: string | undefined
+  readonly repeated: { readonly text: string; readonly isCircle: boolean } | undefined
 }
 
-const SHOWN = 'What it waits for is shown above.'
-const CIRCLE = 'These clients wait for each other: none continues before one of them gives up.'
+const SHOWN = { text: 'What it waits for is shown above.', isCircle: false }
+const CIRCLE = {
+  text: 'These clients wait for each other: none continues before one of them gives up.',
+  isCircle: true,
+}
 
 interface Wait {
   readonly waiter: ClaimInfo

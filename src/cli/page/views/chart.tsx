@@ -1,63 +1,142 @@
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
+import { formatDuration } from '../../printing/durations.js'
+import type { LockReading } from '../../printing/lock-figures.js'
+import { TICK_STEPS_S, tickText } from '../time-axis.js'
+import { useWidth } from '../width.js'
 
 interface ChartProps {
   readonly title: string
-  readonly unit: string
-  /** In s since 1970. */
-  readonly times: readonly number[]
-  readonly values: readonly (number | undefined)[]
+  readonly figure: Exclude<keyof LockReading, 'atS'>
+  readonly format: (value: number) => string
+  readonly readings: readonly LockReading[]
 }
 
-const HEIGHT = 72
+const HEIGHT = 104
+const SPAN_S_MIN = 30
+/** A browser lets a hidden page read once a minute. After a longer pause, the line is interrupted. */
+const PAUSE_S_MAX = 90
+/** An older reading is not shown as the current value. */
+const STALE_S = 15
 
-/** One figure over the last minutes. The newest value is text, also for those who don't see the line. */
-export function Chart({ title, unit, times, values }: ChartProps) {
+const rounded = (value: number): string =>
+  value.toLocaleString('en', { maximumSignificantDigits: value < 100 ? 2 : 3, notation: 'compact' })
+const duration = (ms: number): string => (ms < 1_000 ? `${rounded(ms)} ms` : `${rounded(ms / 1_000)} s`)
+const percent = (value: number): string => `${rounded(value)}%`
+const rate = (value: number): string => `${rounded(value)}/s`
+
+/** The four figures that say most about locks. */
+export function Charts({ readings }: Pick<ChartProps, 'readings'>) {
+  return (
+    <section class="charts" aria-label="Figures">
+      <Chart title="Grants" figure="locksPerS" format={rate} readings={readings} />
+      <Chart title="Lock wait (p99)" figure="waitP99Ms" format={duration} readings={readings} />
+      <Chart title="Had to wait" figure="waitedPercent" format={percent} readings={readings} />
+      <Chart title="Deadlocks refused" figure="deadlocksPerS" format={rate} readings={readings} />
+    </section>
+  )
+}
+
+/** One figure over the last minutes. Its newest value, or the one under the pointer, is also text. */
+function Chart({ title, figure, format, readings }: ChartProps) {
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot>(undefined)
+  const [pointed, setPointed] = useState<number>()
+  const width = useWidth(place)
+  const [times, values] = seriesOf(readings, figure)
   useEffect(() => {
-    const element = place.current!
-    const lineColor = (opacity: number): string =>
-      getComputedStyle(element).color.replace('rgb(', 'rgba(').replace(')', `, ${opacity})`)
-    const chart = new uPlot(
-      {
-        width: element.clientWidth,
-        height: HEIGHT,
-        padding: [4, 0, 0, 0],
-        legend: { show: false },
-        cursor: { show: false },
-        axes: [{ show: false }, { show: false }],
-        scales: { y: { range: (_, __, max) => [0, Math.max(max, 1)] } },
-        series: [
-          {},
-          { stroke: () => lineColor(1), fill: () => lineColor(0.12), width: 1.5, points: { show: false } },
-        ],
-      },
-      [[], []],
-      element,
-    )
-    plot.current = chart
-    const observer = new ResizeObserver(() => chart.setSize({ width: element.clientWidth, height: HEIGHT }))
-    observer.observe(element)
-    return () => {
-      observer.disconnect()
-      chart.destroy()
-    }
+    plot.current = new uPlot(optionsFor(place.current!, format, setPointed), [[], []], place.current!)
+    return () => plot.current!.destroy()
   }, [])
-  useEffect(() => {
-    plot.current?.setData([[...times], values.map((value) => value ?? null)])
-  }, [times, values])
-  const last = values.at(-1)
+  useEffect(() => plot.current!.setSize({ width, height: HEIGHT }), [width])
+  // Each render also repaints, so the canvas follows a change between light and dark.
+  useEffect(() => plot.current!.setData([times, values]))
+  const isStale = pointed === undefined && -(times.at(-1) ?? 0) > STALE_S
+  const value = isStale ? undefined : (values.at(pointed ?? -1) ?? undefined)
+  const peak = format(Math.max(0, ...values.map((each) => each ?? 0)))
+  const span = formatDuration(-1_000 * (times[0] ?? 0))
   return (
     <figure>
       <figcaption>
-        {title} <strong>{last === undefined ? '–' : `${rounded(last)}${unit}`}</strong>
+        <span>{title}</span> <strong>{value === undefined ? '–' : format(value)}</strong>{' '}
+        <small>{pointed === undefined ? `peak ${peak}` : tickText(Math.round(-(times[pointed] ?? 0)))}</small>
       </figcaption>
-      <div ref={place} class="chart" aria-hidden="true" />
+      <div ref={place} class="chart" role="img" aria-label={`${title} over the last ${span}`} />
     </figure>
   )
 }
 
-function rounded(value: number): string {
-  return value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 })
+/** Times are in s, relative to now. */
+function seriesOf(
+  readings: ChartProps['readings'],
+  figure: ChartProps['figure'],
+): [number[], (number | null)[]] {
+  const nowS = Date.now() / 1_000
+  const followsPause = (index: number): boolean =>
+    index > 0 && readings[index]!.atS - readings[index - 1]!.atS > PAUSE_S_MAX
+  return [
+    readings.map(({ atS }) => atS - nowS),
+    readings.map((reading, index) => (followsPause(index) ? null : (reading[figure] ?? null))),
+  ]
+}
+
+function optionsFor(
+  element: HTMLElement,
+  format: ChartProps['format'],
+  onPoint: (index: number | undefined) => void,
+): uPlot.Options {
+  // A canvas knows no custom properties, so the style sheet passes its colours in three ordinary ones.
+  const color = (property: 'color' | 'caretColor' | 'outlineColor') => () =>
+    getComputedStyle(element)[property]
+  const axis = {
+    stroke: color('caretColor'),
+    font: `11px ${getComputedStyle(element).fontFamily}`,
+    ticks: { show: false },
+  }
+  return {
+    width: element.clientWidth,
+    height: HEIGHT,
+    padding: [8, 12, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false }, points: { show: false } },
+    hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? undefined)] },
+    scales: {
+      x: { time: false, range: (_, min) => [Math.min(min ?? 0, -SPAN_S_MIN), 0] },
+      y: { range: (_, __, max) => [0, ceiling(max ?? 0)] },
+    },
+    axes: [
+      {
+        ...axis,
+        size: 20,
+        gap: 6,
+        space: 52,
+        incrs: [...TICK_STEPS_S, 600],
+        grid: { show: false },
+        values: (_, ticks) => ticks.map((s) => tickText(-s)),
+      },
+      {
+        ...axis,
+        size: 50,
+        gap: 6,
+        grid: { stroke: color('outlineColor'), width: 1 },
+        splits: (_, __, ___, max) => [0, max / 2, max],
+        values: (_, ticks) => ticks.map((tick) => (tick === 0 ? '0' : format(tick))),
+      },
+    ],
+    series: [
+      {},
+      {
+        stroke: color('color'),
+        fill: () => color('color')().replace('rgb(', 'rgba(').replace(')', ', 0.12)'),
+        width: 1.75,
+        points: { show: false },
+      },
+    ],
+  }
+}
+
+/** The next round number whose half is round, too. */
+function ceiling(value: number): number {
+  const unit = 10 ** Math.floor(Math.log10(Math.max(value, 1)))
+  return unit * [1, 2, 4, 6, 8, 10].find((factor) => unit * factor >= value)!
 }

@@ -1,61 +1,99 @@
-import { useRef } from 'preact/hooks'
-import type { Report } from '../../printing/cluster.js'
-import {
-  FENCED_OFF,
-  isHealthy,
-  type NodeRow,
-  OTHER_FOUNDING,
-  rowsOf,
-  UNREACHABLE,
-} from '../../printing/cluster.js'
+import { isHealthy, type Report, rowsOf } from '../../printing/cluster.js'
 import { NODES, summaryOf, warningsOf } from '../../printing/cluster-text.js'
-import { type Counters, countersIn, figuresBetween, type LockReading } from '../../printing/lock-figures.js'
-import { useLive } from '../live.js'
-import type { Nodes } from '../nodes.js'
-import { Chart } from './chart.js'
-import { Table } from './table.js'
+import { healthOf, type NodeHealth } from '../../printing/health.js'
+import { printable, type Tone } from '../../printing/table.js'
+import { Icon, type IconName } from './icons.js'
+import { Badge, sentenceCase } from './marks.js'
+import { Panel } from './panel.js'
+import { Callout } from './problem.js'
+import { Table, withViews } from './table.js'
 
-const READINGS_MAX = 300
+interface ClusterProps {
+  readonly reports: readonly Report[]
+}
 
-/** Whether the cluster works, and if not, what to do. */
-export function Summary({ reports }: { readonly reports: readonly Report[] }) {
-  const rows = rowsOf(reports)
+const NODE_COLUMNS = withViews<NodeHealth>(NODES, {
+  ROLE: (node) => <Badge of={{ text: node.role, tone: toneOf(node) }} icon={iconOf(node)} />,
+})
+
+/** The cluster at a glance: one word, the reason for it, and each node. */
+export function Health({ reports }: ClusterProps) {
+  const { text, tone, detail, nodes } = healthOf(reports)
   return (
-    <section aria-live="polite">
-      <p class={isHealthy(reports) ? 'summary' : 'alarm'}>{summaryOf(reports, rows)}</p>
-      {warningsOf(reports, rows).map((warning) => (
-        <p key={warning} class="warning">
-          {warning}
+    <section class="health" aria-label="Health">
+      <span class={`tile large ${tone}`}>
+        <Icon name={tone === 'good' ? 'good' : 'bad'} />
+      </span>
+      <div aria-live="polite">
+        <h1>{text}</h1>
+        <p class="note">
+          {printable(detail)} {printable(summaryParts(reports).leader)}
         </p>
-      ))}
+      </div>
+      <ul class="node-chips">
+        {nodes.map((node) => (
+          <li key={node.address} class={toneOf(node)}>
+            <Icon name={iconOf(node)} />
+            <strong>Node {NODES[0]!.cell(node)}</strong>
+            <span>{sentenceCase(printable(node.role))}</span>
+          </li>
+        ))}
+      </ul>
     </section>
   )
 }
 
-export function NodeTable({ reports }: { readonly reports: readonly Report[] }) {
-  const rows = rowsOf(reports)
-  const isBad = ({ role }: NodeRow): boolean => [UNREACHABLE, FENCED_OFF, OTHER_FOUNDING].includes(role)
-  return <Table caption="Nodes" columns={NODES} rows={rows} isBad={isBad} />
-}
-
-/** The figures since the page was opened. */
-export function Charts({ nodes }: { readonly nodes: Nodes }) {
-  const last = useRef<Counters>(undefined)
-  const readings = useRef<readonly LockReading[]>([])
-  useLive(async () => {
-    const counters = countersIn(await nodes.metrics(), Date.now() / 1_000)
-    const figures = last.current && figuresBetween(last.current, counters)
-    last.current = counters
-    if (figures !== undefined) readings.current = [...readings.current, figures].slice(-READINGS_MAX)
-  }, 'metrics')
-  const times = readings.current.map(({ atS }) => atS)
-  const valuesOf = (key: keyof LockReading) => readings.current.map((figures) => figures[key])
+/** The health in one word, for the top of every view. */
+export function HealthLink({ reports }: ClusterProps) {
+  const health = healthOf(reports)
   return (
-    <section class="charts" aria-label="Figures">
-      <Chart title="Lock wait (p99)" unit=" ms" times={times} values={valuesOf('waitP99Ms')} />
-      <Chart title="Had to wait" unit=" %" times={times} values={valuesOf('waitedPercent')} />
-      <Chart title="Locks" unit="/s" times={times} values={valuesOf('locksPerS')} />
-      <Chart title="Deadlocks refused" unit="/s" times={times} values={valuesOf('deadlocksPerS')} />
-    </section>
+    <a class="end" href="#/nodes" aria-label={`Cluster: ${health.text}`}>
+      <Badge of={health} icon={health.tone === 'good' ? 'good' : 'bad'} />
+    </a>
   )
+}
+
+/** What is wrong, and what to do. Shows nothing if all is well. */
+export function Advice({ reports }: ClusterProps) {
+  const { advice } = summaryParts(reports)
+  const warnings = warningsOf(reports, rowsOf(reports))
+  const textOf = (lines: readonly string[]): string => lines.map(printable).join('\n')
+  return (
+    <>
+      {advice.length > 0 && <Callout tone={healthOf(reports).tone}>{textOf(advice)}</Callout>}
+      {warnings.length > 0 && <Callout tone="warning">{textOf(warnings)}</Callout>}
+    </>
+  )
+}
+
+/** If the cluster works, the first line of its summary names the leader. All other lines are advice. */
+function summaryParts(reports: readonly Report[]): { leader: string; advice: string[] } {
+  const lines = summaryOf(reports, rowsOf(reports)).split('\n')
+  const works = isHealthy(reports)
+  return works ? { leader: lines[0]!, advice: lines.slice(1) } : { leader: '', advice: lines }
+}
+
+export function NodeTable({ reports }: ClusterProps) {
+  return (
+    <Panel title="Nodes" aside={<p class="note">Free space is what is left above the reserve.</p>}>
+      <Table
+        caption="Nodes"
+        class="nodes"
+        columns={NODE_COLUMNS}
+        rows={healthOf(reports).nodes}
+        keyOf={({ id, address }) => `${id} ${address}`}
+      />
+    </Panel>
+  )
+}
+
+function toneOf({ role, isUp }: NodeHealth): Tone {
+  if (!isUp) return 'bad'
+  if (role === 'leader') return 'busy'
+  return role === 'follower' ? 'good' : 'quiet'
+}
+
+function iconOf({ role, isUp }: NodeHealth): IconName {
+  if (role === 'leader') return 'election'
+  return isUp ? 'good' : 'bad'
 }

@@ -1,16 +1,21 @@
-import { useRef } from 'preact/hooks'
-import { type NameInfo, toNameInfo } from '../../../client/reading/info.js'
-import { ownerText } from '../../printing/claims.js'
-import { HOLDERS, INTERVENTIONS, MEMBERS, numbered, USAGE, usageRows, WAITERS } from '../../printing/name.js'
-import { waitChain } from '../../printing/wait-chain.js'
-import { queueText } from '../../printing/why.js'
+import { type ClaimInfo, type NameInfo, toNameInfo } from '../../../client/reading/info.js'
+import { formatDuration } from '../../printing/durations.js'
+import { conditionOf, conditionOfWait, kindOf, waitToneOf } from '../../printing/kinds.js'
+import { HOLDERS, INTERVENTIONS, MEMBERS, numbered, unavailability, WAITERS } from '../../printing/name.js'
+import { printable } from '../../printing/table.js'
+import { queueLines } from '../../printing/why.js'
 import { CALLS } from '../calls.js'
+import { claimHistory } from '../claim-history.js'
 import { useLive } from '../live.js'
 import { namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
 import { Intervene } from './intervene.js'
+import { Badge, ClientLink, Escaped, KindIcon, WaitMeter } from './marks.js'
+import { kindText } from './name-columns.js'
+import { Facts, Panel } from './panel.js'
 import { Problem } from './problem.js'
-import { Table } from './table.js'
+import { type PageColumn, Table, withViews } from './table.js'
+import { Timeline } from './timeline.js'
 import { Waits } from './waits.js'
 
 interface NameProps {
@@ -21,104 +26,145 @@ interface NameProps {
 /** Everything about one name: who holds it, who waits, and why. */
 export function Name({ nodes, name }: NameProps) {
   const live = useLive(async () => {
-    const [{ name: state }, names] = await Promise.all([
-      nodes.call(CALLS.getName, { name }),
-      namesIn(nodes, ''),
-    ])
-    return { state: toNameInfo(state!), names }
+    const names = await namesIn(nodes, '')
+    // This is read last, so that the history has nothing newer.
+    const state = toNameInfo((await nodes.call(CALLS.getName, { name })).name!)
+    const nowMs = Date.now()
+    claimHistory.record([state], nowMs)
+    return { state, names, nowMs, spans: claimHistory.of(name) }
   }, `name ${name}`)
-  const { value } = live
-  const grants = useGrants(value?.state)
-  return (
-    <section>
-      <h1>{name}</h1>
-      <Problem of={live} />
-      {value && (
-        <>
-          <p class="summary">{queueText(value.state)}</p>
-          <Intervene nodes={nodes} name={name} isSuspended={value.state.suspension !== undefined} />
-          {value.state.waiterCount > 0 && (
-            <>
-              <h2>Why is it not free?</h2>
-              <Waits name={name} holders={waitChain(value.state, value.names)} />
-            </>
-          )}
-          <Details state={value.state} />
-          {grants.length > 0 && (
-            <>
-              <h2>Recent grants, looked at once a second</h2>
-              <Table caption="Grants" columns={GRANTS} rows={grants} />
-            </>
-          )}
-        </>
-      )}
-    </section>
-  )
-}
-
-function Details({ state }: { readonly state: NameInfo }) {
-  const { holders, waiters, members, interventions, usage } = state
-  const tables = [
-    { title: 'Holders', table: <Table caption="Holders" columns={HOLDERS} rows={holders} />, rows: holders },
-    {
-      title: 'Queue',
-      table: <Table caption="Queue, the next first" columns={WAITERS} rows={waiters.map(numbered)} />,
-      rows: waiters,
-    },
-    { title: 'Members', table: <Table caption="Members" columns={MEMBERS} rows={members} />, rows: members },
-    {
-      title: 'Interventions',
-      table: <Table caption="Interventions" columns={INTERVENTIONS} rows={interventions} />,
-      rows: interventions,
-    },
-    ...(usage === undefined ? [] : [usageTable(usageRows(usage))]),
-  ]
+  const state = live.value?.state
   return (
     <>
-      {tables.map(
-        ({ title, table, rows }) =>
-          rows.length > 0 && (
-            <div key={title}>
-              <h2>{title}</h2>
-              {table}
-            </div>
-          ),
+      <div class="heading">
+        <KindIcon kind={state ? kindOf(state) : 'unused'} />
+        <div>
+          <h1 class="name">
+            <Escaped text={name} />
+          </h1>
+          <p class="note">
+            {state && <Badge of={conditionOf(state)} />} {state ? kindText(state) : 'Reading…'}
+          </p>
+        </div>
+        {state && <Intervene nodes={nodes} state={state} />}
+      </div>
+      <Problem of={live} />
+      {live.value && (
+        <>
+          <Facts facts={factsOf(live.value.state)} />
+          <Why {...live.value} />
+          {live.value.spans.length > 0 && <Timeline {...live.value} />}
+          <Details state={live.value.state} />
+        </>
       )}
     </>
   )
 }
 
-function usageTable(rows: ReturnType<typeof usageRows>) {
-  return { title: 'Usage', table: <Table caption="Usage" columns={USAGE} rows={rows} />, rows }
+/** The usage is what the node that answered has counted since its start. */
+function factsOf({ holderCount, waiterCount, memberCount, usage }: NameInfo): [string, string][] {
+  const {
+    grants = 0,
+    waitedMs = 0,
+    waitedMsMax = 0,
+    releases = 0,
+    heldMs = 0,
+    heldMsMax = 0,
+    gaveUp = 0,
+  } = usage ?? {}
+  const times = (count: number, sumMs: number, maxMs: number): string =>
+    count === 0 ? '–' : `${formatDuration(sumMs / count)} / ${formatDuration(maxMs)}`
+  return [
+    holderCount === 0 && memberCount > 0
+      ? ['Members', String(memberCount)]
+      : ['Holders', String(holderCount)],
+    ['Waiting', String(waiterCount)],
+    ['Grants so far', grants.toLocaleString('en')],
+    ['Gave up waiting', gaveUp.toLocaleString('en')],
+    ['Past waits, mean / max', times(grants, waitedMs, waitedMsMax)],
+    ['Past holds, mean / max', times(releases, heldMs, heldMsMax)],
+  ]
 }
 
-interface Grant {
-  readonly at: string
-  readonly token: number
-  readonly owner: string
+function Why({ state, names }: { readonly state: NameInfo; readonly names: readonly NameInfo[] }) {
+  if (state.holderCount + state.waiterCount === 0 && unavailability(state) === undefined) return null
+  return (
+    <Panel title="Why is it not free?" aside={<p class="note">{printable(queueLines(state)[0]!)}</p>}>
+      <Waits state={state} names={names} waiter={state.waiters[0]} />
+    </Panel>
+  )
 }
 
-const GRANTS_MAX = 20
-const GRANTS = [
-  { title: 'AT', cell: ({ at }: Grant) => at },
-  { title: 'TOKEN', align: 'right', cell: ({ token }: Grant) => String(token) },
-  { title: 'CLIENT', cell: ({ owner }: Grant) => owner },
-] as const
+function Details({ state }: { readonly state: NameInfo }) {
+  const { holders, waiters, members, interventions, storedResult } = state
+  const isExpected = waitToneOf(state) === 'quiet'
+  const queue = withViews(WAITERS, {
+    'WAITING FOR': ({ elapsedMs }) => (
+      <WaitMeter ms={elapsedMs} tone={isExpected ? 'quiet' : conditionOfWait(elapsedMs).tone} />
+    ),
+  })
+  return (
+    <>
+      {storedResult && (
+        <Panel
+          title="Stored result"
+          aside={
+            <p class="note">
+              Done with token {storedResult.token}, and stored for {formatDuration(state.storedResultLeftMs)}.
+            </p>
+          }
+        >
+          <pre>{printable(storedResult.data)}</pre>
+        </Panel>
+      )}
+      <Claims title="Holders" columns={HOLDERS} claims={holders} count={state.holderCount} />
+      <Claims title="Queue" columns={queue} claims={waiters.map(numbered)} count={state.waiterCount} />
+      <Claims title="Members" columns={MEMBERS} claims={members} count={state.memberCount} />
+      {interventions.length > 0 && (
+        <Panel title="Interventions">
+          <Table
+            caption="Interventions"
+            columns={INTERVENTIONS}
+            rows={interventions}
+            keyOf={(row) => interventions.indexOf(row)}
+          />
+        </Panel>
+      )}
+    </>
+  )
+}
 
-/** The holders that were seen, the newest first. Between two readings there may have been more. */
-function useGrants(state: NameInfo | undefined): readonly Grant[] {
-  const seen = useRef<{ readonly name: string; readonly grants: readonly Grant[] }>(undefined)
-  if (state === undefined) return []
-  const before = seen.current?.name === state.name ? seen.current.grants : []
-  const known = new Set(before.map(({ token }) => token))
-  const fresh = state.holders
-    .filter(({ token }) => !known.has(token))
-    .map((holder) => ({
-      at: new Date(Date.now() - holder.elapsedMs).toLocaleTimeString(),
-      token: holder.token,
-      owner: ownerText(holder),
-    }))
-  const grants = [...fresh.reverse(), ...before].slice(0, GRANTS_MAX)
-  seen.current = { name: state.name, grants }
-  return grants
+interface ClaimsProps<Row> {
+  readonly title: string
+  readonly columns: readonly PageColumn<Row>[]
+  readonly claims: readonly Row[]
+  /** A reply has only the first claims. */
+  readonly count: number
+}
+
+function Claims<Row extends ClaimInfo>({ title, columns, claims, count }: ClaimsProps<Row>) {
+  if (count === 0) return null
+  const client = (claim: Row) => (
+    <span class="lines">
+      <ClientLink claim={claim} />{' '}
+      <small>
+        <Escaped text={claim.label} />
+      </small>
+    </span>
+  )
+  return (
+    <Panel title={title}>
+      <Table
+        caption={title}
+        columns={withViews(columns, { CLIENT: client })}
+        rows={claims}
+        keyOf={({ id }) => id}
+      />
+      {count > claims.length && (
+        <p class="foot">
+          These are the first {claims.length} of {count}. "lockkeeper show" lists all.
+        </p>
+      )}
+    </Panel>
+  )
 }

@@ -1,70 +1,173 @@
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { NameInfo } from '../../../client/reading/info.js'
+import { averageWaitMs, conditionOf, kindOf, longestHoldMs, waitToneOf } from '../../printing/kinds.js'
 import { noLocksText } from '../../printing/no-locks.js'
-import { averageWaitMs, LOCKS, longestHoldMs, longestWaitMs } from '../../printing/top.js'
+import { byUrgency } from '../../printing/top.js'
 import { useLive } from '../live.js'
-import { isPartlyHidden, linkToName, NAMES_MAX, namesIn } from '../names.js'
+import { isPartlyHidden, NAMES_MAX, namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
+import { useParameter } from '../route.js'
+import { Icon } from './icons.js'
+import { NAME_COLUMNS } from './name-columns.js'
+import { Panel } from './panel.js'
 import { Problem } from './problem.js'
 import { Table } from './table.js'
 
-const ROWS_MAX = 200
-const ORDERS = {
-  'longest wait': longestWaitMs,
-  'hold time': longestHoldMs,
-  'average wait': averageWaitMs,
-  'number of waiters': ({ waiterCount }: NameInfo) => waiterCount,
-} as const
+type NameOrder = (one: NameInfo, other: NameInfo) => number
 
-/** The names in use, searched and sorted. */
+const ROWS_MAX = 200
+
+const descending =
+  (rankOf: (state: NameInfo) => number): NameOrder =>
+  (one, other) =>
+    rankOf(other) - rankOf(one) || byUrgency(one, other)
+
+/** The first is the default, here and in `FILTERS`. */
+const ORDERS: readonly { readonly title: string; readonly compare: NameOrder }[] = [
+  { title: 'Longest wait', compare: byUrgency },
+  { title: 'Longest hold', compare: descending(longestHoldMs) },
+  { title: 'Average wait', compare: descending(averageWaitMs) },
+  { title: 'Most waiters', compare: descending(({ waiterCount }) => waiterCount) },
+  { title: 'Name', compare: (one, other) => (one.name < other.name ? -1 : 1) },
+]
+
+const FILTERS: readonly { readonly title: string; readonly has: (state: NameInfo) => boolean }[] = [
+  { title: 'All', has: () => true },
+  { title: 'Long waits', has: (state) => waitToneOf(state) === 'bad' },
+  { title: 'Not granted', has: (state) => conditionOf(state).tone === 'paused' },
+  { title: 'Locks', has: (state) => kindOf(state).endsWith('lock') },
+  { title: 'Semaphores', has: (state) => kindOf(state) === 'semaphore' },
+  { title: 'Elections', has: (state) => kindOf(state) === 'election' },
+  { title: 'Groups', has: (state) => kindOf(state) === 'group' },
+  { title: 'Run once', has: (state) => kindOf(state) === 'once' },
+]
+
+/** The names in use, searched, filtered and sorted. */
 export function Names({ nodes }: { readonly nodes: Nodes }) {
-  const [prefix, setPrefix] = useState('')
-  const [order, setOrder] = useState<keyof typeof ORDERS>('longest wait')
+  const [prefix, setPrefix] = useParameter('prefix')
+  const [show, setShow] = useParameter('show')
+  const [sort, setSort] = useParameter('sort')
   const live = useLive(async () => {
     const names = await namesIn(nodes, prefix)
     return { names, isPartial: names.length === 0 && (await isPartlyHidden(nodes, prefix)) }
   }, `names ${prefix}`)
-  const { names, isPartial = false } = live.value ?? {}
-  const rankOf = ORDERS[order]
-  const sorted = [...(names ?? [])].sort(
-    (one, other) => rankOf(other) - rankOf(one) || longestHoldMs(other) - longestHoldMs(one),
+  // Until the reply to a new search arrives, the last one is narrowed down.
+  const last = useRef<readonly NameInfo[]>([])
+  last.current = live.value?.names ?? last.current
+  const names = last.current.filter(({ name }) => name.startsWith(prefix))
+  const filter = FILTERS.find(({ title }) => title === show) ?? FILTERS[0]!
+  const order = ORDERS.find(({ title }) => title === sort) ?? ORDERS[0]!
+  const matches = names.filter(filter.has).sort(order.compare)
+  const rows = useSteadyOrder(matches.slice(0, ROWS_MAX))
+  const remark = remarkOn(live.value, matches.length, prefix)
+  const controls = (
+    <div class="controls">
+      <Search prefix={prefix} onInput={setPrefix} />
+      <label class="sort">
+        Sort by
+        <select value={order.title} onChange={(event) => setSort(event.currentTarget.value)}>
+          {ORDERS.map(({ title }) => (
+            <option key={title}>{title}</option>
+          ))}
+        </select>
+      </label>
+    </div>
   )
   return (
-    <section aria-label="Locks">
-      <form class="search" onSubmit={(event) => event.preventDefault()}>
-        <label>
-          Names that begin with
-          <input type="search" value={prefix} onInput={(event) => setPrefix(event.currentTarget.value)} />
-        </label>
-        <label>
-          Sorted by
-          <select
-            value={order}
-            onChange={(event) => setOrder(event.currentTarget.value as keyof typeof ORDERS)}
-          >
-            {Object.keys(ORDERS).map((title) => (
-              <option key={title}>{title}</option>
-            ))}
-          </select>
-        </label>
-      </form>
+    <Panel title="Names in use" aside={controls}>
+      <Filters names={names} chosen={filter.title} onChoose={setShow} />
       <Problem of={live} />
       <Table
-        caption="Locks in use"
-        columns={LOCKS}
-        rows={sorted.slice(0, ROWS_MAX)}
-        linkOf={({ name }) => linkToName(name)}
+        caption="Names in use"
+        class="names"
+        columns={NAME_COLUMNS}
+        rows={rows}
+        keyOf={({ name }) => name}
       />
-      <p class="note">{countText(names, prefix, isPartial)}</p>
-    </section>
+      {remark !== '' && <p class={rows.length === 0 ? 'empty' : 'foot'}>{remark}</p>}
+    </Panel>
   )
 }
 
-function countText(names: readonly NameInfo[] | undefined, prefix: string, isPartial: boolean): string {
-  if (names === undefined) return 'Reading…'
-  const beginning = prefix === '' ? '' : ` that begin with "${prefix}"`
+function Search({
+  prefix,
+  onInput,
+}: {
+  readonly prefix: string
+  readonly onInput: (prefix: string) => void
+}) {
+  const input = useRef<HTMLInputElement>(null)
+  useLayoutEffect(() => {
+    const focus = (event: KeyboardEvent): void => {
+      if (event.key !== '/' || event.ctrlKey || event.metaKey || event.target === input.current) return
+      event.preventDefault()
+      input.current!.focus()
+    }
+    addEventListener('keydown', focus)
+    return () => removeEventListener('keydown', focus)
+  }, [])
+  return (
+    <div class="search">
+      <Icon name="search" />
+      <input
+        ref={input}
+        type="search"
+        aria-label="Names that begin with"
+        aria-keyshortcuts="/"
+        placeholder="Names that begin with…"
+        autocapitalize="off"
+        spellcheck={false}
+        value={prefix}
+        onInput={(event) => onInput(event.currentTarget.value)}
+      />
+      <kbd>/</kbd>
+    </div>
+  )
+}
+
+interface FiltersProps {
+  readonly names: readonly NameInfo[]
+  readonly chosen: string
+  readonly onChoose: (title: string) => void
+}
+
+function Filters({ names, chosen, onChoose }: FiltersProps) {
+  return (
+    <fieldset class="filters" aria-label="Show">
+      {FILTERS.map(({ title, has }) => (
+        <button key={title} type="button" aria-pressed={title === chosen} onClick={() => onChoose(title)}>
+          {title} <span class="count">{names.filter(has).length}</span>
+        </button>
+      ))}
+    </fieldset>
+  )
+}
+
+/** Rows keep their places while the pointer or the focus is on one, so that a click opens the intended name. */
+function useSteadyOrder(rows: NameInfo[]): readonly NameInfo[] {
+  const places = useRef(new Map<string, number>())
+  const placeOf = ({ name }: NameInfo): number => places.current.get(name) ?? ROWS_MAX
+  if (document.querySelector('.names tbody:is(:hover, :focus-within)') !== null && !isEditing())
+    rows.sort((one, other) => placeOf(one) - placeOf(other))
+  places.current = new Map(rows.map(({ name }, place) => [name, place]))
+  return rows
+}
+
+/** A choice in the controls takes effect at once, wherever the pointer is. */
+function isEditing(): boolean {
+  return document.querySelector('.controls:focus-within') !== null
+}
+
+function remarkOn(
+  listing: { readonly names: readonly NameInfo[]; readonly isPartial: boolean } | undefined,
+  matchCount: number,
+  prefix: string,
+): string {
+  if (listing === undefined) return matchCount === 0 ? 'Reading…' : ''
+  const { names, isPartial } = listing
   if (names.length === 0) return noLocksText(prefix, isPartial)
-  if (names.length <= ROWS_MAX) return ''
-  const count = names.length < NAMES_MAX ? `of ${names.length}` : `of the first ${NAMES_MAX}`
-  return `These are ${ROWS_MAX} ${count} locks${beginning}. Type more of the name to see others.`
+  const more = 'Type more of the name to see others.'
+  if (names.length >= NAMES_MAX) return `Only the first ${NAMES_MAX} names were read. ${more}`
+  if (matchCount === 0) return 'No name in use matches this filter.'
+  return matchCount > ROWS_MAX ? `These are ${ROWS_MAX} of ${matchCount} names. ${more}` : ''
 }

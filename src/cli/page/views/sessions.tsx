@@ -1,33 +1,67 @@
-import type { NameInfo } from '../../../client/reading/info.js'
+import type { ClaimInfo, NameInfo } from '../../../client/reading/info.js'
+import type { SessionState } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { formatDuration } from '../../printing/durations.js'
 import { SESSIONS } from '../../printing/sessions.js'
-import { waitChain } from '../../printing/wait-chain.js'
 import { CALLS } from '../calls.js'
 import { useLive } from '../live.js'
-import { linkToName, namesIn } from '../names.js'
+import { namesIn } from '../names.js'
 import type { Nodes } from '../nodes.js'
+import { linkToSession } from '../route.js'
+import { Icon, type IconName } from './icons.js'
+import { Escaped } from './marks.js'
+import { NAME_COLUMNS } from './name-columns.js'
+import { Facts, Panel } from './panel.js'
 import { Problem } from './problem.js'
-import { Table } from './table.js'
+import { type PageColumn, Table } from './table.js'
 import { Waits } from './waits.js'
 
 const PAGE_SIZE = 1_000
+const HELD_MAX = 200
+const CHAINS_MAX = 10
+
+const clientText = ({ id, label }: SessionState): string => label || `session ${id}`
+
+const SESSION_COLUMNS: readonly PageColumn<SessionState>[] = [
+  {
+    title: 'CLIENT',
+    cell: clientText,
+    view: (session) => (
+      <span class="with-tile">
+        <span class="tile round">
+          <Icon name="client" />
+        </span>
+        <a href={linkToSession(session.id)}>
+          <Escaped text={clientText(session)} />
+        </a>
+      </span>
+    ),
+  },
+  ...SESSIONS.filter(({ title }) => title !== 'CLIENT'),
+]
 
 /** The sessions of clients, the oldest first. */
 export function Sessions({ nodes }: { readonly nodes: Nodes }) {
   const live = useLive(() => nodes.call(CALLS.listSessions, { after: 0, pageSize: PAGE_SIZE }), 'sessions')
   const { value } = live
   return (
-    <section>
-      <h1>Sessions</h1>
-      <Problem of={live} />
-      <Table
-        caption="Sessions"
-        columns={SESSIONS}
-        rows={value?.sessions ?? []}
-        linkOf={({ id }) => `#/session/${id}`}
+    <>
+      <Heading
+        icon="group"
+        title="Sessions"
+        note="When the TTL of a session runs out, all that it holds is released."
       />
-      {value?.sessions.length === 0 && <p class="note">No sessions are open.</p>}
-      {value?.hasMore && <p class="note">These are the oldest {value.sessions.length} sessions.</p>}
-    </section>
+      <Problem of={live} />
+      <Panel title="Open sessions" aside={<p class="note">The oldest come first.</p>}>
+        <Table
+          caption="Sessions"
+          columns={SESSION_COLUMNS}
+          rows={value?.sessions ?? []}
+          keyOf={({ id }) => id}
+        />
+        {value?.sessions.length === 0 && <p class="empty">No sessions are open.</p>}
+        {value?.hasMore && <p class="foot">These are the oldest {value.sessions.length} sessions.</p>}
+      </Panel>
+    </>
   )
 }
 
@@ -45,29 +79,75 @@ export function Session({ nodes, id }: SessionProps) {
     ])
     return { session: sessions.find((session) => session.id === id), names }
   }, `session ${id}`)
-  const { value } = live
-  const isOf = (claims: NameInfo['holders']): boolean => claims.some(({ sessionId }) => sessionId === id)
-  const names = value?.names ?? []
-  const held = names.filter(({ holders, members }) => isOf(holders) || isOf(members))
-  const awaited = names.filter(({ waiters }) => isOf(waiters))
+  const { session, names = [] } = live.value ?? {}
+  const isOwn = ({ sessionId }: ClaimInfo): boolean => sessionId === id
+  const held = names.filter(({ holders, members }) => holders.some(isOwn) || members.some(isOwn))
+  const awaited = names.filter(({ waiters }) => waiters.some(isOwn))
+  const title = session?.label || `Session ${id}`
+  const note =
+    live.value !== undefined && session === undefined ? 'It is not open any more.' : `Session ${id}`
+  const first = (all: readonly NameInfo[], max: number) =>
+    all.length > max && (
+      <p class="note">
+        The first {max} of {all.length}.
+      </p>
+    )
   return (
-    <section>
-      <h1>Session {id}</h1>
+    <>
+      <Heading icon="client" title={title} note={note} />
       <Problem of={live} />
-      {value !== undefined && value.session === undefined && <p class="note">It is not open any more.</p>}
-      {value?.session && <Table caption="Session" columns={SESSIONS} rows={[value.session]} />}
-      {held.length > 0 && <h2>Holds</h2>}
-      <ul>
-        {held.map(({ name }) => (
-          <li key={name}>
-            <a href={linkToName(name)}>{name}</a>
-          </li>
-        ))}
-      </ul>
-      {awaited.length > 0 && <h2>Waits for</h2>}
-      {awaited.map((state) => (
-        <Waits key={state.name} name={state.name} holders={waitChain(state, names)} />
-      ))}
-    </section>
+      {session && <Facts facts={factsOf(session)} />}
+      {awaited.length > 0 && (
+        <Panel title="Waits for" aside={first(awaited, CHAINS_MAX)}>
+          {awaited.slice(0, CHAINS_MAX).map((state) => (
+            <Waits key={state.name} state={state} names={names} waiter={state.waiters.find(isOwn)} />
+          ))}
+        </Panel>
+      )}
+      {held.length > 0 && (
+        <Panel title="Holds" aside={first(held, HELD_MAX)}>
+          <Table
+            caption="Holds"
+            class="names"
+            columns={NAME_COLUMNS}
+            rows={held.slice(0, HELD_MAX)}
+            keyOf={({ name }) => name}
+          />
+        </Panel>
+      )}
+    </>
+  )
+}
+
+function factsOf({ heldCount, waitingCount, ageMs, ttlMs, ttlLeftMs }: SessionState): [string, string][] {
+  return [
+    ['Holding', String(heldCount)],
+    ['Waiting', String(waitingCount)],
+    ['Open for', formatDuration(ageMs)],
+    ['TTL left', `${formatDuration(ttlLeftMs)} of ${formatDuration(ttlMs)}`],
+  ]
+}
+
+function Heading({
+  icon,
+  title,
+  note,
+}: {
+  readonly icon: IconName
+  readonly title: string
+  readonly note: string
+}) {
+  return (
+    <div class="heading">
+      <span class="tile round">
+        <Icon name={icon} />
+      </span>
+      <div>
+        <h1>
+          <Escaped text={title} />
+        </h1>
+        <p class="note">{note}</p>
+      </div>
+    </div>
   )
 }

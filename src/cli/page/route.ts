@@ -1,0 +1,55 @@
+import { useLayoutEffect, useState } from 'preact/hooks'
+
+/** The view is in the address, after '#', so that it can be linked to. */
+export type PageRoute =
+  | { readonly view: 'overview' | 'sessions' | 'nodes' }
+  | { readonly view: 'name'; readonly name: string }
+  | { readonly view: 'session'; readonly id: number }
+
+export function useRoute(): PageRoute {
+  const [route, setRoute] = useState(() => routeOf(location.hash))
+  useLayoutEffect(() => {
+    const follow = (): void => setRoute(routeOf(location.hash))
+    addEventListener('hashchange', follow)
+    return () => removeEventListener('hashchange', follow)
+  }, [])
+  return route
+}
+
+function routeOf(hash: string): PageRoute {
+  const [, view, value = ''] = /^#\/(\w+)(?:\/(.*))?$/.exec(hash) ?? []
+  if (view === 'name' && value !== '') return { view, name: decoded(value) }
+  if (view === 'session' && /^[1-9]\d{0,14}$/.test(value)) return { view, id: Number(value) }
+  return { view: view === 'sessions' || view === 'nodes' ? view : 'overview' }
+}
+
+/** People also type a name as it is, such as `100%`. */
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text
+  }
+}
+
+/** A setting of the overview. It is kept in the address, so it survives a reload and the back button. */
+export function useParameter(key: string): [value: string, set: (value: string) => void] {
+  const parameters = (): URLSearchParams => new URLSearchParams(location.hash.split('?')[1])
+  const [, setChanges] = useState(0)
+  const set = (value: string): void => {
+    const next = parameters()
+    if (value === '') next.delete(key)
+    else next.set(key, value)
+    history.replaceState(null, '', `#/?${next}`.replace(/\?$/, ''))
+    setChanges((changes) => changes + 1)
+  }
+  return [parameters().get(key) ?? '', set]
+}
+
+export function linkToName(name: string): string {
+  return `#/name/${encodeURIComponent(name)}`
+}
+
+export function linkToSession(id: number): string {
+  return `#/session/${id}`
+}

@@ -1,0 +1,73 @@
+/** The small pieces that all views share. */
+
+import type { ClaimInfo } from '../../../client/reading/info.js'
+import { ownerText } from '../../printing/claims.js'
+import { formatDuration } from '../../printing/durations.js'
+import type { Condition, NameKind } from '../../printing/kinds.js'
+import { printable, type Tone } from '../../printing/table.js'
+import { linkToName, linkToSession } from '../route.js'
+import { Icon, type IconName } from './icons.js'
+
+const METER_MS = { min: 10, max: 10 * 60_000 }
+
+/** Text from a client. Its control characters are escaped, and its direction does not affect its neighbours. */
+export function Escaped({ text }: { readonly text: string }) {
+  return <bdi>{printable(text)}</bdi>
+}
+
+export function Badge({
+  of: { text, tone },
+  icon = tone,
+}: {
+  readonly of: Condition
+  readonly icon?: IconName
+}) {
+  return (
+    <span class={`badge ${tone}`}>
+      <Icon name={icon} />
+      {printable(text)}
+    </span>
+  )
+}
+
+export function KindIcon({ kind }: { readonly kind: NameKind }) {
+  return (
+    <span class="tile" data-kind={kind}>
+      <Icon name={kind} />
+    </span>
+  )
+}
+
+export function NameLink({ name }: { readonly name: string }) {
+  return (
+    <a class="name" href={linkToName(name)}>
+      <Escaped text={name} />
+    </a>
+  )
+}
+
+/** The session of a claim, without what the claim is for. */
+export function ClientLink({ claim }: { readonly claim: ClaimInfo }) {
+  return (
+    <a href={linkToSession(claim.sessionId)}>
+      <Escaped text={ownerText({ ...claim, label: '' })} />
+    </a>
+  )
+}
+
+/** A wait, with a bar on a logarithmic scale: waits range from milliseconds to minutes. */
+export function WaitMeter({ ms, tone }: { readonly ms: number; readonly tone: Tone }) {
+  const share = Math.log(Math.max(ms, 1) / METER_MS.min) / Math.log(METER_MS.max / METER_MS.min)
+  return (
+    <span class={`wait ${tone}`}>
+      <span>{formatDuration(ms)}</span>
+      <span class="meter" aria-hidden="true">
+        <span style={{ width: `${100 * Math.min(1, Math.max(0.05, share))}%` }} />
+      </span>
+    </span>
+  )
+}
+
+export function sentenceCase(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1)
+}

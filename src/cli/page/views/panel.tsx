@@ -1,0 +1,34 @@
+import type { ComponentChildren } from 'preact'
+
+interface PanelProps {
+  readonly title: string
+  /** Next to the title: a remark, a legend or controls. */
+  readonly aside?: ComponentChildren
+  readonly children: ComponentChildren
+}
+
+export function Panel({ title, aside, children }: PanelProps) {
+  return (
+    <section class="panel" aria-label={title}>
+      <div class="panel-head">
+        <h2>{title}</h2>
+        {aside}
+      </div>
+      {children}
+    </section>
+  )
+}
+
+/** A row of figures, each with its title. */
+export function Facts({ facts }: { readonly facts: readonly (readonly [title: string, value: string])[] }) {
+  return (
+    <dl class="facts">
+      {facts.map(([title, value]) => (
+        <div key={title}>
+          <dt>{title}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  )
+}

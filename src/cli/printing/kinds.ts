@@ -1,0 +1,76 @@
+import type { ClaimInfo, NameInfo } from '../../client/index.js'
+import type { Tone } from './table.js'
+
+/** What a name is used for. It is `unused` if no claim and no result says so. */
+export type NameKind = 'lock' | 'shared lock' | 'semaphore' | 'election' | 'group' | 'once' | 'unused'
+
+/** A state in words, and how much attention it needs. */
+export interface Condition {
+  readonly text: string
+  readonly tone: Tone
+}
+
+const SLOW_WAIT_MS = 5_000
+const LONG_WAIT_MS = 60_000
+/** The gateway labels the clients of other protocols. Their locks always have a value. */
+const ADAPTER_LABEL = /^(redis|etcd) /
+
+export function kindOf({ holders, waiters, memberCount, storedResult }: NameInfo): NameKind {
+  const claims = [...holders, ...waiters]
+  const mode = claims[0]?.mode
+  if (mode === 'once' || storedResult !== undefined) return 'once'
+  if (mode === undefined) return memberCount > 0 ? 'group' : 'unused'
+  if (mode === 'permits') return 'semaphore'
+  if (mode === 'shared') return 'shared lock'
+  return claims.every(isCampaign) ? 'election' : 'lock'
+}
+
+/** The cluster stores an election as a lock. Only the value that each candidate publishes sets it apart. */
+function isCampaign({ mode, data, owner, names, sessionLabel }: ClaimInfo): boolean {
+  return (
+    mode === 'exclusive' &&
+    data !== '' &&
+    owner === '' &&
+    names.length <= 1 &&
+    !ADAPTER_LABEL.test(sessionLabel)
+  )
+}
+
+/** What matters most about a name now. */
+export function conditionOf(state: NameInfo): Condition {
+  if (state.suspension !== undefined) return { text: 'suspended', tone: 'paused' }
+  if (state.cooldownLeftMs > 0) return { text: 'cooldown', tone: 'paused' }
+  if (state.storedResult !== undefined) return { text: 'result stored', tone: 'quiet' }
+  const kind = kindOf(state)
+  if (kind === 'election' && state.holderCount > 0) return { text: 'elected', tone: 'good' }
+  if (state.waiterCount > 0) return conditionOfWait(longestWaitMs(state))
+  if (state.holderCount > 0) return { text: kind === 'once' ? 'running' : 'held', tone: 'good' }
+  return kind === 'group' ? { text: 'active', tone: 'good' } : { text: 'free', tone: 'quiet' }
+}
+
+export function conditionOfWait(waitedMs: number): Condition {
+  if (waitedMs >= LONG_WAIT_MS) return { text: 'long wait', tone: 'bad' }
+  return waitedMs >= SLOW_WAIT_MS
+    ? { text: 'slow wait', tone: 'warning' }
+    : { text: 'contended', tone: 'busy' }
+}
+
+/** The candidates of an election wait for as long as its leader is well, so their wait needs no attention. */
+export function waitToneOf(state: NameInfo): Tone {
+  const isExpected = state.waiterCount === 0 || conditionOf(state).text === 'elected'
+  return isExpected ? 'quiet' : conditionOfWait(longestWaitMs(state)).tone
+}
+
+/** In ms; 0 without waiters. */
+export function longestWaitMs({ waiters }: NameInfo): number {
+  return waiters.reduce((longest, { elapsedMs }) => Math.max(longest, elapsedMs), 0)
+}
+
+export function longestHoldMs({ holders }: NameInfo): number {
+  return holders.reduce((longest, { elapsedMs }) => Math.max(longest, elapsedMs), 0)
+}
+
+/** Of the claims that were granted while the node was running that replied. */
+export function averageWaitMs({ usage }: NameInfo): number {
+  return usage === undefined ? 0 : usage.waitedMs / Math.max(1, usage.grants)
+}
