@@ -2,58 +2,58 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import type { Browser } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { connect } from '../../src/client/index.js'
 import { startBrowser } from './browser.js'
+import { ShopWorkload } from './workload.js'
 
-/** Makes the pictures in docs/images: what the web pages show of a real cluster, and of a real sale. */
+/**
+ * Makes the pictures in docs/images: what the web pages show of a real cluster, and of a real sale. The pages use the fonts Inter
+ * and JetBrains Mono if they are installed (in Debian: fonts-inter, fonts-jetbrains-mono).
+ */
 
 const IMAGES = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
-const VIEWPORT = { width: 1120, height: 600 }
-const CLIENTS = ['billing@web-1', 'billing@web-2', 'mailer@cron-1', 'search@index-4']
-/** Until the charts have something to show. */
-const LOAD_MS = 15_000
-const HOLD_MS = 15
+const VIEWPORT = { width: 1400, height: 1200 }
+/** Below the last panel, in px. */
+const MARGIN = 15
+const SCALE = 2
+/** Until a wait counts as long. */
+const LOAD_MS = 80_000
+/** The charts take a new theme with their next reading. */
+const REPAINT_MS = 1_500
 const SALE_MS_MAX = 90_000
 
 async function pictureOfCluster(browser: Browser): Promise<void> {
   await using cluster = await LocalCluster.start({ logLevel: 'error' })
-  const clients = await Promise.all(CLIENTS.map((label) => connect(cluster.addresses, { label })))
-  const [billing, other, mailer, search] = clients
-  const [order] = await Promise.all([
-    billing!.lock('orders/42'),
-    other!.lock('orders/43'),
-    mailer!.lock('reports'),
-  ])
-  const waiting = [billing!.lock('orders/43'), mailer!.lock('orders/42'), search!.lock('orders/42')]
-  let isOver = false
-  const working = clients.map(async (client, k) => {
-    while (!isOver) {
-      await using _ = await client.lock(`stock/${k % 2}`)
-      await new Promise((resolve) => setTimeout(resolve, HOLD_MS))
-    }
-  })
-  const page = await browser.newPage({ viewport: VIEWPORT })
+  await using _ = await ShopWorkload.start(cluster.addresses)
+  const page = await browser.newPage({ viewport: VIEWPORT, deviceScaleFactor: SCALE })
   await page.goto(`http://${cluster.adminAddresses[0]}/`)
   await page.waitForTimeout(LOAD_MS)
-  await page.screenshot({ path: `${IMAGES}page.png` })
+  // The README shows the one that matches the theme of its reader.
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme })
+    await page.waitForTimeout(REPAINT_MS)
+    await shoot(page, colorScheme === 'dark' ? 'page-dark' : 'page', 'Names in use')
+  }
   await page.getByRole('link', { name: 'orders/42' }).click()
-  await page.getByRole('heading', { name: 'Why is it not free?' }).waitFor()
-  await page.screenshot({ path: `${IMAGES}why.png` })
-  isOver = true
-  await Promise.all(working)
-  await order.release()
-  for (const claim of waiting) claim.catch(() => undefined)
-  await Promise.all(clients.map((client) => client.close()))
+  await page.getByRole('heading', { name: 'Timeline' }).waitFor()
+  await page.mouse.move(0, 0)
+  await shoot(page, 'why', 'Timeline')
   await page.close()
+}
+
+/** The picture ends below the panel with this title. */
+async function shoot(page: Page, file: string, lastPanel: string): Promise<void> {
+  const { y, height } = (await page.getByRole('region', { name: lastPanel }).boundingBox())!
+  const clip = { x: 0, y: 0, width: VIEWPORT.width, height: y + height + MARGIN }
+  await page.screenshot({ path: `${IMAGES}${file}.png`, clip })
 }
 
 async function pictureOfSale(browser: Browser): Promise<void> {
   const main = fileURLToPath(new URL('../../src/cli/main.js', import.meta.url))
   const sale = spawn(process.execPath, [main, 'sale', '--page'], { stdio: ['ignore', 'pipe', 'inherit'] })
   const [line] = (await once(createInterface(sale.stdout), 'line')) as [string]
-  const page = await browser.newPage({ viewport: VIEWPORT })
+  const page = await browser.newPage({ viewport: { width: 1200, height: 700 }, deviceScaleFactor: SCALE })
   await page.goto(/http\S+/.exec(line)![0])
   await page.getByRole('button', { name: 'Start the sale' }).click()
   await page.getByRole('button', { name: 'The sale is running' }).waitFor()
