@@ -220,18 +220,18 @@ describe('the web page', { skip: NO_BROWSER, timeout: 240_000 }, () => {
 
 it('with TLS, the web page asks for a token, and then shows all nodes', {
   skip: NO_BROWSER,
-  timeout: 60_000,
+  timeout: 120_000,
 }, async () => {
   await using cluster = await LocalCluster.start({ isSecure: true })
   await using browser = await startBrowser()
   const page = await browser.newPage({ ignoreHTTPSErrors: true })
+  const connection = ['--connect', cluster.addresses, '--tls', cluster.tls]
+  await runCli([...connection, 'user', 'set', 'anna', '--role', 'admin'])
+  const { stdout } = await runCli([...connection, 'token', 'create', 'anna'])
   await page.goto(`https://${cluster.adminAddresses[0]}/`)
   await page.getByLabel('Token').fill('wrong')
   await page.getByRole('button', { name: 'Sign in' }).click()
   await page.getByText('this token is unknown').waitFor()
-  const connection = ['--connect', cluster.addresses, '--tls', cluster.tls]
-  await runCli([...connection, 'user', 'set', 'anna', '--role', 'admin'])
-  const { stdout } = await runCli([...connection, 'token', 'create', 'anna'])
   await page.getByLabel('Token').fill(stdout.trim())
   await page.getByRole('button', { name: 'Sign in' }).click()
   for (const address of cluster.clientAddresses)

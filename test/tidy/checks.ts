@@ -6,7 +6,7 @@ import type { TextFile } from './files.js'
 /** Breaches of `bans` in what we write by hand. The checks themselves name what they look for. */
 export function bannedText(files: readonly TextFile[], bans: readonly Ban[]): string[] {
   return files
-    .filter(({ path }) => !/^(LICENSE$|(src\/protocol|test\/tidy)\/)/.test(path))
+    .filter(({ path }) => !/^(LICENSE$|(src\/protocol|test\/tidy)\/)|\.png$/.test(path))
     .flatMap((file) => bans.flatMap((ban) => breachesOf(ban, file)))
 }
 

@@ -86,7 +86,7 @@ function optionsFor(
   onPoint: (index: number | undefined) => void,
 ): uPlot.Options {
   // A canvas knows no custom properties, so the style sheet passes its colours in three ordinary ones.
-  const color = (property: 'color' | 'caretColor' | 'outlineColor') => () =>
+  const color = (property: 'color' | 'caretColor' | 'borderTopColor') => () =>
     getComputedStyle(element)[property]
   const axis = {
     stroke: color('caretColor'),
@@ -118,7 +118,7 @@ function optionsFor(
         ...axis,
         size: 50,
         gap: 6,
-        grid: { stroke: color('outlineColor'), width: 1 },
+        grid: { stroke: color('borderTopColor'), width: 1 },
         splits: (_, __, ___, max) => [0, max / 2, max],
         values: (_, ticks) => ticks.map((tick) => (tick === 0 ? '0' : format(tick))),
       },

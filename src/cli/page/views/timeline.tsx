@@ -27,7 +27,7 @@ const TICK_WIDTH_MIN = 90
 /** Times are derived from when a reply arrived, so two claims in a row can seem to overlap by this much. */
 const JITTER_MS = 500
 
-/** Who held the name and who waited for it, with a lane for each client. */
+/** The holders and waiters of a name over time, with a lane for each client. */
 export function Timeline({ state, spans, nowMs }: TimelineProps) {
   const axis = useRef<HTMLDivElement>(null)
   const width = useWidth(axis)
