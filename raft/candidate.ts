@@ -69,6 +69,10 @@ export class CandidateRole implements RoleState {
     return this.isPreVote ? 'election' : 'lead'
   }
 
+  get quietTicks(): number {
+    return 1
+  }
+
   tick(): Transition {
     if (this.#node.isDiskStalled()) return 'follow'
     if (!this.isPreVote && --this.#timeoutTicks <= 0) return this.#node.canCampaign ? 'pre_vote' : 'follow'

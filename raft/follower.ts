@@ -44,6 +44,12 @@ export class FollowerRole implements RoleState {
     return this.#match
   }
 
+  /** The tick of the timeout comes alone: if the driver stalls before it, a heartbeat that waits is read first. */
+  get quietTicks(): number {
+    const untilTimeout = this.#timeoutTicks - this.#elapsedTicks
+    return Math.max(1, Math.min(untilTimeout - 1, 2 * this.#node.config.heartbeatTicks))
+  }
+
   tick(): Transition {
     this.#elapsedTicks++
     this.#reads.expire(this.#node.now - this.#node.config.electionTicks)

@@ -76,6 +76,11 @@ export class LeaderRole implements RoleState {
     return this.#replication.followers.has(peer)
   }
 
+  get quietTicks(): number {
+    const isWaiting = this.transferring || this.#isRemoved || this.#nextTransferAt > this.#node.now
+    return isWaiting ? 1 : this.#node.config.heartbeatTicks - this.#ticksSinceHeartbeat
+  }
+
   tick(missed: number): Transition {
     const { now, config } = this.#node
     if (this.#node.isDiskStalled() || !this.#hasActiveQuorum()) return 'follow'

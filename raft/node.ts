@@ -83,6 +83,14 @@ export class RaftNode {
     }
   }
 
+  /**
+   * The driver may report this many ticks together, at least 1, unless another input comes first. That delays no heartbeat
+   * and no election; a leader may step down, and a read may expire, up to this much later.
+   */
+  quietTicks(): number {
+    return this.#role.quietTicks
+  }
+
   /** The followers as this leader sees them; none if this node doesn't lead. */
   progress(): readonly FollowerProgress[] {
     return this.#role.kind === 'leader' ? this.#role.progress() : []

@@ -22,6 +22,8 @@ export interface RoleState {
   readonly leader: NodeId
   /** A leader is known to be alive: votes for others are refused (§4.2.3). */
   readonly hasLiveLeader: boolean
+  /** See `RaftNode.quietTicks`. */
+  readonly quietTicks: number
   tick(missed: number): Transition
   /** Requests a read index for this node's driver (§6.4). */
   requestReadIndex(id: number): void

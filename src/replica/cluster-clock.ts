@@ -1,24 +1,25 @@
 /**
  * The cluster time, as this leader counts it: see P7 in docs/reference/guarantees.md. It continues from the last `at` in the log, and counts only the
- * time in which the event loop of this leader was running. After a stall it advances by at most one turn, so that renewals that waited in the
+ * time in which the event loop of this leader was running. After a stall it advances by at most its sleep and one turn, so that renewals that waited in the
  * sockets are read before anything expires (fault 39). It is never faster than the monotonic clock, so a holder can compute its own deadline
  * (P6).
  */
 export class ClusterClock {
   #at: number
   #turnedAtMs: number
-  readonly #advanceMsMax: number
+  /** The next turn comes within this time, unless the process stalls. */
+  sleepMs: number
 
-  /** `at` is the last one in the log, in ms; `nowMs` is monotonic. Without input there is a turn every `tickMs`. */
-  constructor(at: number, nowMs: number, tickMs: number) {
+  /** `at` is the last one in the log, in ms; `nowMs` is monotonic. */
+  constructor(at: number, nowMs: number, sleepMs: number) {
     this.#at = at
     this.#turnedAtMs = nowMs
-    this.#advanceMsMax = tickMs + TURN_MS_MAX
+    this.sleepMs = sleepMs
   }
 
   /** To be called every turn; returns the cluster's time in whole ms. */
   turn(nowMs: number): number {
-    this.#at += Math.min(nowMs - this.#turnedAtMs, this.#advanceMsMax)
+    this.#at += Math.min(nowMs - this.#turnedAtMs, this.sleepMs + TURN_MS_MAX)
     this.#turnedAtMs = nowMs
     return Math.floor(this.#at)
   }

@@ -1,7 +1,7 @@
 import type { IgnoredRequest, LeaderRequest } from '../../raft/index.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
 import type { Clock } from '../platform/clock.js'
-import { ClusterClock } from './cluster-clock.js'
+import { ClusterClock, TURN_MS_MAX } from './cluster-clock.js'
 import { Inbox } from './inbox.js'
 import { encodePayload } from './payload.js'
 import type { ProposalBatch } from './ports/proposal-batch.js'
@@ -32,6 +32,8 @@ export class Proposer {
   /** The batches of each entry that Raft has ignored, oldest first. */
   #ignored: (readonly ProposalBatch[])[] = []
   #stampedAt = 0
+  /** The cluster time of the last turn. */
+  #at = 0
 
   constructor(parts: ProposerParts) {
     this.#parts = parts
@@ -53,12 +55,31 @@ export class Proposer {
     // By the time a leader serves, it has applied all of its log up to its term's no-op: machine.at is the last `at`.
     this.#clusterClock ??= new ClusterClock(machine.at, clock.nowMs(), tickMs)
     const at = Math.max(machine.at, this.#clusterClock.turn(clock.nowMs()))
+    this.#at = at
     if (!mayPropose) return NONE
     const gathered = this.#ignored
     this.#ignored = []
     if (!this.#inbox.isEmpty) gathered.push(...this.#inbox.takeEntries())
     if (gathered.length > 0) return gathered.map((batches) => this.#proposal(at, batches))
     return !isMachineBehind && this.#timeDue(at) ? [this.#proposal(at, [])] : NONE
+  }
+
+  /**
+   * For how many ticks `next` need not be called, at least 1. A stall adds the whole sleep to the cluster time, so that ends
+   * well before the next deadline: a renewal may wait in a socket.
+   */
+  get quietTicks(): number {
+    if (this.#clusterClock === undefined) return 1
+    const machine = this.#parts.machine()
+    if (machine.hasWorkLeft || this.#ignored.length > 0 || !this.#inbox.isEmpty) return 1
+    const deadline = machine.nextDeadline() ?? Number.POSITIVE_INFINITY
+    const untilAt = Math.min(deadline - TURN_MS_MAX - 1, this.#unloggedUntil(deadline))
+    return Math.max(1, Math.floor((untilAt - this.#at) / this.#parts.tickMs))
+  }
+
+  /** The next turn comes within this time. */
+  onSleep(sleepMs: number): void {
+    if (this.#clusterClock !== undefined) this.#clusterClock.sleepMs = sleepMs
   }
 
   /** The batches of these are proposed again before all later ones, and their time is not in the log. */
@@ -88,9 +109,16 @@ export class Proposer {
     // One entry after the other: the next continues where the machine is after this one.
     if (machine.hasWorkLeft) return this.#stampedAt <= machine.at && at > machine.at
     const deadline = machine.nextDeadline()
-    const logged = Math.max(machine.at, this.#stampedAt)
-    if (deadline === undefined || logged >= deadline) return false
-    return at >= Math.min(deadline, logged + UNLOGGED_MS_MAX + (deadline - logged) / 100)
+    if (deadline === undefined || this.#loggedAt >= deadline) return false
+    return at >= Math.min(deadline, this.#unloggedUntil(deadline))
+  }
+
+  get #loggedAt(): number {
+    return Math.max(this.#parts.machine().at, this.#stampedAt)
+  }
+
+  #unloggedUntil(deadline: number): number {
+    return this.#loggedAt + UNLOGGED_MS_MAX + (deadline - this.#loggedAt) / 100
   }
 
   #proposal(at: number, batches: readonly ProposalBatch[]): Proposal {

@@ -38,6 +38,7 @@ import { RaftSender } from './raft-sender.js'
 import { MachineRestorer } from './record-codec.js'
 import { SnapshotReceiver } from './snapshot-receiver.js'
 import { SnapshotSender } from './snapshot-sender.js'
+import { Ticker } from './ticker.js'
 
 export interface ReplicaParts {
   readonly raft: RaftNode
@@ -73,6 +74,7 @@ export class Replica {
   readonly #reads: ConfirmedReads
   readonly #divergence: DivergenceDetector
   readonly #applier: Applier
+  #ticker: Ticker | undefined
   #handlers: ReplicaHandlers | undefined
   #status: Status
   #inputs: Input[] = []
@@ -188,7 +190,8 @@ export class Replica {
   start(handlers: ReplicaHandlers): void {
     const { clock, tickMs } = this.#parts
     this.#handlers = handlers
-    this.#tickAt(clock.nowMs() + tickMs)
+    this.#ticker = new Ticker(clock, tickMs, () => this.#takeTicks())
+    this.#ticker.wakeWithin(1)
   }
 
   /**
@@ -235,6 +238,7 @@ export class Replica {
   /** Resolves when nothing is being written any more. */
   async stop(): Promise<void> {
     this.#stopped = true
+    this.#ticker?.stop()
     this.#raftSender.flush()
     this.#reads.refuseAll()
     this.#sender.stop()
@@ -317,6 +321,7 @@ export class Replica {
 
   #input(input: Input): void {
     if (this.#stopped) return
+    if (this.#inputs.length === 0) this.#takeTicks()
     this.#inputs.push(input)
     this.#turnSoon()
   }
@@ -333,19 +338,10 @@ export class Replica {
     this.#parts.clock.soon(this.#turn)
   }
 
-  /**
-   * Ticks are scheduled by absolute time, so that on a busy machine, where timers are late, elections do not take longer. But missed ticks
-   * are skipped: what waits in the sockets comes first.
-   */
-  #tickAt(dueMs: number): void {
-    const { clock, tickMs } = this.#parts
-    clock.after(dueMs - clock.nowMs(), () => {
-      if (this.#stopped) return
-      const nowMs = clock.nowMs()
-      const missed = Math.max(0, Math.floor((nowMs - dueMs) / tickMs))
-      if (!this.#installing) this.#input({ kind: 'tick', missed })
-      this.#tickAt((missed === 0 ? dueMs : nowMs) + tickMs)
-    })
+  #takeTicks(): void {
+    const ticks = this.#ticker?.take() ?? []
+    if (!this.#installing) this.#inputs.push(...ticks)
+    this.#turnSoon()
   }
 
   readonly #turn = (): void => {
@@ -357,9 +353,20 @@ export class Replica {
       this.#inputs = []
       if (inputs.length > 0) this.#carryOut(this.#parts.raft.step(inputs))
       if (!this.#applyPaused) this.#apply()
+      this.#sleep()
     } catch (error) {
       this.#fail(error)
     }
+  }
+
+  /** An idle node wakes up only when something is due. */
+  #sleep(): void {
+    if (this.#ticker === undefined || this.#stopped) return
+    const ticks = this.#parts.raft.quietTicks()
+    this.#ticker.wakeWithin(
+      this.#status.role === 'leader' ? Math.min(ticks, this.#proposer.quietTicks) : ticks,
+    )
+    this.#proposer.onSleep(this.#ticker.sleepMs)
   }
 
   /**

@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs'
+import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import { collectDefaultMetrics, type Registry } from 'prom-client'
 import type { PortFigures } from '../../platform/gateway-control.js'
 import { addMetric, type MetricSpec } from './metric.js'
@@ -31,15 +32,50 @@ const SLOW_METRICS = ['handles', 'handles_total', 'resources', 'resources_total'
   (name) => `nodejs_active_${name}`,
 )
 
+const NEVER_MS = 2 ** 31 - 1
+const LAG_SAMPLE_MS = 50
+/** Each sample includes the time between two samples. */
+const lagOf = (nanoseconds: number): number => Math.max(0, nanoseconds / 1e9 - LAG_SAMPLE_MS / 1e3) || 0
+const LAG_FIGURES: Readonly<Record<string, (samples: IntervalHistogram) => number>> = {
+  min: ({ count, min }) => (count === 0 ? 0 : lagOf(min)),
+  max: ({ max }) => lagOf(max),
+  mean: ({ mean }) => lagOf(mean),
+  stddev: ({ stddev }) => stddev / 1e9 || 0,
+  p50: (samples) => lagOf(samples.percentile(50)),
+  p90: (samples) => lagOf(samples.percentile(90)),
+  // The last of a scrape. The next one gets new samples.
+  p99: (samples) => {
+    const lag = lagOf(samples.percentile(99))
+    samples.reset()
+    return lag
+  },
+}
+
 const OPEN_DESCRIPTORS = 'process_open_fds'
 
 /** Adds the metrics of Node.js (event loop, heap, garbage collection, descriptors), and those of the ports. */
 export function addProcessMetrics(registry: Registry, figures: () => ProcessFigures): void {
-  collectDefaultMetrics({ register: registry })
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS })
+  sampleEventLoopRarely(registry)
   for (const name of SLOW_METRICS) registry.removeSingleMetric(name)
   countDescriptorsWithoutListing(registry)
   removeType(registry, 'nodejs_active_requests_total')
   for (const metric of [...portMetrics(figures), ...otherMetrics(figures)]) addMetric(registry, metric)
+}
+
+/** prom-client would wake an idle node a hundred times a second. With fewer samples, it would report their interval as lag. */
+function sampleEventLoopRarely(registry: Registry): void {
+  const samples = monitorEventLoopDelay({ resolution: LAG_SAMPLE_MS })
+  samples.enable()
+  for (const [figure, read] of Object.entries(LAG_FIGURES)) {
+    const name = `nodejs_eventloop_lag_${figure}_seconds`
+    registry.removeSingleMetric(name)
+    addMetric(registry, {
+      name,
+      help: `Delay of the event loop since the last scrape: ${figure}.`,
+      read: () => read(samples),
+    })
+  }
 }
 
 /** prom-client lists them, which takes 40 ms with 8,000 connections. Since Linux 6.2, their number is the size of their directory. */
