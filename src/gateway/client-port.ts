@@ -43,10 +43,11 @@ export class ClientPort {
   }
 
   #serve(accepted: AcceptedConnection, first: Buffer): void {
-    const { relay, logger } = this.#parts
+    const { relay, logger, load } = this.#parts
     accepted.socket.pause().unshift(first)
     if (first[0] === PREFACE.charCodeAt(0)) return void new NativeConnection(relay, accepted)
-    this.#grpc ??= import('./grpc/grpc-server.js').then(({ GrpcServer }) => {
+    this.#grpc ??= load(async () => {
+      const { GrpcServer } = await import('./grpc/grpc-server.js')
       const server = new GrpcServer(relay, logger)
       server.setServing(this.#isServing)
       return server

@@ -17,13 +17,15 @@ export interface GatewayParts {
   readonly credentials: CredentialFiles | undefined
   readonly connectionsMax: ConnectionsByPort
   readonly logger: LineLogger
+  /** Runs a dynamic import. Meanwhile, the core does not take a silent gateway for hung. */
+  readonly load: <Code>(load: () => Promise<Code>) => Promise<Code>
 }
 
 /** Rejects with a `CredentialsError`. */
 export async function gatewayParts(
   { config, memoryBytesMax }: GatewaySetup,
   link: CoreLink,
-  logger: LineLogger,
+  { logger, load }: Pick<GatewayParts, 'logger' | 'load'>,
 ): Promise<GatewayParts> {
   const jwt = config.jwt && new (await import('../platform/jwt/verifier.js')).JwtVerifier(config.jwt, logger)
   return {
@@ -32,5 +34,6 @@ export async function gatewayParts(
     credentials: credentialsOf(config, 'client', logger),
     connectionsMax: connectionLimits(descriptorsMax(), config.clients.connectionsMax),
     logger,
+    load,
   }
 }

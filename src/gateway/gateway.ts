@@ -35,6 +35,7 @@ export class Gateway {
   #isListening = false
   #silentReports = 0
   #logLines = 0
+  #loads = 0
 
   /** `socket` leads to the core. */
   constructor(socket: Duplex) {
@@ -67,7 +68,7 @@ export class Gateway {
   }
 
   async #apply({ setup, isListening }: WantedState): Promise<void> {
-    if (setup !== undefined) await this.#setUp(setup)
+    if (setup !== undefined) await this.#load(() => this.#setUp(setup))
     if (isListening === this.#isListening) return
     if (isListening) await this.#listen()
     else await Promise.all(this.#ports.map(({ listener }) => listener.drain(GATEWAY_LIMITS.drainMs)))
@@ -76,7 +77,7 @@ export class Gateway {
   }
 
   async #setUp(setup: GatewaySetup): Promise<void> {
-    const parts = await gatewayParts(setup, this.#link, this.#logger)
+    const parts = await gatewayParts(setup, this.#link, { logger: this.#logger, load: this.#load })
     const { admin, client, listen } = parts.config
     // The status and the metrics include the figures of this process.
     parts.relay.beforeStatus = () => this.#report()
@@ -96,6 +97,16 @@ export class Gateway {
     }
   }
 
+  readonly #load = async <Code>(load: () => Promise<Code>): Promise<Code> => {
+    this.#loads++
+    this.#report()
+    try {
+      return await load()
+    } finally {
+      this.#loads--
+    }
+  }
+
   #onInterval(): void {
     this.#logLines = 0
     if (++this.#silentReports <= SILENT_REPORTS_MAX) return this.#report()
@@ -108,6 +119,7 @@ export class Gateway {
       kind: 'report',
       residentBytes: process.memoryUsage.rss(),
       figures: this.#clientPort?.figures,
+      isLoading: this.#loads > 0,
     })
   }
 

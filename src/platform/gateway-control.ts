@@ -35,7 +35,13 @@ export interface PortFigures extends ConnectionFigures {
 }
 
 export type GatewayMessage =
-  | { readonly kind: 'report'; readonly residentBytes: number; readonly figures: PortFigures | undefined }
+  | {
+      readonly kind: 'report'
+      readonly residentBytes: number
+      readonly figures: PortFigures | undefined
+      /** The gateway is loading code, which may keep it from reporting for long if the machine is busy. */
+      readonly isLoading: boolean
+    }
   /** The state with this number is reached, or can't be. */
   | {
       readonly kind: 'applied'

@@ -23,7 +23,7 @@ const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
 const MIB = 1024 * 1024
 /** The ceiling for the resident memory of the gateway is half of the heap of the core, within these bounds. */
 const MEMORY_BYTES = { min: 192 * MIB, max: 1024 * MIB } as const
-/** A process that starts on a busy machine may take this many intervals until it first reports. */
+/** A process that loads its code on a busy machine may be silent for this many intervals. */
 const STARTING_REPORTS_MAX = 60
 /** A gateway that ends again within this time is restarted only after it. */
 const RESTART_MS = 1_000
@@ -142,7 +142,7 @@ export class GatewayProcess {
     if (message.kind === 'log') this.#logger[message.level](message.fields, message.text)
     else if (message.kind === 'applied') this.#onApplied(message)
     else {
-      this.#reportsLeft = SILENT_REPORTS_MAX
+      this.#reportsLeft = message.isLoading ? STARTING_REPORTS_MAX : SILENT_REPORTS_MAX
       this.figures = message.figures
       this.residentBytes = message.residentBytes
       const { memoryBytesMax } = this.#setup

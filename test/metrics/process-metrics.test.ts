@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import { it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Registry } from 'prom-client'
 import { addProcessMetrics } from '../../src/server/metrics/process-metrics.js'
 
@@ -10,10 +11,27 @@ function processRegistry(): Registry {
     clientPort: undefined,
     peerPort: undefined,
     descriptorsMax: 1,
+    gateway: { residentBytes: 1, restarts: 0 },
     certificateExpiresMs: 0,
   }))
   return registry
 }
+
+it('reports how long the event loop was blocked since the last scrape, without the time between samples', async () => {
+  const registry = processRegistry()
+  const figures = async () => {
+    const text = await registry.metrics()
+    return ['min', 'max'].map((figure) =>
+      Number(new RegExp(`^nodejs_eventloop_lag_${figure}_seconds (.*)$`, 'm').exec(text)[1]),
+    )
+  }
+  await sleep(120)
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)
+  await sleep(60)
+  const [min, max] = await figures()
+  assert.ok(min >= 0 && max > 0.24 && max > min, `${min} to ${max} s`)
+  assert.ok((await figures())[1] < max)
+})
 
 it('reports the process without making a list of all its sockets and timers', async (t) => {
   const internals = process as unknown as Record<

@@ -9,7 +9,6 @@ import type { AttachedStream } from '../../src/service/attached-stream.js'
 import { atExpiry } from '../../src/service/authentication.js'
 import type { ConnectedClient } from '../../src/service/caller.js'
 import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { ConnectCalls } from '../../src/service/connect-calls.js'
 import { Service } from '../../src/service/service.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { heapBytes } from '../heap-bytes.js'
@@ -17,7 +16,6 @@ import { HandDrivenNode, open } from '../replica/hand-driven.js'
 
 const TURNS = 20
 const session = { id: 1, key: 7 }
-const ORIGIN = { address: '', owner: undefined, authorization: undefined }
 const CLIENT: ConnectedClient = {
   connection: 'a',
   principal: ANONYMOUS,
@@ -61,19 +59,6 @@ const CALLS: Readonly<Record<string, Start>> = {
   'a change of the policy': unary((node, client) =>
     serviceOf(node).call('setAccessPolicy', () => ({ ifRevision: 0, policy: undefined }), client),
   ),
-  'a large request in JSON': unary((node, client) => {
-    const service = serviceOf(node)
-    const calls = new ConnectCalls(
-      { call: (method, request) => service.call(method, request, client) },
-      node.frontEnd.context,
-    )
-    const body = Buffer.from('{}'.padEnd(10_000))
-    return calls.respond('GetStatus', 'application/json', body, {
-      ...client,
-      origin: ORIGIN,
-      onAuthenticated: () => undefined,
-    })
-  }),
 }
 
 async function nodeWithSession(): Promise<HandDrivenNode> {

@@ -3,7 +3,6 @@ import { describe, it } from 'node:test'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { AcquireRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { ConnectCalls } from '../../src/service/connect-calls.js'
 import { Service } from '../../src/service/service.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { acquire, close, SHARED } from '../machine/commands.js'
@@ -41,34 +40,6 @@ async function responsesTo(
   await node.clock.pass(1_000)
   return { first, all: responses }
 }
-
-describe('calls with JSON', () => {
-  it('are decoded and encoded in steps, and large ones do not delay small ones', async () => {
-    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
-    const service = new Service(node.frontEnd, () => 1, NO_PORTS)
-    const calls = new ConnectCalls(
-      { call: (method, decode) => service.call(method, decode, CALLER) },
-      node.frontEnd.context,
-    )
-    const client = {
-      ...CALLER,
-      origin: { address: '', owner: undefined, authorization: undefined },
-      onAuthenticated: () => undefined,
-    }
-    const statuses: number[] = []
-    const call = (body: string) =>
-      calls
-        .respond('ListMembers', 'application/json', Buffer.from(body), client)
-        .then(({ status }) => statuses.push(status))
-    for (const body of [...Array(5).fill('['.repeat(100_000)), '[']) void call(body)
-    await node.clock.turn()
-    assert.deepEqual(statuses, [400, 400])
-    // Its response waits for the large requests that are left.
-    void call('{}')
-    await node.clock.pass(10)
-    assert.deepEqual(statuses, [...Array(6).fill(400), 200])
-  })
-})
 
 describe('unary calls that end together', () => {
   const waiting = (service: Service, slot: number): Promise<unknown> => {

@@ -5,12 +5,12 @@ import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { validatePolicy } from '../../src/machine/commands/validate-policy.js'
 import { type AccessPolicy, LockkeeperService } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { decodeBounded } from '../../src/service/malformed.js'
+import { decodedLater } from '../../src/service/malformed.js'
 import { policyMessage, toPolicy } from '../../src/service/policy-messages.js'
 
 function sent(policy: AccessPolicy): AccessPolicy | undefined {
   const method = LockkeeperService.setAccessPolicy
-  return decodeBounded(method, method.requestSerialize({ ifRevision: 0, policy })).policy
+  return decodedLater('setAccessPolicy', method.requestSerialize({ ifRevision: 0, policy }))().policy
 }
 
 /** The shortest names for as many roles of users as are allowed, and the shortest rules in the remaining bytes. */
@@ -40,7 +40,7 @@ describe('a large access policy', () => {
 
   it('is not decoded if it has more fields than a valid one can', () => {
     const roles = Array(56_000).fill({ name: '', rules: [], quota: undefined })
-    assert.throws(() => sent({ enabled: false, roles, users: [], tokens: [] }), /too many fields/)
+    assert.throws(() => sent({ enabled: false, roles, users: [], tokens: [] }), { code: 'INVALID' })
   })
 
   it('is refused before it is converted if a list is too long', () => {

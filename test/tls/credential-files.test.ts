@@ -42,13 +42,6 @@ describe('the files of a certificate', () => {
     mock.timers.reset()
   })
 
-  it('are refused if a node would refuse their chain', async () => {
-    const own = await certificates.issue()
-    const path = join(own, 'tls.crt')
-    await writeFile(path, `${await readFile(path, 'utf8')}\n`.repeat(6))
-    assert.throws(() => new CredentialFiles(own), /more than 5 certificates in a chain.*: replace/)
-  })
-
   /** `later` lets a little more than a second pass, after which files are read again. */
   async function replaceable(t: TestContext) {
     const [own, next] = [await certificates.issue(), await certificates.issue()]

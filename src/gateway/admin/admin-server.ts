@@ -46,6 +46,7 @@ export class AdminServer {
   readonly #otherNodes: readonly AdminNode[]
   readonly #origins: ReadonlySet<string>
   readonly #hostNames: ReadonlySet<string>
+  #codec: Promise<typeof import('./message-codec.js')> | undefined
   #waiting = 0
 
   constructor(parts: GatewayParts) {
@@ -142,7 +143,8 @@ export class AdminServer {
       throw new RefusalError('UNSUPPORTED', `there is no unary call ${name}: see lockkeeper.proto`)
     if (format !== JSON_TYPE)
       return { status: 200, contentType: format, body: await this.#wait(exchange, method, body) }
-    const { requestFromJson, responseToJson } = await import('./message-codec.js')
+    this.#codec ??= this.#parts.load(() => import('./message-codec.js'))
+    const { requestFromJson, responseToJson } = await this.#codec
     const response = await this.#wait(exchange, method, requestFromJson(method, body))
     return { status: 200, contentType: format, body: responseToJson(method, response) }
   }

@@ -15,11 +15,18 @@ import { ClientCalls } from '../../service/client-calls.js'
 import type { ClientIdentity } from '../../service/client-identity.js'
 import type { FrontEnd } from '../../service/front-end.js'
 import { GatewayLink } from '../../service/gateway-link.js'
+import type { PortsStatus } from '../../service/inspection.js'
 import { Service } from '../../service/service.js'
 import type { Process } from './process.js'
 
 const ignore = (): void => undefined
-const NO_PORTS = { clientPort: undefined, peerPort: undefined, descriptorsMax: 0, certificateExpiresMs: 0 }
+/** A node without sockets. */
+export const NO_PORTS = (): PortsStatus => ({
+  clientPort: undefined,
+  peerPort: undefined,
+  descriptorsMax: 0,
+  certificateExpiresMs: 0,
+})
 
 /** A node that clients can reach. Calls pass through both ends of the real link to a gateway, which here share one process. */
 export class Serving {
@@ -30,7 +37,7 @@ export class Serving {
 
   constructor(process: Process, frontEnd: FrontEnd, randomKey: () => number) {
     const { clock } = process
-    const service = new Service(frontEnd, randomKey, () => NO_PORTS)
+    const service = new Service(frontEnd, randomKey, NO_PORTS)
     const calls = new ClientCalls({
       frontEnd,
       service,
