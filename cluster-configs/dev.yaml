@@ -11,4 +11,5 @@ nodes:
     peer: 127.0.0.1:7201
     client: 127.0.0.1:7101
     admin: 127.0.0.1:7301
+    redis: 127.0.0.1:7401
     data: ./data/dev

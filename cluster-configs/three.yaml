@@ -25,6 +25,8 @@ nodes:
     # listen: { peer: 0.0.0.0:7201, client: 0.0.0.0:7101 }
     # host:port for operators: a web page, health and metrics. See docs/operate/metrics.md.
     admin: 127.0.0.1:7301
+    # Optional: host:port for Redis lock libraries. See docs/use/redis.md.
+    # redis: 127.0.0.1:7401
     # The node's own directory, made if it is missing. A relative path is taken from the directory in which
     # `lockkeeper serve` is started, so that nothing lands next to a packaged file. Start it elsewhere and the node looks
     # into another directory: use an absolute path wherever the data matters.

@@ -53,6 +53,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     guards: 'guards/',
     frameworks: 'nestjs/ testing/runners',
     migrating: 'migrating/',
+    redis: 'redis/',
     monitoring: 'monitoring/ cluster/alerts',
     browser: 'cluster/page cluster/sale',
     shells: 'cli/shells',

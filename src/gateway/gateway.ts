@@ -78,11 +78,15 @@ export class Gateway {
 
   async #setUp(setup: GatewaySetup): Promise<void> {
     const parts = await gatewayParts(setup, this.#link, { logger: this.#logger, load: this.#load })
-    const { admin, client, listen } = parts.config
+    const { admin, client, redis, listen } = parts.config
     // The status and the metrics include the figures of this process.
     parts.relay.beforeStatus = () => this.#report()
     this.#clientPort = new ClientPort(parts)
     this.#ports.push({ listener: this.#clientPort.listener, address: listen?.client ?? client })
+    if (redis !== undefined) {
+      const { redisListener } = await import('./redis/redis-port.js')
+      this.#ports.push({ listener: redisListener(parts, redis), address: listen?.redis ?? redis })
+    }
     if (admin === undefined) return
     const { AdminServer } = await import('./admin/admin-server.js')
     await new AdminServer(parts).listener.listen(admin)

@@ -32,7 +32,7 @@ export function addDev(program: Command): void {
     .description('Runs a cluster of one node in the foreground, without a configuration file.')
     .option(
       '--port <port>',
-      'port for clients; the port for peers is 100 higher; 0: any free ports',
+      'port for clients; the port for peers is 100 higher, and that for Redis clients 300; 0: any free ports',
       wholeNumber(0, 65_535 - ADMIN_PORT_OFFSET),
       7101,
     )

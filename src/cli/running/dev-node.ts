@@ -4,17 +4,30 @@ import { join, resolve } from 'node:path'
 import { DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../platform/config.js'
 import { ListenError } from '../../platform/listen.js'
 import type { LogLevel } from '../../platform/logger.js'
-import { freeAddresses } from '../local-cluster/free-ports.js'
-import { ADMIN_PORT_OFFSET, PEER_PORT_OFFSET } from './dev-ports.js'
+import { freeAddresses, isFree } from '../local-cluster/free-ports.js'
+import { printError } from '../printing/print.js'
+import { ADMIN_PORT_OFFSET, PEER_PORT_OFFSET, REDIS_PORT_OFFSET } from './dev-ports.js'
 import { runNode } from './node.js'
 
 /** Tests that run in parallel may find the same port free. */
 const FREE_PORT_ATTEMPTS = 3
+const PORT_MAX = 65_535
 
 /** Runs a cluster of one node, as `runNode` does. Port 0 chooses free ports. Without `data`, the directory is temporary. */
 export function runDevNode(port: number, data: string | undefined, logLevel: LogLevel): Promise<void> {
   const directory = data ?? temporaryDirectory()
-  return port === 0 ? runOnFreePorts(directory, logLevel) : runNode(devConfig(port, directory), logLevel)
+  return port === 0 ? runOnFreePorts(directory, logLevel) : runOnPort(port, directory, logLevel)
+}
+
+/** Most users don't need the port for Redis clients, so the node starts without it if it has to. */
+async function runOnPort(port: number, data: string, logLevel: LogLevel): Promise<void> {
+  const redisPort = port + REDIS_PORT_OFFSET
+  const hasRedis = redisPort <= PORT_MAX && (await isFree(redisPort))
+  if (!hasRedis)
+    printError(
+      `port ${redisPort} is not available, so this node serves no Redis clients; for them, choose another --port`,
+    )
+  await runNode(devConfig(port, data, hasRedis), logLevel)
 }
 
 function temporaryDirectory(): string {
@@ -27,22 +40,22 @@ function temporaryDirectory(): string {
 async function runOnFreePorts(data: string, logLevel: LogLevel): Promise<void> {
   for (let attempt = 1; ; attempt++)
     try {
-      return await runNode(configAt(await freeAddresses(3), data), logLevel)
+      return await runNode(configAt(await freeAddresses(4), data), logLevel)
     } catch (error) {
       if (!(error instanceof ListenError) || attempt === FREE_PORT_ATTEMPTS) throw error
     }
 }
 
 /** The same as cluster-configs/dev.yaml. */
-export function devConfig(clientPort: number, data: string): NodeConfig {
-  const addresses = [0, PEER_PORT_OFFSET, ADMIN_PORT_OFFSET].map(
+export function devConfig(clientPort: number, data: string, hasRedis = true): NodeConfig {
+  const addresses = [0, PEER_PORT_OFFSET, ADMIN_PORT_OFFSET, ...(hasRedis ? [REDIS_PORT_OFFSET] : [])].map(
     (offset) => `127.0.0.1:${clientPort + offset}`,
   )
   return configAt(addresses, data)
 }
 
-function configAt([client, peer, admin]: readonly string[], data: string): NodeConfig {
-  const own = { id: 1, peer: peer!, client: client!, admin: admin!, data: resolve(data) }
+function configAt([client, peer, admin, redis]: readonly string[], data: string): NodeConfig {
+  const own = { id: 1, peer: peer!, client: client!, admin: admin!, redis, data: resolve(data) }
   return {
     ...own,
     clusterId: 'dev',

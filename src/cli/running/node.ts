@@ -91,6 +91,8 @@ async function runUntil(
   try {
     const node = await Promise.race([starting, fatal])
     print(readyLine(config, node.clientAddress))
+    // In a line of its own, because scripts take the rest of the ready line for the data directory.
+    if (config.redis !== undefined) print(`lockkeeper: Redis clients at ${config.redis}`)
     onReady()
     const stopped = aborted(stop)
     const ends = [stopped, fatal, watchFencedOff(config, node, logger, over.signal).then(() => stopped)]

@@ -1,0 +1,48 @@
+import { wasNotDone } from '../../protocol/key-calls.js'
+import type { CodeName, RefusalError } from '../../protocol/refusal.js'
+import { bytesOfText, quoted, RespError, UnsupportedError } from './resp/reply.js'
+
+/** Clients recognize the errors of Redis by their beginnings, so those are kept exactly. */
+export const SYNTAX_ERROR = new RespError('ERR syntax error')
+export const NOT_AN_INTEGER = new RespError('ERR value is not an integer or out of range')
+
+/** This node can't serve for now. The connection ends after the reply, so that its client looks for another node. */
+export class NodeDownError extends RespError {}
+
+export function notForLocks(problem: string): UnsupportedError {
+  return new UnsupportedError(
+    `ERR ${problem}. This is Lockkeeper, a lock service that speaks only the part of Redis that locks need; ` +
+      'keep other data in Redis. See docs/use/redis.md',
+  )
+}
+
+export function unknownCommand(name: string): UnsupportedError {
+  return notForLocks(`unknown command ${quoted(name)}`)
+}
+
+export function unknownSubcommand(name: string): UnsupportedError {
+  return notForLocks(`unknown subcommand ${quoted(name)}`)
+}
+
+export function wrongArguments(name: string): RespError {
+  return new RespError(`ERR wrong number of arguments for '${name.toLowerCase()}' command`)
+}
+
+const NODE_DOWN: ReadonlySet<CodeName> = new Set(['NO_LEADER', 'NOT_LEADER', 'STOPPING'] as const)
+
+/**
+ * Some clients repeat a command after `TRYAGAIN`. If it had taken a lock, they would find the key and conclude that they
+ * don't hold it. So a write whose outcome is unknown has its own code.
+ */
+export function errorOfRefusal(refusal: RefusalError, wasWrite: boolean): RespError {
+  const { code } = refusal
+  const message = bytesOfText(refusal.message)
+  if (code === 'UNAUTHENTICATED')
+    return new RespError(`NOAUTH Authentication required. The password is a Lockkeeper token: ${message}`)
+  if (code === 'PERMISSION_DENIED') return new RespError(`NOPERM ${message}`)
+  const Kind = NODE_DOWN.has(code) ? NodeDownError : RespError
+  if (wasWrite && !wasNotDone(refusal))
+    return new Kind(`UNKNOWN the command may or may not have been done (${code}); read the key to find out`)
+  const mayPass = NODE_DOWN.has(code) || code === 'BUSY'
+  return new Kind(`${mayPass ? 'TRYAGAIN' : 'ERR'} the command was not done: ${message}`)
+}

@@ -1,0 +1,42 @@
+import { isUtf8 } from 'node:buffer'
+import { KEY_LIMITS } from '../../../protocol/key-calls.js'
+import { NOT_AN_INTEGER, notForLocks, wrongArguments } from '../errors.js'
+import { REDIS_LIMITS } from '../limits.js'
+import type { CommandWords } from '../resp/command-reader.js'
+import { RespError } from '../resp/reply.js'
+
+/** The least and the greatest number of arguments, without the name of the command. */
+export type Arity = readonly [min: number, max?: number]
+
+export function checkArity(words: CommandWords, [min, max = Number.POSITIVE_INFINITY]: Arity): void {
+  if (words.length - 1 < min || words.length - 1 > max) throw wrongArguments(words[0])
+}
+
+/** As strict as Redis: no spaces, plus signs or leading zeros, and 64 bits. */
+export function integerOf(word: string): number {
+  if (!/^(0|-?[1-9]\d{0,18})$/.test(word) || Math.abs(Number(word)) > 2 ** 63) throw NOT_AN_INTEGER
+  return Number(word)
+}
+
+export function databaseOf(word: string): number {
+  const database = integerOf(word)
+  if (database < 0 || database >= REDIS_LIMITS.databasesMax)
+    throw new RespError('ERR DB index is out of range')
+  return database
+}
+
+/** A TTL is refused and never shortened: its holder would rely on the whole of it. */
+export function ttlMsOf(word: string, unitMs: number): number {
+  const ttlMs = integerOf(word) * unitMs
+  if (ttlMs > KEY_LIMITS.ttlMsMax) throw notForLocks('the expire time is more than 31 days')
+  return ttlMs
+}
+
+/** The name that a key locks. The core checks the other rules for names. */
+export function nameOfKey(key: string, database: number): string {
+  const prefix = database === 0 ? '' : `db${database}/`
+  if (!/[\x80-\xff]/.test(key)) return prefix + key
+  const bytes = Buffer.from(key, 'latin1')
+  if (!isUtf8(bytes)) throw notForLocks('the key is not text in UTF-8')
+  return prefix + bytes.toString()
+}

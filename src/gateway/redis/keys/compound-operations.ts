@@ -1,0 +1,78 @@
+/** Scripts and transactions: several commands on one overlay, which commit in one swap. */
+import { REDIS_LIMITS } from '../limits.js'
+import type { StepBudget } from '../lua/values.js'
+import type { CommandWords } from '../resp/command-reader.js'
+import { NULL_ARRAY, OK, RespError, type RespReply, UnsupportedError } from '../resp/reply.js'
+import type { ScriptCache } from '../script-cache.js'
+import { checkArity, databaseOf, integerOf, nameOfKey } from './arguments.js'
+import { type KeyOperation, keyOperationOf } from './key-commands.js'
+import type { Overlay } from './overlay.js'
+
+const NO_SCRIPT = new RespError('NOSCRIPT No matching script. Please use EVAL.')
+
+/** The scripts of a transaction share the steps of one. */
+const budgets = new WeakMap<Overlay, StepBudget>()
+
+/** EVAL or EVALSHA, with at least two arguments. */
+export function scriptOperationOf(words: CommandWords, database: number, scripts: ScriptCache): KeyOperation {
+  const [command, text, keyCount, ...rest] = words
+  try {
+    const count = integerOf(keyCount!)
+    if (count < 0) throw new RespError("ERR Number of keys can't be negative")
+    if (count > rest.length) throw new RespError("ERR Number of keys can't be greater than number of args")
+    const script = scripts.get(command.toUpperCase() === 'EVAL' ? scripts.load(text!) : text!)
+    if (script === undefined) throw NO_SCRIPT
+    const [keys, args] = [rest.slice(0, count), rest.slice(count)]
+    return {
+      names: keys.map((key) => nameOfKey(key, database)),
+      mayUseAnyName: count === 0,
+      run(overlay) {
+        const budget = budgets.get(overlay) ?? { stepsLeft: REDIS_LIMITS.scriptStepsMax }
+        budgets.set(overlay, budget)
+        return script(keys, args, commandsOfScript(overlay, database), budget)
+      },
+    }
+  } catch (error) {
+    if (!(error instanceof RespError) || error instanceof UnsupportedError) throw error
+    // In a transaction, Redis reports these among the replies of EXEC.
+    return { names: [], run: () => error }
+  }
+}
+
+/** SELECT lasts until the end of the script. */
+function commandsOfScript(overlay: Overlay, firstDatabase: number): (words: CommandWords) => RespReply {
+  let database = firstDatabase
+  return (words) => {
+    if (words[0].toUpperCase() !== 'SELECT') return keyOperationOf(words, database).run(overlay)
+    checkArity(words, [1, 1])
+    database = databaseOf(words[1]!)
+    return OK
+  }
+}
+
+/**
+ * As in Redis, a command that fails does not stop the others. One that is not supported does, and nothing is written.
+ *
+ * @param watched the revision of each name at the time of WATCH
+ */
+export function transactionOf(
+  queued: readonly KeyOperation[],
+  watched: ReadonlyMap<string, number>,
+): KeyOperation {
+  return {
+    names: [...watched.keys(), ...queued.flatMap(({ names }) => names)],
+    mayUseAnyName: queued.some(({ mayUseAnyName }) => mayUseAnyName),
+    run(overlay) {
+      for (const name of watched.keys()) overlay.examine(name)
+      if ([...watched].some(([name, revision]) => overlay.revisionOf(name) !== revision)) return NULL_ARRAY
+      return queued.map(({ run }) => {
+        try {
+          return overlay.atomically(() => run(overlay))
+        } catch (error) {
+          if (!(error instanceof RespError) || error instanceof UnsupportedError) throw error
+          return error
+        }
+      })
+    },
+  }
+}

@@ -1,0 +1,176 @@
+import type { LineLogger } from '../../../platform/logger.js'
+import {
+  ABSENT,
+  KEY_LIMITS,
+  type KeyState,
+  type KeysSnapshot,
+  type ReadKeysRequest,
+  type SwapRequest,
+  type SwapResponse,
+  type WrittenKey,
+} from '../../../protocol/key-calls.js'
+import { internalRefusal, RefusalError } from '../../../protocol/refusal.js'
+import { errorOfRefusal, notForLocks } from '../errors.js'
+import { REDIS_LIMITS } from '../limits.js'
+import { RespError, type RespReply, sizeOfReply } from '../resp/reply.js'
+import type { TimeSlice } from '../time-slice.js'
+import type { KeyOperation } from './key-commands.js'
+import { type KnownKey, Overlay } from './overlay.js'
+
+const { attemptsMax, rememberedKeysMax, rememberedValueBytesMax, replyBytesMax } = REDIS_LIMITS
+const NO_KEY: KnownKey = {
+  modRevision: ABSENT,
+  value: undefined,
+  token: 0,
+  ttlLeftMs: undefined,
+  isOwn: false,
+}
+/** Shorter values are constants such as `1`, which all holders share. */
+const UNIQUE_VALUE_BYTES_MIN = 16
+
+/** The calls to the core for one client. `authorization` is as in gRPC, or ''. Both reject with a `RefusalError`. */
+export interface RedisCalls {
+  readKeys(request: ReadKeysRequest, authorization: string): Promise<KeysSnapshot>
+  swap(request: SwapRequest, authorization: string): Promise<SwapResponse>
+}
+
+export interface KeyAccessOptions {
+  readonly calls: RedisCalls
+  readonly slice: TimeSlice
+  readonly logger: LineLogger
+  /** What operators see as the holder. */
+  readonly label: () => string
+}
+
+type KnownKeys = ReadonlyMap<string, KnownKey>
+
+/**
+ * Makes operations atomic and linearizable, for one credential on one connection.
+ *
+ * An operation is first evaluated against a guess: a key is as this connection has left it, or else absent. If it writes,
+ * a swap checks the guess and commits. So taking, extending and releasing a lock take one call each. If it writes
+ * nothing, or the guess was wrong, it is evaluated again against confirmed keys. No reply is based on a guess.
+ */
+export class KeyAccess {
+  readonly #options: KeyAccessOptions
+  readonly #authorization: string
+  readonly #remembered = new Map<string, KnownKey>()
+
+  constructor(options: KeyAccessOptions, authorization: string) {
+    this.#options = options
+    this.#authorization = authorization
+  }
+
+  /** Rejects with a `RespError` if the core refuses. */
+  async perform(operation: KeyOperation): Promise<RespReply> {
+    const { slice } = this.#options
+    let confirmed: KnownKeys = new Map()
+    let swapped: Overlay | undefined
+    for (let attempt = 1; attempt <= attemptsMax; attempt++) {
+      while (slice.pause !== undefined) await slice.pause
+      const overlay = new Overlay((name) => confirmed.get(name) ?? this.#remembered.get(name) ?? NO_KEY)
+      const reply = slice.spend(() => evaluate(operation, overlay))
+      const names = [...overlay.reads.keys()]
+      const isConfirmed = names.every((name) => confirmed.has(name))
+      if (overlay.writes.size > 0 && (isConfirmed || !overlay.usesTime)) {
+        const changed = await this.#swap(overlay, names)
+        if (changed === undefined) return reply
+        confirmed = changed
+        swapped = overlay
+      } else if (isConfirmed) {
+        if (swapped !== undefined) this.#noticeOwnValue(swapped, confirmed)
+        return reply
+      } else confirmed = await this.read(namesToRead(names, operation))
+    }
+    return new RespError('TRYAGAIN the command was not done: its keys have changed too often meanwhile')
+  }
+
+  /** A linearizable read. Without names, it checks the credential, and that this node has a leader. */
+  async read(names: readonly string[]): Promise<KnownKeys> {
+    const request = { keys: names.map((name) => ({ name, key: '' })), queues: [], isConfirmed: true }
+    try {
+      return this.#learn(names, (await this.#options.calls.readKeys(request, this.#authorization)).keys)
+    } catch (error) {
+      throw this.#errorOf(error, false)
+    }
+  }
+
+  /** Resolves with the present keys if they are not as the overlay has read them. */
+  async #swap(overlay: Overlay, names: readonly string[]): Promise<KnownKeys | undefined> {
+    const keys = names.map((name) => ({
+      name,
+      key: '',
+      seen: overlay.revisionOf(name),
+      write: overlay.writeOf(name),
+    }))
+    let response: SwapResponse
+    try {
+      response = await this.#options.calls.swap({ keys, label: this.#options.label() }, this.#authorization)
+    } catch (error) {
+      throw this.#errorOf(error, true)
+    }
+    if (response.outcome === 'changed') return this.#learn(names, response.keys)
+    for (const [index, name] of names.entries()) this.#written(overlay, name, response.keys[index]!)
+    return undefined
+  }
+
+  #written(overlay: Overlay, name: string, { revision, token }: WrittenKey): void {
+    const put = overlay.writes.get(name)
+    if (put === undefined) return
+    this.#remembered.delete(name)
+    if (put === null) return
+    if (put.holder !== undefined) put.holder.value = token
+    const value = put.value ?? overlay.reads.get(name)!.value
+    if (value === undefined || value.length > rememberedValueBytesMax) return
+    if (this.#remembered.size >= rememberedKeysMax)
+      this.#remembered.delete(this.#remembered.keys().next().value!)
+    this.#remembered.set(name, { modRevision: revision, value, token, ttlLeftMs: undefined, isOwn: true })
+  }
+
+  #learn(names: readonly string[], states: readonly KeyState[]): KnownKeys {
+    return new Map(
+      names.map((name, index) => {
+        const { modRevision, value, token, ttlLeftMs, isOwn } = states[index]!
+        if (this.#remembered.get(name)?.modRevision !== modRevision) this.#remembered.delete(name)
+        return [name, { modRevision, value: value?.toString('latin1'), token, ttlLeftMs, isOwn }]
+      }),
+    )
+  }
+
+  #noticeOwnValue({ writes }: Overlay, present: KnownKeys): void {
+    for (const [name, put] of writes)
+      if ((put?.value?.length ?? 0) >= UNIQUE_VALUE_BYTES_MIN && put?.value === present.get(name)?.value)
+        return this.#options.logger.warn(
+          { reason: 'the key already has its value', client: this.#options.label() },
+          'a Redis client did not get a lock that it holds itself. If it is Redlock with several nodes as instances, ' +
+            'give it one client: the nodes are one store. See "Failover" in docs/use/redis.md',
+        )
+  }
+
+  #errorOf(error: unknown, wasWrite: boolean): RespError {
+    return errorOfRefusal(
+      error instanceof RefusalError ? error : internalRefusal(this.#options.logger, error),
+      wasWrite,
+    )
+  }
+}
+
+/** Other values may lead a script to its other keys. Reading them all saves a round for each. */
+function namesToRead(used: readonly string[], { names }: KeyOperation): string[] {
+  return [...new Set([...used, ...names])].slice(0, KEY_LIMITS.keysMax)
+}
+
+/** An operation that fails writes nothing. Its error is a reply like any other, and may be due to a wrong guess. */
+function evaluate({ run }: KeyOperation, overlay: Overlay): RespReply {
+  try {
+    return overlay.atomically(() => {
+      const reply = run(overlay)
+      if (sizeOfReply(reply) > replyBytesMax)
+        throw notForLocks(`the reply has more than ${replyBytesMax} bytes`)
+      return reply
+    })
+  } catch (error) {
+    if (error instanceof RespError) return error
+    throw error
+  }
+}

@@ -1,0 +1,154 @@
+import { randomUUID } from 'node:crypto'
+import { ABSENT, KEY_LIMITS, type KeyLifetime, type KeyWrite, TAKEN } from '../../../protocol/key-calls.js'
+import { notForLocks } from '../errors.js'
+import { PendingToken, UnsupportedError } from '../resp/reply.js'
+
+/** The value of a name that is in use in another way, or of a key that the user may not see. It matches nobody's. */
+const HIDDEN_VALUE = `lockkeeper:taken:${randomUUID()}`
+/** Some clients wait for as long as PTTL says, and nobody knows when such a name will be free. */
+const TAKEN_TTL_MS = 100
+
+/** What is known or assumed about a key: see `KeyState`. */
+export interface KnownKey {
+  readonly modRevision: number
+  readonly value: string | undefined
+  readonly token: number
+  readonly ttlLeftMs: number | undefined
+  readonly isOwn: boolean
+}
+
+/** A key that is put. `holder` is set if it gets a new one. */
+export interface PutKey {
+  readonly value: string | undefined
+  readonly lifetime: KeyLifetime
+  readonly holder: PendingToken | undefined
+}
+
+/**
+ * One evaluation of a command, script or transaction. It sees its own writes on top of the keys that it has read, and
+ * records both, for one swap.
+ */
+export class Overlay {
+  readonly reads = new Map<string, KnownKey>()
+  /** A revision says nothing about the time that is left, so a swap can't check what was concluded from that. */
+  usesTime = false
+  /** Null: the key is removed. */
+  #writes = new Map<string, PutKey | null>()
+  readonly #examined = new Set<string>()
+  readonly #lookUp: (name: string) => KnownKey
+
+  constructor(lookUp: (name: string) => KnownKey) {
+    this.#lookUp = lookUp
+  }
+
+  get writes(): ReadonlyMap<string, PutKey | null> {
+    return this.#writes
+  }
+
+  /** Undoes the writes of `action` if it throws. */
+  atomically<T>(action: () => T): T {
+    const before = new Map(this.#writes)
+    try {
+      return action()
+    } catch (error) {
+      this.#writes = before
+      throw error
+    }
+  }
+
+  /** Returns the value, or null. After this, the key may be put. */
+  examine(name: string): string | null {
+    this.#examined.add(name)
+    return this.#exists(name)
+      ? (this.#writes.get(name)?.value ?? this.#read(name).value ?? HIDDEN_VALUE)
+      : null
+  }
+
+  revisionOf(name: string): number {
+    return this.#read(name).modRevision
+  }
+
+  /** Of a key that exists. Undefined: it never expires. */
+  ttlLeftMs(name: string): number | undefined {
+    const lifetime = this.#writes.get(name)?.lifetime
+    if (lifetime?.kind === 'ttl') return lifetime.ttlMs
+    if (lifetime?.kind === 'forever') return undefined
+    this.usesTime = true
+    return this.revisionOf(name) === TAKEN ? TAKEN_TTL_MS : this.#read(name).ttlLeftMs
+  }
+
+  tokenOf(name: string, value: string): number | PendingToken | null {
+    if (this.examine(name) !== value || value === HIDDEN_VALUE) return null
+    return this.#writes.get(name)?.holder ?? this.#read(name).token
+  }
+
+  /** The same value keeps the claim and its token. Another value is another holder. */
+  put(name: string, value: string, lifetime: KeyLifetime): void {
+    if (!this.#examined.has(name))
+      throw notForLocks(
+        'a key is set only with NX, XX or IFEQ, or by a script or transaction that has read it',
+      )
+    if (this.revisionOf(name) === TAKEN)
+      throw new UnsupportedError(
+        'ERR the name is in use by a client of another protocol, in cooldown or suspended',
+      )
+    const present = this.examine(name)
+    const earlier = this.#writes.get(name)
+    const kept = present === null ? ({ kind: 'forever' } as const) : (earlier?.lifetime ?? lifetime)
+    this.#writes.set(name, {
+      value,
+      lifetime: lifetime.kind === 'unchanged' ? kept : lifetime,
+      holder: present === value ? this.#keptHolder(name) : new PendingToken(),
+    })
+  }
+
+  /** Returns false if there is no key to change. */
+  expire(name: string, ttlMs: number): boolean {
+    if (!this.#isKey(name)) return false
+    const value = this.#writes.get(name)?.value
+    this.#writes.set(name, { value, holder: this.#keptHolder(name), lifetime: { kind: 'ttl', ttlMs } })
+    return true
+  }
+
+  /** Returns false if there is no key to remove. */
+  remove(name: string): boolean {
+    if (!this.#isKey(name)) return false
+    if (this.revisionOf(name) === ABSENT) this.#writes.delete(name)
+    else this.#writes.set(name, null)
+    return true
+  }
+
+  /** As a swap takes it. */
+  writeOf(name: string): KeyWrite | undefined {
+    const put = this.#writes.get(name)
+    if (put === undefined) return undefined
+    if (put === null) return { kind: 'remove' }
+    const value = put.value === undefined ? undefined : Buffer.from(put.value, 'latin1')
+    const isNewHolder = put.holder !== undefined && this.revisionOf(name) !== ABSENT
+    return { kind: 'put', value, lifetime: put.lifetime, isNewHolder }
+  }
+
+  /** For a put that keeps the value. A user who changes the key of another one still becomes its new holder. */
+  #keptHolder(name: string): PendingToken | undefined {
+    return this.#writes.get(name)?.holder ?? (this.#read(name).isOwn ? undefined : new PendingToken())
+  }
+
+  #exists(name: string): boolean {
+    const written = this.#writes.get(name)
+    return written === undefined ? this.revisionOf(name) !== ABSENT : written !== null
+  }
+
+  #isKey(name: string): boolean {
+    return this.#exists(name) && this.revisionOf(name) !== TAKEN
+  }
+
+  #read(name: string): KnownKey {
+    let known = this.reads.get(name)
+    if (known !== undefined) return known
+    if (this.reads.size >= KEY_LIMITS.keysMax)
+      throw notForLocks(`a command uses more than ${KEY_LIMITS.keysMax} keys`)
+    known = this.#lookUp(name)
+    this.reads.set(name, known)
+    return known
+  }
+}

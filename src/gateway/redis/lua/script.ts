@@ -1,0 +1,59 @@
+/**
+ * Scripts run in a small interpreter of Lua 5.1, and not in a full virtual machine: only what is written in this folder
+ * exists, and one counter bounds all of it. luaparse makes the tree, which is compiled to closures once.
+ */
+import luaparse, { type Chunk } from 'luaparse'
+import { REDIS_LIMITS } from '../limits.js'
+import type { CommandWords } from '../resp/command-reader.js'
+import { RespError, type RespReply } from '../resp/reply.js'
+import { replyOfLua } from './redis-library.js'
+import { compileError, LuaScope, rangeOf } from './scope.js'
+import { StatementCompiler } from './statements.js'
+import { LuaTable, ScriptRun, type StepBudget } from './values.js'
+
+/** Returns the reply. Throws a `RespError` if the script fails, and passes on whatever else `perform` throws. */
+export type LuaScript = (
+  keys: readonly string[],
+  args: readonly string[],
+  perform: (words: CommandWords) => RespReply,
+  budget: StepBudget,
+) => RespReply
+
+/** Throws a `RespError` if the script is invalid or uses something that is not supported, even in a branch. */
+export function compileScript(source: string): LuaScript {
+  const { scriptBytesMax } = REDIS_LIMITS
+  if (source.length > scriptBytesMax) throw compileError(`the script has more than ${scriptBytesMax} bytes`)
+  const chunk = parse(source)
+  const body = new StatementCompiler(new LuaScope(withoutComments(source, chunk))).body(chunk)
+  return (keys, args, perform, budget) => {
+    const run = new ScriptRun(new LuaTable([...keys]), new LuaTable([...args]), perform, budget)
+    try {
+      return replyOfLua(body({ run, cells: [], varargs: [] })[0], run)
+    } catch (error) {
+      if (error instanceof RangeError) throw new RespError(`ERR user_script:${run.line}: stack overflow`)
+      throw error
+    }
+  }
+}
+
+function parse(source: string): Chunk {
+  try {
+    return luaparse.parse(source, {
+      luaVersion: '5.1',
+      encodingMode: 'pseudo-latin1',
+      locations: true,
+      ranges: true,
+    })
+  } catch (error) {
+    // luaparse has no limit of its own for nesting, and runs out of stack.
+    if (error instanceof RangeError) throw compileError('the script is nested too deeply')
+    throw compileError((error as Error).message.replace(/^\[(\d+):\d+\]/, 'user_script:$1:').slice(0, 256))
+  }
+}
+
+function withoutComments(source: string, { comments = [] }: Chunk): string {
+  let code = ''
+  for (const [start, end] of comments.map(rangeOf))
+    code += source.slice(code.length, start) + ' '.repeat(end - start)
+  return code + source.slice(code.length)
+}

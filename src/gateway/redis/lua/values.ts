@@ -1,0 +1,116 @@
+import { REDIS_LIMITS } from '../limits.js'
+import type { CommandWords } from '../resp/command-reader.js'
+import { PendingToken, RespError, type RespReply } from '../resp/reply.js'
+
+const { scriptStepsMax, scriptStringBytesMax, scriptDepthMax } = REDIS_LIMITS
+const BYTES_PER_STEP = 64
+
+/** The values of Lua 5.1. Nil is undefined. */
+export type LuaValue = undefined | boolean | number | string | LuaTable | LuaFunction | PendingToken
+export type LuaFunction = (args: readonly LuaValue[], run: ScriptRun) => readonly LuaValue[]
+
+export class LuaTable {
+  /** The values of the keys from 1 on. The last one is never nil. */
+  readonly list: LuaValue[]
+  #fields: Map<LuaValue, LuaValue> | undefined
+  /** Libraries are shared by all scripts. */
+  isReadOnly = false
+
+  constructor(list: LuaValue[] = []) {
+    this.list = list
+    this.#trim()
+  }
+
+  static of(fields: Readonly<Record<string, LuaValue>>): LuaTable {
+    const table = new LuaTable()
+    table.#fields = new Map(Object.entries(fields))
+    return table
+  }
+
+  get(key: LuaValue): LuaValue {
+    return this.#isInList(key, this.list.length) ? this.list[key - 1] : this.#fields?.get(key)
+  }
+
+  set(key: LuaValue, value: LuaValue): void {
+    const { list } = this
+    if (this.#isInList(key, list.length + 1)) {
+      list[key - 1] = value
+      this.#trim()
+      while (this.#fields?.has(list.length + 1)) {
+        list.push(this.#fields.get(list.length + 1))
+        this.#fields.delete(list.length)
+      }
+    } else if (value === undefined) this.#fields?.delete(key)
+    else this.#fields = (this.#fields ?? new Map()).set(key, value)
+  }
+
+  keys(): LuaValue[] {
+    return [...this.list.map((_, index) => index + 1), ...(this.#fields?.keys() ?? [])]
+  }
+
+  #isInList(key: LuaValue, last: number): key is number {
+    return typeof key === 'number' && Number.isInteger(key) && key >= 1 && key <= last
+  }
+
+  #trim(): void {
+    while (this.list.length > 0 && this.list.at(-1) === undefined) this.list.pop()
+  }
+}
+
+/** The steps that one command has left, for all its scripts. */
+export interface StepBudget {
+  stepsLeft: number
+}
+
+/** One run of a script: what it can reach, and what it has spent. */
+export class ScriptRun {
+  /** Of the current statement. */
+  line = 1
+  #depth = 0
+
+  /** @param perform runs a command, and returns its reply or throws a `RespError` */
+  constructor(
+    readonly keys: LuaTable,
+    readonly args: LuaTable,
+    readonly perform: (words: CommandWords) => RespReply,
+    private readonly budget: StepBudget,
+  ) {}
+
+  spend(steps: number): void {
+    this.budget.stepsLeft -= steps
+    if (this.budget.stepsLeft < 0) this.fail(`the script takes more than ${scriptStepsMax} steps`)
+  }
+
+  /** For work that grows with the length of a string, such as comparing or hashing it. */
+  spendOn(value: LuaValue): void {
+    if (typeof value === 'string') this.spend(Math.floor(value.length / BYTES_PER_STEP))
+  }
+
+  /** Call it before the string is made. */
+  allocate(length: number): void {
+    if (length > scriptStringBytesMax) this.fail(`a string has more than ${scriptStringBytesMax} bytes`)
+    this.spend(Math.ceil(length / BYTES_PER_STEP))
+  }
+
+  /** Runs something that may recurse. No error can be caught, so the depth needs no repair after one. */
+  nested<T>(action: () => T): T {
+    if (++this.#depth > scriptDepthMax)
+      this.fail(`calls or tables are nested more than ${scriptDepthMax} deep`)
+    const result = action()
+    this.#depth--
+    return result
+  }
+
+  fail(problem: string): never {
+    throw new RespError(`ERR user_script:${this.line}: ${problem}`)
+  }
+}
+
+export function isTruthy(value: LuaValue): boolean {
+  return value !== undefined && value !== false
+}
+
+export function luaTypeOf(value: LuaValue): string {
+  if (value instanceof PendingToken) return 'pending token'
+  return value === undefined ? 'nil' : value instanceof LuaTable ? 'table' : typeof value
+}

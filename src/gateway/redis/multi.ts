@@ -1,0 +1,83 @@
+import { KEY_LIMITS } from '../../protocol/key-calls.js'
+import { notForLocks } from './errors.js'
+import { nameOfKey } from './keys/arguments.js'
+import { transactionOf } from './keys/compound-operations.js'
+import type { KeyAccess } from './keys/key-access.js'
+import type { KeyOperation } from './keys/key-commands.js'
+import { REDIS_LIMITS } from './limits.js'
+import type { CommandWords } from './resp/command-reader.js'
+import { OK, RespError, type RespReply, RespStatus } from './resp/reply.js'
+
+const QUEUED = new RespStatus('QUEUED')
+/** What a queued command takes besides its words. */
+const ENTRY_BYTES = 128
+
+/** The transaction of one connection: WATCH, MULTI, EXEC. */
+export class Multi {
+  /** The revision of each name. */
+  #watched = new Map<string, number>()
+  /** Undefined outside of MULTI. */
+  #queued: KeyOperation[] | undefined
+  #queuedBytes = 0
+  #hasFailed = false
+
+  get isOpen(): boolean {
+    return this.#queued !== undefined
+  }
+
+  async watch(keys: readonly string[], database: number, access: KeyAccess): Promise<RespReply> {
+    // Clients send the transaction without waiting for this reply. It must not run unguarded.
+    const hadFailed = this.#hasFailed
+    this.#hasFailed = true
+    const added = [...new Set(keys.map((key) => nameOfKey(key, database)))].filter(
+      (name) => !this.#watched.has(name),
+    )
+    if (this.#watched.size + added.length > KEY_LIMITS.keysMax)
+      throw notForLocks(`more than ${KEY_LIMITS.keysMax} keys are watched`)
+    for (const [name, { modRevision }] of await access.read(added)) this.#watched.set(name, modRevision)
+    this.#hasFailed = hadFailed
+    return OK
+  }
+
+  open(): RespReply {
+    if (this.isOpen) throw new RespError('ERR MULTI calls can not be nested')
+    this.#queued = []
+    return OK
+  }
+
+  /** If `operationOf` throws, so does EXEC. */
+  queue(words: CommandWords, operationOf: () => KeyOperation): RespReply {
+    try {
+      this.#queuedBytes += words.reduce((sum, { length }) => sum + length + 1, ENTRY_BYTES)
+      if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw notForLocks('the transaction is too large')
+      this.#queued!.push(operationOf())
+      return QUEUED
+    } catch (error) {
+      this.#hasFailed = true
+      throw error
+    }
+  }
+
+  /** Ends the transaction, and returns it as one operation. */
+  close(): KeyOperation {
+    if (this.#queued === undefined) throw new RespError('ERR EXEC without MULTI')
+    const transaction = this.#hasFailed ? undefined : transactionOf(this.#queued, this.#watched)
+    this.reset()
+    if (transaction === undefined)
+      throw new RespError('EXECABORT Transaction discarded because of previous errors.')
+    return transaction
+  }
+
+  discard(): RespReply {
+    if (!this.isOpen) throw new RespError('ERR DISCARD without MULTI')
+    return this.reset()
+  }
+
+  reset(): RespReply {
+    this.#watched = new Map()
+    this.#queued = undefined
+    this.#queuedBytes = 0
+    this.#hasFailed = false
+    return OK
+  }
+}

@@ -1,0 +1,187 @@
+import type { Duplex } from 'node:stream'
+import { NodeDownError } from './errors.js'
+import { REDIS_LIMITS } from './limits.js'
+import { CommandReader, type CommandWords } from './resp/command-reader.js'
+import { encodeReply, RespError, type RespReply, type RespVersion } from './resp/reply.js'
+import type { TimeSlice } from './time-slice.js'
+
+const { pipelinedMax, pipelinedBytesMax } = REDIS_LIMITS
+/** How long a client has to read its last replies and close. */
+const LINGER_MS = 2_000
+const NODE_IS_DOWN = new RespError(
+  'TRYAGAIN the command was not done: this node cannot serve now; use another one',
+)
+
+/** A command that has to wait for something. */
+export class PipelinedJob {
+  /**
+   * @param names it runs after the earlier commands with one of these names. Undefined: it runs alone, after all
+   * earlier commands, and before the next one is looked at.
+   * @param run may reject with a `RespError`
+   */
+  constructor(
+    readonly names: readonly string[] | undefined,
+    readonly run: () => RespReply | Promise<RespReply>,
+  ) {}
+}
+
+export interface CommandHandler {
+  readonly version: RespVersion
+  /** May throw a `RespError`. */
+  handle(words: CommandWords): RespReply | PipelinedJob
+}
+
+interface ReplyPlace {
+  encoded: string | undefined
+  readonly commandBytes: number
+}
+
+/**
+ * Reads the commands of one connection, and writes their replies in the same order. Commands on different keys overlap:
+ * clients such as ioredis send everything on one connection, and each write takes a round through Raft.
+ */
+export class Pipeline {
+  readonly #socket: Duplex
+  readonly #handler: CommandHandler
+  readonly #slice: TimeSlice
+  readonly #onBug: (error: unknown) => void
+  readonly #reader = new CommandReader()
+  /** One for each command whose reply is not written yet. */
+  readonly #places: ReplyPlace[] = []
+  #commandBytes = 0
+  /** The newest job for each name, and all jobs. They never reject. */
+  readonly #newest = new Map<string, Promise<void>>()
+  readonly #jobs = new Set<Promise<void>>()
+  #isBlocked = false
+  #isDue = false
+  #hasInputEnded = false
+  #isEnding = false
+  #isNodeDown = false
+
+  constructor(socket: Duplex, handler: CommandHandler, slice: TimeSlice, onBug: (error: unknown) => void) {
+    this.#socket = socket
+    this.#handler = handler
+    this.#slice = slice
+    this.#onBug = onBug
+    socket.allowHalfOpen = true
+    socket.on('data', (piece: Buffer) => {
+      if (this.#isEnding) return
+      this.#reader.add(piece)
+      this.#advance()
+    })
+    socket.on('end', () => {
+      this.#hasInputEnded = true
+      this.#advance()
+    })
+    socket.on('drain', () => this.#advanceSoon())
+    socket.on('error', () => socket.destroy())
+    socket.resume()
+  }
+
+  /** Starts no further command, and closes the connection after the replies to the others. */
+  end(): void {
+    this.#isEnding = true
+    this.#advanceSoon()
+  }
+
+  /** The replies of one batch from the core leave in one write. */
+  #advanceSoon(): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    setImmediate(() => {
+      this.#isDue = false
+      this.#advance()
+    })
+  }
+
+  #advance(): void {
+    const socket = this.#socket
+    if (!socket.writable) return
+    this.#write()
+    let needsInput = false
+    while (!needsInput && this.#mayStart()) needsInput = !this.#slice.spend(() => this.#startNext())
+    if (needsInput && this.#hasInputEnded) this.#isEnding = true
+    if (needsInput || this.#isEnding) socket.resume()
+    else socket.pause()
+    if (this.#places[0]?.encoded !== undefined || this.#slice.pause !== undefined) this.#advanceSoon()
+    else if (this.#isEnding && this.#places.length === 0) this.#close()
+  }
+
+  #mayStart(): boolean {
+    const hasRoom = this.#places.length < pipelinedMax && this.#commandBytes < pipelinedBytesMax
+    const isHeldBack = this.#isBlocked || this.#socket.writableNeedDrain || this.#slice.pause !== undefined
+    return hasRoom && !isHeldBack && !this.#isEnding
+  }
+
+  /** Returns false if the next command has not arrived. */
+  #startNext(): boolean {
+    let words: CommandWords | undefined
+    let outcome: RespReply | PipelinedJob
+    try {
+      words = this.#reader.next()
+      if (words === undefined) return false
+      outcome = this.#handler.handle(words)
+    } catch (error) {
+      outcome = this.#replyToFailure(error)
+      if (words === undefined) this.#isEnding = true
+    }
+    const commandBytes = words?.reduce((sum, { length }) => sum + length, 0) ?? 0
+    const place: ReplyPlace = { encoded: undefined, commandBytes }
+    this.#places.push(place)
+    this.#commandBytes += commandBytes
+    if (outcome instanceof PipelinedJob) this.#schedule(outcome, place)
+    else place.encoded = encodeReply(outcome, this.#handler.version)
+    return true
+  }
+
+  #schedule(planned: PipelinedJob, place: ReplyPlace): void {
+    const { names = [], run } = planned
+    const isAlone = planned.names === undefined
+    const earlier = isAlone ? [...this.#jobs] : names.flatMap((name) => this.#newest.get(name) ?? [])
+    const job: Promise<void> = this.#runAfter(earlier, run).then((reply) => {
+      place.encoded = encodeReply(reply, this.#handler.version)
+      this.#jobs.delete(job)
+      for (const name of names) if (this.#newest.get(name) === job) this.#newest.delete(name)
+      if (isAlone) this.#isBlocked = false
+      this.#advanceSoon()
+    })
+    this.#jobs.add(job)
+    for (const name of names) this.#newest.set(name, job)
+    this.#isBlocked = isAlone
+  }
+
+  async #runAfter(earlier: readonly Promise<void>[], run: PipelinedJob['run']): Promise<RespReply> {
+    if (earlier.length > 0) await Promise.all(earlier)
+    // Otherwise each command on the same key would wait for a leader in its turn.
+    if (this.#isNodeDown) return NODE_IS_DOWN
+    try {
+      return await run()
+    } catch (error) {
+      return this.#replyToFailure(error)
+    }
+  }
+
+  #replyToFailure(error: unknown): RespError {
+    if (error instanceof NodeDownError) {
+      this.#isNodeDown = true
+      this.end()
+    }
+    if (error instanceof RespError) return error
+    this.#onBug(error)
+    return new RespError('UNKNOWN internal error in this node; see its log')
+  }
+
+  #write(): void {
+    const waiting = this.#places.findIndex(({ encoded }) => encoded === undefined)
+    const done = this.#places.splice(0, waiting < 0 ? this.#places.length : waiting)
+    if (done.length === 0) return
+    for (const { commandBytes } of done) this.#commandBytes -= commandBytes
+    this.#socket.write(done.map(({ encoded }) => encoded).join(''), 'latin1')
+  }
+
+  /** To destroy a socket with unread input would reset the connection, and the client could lose its replies. */
+  #close(): void {
+    const timer = setTimeout(() => this.#socket.destroy(), LINGER_MS).unref()
+    this.#socket.once('close', () => clearTimeout(timer)).end()
+  }
+}

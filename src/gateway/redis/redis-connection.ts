@@ -1,0 +1,195 @@
+import type { Duplex } from 'node:stream'
+import type { LineLogger } from '../../platform/logger.js'
+import { notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
+import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
+import { scriptOperationOf } from './keys/compound-operations.js'
+import { KeyAccess, type KeyAccessOptions, type RedisCalls } from './keys/key-access.js'
+import { type KeyOperation, keyOperationOf } from './keys/key-commands.js'
+import { Multi } from './multi.js'
+import { type CommandHandler, Pipeline, PipelinedJob } from './pipeline.js'
+import type { CommandWords } from './resp/command-reader.js'
+import { OK, quoted, RespError, type RespReply, type RespVersion } from './resp/reply.js'
+import type { ScriptCache } from './script-cache.js'
+import { FailoverSubscriptions, type RedisAddresses, sentinelReply } from './sentinel.js'
+import { helloReply, infoReply, ROLE_REPLY } from './server-facts.js'
+import { TimeSlice } from './time-slice.js'
+
+/** The name of a client is a part of the label of its locks. */
+const NAME_BYTES_MAX = 128
+/** These act at once in a transaction. All others are queued. */
+const NOT_QUEUED = new Set(['MULTI', 'EXEC', 'DISCARD', 'WATCH', 'QUIT'])
+
+export interface RedisConnectionOptions {
+  readonly id: number
+  /** The address of the client. */
+  readonly peer: string
+  readonly calls: RedisCalls
+  readonly scripts: ScriptCache
+  readonly addresses: RedisAddresses
+  readonly logger: LineLogger
+}
+
+type ConnectionCommand = readonly [
+  arity: Arity,
+  run: (connection: RedisConnection, words: CommandWords) => RespReply | PipelinedJob,
+]
+
+/** For a command that changes how the following ones are handled, or how replies are encoded. */
+const alone = (run: PipelinedJob['run']): PipelinedJob => new PipelinedJob(undefined, run)
+
+/** The state of one Redis client, and the commands that concern it. The commands on keys are in keys/. */
+export class RedisConnection implements CommandHandler {
+  static readonly #COMMANDS = new Map(
+    Object.entries<ConnectionCommand>({
+      HELLO: [[0], (it, words) => alone(() => it.#hello(words))],
+      AUTH: [[1, 2], (it, words) => alone(() => it.#authenticate(words.at(-1)!))],
+      SELECT: [[1, 1], (it, [, database]) => it.#select(database!)],
+      CLIENT: [[1], (it, words) => it.#client(words)],
+      QUIT: [[0], (it) => it.#quit()],
+      INFO: [[0], (_, [, ...sections]) => infoReply(sections)],
+      ROLE: [[0, 0], () => ROLE_REPLY],
+      CONFIG: [[2], (_, [, verb]) => (verb!.toUpperCase() === 'GET' ? new Map() : unknownSubcommand(verb!))],
+      CLUSTER: [[1], () => new RespError('ERR This instance has cluster support disabled')],
+      SCRIPT: [[1], (it, words) => it.#script(words)],
+      WATCH: [[1], (it, [, ...keys]) => it.#watch(keys)],
+      UNWATCH: [[0, 0], (it) => it.#multi.reset()],
+      MULTI: [[0, 0], (it) => it.#multi.open()],
+      EXEC: [[0, 0], (it) => it.#jobOf(it.#multi.close())],
+      DISCARD: [[0, 0], (it) => it.#multi.discard()],
+      SENTINEL: [[1, 2], (it, words) => alone(() => sentinelReply(words, it.#options.addresses, it.#access))],
+      SUBSCRIBE: [[1], (it, words) => it.#subscriptions.change(words)],
+      PSUBSCRIBE: [[1], (it, words) => it.#subscriptions.change(words)],
+      UNSUBSCRIBE: [[0], (it, words) => it.#subscriptions.change(words)],
+      PUNSUBSCRIBE: [[0], (it, words) => it.#subscriptions.change(words)],
+    }),
+  )
+
+  version: RespVersion = 2
+  readonly #options: RedisConnectionOptions
+  readonly #accessOptions: KeyAccessOptions
+  readonly #pipeline: Pipeline
+  readonly #multi = new Multi()
+  readonly #subscriptions = new FailoverSubscriptions()
+  #access: KeyAccess
+  #database = 0
+  #name = ''
+
+  constructor(socket: Duplex, options: RedisConnectionOptions) {
+    const { calls, logger, peer } = options
+    const slice = new TimeSlice()
+    this.#options = options
+    this.#accessOptions = { calls, logger, slice, label: () => `redis ${this.#name || peer}` }
+    this.#access = new KeyAccess(this.#accessOptions, '')
+    this.#pipeline = new Pipeline(socket, this, slice, (err) =>
+      logger.error({ err }, 'a Redis command failed unexpectedly'),
+    )
+  }
+
+  /** Closes the connection after the replies to the commands that have begun. */
+  end(): void {
+    this.#pipeline.end()
+  }
+
+  handle(words: CommandWords): RespReply | PipelinedJob {
+    const name = words[0].toUpperCase()
+    const command = RedisConnection.#COMMANDS.get(name)
+    if (this.#multi.isOpen && !NOT_QUEUED.has(name))
+      return this.#multi.queue(words, () => {
+        if (command !== undefined) throw notForLocks(`${quoted(name)} is not supported in a transaction`)
+        return this.#operationOf(name, words)
+      })
+    if (name === 'PING' && this.version === 2 && this.#subscriptions.count > 0)
+      return ['pong', words[1] ?? '']
+    if (command === undefined) return this.#jobOf(this.#operationOf(name, words))
+    checkArity(words, command[0])
+    return command[1](this, words)
+  }
+
+  #operationOf(name: string, words: CommandWords): KeyOperation {
+    if (name !== 'EVAL' && name !== 'EVALSHA') return keyOperationOf(words, this.#database)
+    checkArity(words, [2])
+    return scriptOperationOf(words, this.#database, this.#options.scripts)
+  }
+
+  #jobOf(operation: KeyOperation): PipelinedJob {
+    const run = (): Promise<RespReply> => this.#access.perform(operation)
+    return operation.mayUseAnyName ? alone(run) : new PipelinedJob(operation.names, run)
+  }
+
+  async #hello([, version = `${this.version}`, ...options]: CommandWords): Promise<RespReply> {
+    if (version !== '2' && version !== '3') throw new RespError('NOPROTO unsupported protocol version')
+    while (options.length > 0) {
+      const option = options.shift()!.toUpperCase()
+      if (option === 'AUTH' && options.length >= 2) await this.#authenticate(options.splice(0, 2)[1]!)
+      else if (option === 'SETNAME' && options.length >= 1) this.#setName(options.shift()!)
+      else throw SYNTAX_ERROR
+    }
+    this.version = version === '3' ? 3 : 2
+    return helloReply(this.version, this.#options.id)
+  }
+
+  /** The user name is ignored: the token says who the client is. The core checks it again with every command. */
+  async #authenticate(token: string): Promise<RespReply> {
+    const access = new KeyAccess(this.#accessOptions, `Bearer ${token}`)
+    try {
+      await access.read([])
+    } catch (error) {
+      if (!(error instanceof RespError && error.text.startsWith('NOAUTH'))) throw error
+      throw new RespError(error.text.replace(/^[^.]*/, 'WRONGPASS invalid username-password pair'))
+    }
+    this.#access = access
+    return OK
+  }
+
+  #select(database: string): RespReply {
+    this.#database = databaseOf(database)
+    return OK
+  }
+
+  #client(words: CommandWords): RespReply {
+    switch (words[1]!.toUpperCase()) {
+      case 'SETNAME':
+        checkArity(words, [2, 2])
+        return this.#setName(words[2]!)
+      case 'GETNAME':
+        return this.#name || null
+      case 'ID':
+        return this.#options.id
+      case 'SETINFO':
+        return OK
+      default:
+        return unknownSubcommand(words[1]!)
+    }
+  }
+
+  #setName(name: string): RespReply {
+    if (/[^!-~]/.test(name))
+      throw new RespError('ERR Client names cannot contain spaces, newlines or special characters.')
+    this.#name = name.slice(0, NAME_BYTES_MAX)
+    return OK
+  }
+
+  #quit(): RespReply {
+    this.end()
+    return OK
+  }
+
+  #script(words: CommandWords): RespReply {
+    const [, subcommand, ...args] = words
+    const { scripts } = this.#options
+    switch (subcommand!.toUpperCase()) {
+      case 'LOAD':
+        checkArity(words, [2, 2])
+        return scripts.load(args[0]!)
+      case 'EXISTS':
+        return args.map((sha) => Number(scripts.get(sha) !== undefined))
+      default:
+        return unknownSubcommand(subcommand!)
+    }
+  }
+
+  #watch(keys: readonly string[]): PipelinedJob {
+    if (this.#multi.isOpen) throw new RespError('ERR WATCH inside MULTI is not allowed')
+    return alone(() => this.#multi.watch(keys, this.#database, this.#access))
+  }
+}

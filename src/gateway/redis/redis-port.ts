@@ -1,0 +1,47 @@
+/**
+ * The port for Redis lock libraries: see docs/use/redis.md. A command passes from `pipeline.ts` to `redis-connection.ts`,
+ * which turns it into an operation on keys. `keys/key-access.ts` evaluates that here, and commits it with one swap.
+ */
+import type { AcceptedConnection } from '../../platform/accepted-connection.js'
+import { systemClock } from '../../platform/clock.js'
+import { Listener } from '../../platform/listener.js'
+import { ClientConnection } from '../client-connection.js'
+import type { GatewayParts } from '../gateway-parts.js'
+import { clientLimits } from '../limits.js'
+import { REDIS_LIMITS } from './limits.js'
+import { RedisConnection } from './redis-connection.js'
+import { ScriptCache } from './script-cache.js'
+
+/** @param own the address at which clients reach this port */
+export function redisListener(parts: GatewayParts, own: string): Listener {
+  const { config, relay, credentials: files, connectionsMax, logger } = parts
+  const others = config.nodes.flatMap(({ id, redis }) => (id === config.id ? [] : (redis ?? [])))
+  const shared = { scripts: new ScriptCache(), addresses: { own, others }, logger }
+
+  function onConnection(accepted: AcceptedConnection): void {
+    // The pipeline bounds the calls and their bytes, so the connection never has to be paused for the core.
+    const client = new ClientConnection(relay, accepted, { callsMax: REDIS_LIMITS.pipelinedMax })
+    const connection = new RedisConnection(accepted.socket, {
+      ...shared,
+      id: client.number,
+      peer: accepted.key,
+      calls: {
+        readKeys: (request, authorization) => client.call('readKeys', request, authorization),
+        swap: (request, authorization) => client.call('swap', request, authorization),
+      },
+    })
+    accepted.onDrain = () => connection.end()
+    accepted.socket.once('close', () => client.close())
+  }
+
+  // Redis never closes an idle connection, and its clients rely on that while they hold a lock. A full port still does.
+  const never = Number.POSITIVE_INFINITY
+  return new Listener({
+    listensFor: 'Redis clients',
+    limits: { ...clientLimits(connectionsMax.clients), silentMsMax: never, idleMsMax: never },
+    tls: files && { files, isCertificateOptional: true },
+    clock: systemClock,
+    logger,
+    onConnection,
+  })
+}

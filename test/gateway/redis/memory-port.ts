@@ -1,0 +1,76 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { RedisConnection } from '../../../src/gateway/redis/redis-connection.js'
+import { ScriptCache } from '../../../src/gateway/redis/script-cache.js'
+import { ABSENT } from '../../../src/protocol/key-calls.js'
+import { RawRedisClient } from './raw-client.js'
+
+const NO_KEY = { modRevision: ABSENT, value: undefined, token: 0, ttlLeftMs: undefined }
+
+/** A Redis port on a map in place of the core, so that a test can delay and fail calls. Its time stands still. */
+export class MemoryPort implements Disposable {
+  readonly keys = new Map()
+  /** The methods that were called. */
+  readonly calls: string[] = []
+  readonly warnings: string[] = []
+  readonly sockets: Socket[] = []
+  /** Runs before each call. It may wait or throw. */
+  before = (_method: string, _request): unknown => undefined
+  #revision = 1
+  readonly #server = createServer({ noDelay: true }).listen(0, '127.0.0.1')
+  readonly #listening = once(this.#server, 'listening')
+
+  constructor() {
+    const scripts = new ScriptCache()
+    const logger = { warn: (_, text) => this.warnings.push(text), error: console.error }
+    const addresses = { own: 'node-1.example:7401', others: ['[::1]:7402'] }
+    const calls = { readKeys: (request) => this.#read(request), swap: (request) => this.#swap(request) }
+    this.#server.on('connection', (socket) => {
+      const id = this.sockets.push(socket)
+      new RedisConnection(socket, { id, peer: 'test', calls, scripts, addresses, logger })
+    })
+  }
+
+  async connect(): Promise<RawRedisClient> {
+    await this.#listening
+    return RawRedisClient.connect(`127.0.0.1:${(this.#server.address() as AddressInfo).port}`)
+  }
+
+  [Symbol.dispose](): void {
+    this.#server.close()
+    for (const socket of this.sockets) socket.destroy()
+  }
+
+  async #read(request) {
+    this.calls.push('read')
+    await this.before('read', request)
+    return { keys: request.keys.map(this.#stateOf) }
+  }
+
+  async #swap(request) {
+    this.calls.push('swap')
+    await this.before('swap', request)
+    if (request.keys.some((key) => key.seen !== this.#stateOf(key).modRevision))
+      return { outcome: 'changed', keys: request.keys.map(this.#stateOf) }
+    return { outcome: 'applied', keys: request.keys.map((key) => this.#write(key)) }
+  }
+
+  #write({ name, write }) {
+    const old = this.#stateOf({ name })
+    if (write?.kind === 'remove') this.keys.delete(name)
+    if (write?.kind !== 'put') return { revision: 0, token: 0 }
+    const revision = ++this.#revision
+    const token = old === NO_KEY || write.isNewHolder ? revision : old.token
+    const ttlLeftMs = write.lifetime.kind === 'unchanged' ? old.ttlLeftMs : write.lifetime.ttlMs
+    this.keys.set(name, {
+      modRevision: revision,
+      value: write.value ?? old.value,
+      token,
+      ttlLeftMs,
+      isOwn: true,
+    })
+    return { revision, token }
+  }
+
+  readonly #stateOf = ({ name }) => this.keys.get(name) ?? NO_KEY
+}

@@ -1,0 +1,19 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { needs } from '../needs.js'
+
+/** Only Debian's own Python sees the modules that Debian installs. */
+export const PYTHON = existsSync('/usr/lib/python3/dist-packages/redis') ? '/usr/bin/python3' : 'python3'
+
+/** For the option `skip` of a test. */
+export function needsRedisPy(): string | false {
+  return spawnSync(PYTHON, ['-c', 'import redis']).status !== 0 && 'needs redis-py'
+}
+
+export function needsLaravel(): string | false {
+  const parts = ['Illuminate/Cache', 'Illuminate/Redis', 'Predis']
+  return (
+    needs('php') ||
+    (!parts.every((part) => existsSync(`/usr/share/php/${part}`)) && 'needs Laravel and Predis')
+  )
+}
