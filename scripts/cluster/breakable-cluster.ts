@@ -12,7 +12,9 @@ export class BreakableCluster implements AsyncDisposable {
     this.#proxies = proxies
   }
 
-  static async start(options: Pick<LocalClusterOptions, 'isSecure'> = {}): Promise<BreakableCluster> {
+  static async start(
+    options: Pick<LocalClusterOptions, 'isSecure' | 'hasRedis'> = {},
+  ): Promise<BreakableCluster> {
     const proxies = new Map<string, TcpProxy>()
     for (const from of IDS)
       for (const to of IDS) if (from !== to) proxies.set(key(from, to), await TcpProxy.listen())
@@ -41,6 +43,11 @@ export class BreakableCluster implements AsyncDisposable {
   /** Cuts the node off from all others. */
   isolate(id: number): void {
     for (const other of IDS) if (other !== id) this.cut(id, other)
+  }
+
+  /** Sets the latency of all links, in each direction. */
+  delay(delayMs: number): void {
+    for (const proxy of this.#proxies.values()) proxy.delayMs.forward = proxy.delayMs.back = delayMs
   }
 
   heal(): void {

@@ -11,13 +11,28 @@ export const lockkeeper: LockService = {
   start: async () => deploymentOf(await LocalCluster.start(), nodeDriver('lockkeeper')),
 }
 
-export function deploymentOf(cluster: LocalCluster, driver: Deployment['driver']): Deployment {
+/** The same three nodes, with the driver for Redis. That one has no sessions, and knows one address. */
+export const lockkeeperRedis: LockService = {
+  ...lockkeeper,
+  cycles: ['own'],
+  isReplicated: false,
+  async start() {
+    const cluster = await LocalCluster.start({ hasRedis: true })
+    return deploymentOf(cluster, nodeDriver('redis'), cluster.redisAddresses)
+  },
+}
+
+export function deploymentOf(
+  cluster: LocalCluster,
+  driver: Deployment['driver'],
+  addresses = cluster.clientAddresses,
+): Deployment {
   return {
     driver,
     async servers() {
       const leader = await cluster.settled()
       return [leader, ...cluster.others(leader.id)].map(({ id, pid }) => ({
-        address: cluster.clientAddress(id),
+        address: addresses[id - 1]!,
         pid: pid!,
       }))
     },

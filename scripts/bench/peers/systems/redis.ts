@@ -10,17 +10,16 @@ export const redis: LockService = {
   async start() {
     const servers = new ServerProcesses()
     const address = (await freeAddresses(1))[0]!
-    const durable = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', '']
-    await servers.start(address, 'redis-server', [
-      '--bind',
-      '127.0.0.1',
-      '--port',
-      portOf(address),
-      ...durable,
-    ])
+    await servers.start(address, 'redis-server', redisArguments(address))
     return servers.deployment(nodeDriver('redis'), async () => {
       servers.prepare('redis-cli', ['-p', portOf(address), 'ping'])
       return true
     })
   },
+}
+
+/** For a server that syncs every write. */
+export function redisArguments(address: string): string[] {
+  const durable = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', '']
+  return ['--bind', '127.0.0.1', '--port', portOf(address), ...durable]
 }
