@@ -58,7 +58,8 @@ export class GatewayProcess {
   #restart: NodeJS.Timeout | undefined
   #reportsLeft = 0
   #hasStarted = false
-  #isClosed = false
+  /** Set when no gateway will be started again. */
+  #failure: Error | undefined
 
   constructor(config: NodeConfig, logger: Logger) {
     const memoryBytesMax = Math.min(MEMORY_BYTES.max, Math.max(MEMORY_BYTES.min, heapLimitBytes() / 2))
@@ -95,15 +96,19 @@ export class GatewayProcess {
   /** Resolves when the process has ended, and its ports are free. */
   async close(): Promise<void> {
     const child = this.#child
-    this.#isClosed = true
-    clearInterval(this.#watch)
-    clearTimeout(this.#restart)
-    this.#settle(Number.POSITIVE_INFINITY, new Error('the gateway has been stopped'))
+    this.#giveUp(new Error('the gateway has been stopped'))
     if (child?.kill('SIGKILL')) await new Promise((resolve) => child.once('exit', resolve))
   }
 
+  #giveUp(failure: Error): void {
+    this.#failure ??= failure
+    clearInterval(this.#watch)
+    clearTimeout(this.#restart)
+    this.#settle(Number.POSITIVE_INFINITY, failure)
+  }
+
   #want(change: Partial<WantedState>): Promise<void> {
-    if (this.#isClosed) return Promise.reject(new Error('the gateway has been stopped'))
+    if (this.#failure !== undefined) return Promise.reject(this.#failure)
     const sequence = this.#wanted.sequence + 1
     this.#wanted = { ...this.#wanted, ...change, sequence }
     this.#link?.sendControl(this.#wanted)
@@ -178,10 +183,10 @@ export class GatewayProcess {
     this.#child = undefined
     this.#link?.close()
     this.#link = undefined
-    if (this.#isClosed) return
+    if (this.#failure !== undefined) return
     // A signal to the whole process group can arrive before the gateway ignores it.
     if (!this.#hasStarted && !/^SIG(INT|TERM|HUP|QUIT)$/.test(reason))
-      return this.#settle(Number.POSITIVE_INFINITY, new Error(`the gateway could not start (${reason})`))
+      return this.#giveUp(new Error(`the gateway could not start (${reason})`))
     // A node that stops does not wait for a new gateway.
     if (this.#hasStarted && !this.#wanted.isListening) this.#settle(Number.POSITIVE_INFINITY, undefined)
     this.restarts++

@@ -96,6 +96,13 @@ describe('the two processes of a node', { timeout: 180_000 }, () => {
     assert.equal(isRunning(pid), false)
     assert.doesNotMatch(node.output(from), /gateway/)
   })
+
+  it('ends with an error if the gateway cannot start', async () => {
+    const hook = "if(process.argv[1].includes('gateway'))process.exit(3)"
+    const env = { NODE_OPTIONS: `--import=data:text/javascript,${hook}` }
+    await assert.rejects(cluster.node(1).start(env), /the gateway could not start \(exit code 3\)/)
+    assert.equal((await cluster.node(1).ended).code, 70)
+  })
 })
 
 /** A process without a parent may stay a zombie in a container. */
