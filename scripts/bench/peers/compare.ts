@@ -3,7 +3,7 @@ import { type BenchTimes, measure } from './measure.js'
 import type { Deployment, LockService } from './system.js'
 import { etcd } from './systems/etcd.js'
 import { grpcJs } from './systems/grpc-js.js'
-import { lockkeeper, lockkeeperRedis } from './systems/lockkeeper.js'
+import { lockkeeper, lockkeeperRedis, lockkeeperTls } from './systems/lockkeeper.js'
 import { postgres } from './systems/postgres.js'
 import { redis } from './systems/redis.js'
 import { zookeeper } from './systems/zookeeper.js'
@@ -12,6 +12,7 @@ import { stepsOf, WORKLOADS, type Workload } from './workloads.js'
 /** To enter another one, write a `LockService` and its driver, and add it here. */
 export const SERVICES: Readonly<Record<string, LockService>> = {
   lockkeeper,
+  'lockkeeper-tls': lockkeeperTls,
   'lockkeeper-redis': lockkeeperRedis,
   etcd,
   zookeeper,

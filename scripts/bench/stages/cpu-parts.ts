@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { PERF_RECORD, perf, SAMPLES_PER_SECOND } from '../perf.js'
@@ -17,18 +18,21 @@ const OUTER_PARTS = {
 /** Otherwise, the innermost function that matches decides. Each part includes its system calls. */
 const INNER_PARTS = {
   'state machine': /\/src\/machine\//,
-  'Raft and replication': /\/dist\/raft\/|\/src\/(replica|proposals|membership|reserves)\//,
+  'Raft and replication': /\/dist\/raft\/|\/src\/(replica|cluster\/membership|service\/reserves)\//,
   disk: /\/src\/storage\/|-level\/|leveldb::|uv__fs_work/,
-  'frames between nodes': /\/src\/transport\//,
-  'API and protobuf': /\/src\/(api|attachments|protocol|metrics)\//,
-  'gRPC and HTTP/2': /grpc-js|http2|\/src\/platform\/port\//,
+  'frames between nodes': /\/src\/cluster\/transport\//,
+  'link and native frames': /\/src\/(service\/gateway-link|server\/gateway-process|protocol\/frames)/,
+  'calls and protobuf': /\/src\/(service|protocol|server\/metrics)\//,
+  'gRPC and HTTP/2': /grpc-js|http2/,
   'client library': /\/src\/client\//,
   benchmark: /\/scripts\/bench\/(?!stages\/marks)/,
 }
 /** Mostly wake-ups and timers. It also has the samples whose stack perf could not follow. */
 const REST = 'event loop, and the rest'
+/** All that the child of a node does. */
+const GATEWAY = 'gateway'
 
-export const CPU_PARTS = [...Object.keys(INNER_PARTS), ...Object.keys(OUTER_PARTS), REST]
+export const CPU_PARTS = [...Object.keys(INNER_PARTS), ...Object.keys(OUTER_PARTS), REST, GATEWAY]
 
 /** By part, in percent of a core. */
 export type CpuParts = Readonly<Record<string, number>>
@@ -44,30 +48,42 @@ export async function sampleCpu(
   directory: string,
 ): Promise<CpuParts[]> {
   const file = join(directory, 'perf.data')
-  await perf([...PERF_RECORD, '--clockid', 'monotonic', '-g', '--pid', pids.join(), '--output', file])
+  const parents = new Map(pids.flatMap((pid) => childrenOf(pid).map((child) => [child, pid])))
+  const all = [...pids, ...parents.keys()]
+  await perf([...PERF_RECORD, '--clockid', 'monotonic', '-g', '--pid', all.join(), '--output', file])
   const processes = pids.map((pid) => ({ pid, code: compiledCode(pid), samples: new Map<string, number>() }))
   const endSeconds = endUs / 1e6
   // perf takes a moment to start.
   let firstSeconds = endSeconds
   let sampled = processes[0]!
+  let isOfGateway = false
   let stack: string[] = []
   // A sample is a line with the process and the time, a line for each frame from the innermost, and an empty line.
   const format = ['--no-inline', '--fields', 'pid,time,ip,sym']
   await perf(['script', ...format, '--time', `0,${endSeconds.toFixed(6)}`, '--input', file], (line) => {
     const [, first, rest = ''] = /^\s*(\S+) *(.*)/.exec(line) ?? []
     if (first === undefined) {
-      const part = partOf(stack)
+      const part = isOfGateway ? GATEWAY : partOf(stack)
       sampled.samples.set(part, (sampled.samples.get(part) ?? 0) + 1)
       stack = []
     } else if (line.startsWith('\t')) stack.push(sampled.code.get(blockOf(first)) ?? rest)
     else {
-      sampled = processes.find(({ pid }) => pid === Number(first))!
+      isOfGateway = parents.has(Number(first))
+      sampled = processes.find(({ pid }) => pid === (parents.get(Number(first)) ?? Number(first)))!
       firstSeconds = Math.min(firstSeconds, Number.parseFloat(rest))
     }
   })
   const percentPerSample = 100 / (SAMPLES_PER_SECOND * (endSeconds - firstSeconds))
   return processes.map(({ samples }) =>
     Object.fromEntries([...samples].map(([part, count]) => [part, count * percentPerSample])),
+  )
+}
+
+export function childrenOf(pid: number): number[] {
+  return (
+    spawnSync('pgrep', ['-P', `${pid}`], { encoding: 'utf8' })
+      .stdout.match(/\d+/g)
+      ?.map(Number) ?? []
   )
 }
 

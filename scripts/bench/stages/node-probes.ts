@@ -2,37 +2,27 @@
  * Loaded before a node (`node --import`), so the node itself has no code for tracing. Marks when traced acquires reach
  * each stage, and saves the marks when the node exits.
  */
-import { Duplex, Readable } from 'node:stream'
+
 import type { Command } from '../../../src/machine/commands/command.js'
 import { Machine } from '../../../src/machine/machine.js'
 import { Applier } from '../../../src/replica/applier.js'
 import { Proposals } from '../../../src/replica/proposals/proposals.js'
 import { Replica } from '../../../src/replica/replica.js'
+import { GatewayLink, LinkedCall } from '../../../src/service/gateway-link.js'
 import { LevelLogStore } from '../../../src/storage/log/level-log-store.js'
 import { isTraced, mark, observe, saveMarksAtExit, tracedIn } from './marks.js'
 
-/** On the leader: the acquire in progress, its HTTP/2 stream, and its log entry. */
-let own: { name: string; stream: object; index: number; isApplied: boolean } | undefined
+/** On the leader: the acquire in progress, and its log entry. */
+let own: { name: string; index: number; isApplied: boolean } | undefined
 
 function nameOf(command: Command): string | undefined {
   return command.op === 'acquire' ? command.names.find(isTraced) : undefined
 }
 
-function onPiece(this: Readable, chunk: Uint8Array | null): undefined {
-  const name = this.constructor.name === 'ServerHttp2Stream' && chunk !== null ? tracedIn(chunk) : undefined
-  if (name !== undefined) own = { name, stream: this, index: Number.POSITIVE_INFINITY, isApplied: false }
+observe(GatewayLink.prototype, 'receive', (piece) => {
+  const name = tracedIn(piece)
+  if (name !== undefined) own = { name, index: Number.POSITIVE_INFINITY, isApplied: false }
   mark(name, 'received by the leader')
-}
-
-/** The port gives each stream a `push` of its own, and then reads the pieces that arrived with its headers. */
-const diverted = new WeakSet<Readable>()
-
-observe(Readable.prototype, 'push', onPiece)
-observe(Readable.prototype, 'read', function () {
-  if (this.constructor.name !== 'ServerHttp2Stream' || !Object.hasOwn(this, 'push') || diverted.has(this))
-    return
-  diverted.add(this)
-  observe(this, 'push', onPiece)
 })
 observe(Proposals.prototype, 'submit', (command) => void mark(nameOf(command), 'decoded'))
 observe(Replica.prototype, 'propose', ({ commands }) => void mark(tracedIn(commands), 'in a proposal batch'))
@@ -59,8 +49,9 @@ observe(Machine.prototype, 'apply', ({ commands }) => () => {
   own.isApplied = true
   mark(own.name, 'applied')
 })
-observe(Duplex.prototype, 'write', function () {
-  if (own?.stream !== this || !own.isApplied) return
+// The replies of one entry are encoded together, so the first of them marks the stage.
+observe(LinkedCall.prototype, 'send', () => {
+  if (own?.isApplied !== true) return
   mark(own.name, 'reply encoded')
   own = undefined
 })

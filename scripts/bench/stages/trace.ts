@@ -8,7 +8,7 @@ import { deploymentOf } from '../peers/systems/lockkeeper.js'
 import type { Workload } from '../peers/workloads.js'
 import { whyNoPerf } from '../perf.js'
 import { quantile } from '../quantile.js'
-import { type CpuParts, PERF_OPTIONS, removePerfFiles, sampleCpu } from './cpu-parts.js'
+import { type CpuParts, childrenOf, PERF_OPTIONS, removePerfFiles, sampleCpu } from './cpu-parts.js'
 import { MARKS_SUFFIX, nowUs, STAGES, type Stage, type StageMark } from './marks.js'
 
 const PROBES = new URL('./node-probes.js', import.meta.url).href
@@ -46,6 +46,7 @@ export async function traceStages(workload: TracedWorkload, times: BenchTimes): 
   const settings = Object.entries({ ...env, BENCH_HELD: workload.held ?? 0 }).map((each) => each.join('='))
   const deployment = deploymentOf(cluster, ['env', ...settings, process.execPath, DRIVER])
   let pids = cluster.nodes.map(({ pid }) => pid!)
+  const gateways = pids.flatMap(childrenOf)
   let beganUs = 0
   let sampled: Promise<CpuParts[]> | undefined
   try {
@@ -61,7 +62,7 @@ export async function traceStages(workload: TracedWorkload, times: BenchTimes): 
     const measured = marksIn(cluster.directory).filter(([, , atUs]) => atUs >= beganUs)
     return { workload, measurement, cpu, ...stageRows(measured) }
   } finally {
-    pids.forEach(removePerfFiles)
+    for (const pid of [...pids, ...gateways]) removePerfFiles(pid)
   }
 }
 

@@ -11,6 +11,16 @@ export const lockkeeper: LockService = {
   start: async () => deploymentOf(await LocalCluster.start(), nodeDriver('lockkeeper')),
 }
 
+/** With TLS and certificates of clients, also between the nodes. The other services run without. */
+export const lockkeeperTls: LockService = {
+  ...lockkeeper,
+  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
+  async start() {
+    const cluster = await LocalCluster.start({ isSecure: true })
+    return deploymentOf(cluster, ['env', `LOCKKEEPER_TLS=${cluster.tls}`, ...nodeDriver('lockkeeper')])
+  },
+}
+
 /** The same three nodes, with the driver for Redis. That one has no sessions, and knows one address. */
 export const lockkeeperRedis: LockService = {
   ...lockkeeper,
