@@ -15,7 +15,7 @@ const NAMES_MAX = 2_000
 const SPANS_MAX = 400
 
 /** The claims that recent readings have shown. The cluster keeps no history, so a claim between two readings is missing. */
-export class ClaimHistory {
+class ClaimHistory {
   /** By name and claim id. In both maps, what was seen last comes last. */
   readonly #spans = new Map<string, Map<number, ClaimSpan>>()
 

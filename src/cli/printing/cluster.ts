@@ -18,7 +18,7 @@ export interface NodeRow {
 }
 
 export const FENCED_OFF = 'fenced off'
-export const OTHER_FOUNDING = 'other founding'
+const OTHER_FOUNDING = 'other founding'
 export const UNREACHABLE = 'unreachable'
 
 export function statusJson(reports: readonly Report[]): object {
