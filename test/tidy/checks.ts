@@ -32,6 +32,7 @@ export function repeatedTypes(files: readonly TextFile[]): string[] {
     for (const [, name] of path.startsWith('examples/') ? [] : text.matchAll(TYPE))
       places.set(name!, [...(places.get(name!) ?? []), path])
   return [...places]
+    .filter(([name]) => name !== 'MessageFns') // ts-proto declares it in each file
     .filter(([, paths]) => paths.length > 1 && paths.some((path) => /^(raft|src)\//.test(path)))
     .map(([name, paths]) => `${name} is declared in ${paths.join(', ')}; one type, one name`)
 }

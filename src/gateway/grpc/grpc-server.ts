@@ -2,6 +2,7 @@ import { Server, ServerCredentials, setLogger } from '@grpc/grpc-js'
 import type { AcceptedConnection } from '../../platform/accepted-connection.js'
 import type { LineLogger } from '../../platform/logger.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+import { addEtcdServices } from '../etcd/etcd-services.js'
 import { GATEWAY_LIMITS } from '../limits.js'
 import type { CallRelay } from '../relay.js'
 import { addContract, type ConnectionOfCall } from './contract-service.js'
@@ -37,6 +38,7 @@ export class GrpcServer {
     })
     const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
     addContract(this.#server, connectionOf)
+    addEtcdServices(this.#server, connectionOf, logger)
     this.setServing = addStandardServices(this.#server, connectionOf)
   }
 

@@ -1,0 +1,140 @@
+import { Fifo } from '../../collections/fifo.js'
+import { KEY_CALLS, type KeysQuery, type KeysSnapshot } from '../../protocol/key-calls.js'
+import type { RequestTo, ResponseOf, UnaryMethod } from '../../protocol/methods.js'
+import { CALLER_LEFT, RefusalError } from '../../protocol/refusal.js'
+import type { GrpcConnection } from '../grpc/grpc-connection.js'
+import { GATEWAY_LIMITS } from '../limits.js'
+import type { KeyCore } from './key-core.js'
+
+/** Of one connection. They leave room for the calls that release what the watches wait for. */
+const WATCHES_MAX = (GATEWAY_LIMITS.grpcCallsMax * 3) / 4
+const TOO_MANY_WATCHES = new RefusalError(
+  'LIMIT',
+  `${WATCHES_MAX} watches and waiting locks on one connection; end some, or use another client`,
+)
+
+/**
+ * The calls of one connection. Those beyond its limit wait for their turn, because clients of etcd don't repeat a write that
+ * is refused. The streams of HTTP/2 bound how many can wait.
+ */
+class CallTurns {
+  watches = 0
+  #calls = 0
+  readonly #waiting = new Fifo<() => void>()
+
+  /** Undefined if the call may begin at once. `end` must follow. */
+  begin(): Promise<void> | undefined {
+    if (this.#calls++ < GATEWAY_LIMITS.grpcCallsMax) return undefined
+    return new Promise((resolve) => this.#waiting.push(resolve))
+  }
+
+  end(): void {
+    this.#calls--
+    this.#waiting.shift()?.()
+  }
+}
+
+const turnsByConnection = new WeakMap<GrpcConnection, CallTurns>()
+
+/** The core, as one call of a client reaches it: within the limits of its connection, and with its identity. */
+export class ConnectedCore implements KeyCore {
+  readonly #connection: GrpcConnection
+  readonly #token: string
+  readonly #timeoutMs: () => number
+  readonly #turns: CallTurns
+
+  /** `token` is empty if the client has none. `timeoutMs` says how long a call may take now: see `CallOpening`. */
+  constructor(connection: GrpcConnection, token: string, timeoutMs: () => number) {
+    this.#connection = connection
+    this.#token = token
+    this.#timeoutMs = timeoutMs
+    this.#turns = turnsByConnection.get(connection) ?? new CallTurns()
+    turnsByConnection.set(connection, this.#turns)
+  }
+
+  get label(): string {
+    return `etcd client at ${this.#connection.accepted.key}`
+  }
+
+  get isEncrypted(): boolean {
+    return this.#connection.accepted.isEncrypted
+  }
+
+  get #authorization(): string {
+    return this.#token === '' ? '' : `Bearer ${this.#token}`
+  }
+
+  withToken(token: string): ConnectedCore {
+    return new ConnectedCore(this.#connection, token, this.#timeoutMs)
+  }
+
+  /** Never settles if the connection closes meanwhile. */
+  async call<M extends UnaryMethod>(method: M, request: RequestTo<M>): Promise<ResponseOf<M>> {
+    const { client, accepted } = this.#connection
+    const turn = this.#turns.begin()
+    try {
+      if (turn !== undefined) await turn
+      if (accepted.socket.destroyed) throw CALLER_LEFT
+      return await client.call(method, request, this.#authorization, this.#timeoutMs())
+    } finally {
+      this.#turns.end()
+    }
+  }
+
+  async *watch(query: KeysQuery, signal: AbortSignal): AsyncGenerator<KeysSnapshot, never> {
+    const turns = this.#turns
+    if (turns.watches >= WATCHES_MAX) throw TOO_MANY_WATCHES
+    turns.watches++
+    try {
+      await turns.begin()
+      if (signal.aborted || this.#connection.accepted.socket.destroyed) throw CALLER_LEFT
+      return yield* this.#snapshots(query, signal)
+    } finally {
+      turns.watches--
+      turns.end()
+    }
+  }
+
+  /** The core sends a response only when the one before has been taken, so there is one at most. */
+  async *#snapshots(query: KeysQuery, signal: AbortSignal): AsyncGenerator<KeysSnapshot, never> {
+    const { requestSerialize, responseDeserialize } = KEY_CALLS.watchKeys
+    let response: Buffer | undefined
+    let refusal: RefusalError | undefined
+    let wake = (): void => undefined
+    const onEnd = (cause: RefusalError | undefined): void => {
+      refusal ??= cause ?? CALLER_LEFT
+      wake()
+    }
+    const onResponse = (bytes: Buffer): void => {
+      response = bytes
+      wake()
+    }
+    const onAbort = (): void => onEnd(undefined)
+    const relayed = this.#connection.client.open(
+      {
+        method: 'watchKeys',
+        request: requestSerialize(query),
+        authorization: this.#authorization,
+        timeoutMs: 0,
+      },
+      { onResponse, onEnd },
+    )
+    signal.addEventListener('abort', onAbort)
+    try {
+      for (;;) {
+        if (response === undefined && refusal === undefined)
+          await new Promise<void>((resolve) => {
+            wake = resolve
+          })
+        if (refusal !== undefined) throw refusal
+        const snapshot = responseDeserialize(response!)
+        response = undefined
+        yield snapshot
+        relayed.resume()
+      }
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+      relayed.cancel()
+    }
+  }
+}

@@ -1,0 +1,167 @@
+/** Serves etcd's API on the gRPC server of the client port. Only this file and `served-call.ts` know gRPC. */
+import type { Server, sendUnaryData, UntypedHandleCall } from '@grpc/grpc-js'
+import type { LineLogger } from '../../platform/logger.js'
+import { STATUS } from '../../protocol/refusal.js'
+import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+import type { ConnectionOfCall } from '../grpc/contract-service.js'
+import { alarms, authenticate, memberList, status } from './cluster-calls.js'
+import type { ConnectedCore } from './connected-core.js'
+import { campaign, leader, observe, proclaim, resign } from './election-service.js'
+import { ETCD_ERRORS, EtcdError, lockkeeperError, notServed } from './etcd-error.js'
+import { grantLease, renewLease, revokeLease, timeToLive } from './leases.js'
+import { lock, unlock } from './lock-service.js'
+import { type EtcdGrpcCall, ServedCall } from './served-call.js'
+import { deleteRange, put, range, txn } from './txn.js'
+import { WatchStream } from './watch-stream.js'
+import * as wire from './wire/etcd.js'
+
+/** Of one stream, at the same time. */
+const RENEWALS_MAX = 128
+const MALFORMED = lockkeeperError(
+  STATUS.INVALID_ARGUMENT,
+  'the request can’t be decoded, or has a revision or a version beyond 2^53',
+)
+
+interface WireMessage<Message> {
+  decode(bytes: Uint8Array): Message
+  encode(message: Message): { finish(): Uint8Array }
+}
+
+interface EtcdMethod {
+  readonly kind: 'unary' | 'serverStream' | 'bidi'
+  readonly decode: (bytes: Buffer) => unknown
+  /** `request` and `reply` are undefined for the kinds that have none. */
+  readonly serve: (call: ServedCall, request: never, reply: sendUnaryData<Buffer>) => void
+}
+
+const SERVED: Readonly<Record<string, EtcdMethod>> = {
+  'etcdserverpb.KV/Range': unary(wire.EtcdRangeRequest, wire.EtcdRangeResponse, range),
+  'etcdserverpb.KV/Put': unary(wire.EtcdPutRequest, wire.EtcdPutResponse, put),
+  'etcdserverpb.KV/DeleteRange': unary(wire.EtcdDeleteRequest, wire.EtcdDeleteResponse, deleteRange),
+  'etcdserverpb.KV/Txn': unary(wire.EtcdTxnRequest, wire.EtcdTxnResponse, txn),
+  'etcdserverpb.Watch/Watch': { kind: 'bidi', decode: decoder(wire.EtcdWatchRequest), serve: serveWatches },
+  'etcdserverpb.Lease/LeaseGrant': unary(wire.EtcdGrantRequest, wire.EtcdLeaseResponse, grantLease),
+  'etcdserverpb.Lease/LeaseRevoke': unary(wire.EtcdLeaseRequest, wire.EtcdHeaderResponse, revokeLease),
+  'etcdserverpb.Lease/LeaseKeepAlive': {
+    kind: 'bidi',
+    decode: decoder(wire.EtcdLeaseRequest),
+    serve: serveRenewals,
+  },
+  'etcdserverpb.Lease/LeaseTimeToLive': unary(wire.EtcdLeaseRequest, wire.EtcdTimeToLiveResponse, timeToLive),
+  'etcdserverpb.Auth/Authenticate': unary(
+    wire.EtcdAuthenticateRequest,
+    wire.EtcdAuthenticateResponse,
+    authenticate,
+  ),
+  'etcdserverpb.Cluster/MemberList': unary(wire.EtcdEmpty, wire.EtcdMemberListResponse, memberList),
+  'etcdserverpb.Maintenance/Status': unary(wire.EtcdEmpty, wire.EtcdStatusResponse, status),
+  'etcdserverpb.Maintenance/Alarm': unary(wire.EtcdAlarmRequest, wire.EtcdHeaderResponse, alarms),
+  'v3lockpb.Lock/Lock': unary(wire.EtcdContendRequest, wire.EtcdLockResponse, (core, request, call) =>
+    lock(core, request, call.signal),
+  ),
+  'v3lockpb.Lock/Unlock': unary(wire.EtcdUnlockRequest, wire.EtcdHeaderResponse, unlock),
+  'v3electionpb.Election/Campaign': unary(
+    wire.EtcdContendRequest,
+    wire.EtcdCampaignResponse,
+    (core, request, call) => campaign(core, request, call.signal),
+  ),
+  'v3electionpb.Election/Proclaim': unary(wire.EtcdProclaimRequest, wire.EtcdHeaderResponse, proclaim),
+  'v3electionpb.Election/Resign': unary(wire.EtcdProclaimRequest, wire.EtcdHeaderResponse, resign),
+  'v3electionpb.Election/Leader': unary(wire.EtcdLeaderRequest, wire.EtcdLeaderResponse, leader),
+  'v3electionpb.Election/Observe': {
+    kind: 'serverStream',
+    decode: decoder(wire.EtcdLeaderRequest),
+    serve: serveObserver,
+  },
+}
+
+/** The other calls of etcd, by service. Their refusal says what this server is. */
+const REFUSED = {
+  KV: 'Compact',
+  Lease: 'LeaseLeases',
+  Cluster: 'MemberAdd MemberRemove MemberUpdate MemberPromote',
+  Maintenance: 'Defragment Hash HashKV Snapshot MoveLeader Downgrade',
+  Auth: `AuthEnable AuthDisable AuthStatus UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole
+    UserRevokeRole RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`,
+}
+
+export function addEtcdServices(server: Server, connectionOf: ConnectionOfCall, logger: LineLogger): void {
+  const refused = Object.entries(REFUSED).flatMap(([service, names]) =>
+    names
+      .split(/\s+/)
+      .map((name): [string, EtcdMethod] => [`etcdserverpb.${service}/${name}`, refusing(name)]),
+  )
+  for (const [path, { kind, decode, serve }] of [...Object.entries(SERVED), ...refused]) {
+    const handle = (call: EtcdGrpcCall & { request?: unknown }, reply: sendUnaryData<Buffer>): void => {
+      const connection = connectionOf(call)
+      if (connection === undefined || call.cancelled) return
+      serve(new ServedCall(connection, call, kind === 'bidi', logger), call.request as never, reply)
+    }
+    server.register(`/${path}`, handle as UntypedHandleCall as never, (bytes: Buffer) => bytes, decode, kind)
+  }
+}
+
+function unary<Request, Response>(
+  requestType: WireMessage<Request>,
+  responseType: WireMessage<Response>,
+  perform: (core: ConnectedCore, request: Request, call: ServedCall) => Promise<Response>,
+): EtcdMethod {
+  const encode = encoder(responseType)
+  const serve = async (call: ServedCall, request: Request | EtcdError, reply: sendUnaryData<Buffer>) => {
+    let response: Buffer
+    try {
+      if (request instanceof EtcdError) throw request
+      response = encode(await perform(call.core, request, call))
+    } catch (error) {
+      return reply(call.statusOf(error))
+    }
+    call.hold(response.length)
+    call.onEnd()
+    reply(null, response)
+  }
+  return { kind: 'unary', decode: decoder(requestType), serve }
+}
+
+function refusing(name: string): EtcdMethod {
+  return unary(wire.EtcdEmpty, wire.EtcdEmpty, () => Promise.reject(notServed(name)))
+}
+
+/** As in etcd, the watches go on after the client has sent its last request. */
+function serveWatches(call: ServedCall): void {
+  const responses = call.responses(encoder(wire.EtcdWatchResponse))
+  const watches = new WatchStream(call.core, responses)
+  call.signal.addEventListener('abort', () => watches.close())
+  call.read(1, (request: wire.EtcdWatchRequest) => watches.handle(request), responses, false)
+}
+
+function serveRenewals(call: ServedCall): void {
+  const responses = call.responses(encoder(wire.EtcdLeaseResponse))
+  const renew = async (request: wire.EtcdLeaseRequest): Promise<void> =>
+    responses.send(await renewLease(call.core, request))
+  call.read(RENEWALS_MAX, renew, responses, true)
+}
+
+function serveObserver(call: ServedCall, request: wire.EtcdLeaderRequest | EtcdError): void {
+  const responses = call.responses(encoder(wire.EtcdLeaderResponse))
+  if (request instanceof EtcdError) responses.fail(request)
+  else observe(call.core, request, responses, call.signal).catch(responses.fail)
+}
+
+/** Returns an error in place of a request: gRPC would turn one that is thrown into INTERNAL, which clients repeat. */
+function decoder<Request>(type: WireMessage<Request>): (bytes: Buffer) => Request | EtcdError {
+  return (bytes) => {
+    if (bytes.length > MESSAGE_BYTES_MAX.other) return ETCD_ERRORS.tooLarge
+    try {
+      return type.decode(bytes)
+    } catch {
+      return MALFORMED
+    }
+  }
+}
+
+function encoder<Response>(type: WireMessage<Response>): (response: Response) => Buffer {
+  return (response) => {
+    const bytes = type.encode(response).finish()
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  }
+}

@@ -1,0 +1,115 @@
+/** The Lock service, and the waiting that it shares with Election. The revision in the header of a grant is its token. */
+import { ABSENT, type KeyId, type KeyWrite, type LeaseId } from '../../protocol/key-calls.js'
+import { CALLER_LEFT, STATUS } from '../../protocol/refusal.js'
+import { asEtcdError, ETCD_ERRORS, WAITER_GONE } from './etcd-error.js'
+import type { KeyCore } from './key-core.js'
+import { bytesOf, NO_LEASE, nameOf, queueKeyOf } from './key-names.js'
+import { grantLease } from './leases.js'
+import { deleteRange } from './txn.js'
+import { EMPTY, headerAt } from './view.js'
+import type {
+  EtcdContendRequest,
+  EtcdHeaderResponse,
+  EtcdLockResponse,
+  EtcdUnlockRequest,
+} from './wire/etcd.js'
+
+/** Of the lease that etcd makes for a request without one. */
+const DEFAULT_TTL = '60'
+/** A call is given up if others with the same lease and name put the key this often meanwhile. */
+const PUTS_MAX = 16
+
+export interface GrantedKey {
+  readonly id: KeyId
+  readonly lease: LeaseId
+  readonly createRevision: number
+  readonly token: number
+}
+
+export async function lock(
+  core: KeyCore,
+  request: EtcdContendRequest,
+  signal: AbortSignal,
+): Promise<EtcdLockResponse> {
+  const { id, token } = await contend(core, request, undefined, signal)
+  return { header: headerAt(token), key: bytesOf(id) }
+}
+
+export async function unlock(core: KeyCore, { key }: EtcdUnlockRequest): Promise<EtcdHeaderResponse> {
+  const { header } = await deleteRange(core, { key, rangeEnd: EMPTY, prevKv: false })
+  return { header }
+}
+
+/**
+ * Resolves when the queue key of the lease is granted. An undefined value keeps that of a key that exists.
+ *
+ * A call that is cancelled removes its key. But clients repeat a call, at another node too, and the first one may learn of
+ * its cancellation after the second has succeeded. So a call succeeds only after a put of its own, and removes the key only
+ * if nobody has put it since.
+ */
+export async function contend(
+  core: KeyCore,
+  request: EtcdContendRequest,
+  value: Buffer | undefined,
+  signal: AbortSignal,
+): Promise<GrantedKey> {
+  const name = nameOf(request.name)
+  const lease =
+    request.lease === NO_LEASE
+      ? (await grantLease(core, { id: NO_LEASE, ttl: DEFAULT_TTL })).id
+      : request.lease
+  const id = queueKeyOf(name, lease)
+  let key = { modRevision: ABSENT, createRevision: 0 }
+  /** The put that this call may take back. */
+  let own: number | undefined
+  try {
+    for (let puts = 0; puts < PUTS_MAX; puts++) {
+      if (signal.aborted) throw CALLER_LEFT
+      const isNew = key.modRevision === ABSENT
+      const lifetime = { kind: 'lease', lease } as const
+      const write = {
+        kind: 'put',
+        value: value ?? (isNew ? EMPTY : undefined),
+        lifetime,
+        isNewHolder: false,
+      } as const
+      const reply = await swapKey(core, id, key.modRevision, write)
+      if (reply.outcome === 'changed') {
+        key = reply.keys[0]!
+        continue
+      }
+      const { revision, token } = reply.keys[0]!
+      const createRevision = isNew ? revision : key.createRevision
+      own = isNew || token === 0 ? revision : undefined
+      const granted =
+        token > 0 ? { modRevision: revision, token } : await grantOf(core, id, createRevision, signal)
+      if (signal.aborted) throw CALLER_LEFT
+      if (granted.modRevision === revision) return { id, lease, createRevision, token: granted.token }
+      key = { modRevision: granted.modRevision, createRevision }
+    }
+    throw ETCD_ERRORS.tooManyRequests
+  } catch (error) {
+    // After UNAVAILABLE the client repeats the call, and keeps its place.
+    const isLeaving = signal.aborted || asEtcdError(error)?.status !== STATUS.UNAVAILABLE
+    if (own !== undefined && isLeaving)
+      await swapKey(core, id, own, { kind: 'remove' }).catch(() => undefined)
+    throw error
+  }
+}
+
+export function swapKey(core: KeyCore, id: KeyId, seen: number, write: KeyWrite) {
+  return core.call('swap', { keys: [{ ...id, seen, write }], label: core.label })
+}
+
+async function grantOf(
+  core: KeyCore,
+  id: KeyId,
+  createRevision: number,
+  signal: AbortSignal,
+): Promise<{ readonly modRevision: number; readonly token: number }> {
+  for await (const { keys } of core.watch({ keys: [id], queues: [] }, signal)) {
+    if (keys[0]!.createRevision !== createRevision) break
+    if (keys[0]!.isGranted) return keys[0]!
+  }
+  throw WAITER_GONE
+}

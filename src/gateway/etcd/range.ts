@@ -1,0 +1,88 @@
+import { KEY_LIMITS, type QueueQuery, type QueueState } from '../../protocol/key-calls.js'
+import { notServed, WAITER_GONE } from './etcd-error.js'
+import { nameOfPrefix } from './key-names.js'
+import { EMPTY, gateOf, headerAt, keyValueOf } from './view.js'
+import {
+  type EtcdKeyValue,
+  type EtcdRangeRequest,
+  type EtcdRangeResponse,
+  EtcdSortOrder,
+  EtcdSortTarget,
+} from './wire/etcd.js'
+
+/** Leaves room for the key of the client that asks: see `prefixQuery`. */
+const LISTED_MAX = KEY_LIMITS.listedMax - 1
+
+/** @throws EtcdError */
+export function checkRange(range: EtcdRangeRequest): void {
+  if (range.revision > 0) throw notServed('a read at a given revision')
+  if (range.minModRevision !== 0 || range.maxModRevision !== 0 || range.minCreateRevision !== 0)
+    throw notServed('a filter other than max_create_revision')
+  if (range.maxCreateRevision < 0) throw notServed('a negative max_create_revision')
+}
+
+/**
+ * A prefix has the contenders for one name, and not the raw keys below it. A listing in any other order than that of the
+ * recipes is refused, because it is after those.
+ *
+ * A waiter asks for the newest key before its own, and holds the lock if there is none. Most clients don't check that their
+ * own key still exists then, so the query includes it.
+ * @throws EtcdError
+ */
+export function prefixQuery(range: EtcdRangeRequest): QueueQuery {
+  const name = nameOfPrefix(range.key, range.rangeEnd)
+  if (range.sortTarget !== EtcdSortTarget.CREATE || EtcdSortOrder[range.sortOrder] === undefined)
+    throw notServed('a range that is not sorted by create revision')
+  const order = range.sortOrder === EtcdSortOrder.DESCEND ? 'newestFirst' : 'oldestFirst'
+  const createRevisionMax = range.maxCreateRevision && range.maxCreateRevision + 1
+  return { name, order, createRevisionMax, limit: Math.min(limitOf(range), LISTED_MAX) + 1 }
+}
+
+/** `queue` is the result of `query`. @throws EtcdError */
+export function prefixRange(
+  range: EtcdRangeRequest,
+  { name, order, createRevisionMax }: QueueQuery,
+  queue: QueueState,
+  revision: number,
+): EtcdRangeResponse {
+  const older = queue.keys.filter(({ createRevision }) => createRevision !== createRevisionMax)
+  const found = older.map((state) => keyValueOf(name, state)!)
+  const gate = gateOf(name, queue)
+  if (gate !== undefined) found.splice(order === 'oldestFirst' ? 0 : found.length, 0, gate)
+  if (createRevisionMax > 0 && gate === undefined && queue.keys.length === 0) throw WAITER_GONE
+  const limit = limitOf(range)
+  const more = found.length > limit || queue.hasMore
+  if (queue.hasMore && limit > LISTED_MAX) throw notServed(`a range of more than ${LISTED_MAX} keys`)
+  return rangeResponse(range, found.slice(0, limit), revision, queue.count + (gate ? 1 : 0), more)
+}
+
+/** `found` is undefined if the key is absent. */
+export function keyRange(
+  range: EtcdRangeRequest,
+  found: EtcdKeyValue | undefined,
+  revision: number,
+): EtcdRangeResponse {
+  const isShown = found !== undefined && found.createRevision <= (range.maxCreateRevision || Infinity)
+  return rangeResponse(range, isShown ? [found] : [], revision, found ? 1 : 0, false)
+}
+
+/** Whether the range asks for nothing but the holder, which a put into the queue finds out too. */
+export function asksForHolder(range: EtcdRangeRequest): boolean {
+  const { sortOrder, maxCreateRevision, countOnly } = range
+  return limitOf(range) === 1 && sortOrder !== EtcdSortOrder.DESCEND && maxCreateRevision === 0 && !countOnly
+}
+
+function limitOf({ limit, countOnly }: EtcdRangeRequest): number {
+  return countOnly ? 1 : Number(limit) > 0 ? Number(limit) : Infinity
+}
+
+function rangeResponse(
+  { countOnly, keysOnly }: EtcdRangeRequest,
+  found: EtcdKeyValue[],
+  revision: number,
+  count: number,
+  more: boolean,
+): EtcdRangeResponse {
+  const kvs = countOnly ? [] : keysOnly ? found.map((kv) => ({ ...kv, value: EMPTY })) : found
+  return { header: headerAt(revision), kvs, more: more && !countOnly, count }
+}

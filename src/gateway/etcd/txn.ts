@@ -1,0 +1,230 @@
+/**
+ * The KV service. Range, Put and DeleteRange are Txns of one operation.
+ *
+ * A Txn is evaluated against a guess. If it writes, one swap carries the writes together with all that the guess has
+ * assumed. If the guess was wrong, it is evaluated again. Anything else that a client gets comes from a confirmed state.
+ */
+import {
+  ABSENT,
+  type KeyState,
+  type KeysSnapshot,
+  type KeyWrite,
+  type QueueQuery,
+  type WrittenKey,
+} from '../../protocol/key-calls.js'
+import { STATUS } from '../../protocol/refusal.js'
+import { isTrueOf } from './compare.js'
+import { ETCD_ERRORS, EtcdError, lockkeeperError, notServed } from './etcd-error.js'
+import type { KeyCore } from './key-core.js'
+import { GATE } from './key-names.js'
+import { asksForHolder, keyRange, prefixRange } from './range.js'
+import { type TxnKey, TxnKeys } from './txn-keys.js'
+import { EMPTY, gateOf, headerAt, isMadeUp, keyValueOf } from './view.js'
+import type {
+  EtcdDeleteRequest,
+  EtcdDeleteResponse,
+  EtcdKeyValue,
+  EtcdOperation,
+  EtcdOperationResult,
+  EtcdPutRequest,
+  EtcdPutResponse,
+  EtcdRangeRequest,
+  EtcdRangeResponse,
+  EtcdTxnRequest,
+  EtcdTxnResponse,
+} from './wire/etcd.js'
+
+/** A Txn is given up if its keys change this often while it is evaluated. */
+const SWAPS_MAX = 16
+const REMOVE: KeyWrite = { kind: 'remove' }
+const IN_USE = lockkeeperError(
+  STATUS.FAILED_PRECONDITION,
+  'the name is in use by another kind of client, and its key can’t be put; wait until it is free',
+)
+const NOT_CHECKED = notServed('a put that creates a key without comparing it in a Txn')
+const NOT_ATOMIC = notServed('a Txn that writes, and also reads a prefix or its gate')
+
+/** What a branch does. */
+interface TxnPlan {
+  readonly succeeded: boolean
+  readonly operations: readonly EtcdOperation[]
+  readonly writes: ReadonlyMap<TxnKey, KeyWrite>
+}
+
+export async function txn(core: KeyCore, request: EtcdTxnRequest): Promise<EtcdTxnResponse> {
+  const keys = new TxnKeys(request)
+  await keys.find(core)
+  return await new Transaction(core, request, keys).run()
+}
+
+export async function range(core: KeyCore, value: EtcdRangeRequest): Promise<EtcdRangeResponse> {
+  return (await single(core, { $case: 'range', value })) as EtcdRangeResponse
+}
+
+export async function put(core: KeyCore, value: EtcdPutRequest): Promise<EtcdPutResponse> {
+  return (await single(core, { $case: 'put', value })) as EtcdPutResponse
+}
+
+export async function deleteRange(core: KeyCore, value: EtcdDeleteRequest): Promise<EtcdDeleteResponse> {
+  return (await single(core, { $case: 'delete', value })) as EtcdDeleteResponse
+}
+
+async function single(core: KeyCore, request: EtcdOperation['request']): Promise<unknown> {
+  const { results } = await txn(core, { compares: [], success: [{ request }], failure: [] })
+  return results[0]!.response!.value
+}
+
+class Transaction {
+  readonly #core: KeyCore
+  readonly #request: EtcdTxnRequest
+  readonly #keys: TxnKeys
+  /** Defined if the keys have the states of this linearizable read, and nothing is missing in it. */
+  #confirmed: KeysSnapshot | undefined
+
+  constructor(core: KeyCore, request: EtcdTxnRequest, keys: TxnKeys) {
+    this.#core = core
+    this.#request = request
+    this.#keys = keys
+  }
+
+  async run(): Promise<EtcdTxnResponse> {
+    const { hasWrites, claims } = this.#keys
+    if (!hasWrites) await this.#read(true)
+    else if (claims.some(({ hasGuess }) => !hasGuess)) await this.#read(false)
+    for (let swaps = 0; swaps < SWAPS_MAX; ) {
+      const plan = this.#plan()
+      if (!(plan instanceof EtcdError) && plan.writes.size > 0) {
+        const response = await this.#swap(plan)
+        if (response !== undefined) return response
+        swaps++
+      } else if (this.#confirmed === undefined) await this.#read(true)
+      else if (plan instanceof EtcdError) throw plan
+      else return this.#respond(plan, this.#confirmed.revision, new Map())
+    }
+    throw ETCD_ERRORS.tooManyRequests
+  }
+
+  async #read(isConfirmed: boolean): Promise<void> {
+    const { claims, gates, prefixes, queues } = this.#keys
+    const keys = claims.map(({ id }) => id!)
+    const snapshot = await this.#core.call('readKeys', { keys, queues, isConfirmed })
+    this.#assume(snapshot.keys)
+    for (const [k, gate] of gates.entries())
+      gate.found = gateOf(gate.id!.name, snapshot.queues[prefixes.size + k]!)
+    this.#confirmed = isConfirmed ? snapshot : undefined
+  }
+
+  #assume(states: readonly KeyState[]): void {
+    for (const [k, key] of this.#keys.claims.entries()) key.found = keyValueOf(key.id!.name, states[k]!)
+  }
+
+  /** Returns an error if the branch can't be performed in the assumed state. */
+  #plan(): TxnPlan | EtcdError {
+    const { compares, success, failure } = this.#request
+    const succeeded = compares.every((compare) => isTrueOf(compare, this.#keys.get(compare.key).found))
+    const operations = succeeded ? success : failure
+    const writes = new Map<TxnKey, KeyWrite>()
+    let isAtomic = this.#keys.gates.length === 0
+    for (const { request } of operations) {
+      if (request!.$case === 'range') {
+        const query = this.#keys.prefixes.get(request!.value)
+        isAtomic &&= query === undefined || (asksForHolder(request!.value) && !!contenderOf(query, writes))
+        continue
+      }
+      const key = this.#keys.get(request!.value.key)
+      const write = request!.$case === 'put' ? putOf(request!.value, key) : removalOf(key)
+      if (write instanceof EtcdError) return write
+      if (write !== undefined) writes.set(key, write)
+    }
+    return isAtomic || writes.size === 0 ? { succeeded, operations, writes } : NOT_ATOMIC
+  }
+
+  /** Undefined if a key was not as assumed. */
+  async #swap(plan: TxnPlan): Promise<EtcdTxnResponse | undefined> {
+    const { claims, prefixes } = this.#keys
+    const keys = claims.map((key) => {
+      const { name, key: queueKey } = key.id!
+      return { name, key: queueKey, seen: key.found?.modRevision ?? ABSENT, write: plan.writes.get(key) }
+    })
+    const reply = await this.#core.call('swap', { keys, label: this.#core.label })
+    if (reply.outcome === 'applied')
+      return this.#respond(plan, reply.revision, new Map(claims.map((key, k) => [key, reply.keys[k]!])))
+    this.#assume(reply.keys)
+    this.#confirmed = prefixes.size === 0 ? { ...reply, queues: [] } : undefined
+    return undefined
+  }
+
+  /** Performs the operations on the keys, in order. `written` is empty if there was no swap. */
+  #respond(plan: TxnPlan, revision: number, written: ReadonlyMap<TxnKey, WrittenKey>): EtcdTxnResponse {
+    const header = headerAt(revision)
+    const resultOf = ({ request }: EtcdOperation): EtcdOperationResult['response'] => {
+      if (request!.$case === 'range')
+        return { $case: 'range', value: this.#range(request!.value, revision, written) }
+      const key = this.#keys.get(request!.value.key)
+      const before = plan.writes.has(key) ? key.found : undefined
+      const prevKv = request!.value.prevKv ? before : undefined
+      if (request!.$case === 'put') {
+        key.found = afterPut(request!.value, before, written.get(key)!.revision)
+        return { $case: 'put', value: { header, prevKv } }
+      }
+      if (before !== undefined) key.found = undefined
+      return { $case: 'delete', value: { header, deleted: before ? 1 : 0, prevKvs: prevKv ? [prevKv] : [] } }
+    }
+    const results = plan.operations.map((operation) => ({ response: resultOf(operation) }))
+    return { header, succeeded: plan.succeeded, results }
+  }
+
+  #range(
+    request: EtcdRangeRequest,
+    revision: number,
+    written: ReadonlyMap<TxnKey, WrittenKey>,
+  ): EtcdRangeResponse {
+    const { prefixes } = this.#keys
+    const query = prefixes.get(request)
+    if (query === undefined) return keyRange(request, this.#keys.get(request.key).found, revision)
+    if (written.size === 0) {
+      const queue = this.#confirmed!.queues[[...prefixes.keys()].indexOf(request)]!
+      return prefixRange(request, query, queue, revision)
+    }
+    // A later read could show the key as granted, and the client would take this revision for its token.
+    const [key, { token }] = [...written].find(
+      ([{ id }, { revision }]) => id!.name === query.name && revision > 0,
+    )!
+    const holder = token > 0 ? key.found : gateOf(query.name, { hasGate: true, holderData: EMPTY })
+    return { ...keyRange(request, holder, revision), ...(token === 0 && { more: true, count: 2 }) }
+  }
+}
+
+/** The queue key of this name among the puts so far. */
+function contenderOf({ name }: QueueQuery, writes: ReadonlyMap<TxnKey, KeyWrite>): TxnKey | undefined {
+  return [...writes].find(([{ id }, { kind }]) => kind === 'put' && id!.name === name && id!.key !== '')?.[0]
+}
+
+function putOf(request: EtcdPutRequest, { id, found, isCompared }: TxnKey): KeyWrite | EtcdError {
+  const { value, lease, ignoreValue, ignoreLease } = request
+  if (id!.key === GATE) return notServed(`a key that ends in "/${GATE}"`)
+  if (found === undefined && (ignoreValue || ignoreLease)) return ETCD_ERRORS.keyNotFound
+  if (found === undefined && !isCompared) return NOT_CHECKED
+  if (found !== undefined && isMadeUp(found)) return IN_USE
+  return {
+    kind: 'put',
+    value: ignoreValue ? undefined : value,
+    lifetime: ignoreLease ? { kind: 'unchanged' } : { kind: 'lease', lease },
+    isNewHolder: false,
+  }
+}
+
+function removalOf({ found }: TxnKey): KeyWrite | undefined {
+  return found === undefined || isMadeUp(found) ? undefined : REMOVE
+}
+
+function afterPut(request: EtcdPutRequest, before: EtcdKeyValue | undefined, revision: number): EtcdKeyValue {
+  return {
+    key: request.key,
+    createRevision: before?.createRevision ?? revision,
+    modRevision: revision,
+    version: (before?.version ?? 0) + 1,
+    value: request.ignoreValue ? before!.value : request.value,
+    lease: request.ignoreLease ? before!.lease : request.lease,
+  }
+}

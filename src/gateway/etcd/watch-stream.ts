@@ -1,0 +1,138 @@
+import { STATUS } from '../../protocol/refusal.js'
+import { asEtcdError, ETCD_ERRORS, lockkeeperError, notServed } from './etcd-error.js'
+import type { KeyCore } from './key-core.js'
+import { headerAt } from './view.js'
+import { eventsBetween, eventsSince, watchedKeyOf } from './watched-key.js'
+import {
+  type EtcdEvent,
+  EtcdEventType,
+  EtcdFilter,
+  type EtcdKeyValue,
+  type EtcdWatchCreation,
+  type EtcdWatchRequest,
+  type EtcdWatchResponse,
+} from './wire/etcd.js'
+
+/** In a response that is about no watch, or about all. */
+const NO_WATCH = '-1'
+const ANY_ID = '0'
+
+/** Where the responses of a streaming call go. */
+export interface ResponseStream<Response> {
+  /** Resolves when the response is written, or the call is over. */
+  send(response: Response): Promise<void>
+  /** Ends the call. */
+  fail(error: unknown): void
+}
+
+interface OpenWatch {
+  readonly id: string
+  readonly stop: AbortController
+  /** The client has been sent all events up to this revision. Undefined until it knows of the watch. */
+  revision: number | undefined
+}
+
+/** One stream of the Watch service, with its watches. */
+export class WatchStream {
+  readonly #core: KeyCore
+  readonly #responses: ResponseStream<EtcdWatchResponse>
+  readonly #watches = new Map<string, OpenWatch>()
+  #nextId = 0
+
+  constructor(core: KeyCore, responses: ResponseStream<EtcdWatchResponse>) {
+    this.#core = core
+    this.#responses = responses
+  }
+
+  /** Call it again only after it has resolved: clients match the responses to creations by their order. */
+  async handle({ request }: EtcdWatchRequest): Promise<void> {
+    if (request?.$case === 'create') await this.#create(request.value)
+    else if (request?.$case === 'cancel') await this.#cancel(request.value.watchId, '')
+    else if (request?.$case === 'progress' && this.#watches.size > 0) {
+      const revisions = [...this.#watches.values()].map(({ revision }) => revision ?? 0)
+      await this.#send(NO_WATCH, Math.min(...revisions), {})
+    }
+  }
+
+  close(): void {
+    for (const { stop } of this.#watches.values()) stop.abort()
+    this.#watches.clear()
+  }
+
+  #create(creation: EtcdWatchCreation): Promise<void> {
+    if (creation.watchId !== ANY_ID && this.#watches.has(creation.watchId))
+      return this.#refuse('mvcc: duplicate watch ID provided on the WatchStream')
+    let id = creation.watchId
+    if (id === ANY_ID)
+      do id = String(this.#nextId++)
+      while (this.#watches.has(id))
+    const watch: OpenWatch = { id, stop: new AbortController(), revision: undefined }
+    this.#watches.set(id, watch)
+    return new Promise((resolve) => {
+      void this.#run(watch, creation, resolve)
+        .catch((error) => this.#onFailed(watch, error))
+        .finally(resolve)
+    })
+  }
+
+  async #run(watch: OpenWatch, creation: EtcdWatchCreation, onCreated: () => void): Promise<void> {
+    const { startRevision, filters, prevKv } = creation
+    if (filters.some((filter) => EtcdFilter[filter] === undefined)) throw notServed('this filter')
+    const hidesPuts = filters.includes(EtcdFilter.NO_PUT)
+    const hidesDeletes = filters.includes(EtcdFilter.NO_DELETE)
+    const watched = await watchedKeyOf(this.#core, creation)
+    let before: EtcdKeyValue | undefined
+    for await (const snapshot of this.#core.watch(watched.query, watch.stop.signal)) {
+      const { revision } = snapshot
+      const shown = watched.shown(snapshot)
+      let events: EtcdEvent[] = []
+      if (watch.revision !== undefined) events = eventsBetween(before, shown, revision)
+      else {
+        if (startRevision > revision + 1) throw futureRevision(startRevision, revision)
+        if (startRevision > 0) events = eventsSince(watched, snapshot, startRevision)
+        watch.revision = events.length > 0 ? startRevision - 1 : revision
+        void this.#send(watch.id, revision, { created: true }).then(onCreated)
+      }
+      before = shown
+      events = events.filter(({ type }) => !(type === EtcdEventType.PUT ? hidesPuts : hidesDeletes))
+      if (!prevKv) events = events.map(({ type, kv }) => ({ type, kv, prevKv: undefined }))
+      if (events.length > 0 && !watch.stop.signal.aborted) await this.#send(watch.id, revision, { events })
+      watch.revision = revision
+    }
+  }
+
+  /** What may pass ends the whole stream: only then do clients watch again, at any node. */
+  async #onFailed(watch: OpenWatch, cause: unknown): Promise<void> {
+    if (watch.stop.signal.aborted) return
+    const error = asEtcdError(cause)
+    if (error === undefined) return this.#responses.fail(cause)
+    // After "no leader", the Go client would give up.
+    if (error.status === STATUS.UNAVAILABLE || error === ETCD_ERRORS.tooManyRequests)
+      return this.#responses.fail(ETCD_ERRORS.timedOut)
+    if (watch.revision !== undefined) return await this.#cancel(watch.id, error.message)
+    this.#watches.delete(watch.id)
+    await this.#refuse(error.message)
+  }
+
+  async #cancel(id: string, cancelReason: string): Promise<void> {
+    const watch = this.#watches.get(id)
+    if (watch === undefined) return
+    this.#watches.delete(id)
+    watch.stop.abort()
+    await this.#send(id, watch.revision ?? 0, { canceled: true, cancelReason })
+  }
+
+  #refuse(cancelReason: string): Promise<void> {
+    return this.#send(NO_WATCH, 0, { created: true, canceled: true, cancelReason })
+  }
+
+  #send(watchId: string, revision: number, fields: Partial<EtcdWatchResponse>): Promise<void> {
+    const nothing = { created: false, canceled: false, cancelReason: '', events: [] }
+    return this.#responses.send({ header: headerAt(revision), watchId, ...nothing, ...fields })
+  }
+}
+
+function futureRevision(startRevision: number, revision: number): Error {
+  const text = `the watch starts at revision ${startRevision}, and the newest one is ${revision}; read again, and watch from there`
+  return lockkeeperError(STATUS.INVALID_ARGUMENT, text)
+}

@@ -1,0 +1,83 @@
+/**
+ * No history is kept, so events are the differences between the states that a node reports. Changes may be merged, and an
+ * event may be repeated, but a client that waits for one is always woken. That is enough for locks: their clients read
+ * again after each event.
+ */
+import type { KeysQuery, KeysSnapshot } from '../../protocol/key-calls.js'
+import type { KeyCore } from './key-core.js'
+import { bytesOf, findKey, GATE, knownKey, NO_LEASE, nameOf, nameOfPrefix } from './key-names.js'
+import { EMPTY, gateOf, holderOf, isMadeUp, isSameKeyValue, keyValueOf, oldestKeys } from './view.js'
+import { type EtcdEvent, EtcdEventType, type EtcdKeyValue, type EtcdWatchCreation } from './wire/etcd.js'
+
+/** One key, or the holder of a prefix. */
+export interface WatchedKey {
+  readonly query: KeysQuery
+  /** Named in a DELETE if it is unknown what the client has seen. */
+  readonly key: Buffer
+  /** Undefined if it is absent. */
+  shown(snapshot: KeysSnapshot): EtcdKeyValue | undefined
+  /** The revision from which on what is shown has been there. */
+  since(snapshot: KeysSnapshot): number
+}
+
+/**
+ * A prefix shows only its holder, because observers take the key of any PUT for the leader. So the PUT of a waiter comes
+ * when it is granted.
+ */
+export function watchedHolder(name: string): WatchedKey {
+  return {
+    query: { keys: [], queues: [oldestKeys(name, 1)] },
+    key: bytesOf({ name, key: GATE }),
+    shown: ({ queues }) => holderOf(name, queues[0]!),
+    since: ({ queues }) => queues[0]!.keys[0]?.token ?? 0,
+  }
+}
+
+export async function watchedKeyOf(core: KeyCore, { key, rangeEnd }: EtcdWatchCreation): Promise<WatchedKey> {
+  if (rangeEnd.length > 0) return watchedHolder(nameOfPrefix(key, rangeEnd))
+  const text = nameOf(key)
+  const id = knownKey(text) ?? (await findKey(core, text)).id
+  if (id.key === GATE)
+    return { ...watchedHolder(id.name), shown: ({ queues }) => gateOf(id.name, queues[0]!) }
+  return {
+    query: { keys: [id], queues: [] },
+    key: bytesOf(id),
+    shown: ({ keys }) => keyValueOf(id.name, keys[0]!),
+    since: ({ keys }) => keys[0]!.createRevision,
+  }
+}
+
+/** What may have happened from `startRevision` on, inclusive, given the present state. */
+export function eventsSince(watched: WatchedKey, snapshot: KeysSnapshot, startRevision: number): EtcdEvent[] {
+  const { revision } = snapshot
+  const shown = watched.shown(snapshot)
+  if (shown === undefined) return [deletion(watched.key, revision, undefined)]
+  if (isMadeUp(shown)) return startRevision <= revision ? [putEvent(shown, revision, undefined)] : []
+  const since = watched.since(snapshot)
+  return [
+    ...(since > startRevision ? [deletion(watched.key, since - 1, undefined)] : []),
+    ...(Math.max(since, shown.modRevision) >= startRevision ? [putEvent(shown, revision, undefined)] : []),
+  ]
+}
+
+export function eventsBetween(
+  before: EtcdKeyValue | undefined,
+  after: EtcdKeyValue | undefined,
+  revision: number,
+): EtcdEvent[] {
+  if (before === undefined) return after === undefined ? [] : [putEvent(after, revision, undefined)]
+  if (after === undefined) return [deletion(before.key, revision, before)]
+  if (after.createRevision !== before.createRevision)
+    return [deletion(before.key, revision, before), putEvent(after, revision, undefined)]
+  return isSameKeyValue(before, after) ? [] : [putEvent(after, revision, before)]
+}
+
+/** A client resumes after the mod revision of its last event, so a made-up key needs a true one. */
+function putEvent(kv: EtcdKeyValue, revision: number, prevKv: EtcdKeyValue | undefined): EtcdEvent {
+  return { type: EtcdEventType.PUT, kv: isMadeUp(kv) ? { ...kv, modRevision: revision } : kv, prevKv }
+}
+
+function deletion(key: Buffer, modRevision: number, prevKv: EtcdKeyValue | undefined): EtcdEvent {
+  const kv = { key, createRevision: 0, modRevision, version: 0, value: EMPTY, lease: NO_LEASE }
+  return { type: EtcdEventType.DELETE, kv, prevKv }
+}
