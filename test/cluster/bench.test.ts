@@ -90,6 +90,7 @@ test('cycles that fail, are slow or never run count against a fixed rate', () =>
   ])
   assert.equal(figures.lossPercent, 50)
   assert.equal(figures.handoverP50Ms, 901)
+  assert.equal(figures.outageMs, 1_999)
   assert.equal(isSustained(workload, figures), false)
 })
 

@@ -1,7 +1,7 @@
 import { isSustained, type Measurement } from './figures.js'
 import { type BenchTimes, measure } from './measure.js'
 import type { Deployment, LockService } from './system.js'
-import { etcd } from './systems/etcd.js'
+import { etcd, lockkeeperEtcd } from './systems/etcd.js'
 import { grpcJs } from './systems/grpc-js.js'
 import { lockkeeper, lockkeeperRedis, lockkeeperTls } from './systems/lockkeeper.js'
 import { postgres } from './systems/postgres.js'
@@ -15,6 +15,7 @@ export const SERVICES: Readonly<Record<string, LockService>> = {
   'lockkeeper-tls': lockkeeperTls,
   'lockkeeper-redis': lockkeeperRedis,
   etcd,
+  'lockkeeper-etcd': lockkeeperEtcd,
   zookeeper,
   redis,
   postgres,

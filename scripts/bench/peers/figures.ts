@@ -28,6 +28,8 @@ export interface Measurement {
   /** Failed cycles count, too. */
   readonly maxMs: number
   readonly failed: number
+  /** The longest time without any grant. After the leader is killed, that is the time until the next one. */
+  readonly outageMs: number
   /** From the call that releases a contended lock until the next holder has its grant. */
   readonly handoverP50Ms: number
   readonly handoverP99Ms: number
@@ -60,6 +62,7 @@ export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs:
     p99Ms,
     maxMs: cycles.reduce((max, each) => Math.max(max, tookMs(each)), 0),
     failed: cycles.length - done.length,
+    outageMs: outageOf(run.cycles, measuredMs),
     handoverP50Ms,
     handoverP99Ms,
     lossPercent: (100 * (due - countWithin(LOST_MS, done))) / due,
@@ -85,6 +88,12 @@ function windowsOf(cycles: readonly CycleTimes[], rate: number, measuredMs: numb
     const failed = ran.length - done.length
     return { failed, late: (rate * (toMs - fromMs)) / 1_000 - failed - countWithin(LATE_MS, done) }
   })
+}
+
+function outageOf(cycles: readonly CycleTimes[], measuredMs: number): number {
+  const grants = cycles.map(([, grantedMs]) => grantedMs).filter((atMs) => isIn(atMs, 0, measuredMs))
+  const times = [0, ...grants.sort((a, b) => a - b), measuredMs]
+  return times.reduce((max, atMs, k) => Math.max(max, atMs - (times[k - 1] ?? 0)), 0)
 }
 
 function p50AndP99(values: number[]): [number, number] {

@@ -56,13 +56,14 @@ const TABLES: readonly ReportTable[] = [
     shows: ({ killsLeader = false }) => killsLeader,
     columns: {
       'cycles/s': medianOf('cyclesPerSecond'),
+      outage: medianOf('outageMs'),
       ...TIMES,
       failed: byWindow('failed'),
       late: byWindow('late'),
     },
     legend:
       `Cycles at a fixed rate, in each window of ${WINDOW_MS / 1_000} s after the kill. ` +
-      `late: not finished ${LATE_MS} ms after they were due.`,
+      `late: not finished ${LATE_MS} ms after they were due.\noutage: from the kill to the next grant, in ms.`,
   },
 ]
 
