@@ -51,6 +51,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
   integrations: {
     deployment: 'deployment/',
     guards: 'guards/',
+    etcd: 'etcd/',
     frameworks: 'nestjs/ testing/runners',
     migrating: 'migrating/',
     redis: 'redis/',

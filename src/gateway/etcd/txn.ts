@@ -54,7 +54,7 @@ interface TxnPlan {
 export async function txn(core: KeyCore, request: EtcdTxnRequest): Promise<EtcdTxnResponse> {
   const keys = new TxnKeys(request)
   await keys.find(core)
-  return await new Transaction(core, request, keys).run()
+  return await new TxnEvaluation(core, request, keys).run()
 }
 
 export async function range(core: KeyCore, value: EtcdRangeRequest): Promise<EtcdRangeResponse> {
@@ -74,7 +74,7 @@ async function single(core: KeyCore, request: EtcdOperation['request']): Promise
   return results[0]!.response!.value
 }
 
-class Transaction {
+class TxnEvaluation {
   readonly #core: KeyCore
   readonly #request: EtcdTxnRequest
   readonly #keys: TxnKeys
