@@ -33,8 +33,8 @@ describe('requests on a stream', () => {
     await other.answered(2, 1, 'refused TIMEOUT')
     assert.deepEqual(other.answers(1, 1), [], 'a waiting request has no reply yet')
     assert.equal(await holder.answerTo(1, 2, release(first)), 'released')
-    await other.answered(1, 1, `granted ${first + 1}`)
-    assert.equal(await other.answerTo(1, 2, release(first + 1)), 'released')
+    await other.answered(1, 1, `granted ${first + 3}`)
+    assert.equal(await other.answerTo(1, 2, release(first + 3)), 'released')
   })
 
   it('leave nothing in the queue when their wait limit has passed', async () => {

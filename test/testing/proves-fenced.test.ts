@@ -28,7 +28,7 @@ describe('provesFenced', () => {
     })
     await assert.rejects(
       proof,
-      /frozen before its work changed the resource from \[ 1, 3, 4 \] to \[ 1, 3, 4, 2 \]/,
+      /frozen before its work changed the resource from \[ 1, 5, 7 \] to \[ 1, 5, 7, 3 \]/,
     )
   })
 
@@ -123,7 +123,7 @@ describe('provesFenced', () => {
 
   it('rejects with the error of a rightful holder', async () => {
     await assert.rejects(
-      prove((tokens, { token }) => (token === 3 ? assert.fail('a typo') : tokens.push(token))),
+      prove((tokens, { token }) => (token === 5 ? assert.fail('a typo') : tokens.push(token))),
       /a typo/,
     )
   })

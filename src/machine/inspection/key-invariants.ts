@@ -2,7 +2,7 @@
 import { assert } from '../../../raft/assert.js'
 import { SEEN } from '../keys/steps.js'
 import type { Machine } from '../machine.js'
-import type { Claim, Queue } from '../queues.js'
+import { type Claim, claimsFrom, type Queue } from '../queues.js'
 import { isOver, type Session } from '../sessions.js'
 
 export function checkKeys(machine: Machine): void {
@@ -51,7 +51,9 @@ function checkUse({ sessions, at }: Machine, session: Session): void {
 
 /** Returns their number. */
 function checkQueueKeys({ claims }: Machine, { name, granted, waiting, keys }: Queue): number {
-  const inQueue = [...granted, ...waiting].filter(({ keyed }) => keyed !== undefined && keyed.key !== '')
+  const inQueue = [...claimsFrom(granted.first), ...claimsFrom(waiting.first)].filter(
+    ({ keyed }) => keyed !== undefined && keyed.key !== '',
+  )
   const listed = [...(keys ?? [])]
   assert(listed.length === inQueue.length, 'a name lists all its queue keys', { name })
   listed.forEach((claim, k) => {
