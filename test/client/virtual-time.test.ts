@@ -15,12 +15,16 @@ describe('in virtual time', () => {
       await using t = await testCluster({ seed })
       const [ann, bob, eve] = [await t.connect(), await t.connect(), await t.connect()]
       const lock = await ann.lock('a')
-      ann.lock('a').catch(() => undefined)
+      const granted: number[] = []
+      ann.lock('a').then(
+        ({ token }) => granted.push(token),
+        () => undefined,
+      )
       const adopting = lock.export().then((exported) =>
         Promise.all(
           [bob, eve].map((keeper) =>
             keeper.adopt(exported.reveal()).then(
-              ({ token }) => token - lock.token,
+              ({ token }) => token > lock.token,
               ({ code }) => code,
             ),
           ),
@@ -28,7 +32,8 @@ describe('in virtual time', () => {
       )
       await t.advance(seed)
       await t.killLeader()
-      assert.deepEqual((await t.advanceUntil(adopting)).sort(), [2, 'NOT_HELD'], `seed ${seed}`)
+      assert.deepEqual((await t.advanceUntil(adopting)).sort(), ['NOT_HELD', true], `seed ${seed}`)
+      assert.deepEqual(granted, [], `seed ${seed}`)
     }
   })
 
