@@ -16,6 +16,8 @@ import type { CallerParts } from './caller.js'
 const CALL_MS_MAX = 2_000
 const PAUSE_MS = 60
 const LEASE_TTL_MS = 2_000
+/** No native client uses it. Raw keys starve on names that always have waiters. */
+const QUIET_NAME = 'omega'
 const POLLS_MAX = 10
 const UNEXPECTED: ReadonlySet<string> = new Set(['INVALID', 'INTERNAL', 'STALE_REQUEST', 'SESSION_FOREIGN'])
 
@@ -36,7 +38,7 @@ export class KeyClient extends Actor {
   async #live(): Promise<void> {
     const { random, names } = this.#parts
     while (!this.isEnding) {
-      const name = random.pick(names)
+      const name = random.chance(0.4) ? QUIET_NAME : random.pick(names)
       await (random.chance(0.6) ? this.#useRawKey(name) : this.#useQueueKey(name))
       await this.#pause(random.exponential(PAUSE_MS))
     }
