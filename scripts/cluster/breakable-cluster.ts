@@ -45,11 +45,6 @@ export class BreakableCluster implements AsyncDisposable {
     for (const other of IDS) if (other !== id) this.cut(id, other)
   }
 
-  /** Sets the latency of all links, in each direction. */
-  delay(delayMs: number): void {
-    for (const proxy of this.#proxies.values()) proxy.delayMs.forward = proxy.delayMs.back = delayMs
-  }
-
   heal(): void {
     for (const proxy of this.#proxies.values()) proxy.heal()
   }

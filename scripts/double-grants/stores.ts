@@ -10,10 +10,9 @@ import { connectOnce, type ReplicatedStore } from './story.js'
 /** Before the promotion: what the primary has sent still arrives, as it would while Sentinel notices the failure. */
 const SETTLE_MS = 500
 
-export async function redisPair(delayMs: number): Promise<ReplicatedStore & { readonly link: TcpProxy }> {
+export async function redisPair(): Promise<ReplicatedStore> {
   const [primary, replica] = (await freeAddresses(2)) as [string, string]
   const link = await TcpProxy.listen(primary)
-  link.delayMs.forward = link.delayMs.back = delayMs
   const servers = new ServerProcesses()
   const deployment = servers.deployment(nodeDriver('redis'), async (address) => {
     const info = await call(address, 'INFO', 'replication')
@@ -31,7 +30,7 @@ export async function redisPair(delayMs: number): Promise<ReplicatedStore & { re
   while ((await call(replica, 'GET', 'ready').catch(() => '')) !== 'yes') await sleep(20)
   return {
     primary,
-    link,
+    cutOff: () => link.cut(),
     async failOver() {
       process.kill(pid, 'SIGKILL')
       await sleep(SETTLE_MS)
@@ -45,13 +44,13 @@ export async function redisPair(delayMs: number): Promise<ReplicatedStore & { re
   }
 }
 
-export async function lockkeeperNodes(delayMs: number): Promise<ReplicatedStore> {
+export async function lockkeeperNodes(): Promise<ReplicatedStore> {
   const network = await BreakableCluster.start({ hasRedis: true })
-  network.delay(delayMs)
   const { cluster } = network
   const leader = await cluster.settled()
   return {
     primary: cluster.redisAddresses[leader.id - 1]!,
+    cutOff: () => network.isolate(leader.id),
     async failOver() {
       await leader.kill()
       return cluster.redisAddresses[(await cluster.leader()).id - 1]!

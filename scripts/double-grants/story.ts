@@ -10,6 +10,8 @@ const CHECKED_AT_ONCE = 64
 export interface ReplicatedStore extends AsyncDisposable {
   /** 'host:port'. */
   readonly primary: string
+  /** From now on, the primary reaches its clients, but not the other servers. */
+  cutOff(): void
   /** Kills the primary at once. Resolves with the address of a server that takes writes afterwards. */
   failOver(): Promise<string>
 }
@@ -20,10 +22,15 @@ export async function connectOnce(address: string): Promise<Redis> {
   return redis
 }
 
-/** Workers take locks and keep them. After the failover, a second client asks for each lock that was acknowledged. */
+/**
+ * Workers take locks and keep them. After the failover, a second client asks for each lock that was acknowledged.
+ *
+ * @param cutOffMs how long the primary is cut off from the other servers before it is killed; 0: not at all
+ */
 export async function countDoubleGrants(
   store: ReplicatedStore,
   workers: number,
+  cutOffMs: number,
 ): Promise<{ readonly held: number; readonly grantedTwice: number }> {
   const held: string[] = []
   const clients = await Promise.all(Array.from({ length: workers }, () => connectOnce(store.primary)))
@@ -38,6 +45,10 @@ export async function countDoubleGrants(
   // On a busy machine, the first locks may take longer than the load.
   await Promise.all(clients.map((client) => client.ping()))
   await sleep(LOAD_MS)
+  if (cutOffMs > 0) {
+    store.cutOff()
+    await sleep(cutOffMs)
+  }
   const second = await connectOnce(await store.failOver())
   await working
   for (const client of clients) client.disconnect()

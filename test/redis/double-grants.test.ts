@@ -4,18 +4,20 @@ import { lockkeeperNodes, redisPair } from '../../scripts/double-grants/stores.j
 import { countDoubleGrants } from '../../scripts/double-grants/story.js'
 import { NO_REDIS } from '../guards/database-server.js'
 
-it('the count of double grants finds those of a Redis pair', {
+const CUT_OFF_MS = 1_000
+
+it('a Redis primary that is cut off and then killed loses locks', {
   skip: NO_REDIS,
   timeout: 120_000,
 }, async () => {
-  await using store = await redisPair(1)
-  // The replica is promoted while it lacks all locks, whenever the primary is killed.
-  store.link.cut()
-  const { held, grantedTwice } = await countDoubleGrants(store, 4)
-  assert.equal(grantedTwice, held)
+  await using store = await redisPair()
+  const { held, grantedTwice } = await countDoubleGrants(store, 4, CUT_OFF_MS)
+  assert.ok(grantedTwice > 0 && grantedTwice < held, `${grantedTwice} of ${held}`)
 })
 
-it('no lock of a Redis client is granted twice when the leader is killed', { timeout: 120_000 }, async () => {
-  await using store = await lockkeeperNodes(1)
-  assert.equal((await countDoubleGrants(store, 4)).grantedTwice, 0)
+it('a leader that is cut off and then killed loses no lock of a Redis client', {
+  timeout: 120_000,
+}, async () => {
+  await using store = await lockkeeperNodes()
+  assert.equal((await countDoubleGrants(store, 4, CUT_OFF_MS)).grantedTwice, 0)
 })
