@@ -1,6 +1,4 @@
 /** Scripts and transactions: several commands on one overlay, which commit in one swap. */
-import { REDIS_LIMITS } from '../limits.js'
-import type { StepBudget } from '../lua/values.js'
 import type { CommandWords } from '../resp/command-reader.js'
 import { NULL_ARRAY, OK, RespError, type RespReply, UnsupportedError } from '../resp/reply.js'
 import type { ScriptCache } from '../script-cache.js'
@@ -9,9 +7,6 @@ import { type KeyOperation, keyOperationOf } from './key-commands.js'
 import type { Overlay } from './overlay.js'
 
 const NO_SCRIPT = new RespError('NOSCRIPT No matching script. Please use EVAL.')
-
-/** The scripts of a transaction share the steps of one. */
-const budgets = new WeakMap<Overlay, StepBudget>()
 
 /** EVAL or EVALSHA, with at least two arguments. */
 export function scriptOperationOf(words: CommandWords, database: number, scripts: ScriptCache): KeyOperation {
@@ -26,11 +21,7 @@ export function scriptOperationOf(words: CommandWords, database: number, scripts
     return {
       names: keys.map((key) => nameOfKey(key, database)),
       mayUseAnyName: count === 0,
-      run(overlay) {
-        const budget = budgets.get(overlay) ?? { stepsLeft: REDIS_LIMITS.scriptStepsMax }
-        budgets.set(overlay, budget)
-        return script(keys, args, commandsOfScript(overlay, database), budget)
-      },
+      run: (overlay) => script(keys, args, commandsOfScript(overlay, database), overlay),
     }
   } catch (error) {
     if (!(error instanceof RespError) || error instanceof UnsupportedError) throw error

@@ -43,6 +43,7 @@ export interface KeyAccessOptions {
 }
 
 type KnownKeys = ReadonlyMap<string, KnownKey>
+const NONE_KNOWN: KnownKeys = new Map()
 
 /**
  * Makes operations atomic and linearizable, for one credential on one connection.
@@ -64,7 +65,7 @@ export class KeyAccess {
   /** Rejects with a `RespError` if the core refuses. */
   async perform(operation: KeyOperation): Promise<RespReply> {
     const { slice } = this.#options
-    let confirmed: KnownKeys = new Map()
+    let confirmed = NONE_KNOWN
     let swapped: Overlay | undefined
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
       while (slice.pause !== undefined) await slice.pause

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { ABSENT, KEY_LIMITS, type KeyLifetime, type KeyWrite, TAKEN } from '../../../protocol/key-calls.js'
 import { notForLocks } from '../errors.js'
+import { REDIS_LIMITS } from '../limits.js'
 import { PendingToken, UnsupportedError } from '../resp/reply.js'
 
 /** The value of a name that is in use in another way, or of a key that the user may not see. It matches nobody's. */
@@ -32,6 +33,8 @@ export class Overlay {
   readonly reads = new Map<string, KnownKey>()
   /** A revision says nothing about the time that is left, so a swap can't check what was concluded from that. */
   usesTime = false
+  /** The scripts of a transaction share the steps of one. */
+  stepsLeft: number = REDIS_LIMITS.scriptStepsMax
   /** Null: the key is removed. */
   #writes = new Map<string, PutKey | null>()
   readonly #examined = new Set<string>()
@@ -47,11 +50,11 @@ export class Overlay {
 
   /** Undoes the writes of `action` if it throws. */
   atomically<T>(action: () => T): T {
-    const before = new Map(this.#writes)
+    const before = this.#writes.size === 0 ? undefined : new Map(this.#writes)
     try {
       return action()
     } catch (error) {
-      this.#writes = before
+      this.#writes = before ?? new Map()
       throw error
     }
   }
