@@ -1,3 +1,4 @@
+import type { KeysSnapshot } from '../../src/protocol/key-calls.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { MemoryDisk, type MemoryDiskOptions } from '../../src/testing/simulated/memory-disk.js'
 import { DRIFT_MAX } from '../../src/testing/simulated/process.js'
@@ -10,6 +11,8 @@ export interface Seams {
   readonly tamper: (item: PeerItem) => PeerItem
   /** For the machines that clients run on. */
   readonly clientClockRate: (random: Random) => number
+  /** Between the core and the adapter for etcd. */
+  readonly shownKeys: (snapshot: KeysSnapshot) => KeysSnapshot
 }
 
 export interface SimulationOptions {
@@ -33,4 +36,5 @@ export const INTEGRITY: Seams = {
   createDisk: (options) => new MemoryDisk(options),
   tamper: (item) => item,
   clientClockRate: (random) => 1 + random.between(-DRIFT_MAX, DRIFT_MAX),
+  shownKeys: (snapshot) => snapshot,
 }

@@ -15,6 +15,8 @@ export interface Scenario {
   readonly callers: number
   /** Programs that take keys, as the adapters of other protocols do. */
   readonly keyClients: number
+  /** Clients of etcd, each with the logic of its adapter. */
+  readonly etcdClients: number
   /** For one more client, which has far more requests in progress than the others. */
   readonly floodWorkers: number
   /** Programs that use all operations, by streams of their own. */
@@ -96,6 +98,7 @@ export function drawScenario(random: Random, company: Random, machine: Random): 
     ...scenario,
     level1Share,
     keyClients,
+    etcdClients: machine.pick([0, 3]),
     tuning: { ...scenario.tuning, proposalLimits, heapBytes, workMax },
   }
 }

@@ -44,6 +44,12 @@ const WAYS_TO_COORDINATE = [
   'queue key: granted',
   'oldest key holds',
   'swap: changed',
+  'etcd: granted by mutex',
+  'etcd: granted by election',
+  'etcd: granted by service',
+  'etcd: waited for a key',
+  'etcd: waited for the gate',
+  'etcd: a waiter has lost its key',
   'keepAliveSessions: renewedEach',
 ]
 
@@ -134,6 +140,14 @@ describe('the simulation detects', () => {
     const createDisk: Seams['createDisk'] = (options) => new TearingDisk(options)
     const breach = await firstBreach({ createDisk }, 60, 20_000)
     assert.match(breach, /^invariant/)
+  })
+
+  it('an adapter for etcd that shows no gate (P1)', async () => {
+    const shownKeys: Seams['shownKeys'] = (snapshot) => ({
+      ...snapshot,
+      queues: snapshot.queues.map((queue) => ({ ...queue, hasGate: false })),
+    })
+    assert.match(await firstBreach({ shownKeys }, 20, TROUBLE_MS), /^P1 exclusion: an etcd client/)
   })
 
   it('a network that changes the terms of entries', async () => {

@@ -15,6 +15,7 @@ import { UnaryCaller } from './caller.js'
 import { Client, drawOptions } from './client.js'
 import { ClientChecks } from './client-checks.js'
 import { Cluster } from './cluster.js'
+import { ETCD_NAMES, EtcdClient } from './etcd-client.js'
 import { Faults } from './faults.js'
 import { History } from './history.js'
 import { KeyClient } from './key-client.js'
@@ -75,7 +76,7 @@ export class Simulation {
   readonly #peers: PeerNetwork
   readonly #cluster: Cluster
   readonly #clients: Client[] = []
-  readonly #callers: (UnaryCaller | KeyClient)[] = []
+  readonly #callers: (UnaryCaller | KeyClient | EtcdClient)[] = []
   readonly #participants: readonly Participant[]
   readonly #observers: readonly Observer[]
   readonly #readers: NameReader[] = []
@@ -399,9 +400,13 @@ export class Simulation {
   }
 
   #startKeyClients(random: Random): void {
-    const { names, keyClients } = this.#scenario
+    const { names, keyClients, etcdClients } = this.#scenario
     for (let k = 1; k <= keyClients; k++)
       this.#callers.push(new KeyClient({ ...this.#partsOf(`k${k}`, 2_000, random.fork()), names }))
+    for (let k = 1; k <= etcdClients; k++) {
+      const parts = { ...this.#partsOf(`e${k}`, 2_000, random.fork()), names: [names[0]!, ...ETCD_NAMES] }
+      this.#callers.push(new EtcdClient(parts, this.#seams))
+    }
   }
 
   #startParticipant(k: number, random: Random): Participant {
