@@ -6,6 +6,7 @@ import { NodeBuffer } from './buffered-bytes.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
 import type { ClientStream } from './client-stream.js'
 import { LeaderOutlook } from './leader-outlook.js'
+import { API_LIMITS } from './limits.js'
 import { OpenCalls } from './open-calls.js'
 import { RequestRates } from './request-rates.js'
 import type { ServiceContext } from './service-context.js'
@@ -45,12 +46,19 @@ export class FrontEnd {
     this.#calls = new OpenCalls(context.replyQueue)
     this.#topologyUpdates = new TopologyUpdates(this.#streams, context.replyQueue)
     this.rates = new RequestRates(context)
+    const sessionStreams = new SessionStreams(context.replica.machine.hashSeed)
+    context.attachments.onEachSessionEvent((event) => sessionStreams.onEvent(event))
     this.#streamParts = {
       service: context,
       topology,
-      sessionStreams: new SessionStreams(context.replica.machine.hashSeed),
+      sessionStreams,
       rates: this.rates,
       outgoing: new NodeBuffer(),
+      openingRefusal: () => this.#openingRefusal(),
+      onOver: (stream) => {
+        this.#streams.delete(stream)
+        if (this.#streams.size === 0) this.#onDrained()
+      },
     }
     this.#leaderOutlook = new LeaderOutlook(context, (refusal) =>
       this.#calls.refuse(({ needsLeader }) => (needsLeader ? refusal : undefined)),
@@ -81,10 +89,7 @@ export class FrontEnd {
 
   /** A client has opened a stream; its frames go to the result. `client.end` may be called from within. */
   attach(client: ClientStream): AttachedStream {
-    const stream = new AttachedStream(this.#streamParts, client, () => {
-      this.#streams.delete(stream)
-      if (this.#streams.size === 0) this.#onDrained()
-    })
+    const stream = new AttachedStream(this.#streamParts, client)
     this.#streams.add(stream)
     const refusal = this.#refusal()
     if (refusal !== undefined) stream.refuse(refusal)
@@ -183,6 +188,12 @@ export class FrontEnd {
     if (this.#isStopping) return stoppingRefusal()
     const { directory, nodeId } = this.context
     return directory.isMember ? undefined : notMemberRefusal(nodeId)
+  }
+
+  #openingRefusal(): RefusalError | undefined {
+    const max = Math.floor(this.context.streamsMax * API_LIMITS.openingStreamsShare)
+    if (this.#streams.size <= max) return undefined
+    return new RefusalError('BUSY', `this node serves ${max} streams, and opens no further session; try another node`)
   }
 
   #refuseAll(refusal: RefusalError): void {

@@ -19,6 +19,8 @@ export const API_LIMITS = {
   streamBufferBytesIfOverflowing: 2 * 1024,
   /** Requests of one stream that have no reply yet. */
   requestsPerStreamMax: 262_144,
+  /** Beyond this part of its streams, a node opens no sessions. The rest is for those that move here from another node. */
+  openingStreamsShare: 3 / 4,
   /** Calls of `SetAccessPolicy` in progress on one node: a decoded request takes fifty times its size in memory. */
   policyCallsMax: 2,
   /** Backups in progress of one node: each keeps what is replaced meanwhile on disk. */
@@ -33,7 +35,7 @@ export const API_LIMITS = {
 } as const
 
 /** The heap that a stream takes, and the part of the heap that all of them may take. */
-const STREAM_BYTES = 6 * 1024
+const STREAM_BYTES = 3 * 1024
 const STREAMS_SHARE = 1 / 4
 const STREAMS_MIN = 4_096
 

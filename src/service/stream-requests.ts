@@ -6,8 +6,8 @@ import type { PendingRequest } from './pending-request.js'
 /** The requests of a stream that have no reply yet. Not in Sets: one log entry could make those of all streams grow. */
 export class StreamRequests {
   readonly #all = new LinkedList<PendingRequest>()
-  /** The claims that wait in a queue, by slot. */
-  readonly #queued = new PagedMap<ClaimId>()
+  /** The claims that wait in a queue, by slot. Undefined until one does, as on most streams. */
+  #queued: PagedMap<ClaimId> | undefined
   #renewals = 0
 
   get size(): number {
@@ -16,7 +16,7 @@ export class StreamRequests {
 
   /** The number of those that don't wait in a queue. */
   get inProgress(): number {
-    return this.#all.size - this.#queued.size
+    return this.#all.size - (this.#queued?.size ?? 0)
   }
 
   get renewals(): number {
@@ -34,6 +34,7 @@ export class StreamRequests {
 
   /** If it is a copy of a request that waits already, it is dropped: one reply is enough. */
   onQueued(request: PendingRequest, claim: ClaimId): void {
+    this.#queued ??= new PagedMap()
     if (this.#queued.get(request.slot) !== claim) return this.#queued.set(request.slot, claim)
     request.leave()
     this.#unlink(request)
@@ -41,7 +42,7 @@ export class StreamRequests {
 
   remove(request: PendingRequest): void {
     const { slot, claim } = request
-    if (claim !== undefined && this.#queued.get(slot) === claim) this.#queued.delete(slot)
+    if (claim !== undefined && this.#queued?.get(slot) === claim) this.#queued.delete(slot)
     this.#unlink(request)
   }
 

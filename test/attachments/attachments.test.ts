@@ -50,8 +50,6 @@ describe('attachments', () => {
         const opening = { op: 'openSession', key: session, ttlMs: 1_000, label: '', principal } as const
         machine.apply({ at: 1, commands: [opening] })
         streams.add(session, { refuse: () => undefined })
-        attachments.onSessionEnded(session, () => undefined)
-        attachments.onNoticed(session, () => undefined)
         const notice = { kind: 'releaseRequested', token: session, note: '' } as const
         attachments.onEvents([session, 1].map((session) => ({ kind: 'noticed', session, notice })))
       }
@@ -89,18 +87,29 @@ describe('attachments', () => {
   it('keep a new listener when an old one of the same key is removed late', () => {
     const attachments = new Attachments(0)
     const events: string[] = []
-    const remove = attachments.onSessionEnded(1, () => events.push('first'))
-    attachments.onEvents([{ kind: 'sessionEnded', session: 1, reason: 'closed', lateMs: 0 }])
-    attachments.onSessionEnded(1, () => events.push('second'))
+    const remove = attachments.onDecided(5, () => events.push('first'))
+    attachments.onEvents([DECIDED])
+    attachments.onDecided(5, () => events.push('second'))
     remove()
-    attachments.onEvents([{ kind: 'sessionEnded', session: 1, reason: 'expired', lateMs: 0 }])
+    attachments.onEvents([DECIDED])
     assert.deepEqual(events, ['first', 'second'])
   })
 
-  it('pass on each notice to a session until the listener is removed', () => {
-    const attachments = new Attachments(0)
+  /** The events that a stream of this session gets. */
+  function streamOf(session: number) {
+    const [attachments, streams] = [new Attachments(0), new SessionStreams(0)]
     const events: string[] = []
-    const remove = attachments.onNoticed(1, ({ kind, token }) => events.push(`${kind} ${token}`))
+    const stream = {
+      onNotice: ({ kind, token }) => events.push(`${kind} ${token}`),
+      onSessionEnded: (reason) => events.push(reason),
+    }
+    attachments.onEachSessionEvent((event) => streams.onEvent(event))
+    streams.add(session, stream)
+    return { attachments, events, remove: () => streams.remove(session, stream) }
+  }
+
+  it('pass on each notice to a session until its stream is removed', () => {
+    const { attachments, events, remove } = streamOf(1)
     const noticed = (session: number, kind: 'lost' | 'releaseRequested', token: number) => {
       attachments.onEvents([{ kind: 'noticed', session, notice: { kind, token, note: '' } }])
     }
@@ -113,9 +122,7 @@ describe('attachments', () => {
   })
 
   it('distinguish claims and sessions with the same id', () => {
-    const attachments = new Attachments(0)
-    const events: string[] = []
-    attachments.onSessionEnded(5, (reason) => events.push(reason))
+    const { attachments, events } = streamOf(5)
     attachments.onEvents([DECIDED])
     assert.deepEqual(events, [])
     attachments.onEvents([{ kind: 'sessionEnded', session: 5, reason: 'expired', lateMs: 0 }])

@@ -17,8 +17,8 @@ function lateMsMax(ttlMs: number): number {
 /** How long after `fromMs` the session ended. */
 async function endsAfter(node: HandDrivenNode, session: number, fromMs: number, ms: number): Promise<number> {
   let ended: number | undefined
-  node.attachments.onSessionEnded(session, () => {
-    ended = node.clock.nowMs()
+  node.attachments.onEachSessionEvent((event) => {
+    if (event.kind === 'sessionEnded' && event.session === session) ended = node.clock.nowMs()
   })
   await node.clock.pass(ms)
   assert(ended !== undefined, `session ${session} still lives`)
@@ -270,8 +270,8 @@ describe('the time of the cluster (P7, faults 33, 34, 36, 39)', () => {
     }
     const servesMs = node.clock.nowMs()
     let ended: number | undefined
-    node.attachments.onSessionEnded(1, () => {
-      ended = node.clock.nowMs()
+    node.attachments.onEachSessionEvent((event) => {
+      if (event.kind === 'sessionEnded' && event.session === 1) ended = node.clock.nowMs()
     })
     for (let passed = 0; passed < 1_000; passed += 10) {
       await node.clock.pass(10)

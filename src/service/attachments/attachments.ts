@@ -2,8 +2,6 @@ import type {
   ClaimId,
   ClaimOutcome,
   MachineEvent,
-  Notice,
-  SessionId,
 } from '../../machine/commands/command.js'
 import { pathOf } from '../../machine/keys/queue-keys.js'
 import type { NameChange } from '../../machine/name-change.js'
@@ -16,8 +14,7 @@ import { UsageStatistics } from './usage.js'
 const WAITING_REQUEST_BYTES = 585
 
 export type OutcomeListener = (outcome: ClaimOutcome) => void
-export type SessionListener = (reason: 'expired' | 'closed') => void
-export type NoticeListener = (notice: Notice) => void
+export type SessionEvent = Extract<MachineEvent, { readonly kind: 'noticed' | 'sessionEnded' }>
 
 /**
  * Notifies the clients that are connected to this node of what the log brings: the outcome of a claim, the end of a
@@ -32,9 +29,8 @@ export class Attachments {
   readonly usage: UsageStatistics
   readonly releaseRequests: ReleaseRequests
   readonly #claims: Listeners<ClaimId, ClaimOutcome>
-  readonly #sessions: Listeners<SessionId, 'expired' | 'closed'>
-  readonly #notices: Listeners<SessionId, Notice>
   readonly #keys: Listeners<string, undefined>
+  readonly #sessionListeners: ((event: SessionEvent) => void)[] = []
   readonly #changeListeners: ((change: NameChange) => void)[] = []
 
   /** `hashSeed`: see `LinearHashMap`. */
@@ -43,8 +39,6 @@ export class Attachments {
     this.usage = new UsageStatistics(hashSeed)
     this.releaseRequests = new ReleaseRequests(hashSeed)
     this.#claims = new Listeners(hashSeed)
-    this.#sessions = new Listeners(hashSeed)
-    this.#notices = new Listeners(hashSeed)
     this.#keys = new Listeners(hashSeed)
   }
 
@@ -63,14 +57,9 @@ export class Attachments {
     return this.#claims.sizeOf(claim)
   }
 
-  /** Calls `listener` once, when the session ends. Returns a function that removes it. */
-  onSessionEnded(session: SessionId, listener: SessionListener): () => void {
-    return this.#sessions.add(session, listener)
-  }
-
-  /** Calls `listener` for each notice to the session from now on. Returns a function that removes it. */
-  onNoticed(session: SessionId, listener: NoticeListener): () => void {
-    return this.#notices.add(session, listener)
+  /** Calls `listener` for each notice to any session, and for its end, from now on. */
+  onEachSessionEvent(listener: (event: SessionEvent) => void): void {
+    this.#sessionListeners.push(listener)
   }
 
   /** Calls `listener` for each change of any name from now on. */
@@ -98,10 +87,11 @@ export class Attachments {
   onEvents(events: readonly MachineEvent[]): void {
     for (const event of events) {
       if (event.kind === 'decided') this.#claims.notifyLast(event.claim, event.outcome)
-      else if (event.kind === 'noticed') {
-        if (event.notice.kind === 'releaseRequested') this.releaseRequests.add(event.session, event.notice)
-        this.#notices.notify(event.session, event.notice)
-      } else this.#sessions.notifyLast(event.session, event.reason)
+      else {
+        if (event.kind === 'noticed' && event.notice.kind === 'releaseRequested')
+          this.releaseRequests.add(event.session, event.notice)
+        for (const listener of this.#sessionListeners) listener(event)
+      }
     }
   }
 }
