@@ -50,6 +50,7 @@ export type {
   Problem,
   ReadMethod,
   Reads,
+  RenewalChannel,
 } from './ports.js'
 export type { ArrivalOptions } from './primitives/arrivals.js'
 export type { Barrier, EnterOptions } from './primitives/barrier.js'

@@ -30,6 +30,7 @@ import type {
   PromoteMemberResponse,
   RemoveMemberRequest,
   RemoveMemberResponse,
+  SessionCredentials,
   SetAccessPolicyRequest,
   SetAccessPolicyResponse,
   SetLogLevelRequest,
@@ -111,6 +112,20 @@ export interface Link {
   send(frame: AttachRequest): void
   /** No handler is called after this. */
   close(): void
+  /** Asked after the welcome. Without a channel, the session is renewed on this stream. */
+  renewalChannel?(): RenewalChannel | undefined
+}
+
+/** Renews several sessions in one call, at the node of a link and with its credential. It outlasts that link. */
+export interface RenewalChannel {
+  /** Links for which both are the same can use each other's channels. */
+  readonly connection: object
+  readonly credential: string
+  /**
+   * `onDone` is called later, with the TTL of each session: 0 if it was not renewed, and none at all if the call has failed.
+   * Returns how to cancel the call.
+   */
+  renew(sessions: SessionCredentials[], onDone: (ttlsMs: readonly number[]) => void): () => void
 }
 
 /** For fields that were added to a message later: a port or a mock that was written before does not give them. */

@@ -2,11 +2,7 @@ import { OLD_CLIENT } from '../cluster/format-0/wire.js'
 import type { ClaimId, Notice, Refused } from '../machine/commands/command.js'
 import { validateCommand } from '../machine/commands/validate.js'
 import type { QueuedWork } from '../platform/work-queue.js'
-import type {
-  NumberedRequest,
-  SessionCredentials,
-  Topology,
-} from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { NumberedRequest, SessionCredentials, Topology } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResult } from '../protocol/operations.js'
 import { codeOf, internalRefusal, RefusalError, toRefusal } from '../protocol/refusal.js'
 import type { NodeBuffer } from './buffered-bytes.js'
@@ -23,8 +19,8 @@ import type { ServiceContext } from './service-context.js'
 import { boundKey } from './session-key.js'
 import type { SessionStreams, WelcomedStream } from './session-streams.js'
 import { type GreetedStream, StreamHello } from './stream-hello.js'
-import { type SendingStream, StreamSender } from './stream-sender.js'
 import { StreamRequests } from './stream-requests.js'
+import { type SendingStream, StreamSender } from './stream-sender.js'
 import { submit, tooManyInProgress } from './submit.js'
 
 /** Shared by all streams of a node. */
@@ -198,7 +194,10 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
   #processSoon(): void {
     if (this.#processing !== undefined || this.#frames.isEmpty || !this.#mayProcess()) return
     const { workQueue, replyQueue } = this.#context
-    this.#processing = this.#schedule(() => this.#processSome(), this.#hello?.hasCome === false ? replyQueue : workQueue)
+    this.#processing = this.#schedule(
+      () => this.#processSome(),
+      this.#hello?.hasCome === false ? replyQueue : workQueue,
+    )
   }
 
   /** A client that does not read its replies gets no more of them. */
@@ -263,7 +262,8 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
       (command.op !== 'keepAlive' && this.#client.isCrowded && this.#isBacklogged())
     const refusal = isFull
       ? tooManyInProgress()
-      : (this.#parts.rates.refusalOf(operation.$case, this.principal) ?? submit(this.#context, command, request))
+      : (this.#parts.rates.refusalOf(operation.$case, this.principal) ??
+        submit(this.#context, command, request))
     if (refusal !== undefined) return this.#refuse(request, refusal)
     this.#pending.add(request)
   }

@@ -193,7 +193,10 @@ export class FrontEnd {
   #openingRefusal(): RefusalError | undefined {
     const max = Math.floor(this.context.streamsMax * API_LIMITS.openingStreamsShare)
     if (this.#streams.size <= max) return undefined
-    return new RefusalError('BUSY', `this node serves ${max} streams, and opens no further session; try another node`)
+    return new RefusalError(
+      'BUSY',
+      `this node serves ${max} streams, and opens no further session; try another node`,
+    )
   }
 
   #refuseAll(refusal: RefusalError): void {

@@ -52,6 +52,10 @@ class LatePeriod {
   constructor(readonly sinceMs: number) {}
 
   overloads(user: string, nowMs: number): boolean {
-    return this.count >= OVERLOAD.lateRenewals && nowMs - this.sinceMs < 2 * OVERLOAD.periodMs && this.users.has(user)
+    return (
+      this.count >= OVERLOAD.lateRenewals &&
+      nowMs - this.sinceMs < 2 * OVERLOAD.periodMs &&
+      this.users.has(user)
+    )
   }
 }

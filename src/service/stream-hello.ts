@@ -74,15 +74,18 @@ export class StreamHello {
     if (refusal !== undefined) return this.#stream.refuse(refusal)
     if (session.id !== 0) return this.#resume(session)
     this.#submit(openingOf({ key: session.key, ttlMs, label }, this.#client.principal), (reply) => {
-      if (reply.kind === 'opened') this.#stream.onWelcomed({ id: reply.session, key: session.key }, reply.ttlMs)
+      if (reply.kind === 'opened')
+        this.#stream.onWelcomed({ id: reply.session, key: session.key }, reply.ttlMs)
     })
   }
 
   #refusalOf(hello: ClientHello, { id, key }: SessionCredentials): RefusalError | undefined {
     const { clusterId, directory, foundingId } = this.#context
-    if (hello.clusterId !== '' && hello.clusterId !== clusterId) return wrongCluster(clusterId, hello.clusterId)
+    if (hello.clusterId !== '' && hello.clusterId !== clusterId)
+      return wrongCluster(clusterId, hello.clusterId)
     const isOtherFounding = hello.foundingId !== undefined && hello.foundingId !== foundingId()
-    if (isOtherFounding && directory.members().length === 1) return new RefusalError('WRONG_CLUSTER', OTHER_FOUNDING)
+    if (isOtherFounding && directory.members().length === 1)
+      return new RefusalError('WRONG_CLUSTER', OTHER_FOUNDING)
     if (key === 0) return invalid('session.key must be chosen at random, from 1 to 2^53 - 1')
     return id === 0 ? this.#stream.openingRefusal : undefined
   }
@@ -94,7 +97,8 @@ export class StreamHello {
       if (reply.kind === 'opened' && reply.session !== session.id)
         this.#stream.refuse(RefusalError.of(SESSION_EXPIRED))
       else if (reply.kind === 'renewed' && commandNow().op === 'openSession') this.#resume(session)
-      else if (reply.kind === 'opened' || reply.kind === 'renewed') this.#stream.onWelcomed(session, reply.ttlMs)
+      else if (reply.kind === 'opened' || reply.kind === 'renewed')
+        this.#stream.onWelcomed(session, reply.ttlMs)
     })
   }
 
@@ -119,7 +123,10 @@ export class StreamHello {
 /** An invalid cluster id is left out of the message: it may be long, and gRPC sends the message in a header. */
 function wrongCluster(own: string, named: string): RefusalError {
   const theirs = CLUSTER_ID.test(named) ? `'${named}'` : 'the one that the hello names'
-  return new RefusalError('WRONG_CLUSTER', `this is a node of cluster '${own}', not of ${theirs}; check the addresses`)
+  return new RefusalError(
+    'WRONG_CLUSTER',
+    `this is a node of cluster '${own}', not of ${theirs}; check the addresses`,
+  )
 }
 
 function invalid(message: string): RefusalError {

@@ -49,7 +49,8 @@ export class StreamSender {
   }
 
   sendSoon(): void {
-    if (!this.#isSending) this.#due ??= this.#context.replyQueue.add(this.#client.connection, () => this.#sendNext())
+    if (!this.#isSending)
+      this.#due ??= this.#context.replyQueue.add(this.#client.connection, () => this.#sendNext())
     else if (this.buffer.isFull || this.buffer.isNodeFull) this.#watchReader()
   }
 

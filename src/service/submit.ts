@@ -24,7 +24,11 @@ export function submit(
   if (command.op === 'keepAlive') lateRenewals.onRenewal(command.session)
   if (command.op === 'keepAliveSessions')
     for (const { session } of command.sessions) lateRenewals.onRenewal(session)
-  if (command.op === 'openSession' && lateRenewals.isOverloadedFor(command.principal.name) && growsState(command, replica.machine))
+  if (
+    command.op === 'openSession' &&
+    lateRenewals.isOverloadedFor(command.principal.name) &&
+    growsState(command, replica.machine)
+  )
     return new RefusalError(
       'BUSY',
       'this node opens no session while thousands of renewals arrive late; send the same request again later',

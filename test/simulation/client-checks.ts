@@ -22,6 +22,7 @@ interface ShownName {
 
 /** Compares what clients were sent, and what they assume, with the log at that moment: P5, P6, P8, P9. */
 export class ClientChecks implements FrameObserver {
+  readonly counts = { renewedInBatch: 0 }
   readonly #world: SimulatedWorld
   readonly #log: LogModel
   readonly #history: History
@@ -161,13 +162,21 @@ export class ClientChecks implements FrameObserver {
     }
   }
 
+  renewedInBatch(session: number, sentMs: number): void {
+    this.counts.renewedInBatch++
+    this.#renewed(session, sentMs)
+  }
+
   renewalSentMs(session: number): number | undefined {
     return this.#renewalSentMs.get(session)
   }
 
   #acknowledged(connection: object, sentMs: number | undefined): void {
     const session = this.#sessionOf.get(connection)
-    if (session === undefined || sentMs === undefined) return
+    if (session !== undefined && sentMs !== undefined) this.#renewed(session, sentMs)
+  }
+
+  #renewed(session: number, sentMs: number): void {
     const known = this.#renewalSentMs.get(session) ?? 0
     this.#renewalSentMs.set(session, Math.max(known, sentMs))
   }

@@ -2,13 +2,14 @@ import { connectWith } from '../../src/client/connect.js'
 import { ConnectError, LockkeeperError } from '../../src/client/errors.js'
 import type { Keeper } from '../../src/client/keeper.js'
 import type { ConnectOptions } from '../../src/client/options.js'
-import type { Connector } from '../../src/client/ports.js'
+import type { Connector, Ports } from '../../src/client/ports.js'
 import type { Lock, LockOptions } from '../../src/client/primitives/lock.js'
 import { backgroundRenewerIn } from '../../src/testing/simulated/background-renewer.js'
 import type { ClientNetwork } from '../../src/testing/simulated/client-network.js'
 import type { Process } from '../../src/testing/simulated/process.js'
 import type { Random } from '../../src/testing/simulated/random.js'
 import type { ClientChecks } from './client-checks.js'
+import { Companion } from './companion.js'
 import type { History } from './history.js'
 import { KeeperWatcher } from './keeper-watcher.js'
 import type { LogModel } from './log-model.js'
@@ -43,6 +44,8 @@ const EXPECTED: ReadonlySet<string> = new Set([
   'PERMISSION_DENIED',
 ])
 
+/** The share of clients whose process has a second session. */
+const WITH_COMPANION = 0.4
 const RECONNECT_MS = 100
 /** Longer than any TTL. */
 const LONG_HOLD_MS = 6_000
@@ -69,6 +72,7 @@ export class Client {
   #firstAddresses: readonly string[] = []
   #connecting: Promise<Keeper | undefined> | undefined
   readonly #watcher: KeeperWatcher | undefined
+  readonly #companion: Companion | undefined
   #ending = false
   #closing = false
   #working = 0
@@ -93,6 +97,8 @@ export class Client {
     this.#parts = parts
     for (let k = 0; k < parts.workers; k++) void this.#work()
     if (parts.workers > 0) this.#watcher = this.#createWatcher(parts)
+    if (parts.workers > 0 && parts.random.chance(WITH_COMPANION))
+      this.#companion = this.#createCompanion(parts)
   }
 
   get process(): Process {
@@ -129,7 +135,7 @@ export class Client {
     this.#closing = true
     this.#watcher?.finish()
     const keeper = this.#keeper ?? (await this.#connecting)
-    await keeper?.close()
+    await Promise.all([keeper?.close(), this.#companion?.close()])
   }
 
   async #work(): Promise<void> {
@@ -153,6 +159,11 @@ export class Client {
     })
   }
 
+  #createCompanion({ process, random, addresses, options }: ClientParts): Companion {
+    const ttlMs = options.ttlMs! * random.pick([0.75, 1, 1])
+    return new Companion(process.clock, () => connectWith(this.#ports(), addresses(), { ttlMs }))
+  }
+
   #connected(): Promise<Keeper | undefined> {
     if (this.#closing) return Promise.resolve(undefined)
     if (this.#keeper !== undefined) return Promise.resolve(this.#keeper)
@@ -160,18 +171,22 @@ export class Client {
     return this.#connecting
   }
 
-  async #connect(): Promise<Keeper | undefined> {
-    const { process, network, random, addresses, options } = this.#parts
-    const ports = {
+  #ports(): Ports {
+    const { process, network, random } = this.#parts
+    return {
       clock: process.clock,
       wallMs: () => process.clock.nowMs(),
       connector: network.connector(process),
       random: random.next,
       startBackgroundRenewer: backgroundRenewerIn(process, (thread) => this.#countedConnector(thread)),
     }
+  }
+
+  async #connect(): Promise<Keeper | undefined> {
+    const { addresses, options } = this.#parts
     try {
       this.#firstAddresses = addresses()
-      this.#keeper = await connectWith(ports, this.#firstAddresses, options)
+      this.#keeper = await connectWith(this.#ports(), this.#firstAddresses, options)
       this.counts.connected++
       return this.#keeper
     } catch (error) {

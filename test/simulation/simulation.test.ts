@@ -62,6 +62,7 @@ const EVENTS = [
   'lost',
   'read',
   'renewedInBackground',
+  'renewedInBatch',
   'expiries',
   'elections',
   'checkpoints',

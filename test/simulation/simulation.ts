@@ -462,6 +462,7 @@ export class Simulation {
     const counts: Record<string, number> = {
       entries: this.#log.newestIndex,
       faults: faults.count,
+      ...this.#checks.counts,
       ...this.#cluster.counts,
       ...this.#cluster.checks.counts,
       ...this.#administrator?.counts,

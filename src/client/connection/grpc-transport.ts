@@ -41,6 +41,7 @@ const asItIs = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.by
 
 /** gRPC, for HTTP/2 proxies and older nodes. This file is loaded on demand, and no other file of the client imports gRPC. */
 export class GrpcTransport implements CallTransport {
+  readonly isDirect = false
   readonly #destination: Destination
   readonly #endpoint: string
   /** With the number of their calls. */

@@ -28,6 +28,7 @@ const CALL_NUMBER_MAX = 2 ** 32 - 1
 
 /** The native protocol, after the prefaces: see docs/reference/native-protocol.md. */
 export class NativeTransport implements CallTransport {
+  readonly isDirect = true
   readonly #socket: Socket
   readonly #onBroken: (problem: UnreachableError) => void
   readonly #reader: CallFrameReader

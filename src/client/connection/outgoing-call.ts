@@ -2,10 +2,10 @@ import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import { RefusedError, UnreachableError } from '../errors.js'
-import type { Problem } from '../ports.js'
+import type { Problem, RenewalChannel } from '../ports.js'
 import { isTransient } from '../session/refusals.js'
 import type { ConnectionUser, SharedConnection } from './shared-connection.js'
-import type { TokenSource } from './token-source.js'
+import { TokenSource } from './token-source.js'
 import type { CallName, CallReceiver, CallTransport, TransportCall } from './transport.js'
 
 /** Timers and the protocols take 32 bits. */
@@ -36,6 +36,8 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
   #early: Uint8Array[] | undefined = []
   #opened: TransportCall | undefined
   #deadline: { readonly atMs: number; readonly timer: NodeJS.Timeout } | undefined
+  /** What it was opened with; undefined unless its transport is direct. */
+  #directAuthorization: string | undefined
   #isSecondAttempt = false
   #isAnswered = false
 
@@ -89,6 +91,11 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     this.#finish()?.onEnd(problem)
   }
 
+  renewalChannel(): RenewalChannel | undefined {
+    const authorization = this.#directAuthorization
+    return authorization === undefined ? undefined : renewalChannelOf(this.connection, authorization)
+  }
+
   // ---- called by the connection and its transport
 
   start(transport: CallTransport): void {
@@ -128,6 +135,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     const [request, ...further] = this.#early
     const timeoutMs = this.#deadline ? Math.max(1, Math.floor(this.#deadline.atMs - performance.now())) : 0
     this.#early = undefined
+    if (transport.isDirect) this.#directAuthorization = authorization
     this.#opened = transport.open({ method: this.method, request, authorization, timeoutMs }, this)
     for (const each of further) this.#opened.send(each)
   }
@@ -141,6 +149,28 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     // After any other call, a new connection may lead to another node behind the same address.
     this.connection.remove(this, this.method === 'attach' && this.#isAnswered)
     return handlers
+  }
+}
+
+/** The token is that of the streams. When it expires, the node ends them, and they come back with a new one. */
+function renewalChannelOf(connection: SharedConnection, credential: string): RenewalChannel {
+  return {
+    connection,
+    credential,
+    renew(sessions, onDone) {
+      const owner: CallOwner = {
+        tokens: new TokenSource(credential.slice('Bearer '.length)),
+        calls: new Set(),
+      }
+      let ttlsMs: readonly number[] = []
+      const call = new OutgoingCall(owner, connection, 'keepAliveSessions', {
+        onResponse: ({ ttlMs }) => {
+          ttlsMs = ttlMs
+        },
+        onEnd: () => onDone(ttlsMs),
+      }).begin({ sessions })
+      return () => call.close()
+    },
   }
 }
 

@@ -19,6 +19,8 @@ export interface Destination {
 
 /** Carries encoded messages to one node, in one protocol. */
 export interface CallTransport {
+  /** Whether all its calls reach the same node, and fail together. A proxy for HTTP/2 may send each one elsewhere. */
+  readonly isDirect: boolean
   open(header: CallHeader, receiver: CallReceiver): TransportCall
   /** Whether it lets the process end. Only a transport without calls is idle. */
   setIdle(isIdle: boolean): void

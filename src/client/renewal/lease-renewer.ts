@@ -1,5 +1,8 @@
 import type { Clock, Timer } from '../../platform/clock.js'
+import type { SessionCredentials } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { RenewalChannel } from '../ports.js'
 import type { Lease, LeaseState } from './lease.js'
+import { RenewalGroup, type RenewedTogether } from './renewal-group.js'
 
 /**
  * How long a node may leave requests unanswered before it is sent a renewal, in ms. While a request waits in a queue, silence is
@@ -10,10 +13,19 @@ const SILENCE_FIRST_MS = 250
 const UNANSWERED_MS = 1_000
 /** Of the TTL: half of the time from when a renewal is due until the lease is `unsure`. */
 const LATE_SHARE = 1 / 6
+/** Of the TTL: a session joins the batch of another one this long before it is due. That is half of the time between renewals. */
+const EARLY_SHARE = 1 / 6
+/**
+ * Of the timeout of a renewal: each session of a batch waits this much longer than the one before it. If a thousand looked for
+ * another node at once whenever theirs was slow for a moment, their hellos would overload the cluster.
+ */
+const STAGGER_SHARE = 1 / 500
 
 export interface LeaseListener {
   /** Sends a renewal, if a node is attached. */
   sendRenewal(): void
+  /** The attached node has answered a renewal. */
+  onRenewed(): void
   /** The attached node has not answered a renewal in time; another node may do better. */
   onSilence(): void
   /** A renewal was acknowledged this long after it was due. */
@@ -26,10 +38,13 @@ export interface LeaseListener {
  * Keeps a lease renewed, with one timer: a renewal each third of the TTL, one in flight at a time. A renewal that was
  * in progress when its stream broke counts for nothing; the hello to the next node is a renewal itself.
  *
+ * Where it can, it shares the regular renewals with other sessions: see `RenewalGroup`. Only the stream says why one has failed.
+ *
  * When a request stays unanswered, a renewal also tests the node: one that serves answers it at once; one that is frozen, cut off,
  * or has no leader with a majority does not.
  */
-export class LeaseRenewer {
+export class LeaseRenewer implements RenewedTogether {
+  readonly credentials: SessionCredentials
   readonly #clock: Clock
   readonly #lease: Lease
   readonly #listener: LeaseListener
@@ -37,6 +52,9 @@ export class LeaseRenewer {
   #isAttached = false
   /** When the renewal in flight was sent. */
   #sentMs: number | undefined
+  /** The batch that carries it; undefined if the stream does. */
+  #batch: object | undefined
+  #group: RenewalGroup | undefined
   /** When to send the next renewal, or to report that the one in flight is unanswered. */
   #nextMs = 0
   /** Since when the node has left requests unanswered. */
@@ -45,7 +63,8 @@ export class LeaseRenewer {
   #timer: Timer | undefined
   #timerAtMs = Number.POSITIVE_INFINITY
 
-  constructor(clock: Clock, lease: Lease, listener: LeaseListener) {
+  constructor(clock: Clock, credentials: SessionCredentials, lease: Lease, listener: LeaseListener) {
+    this.credentials = credentials
     this.#clock = clock
     this.#lease = lease
     this.#listener = listener
@@ -64,12 +83,15 @@ export class LeaseRenewer {
   }
 
   /** A node has sent its welcome to a hello that was sent at `sentMs`. */
-  onAttached(sentMs: number): void {
+  onAttached(sentMs: number, channel: RenewalChannel | undefined): void {
+    this.#leaveGroup()
+    if (channel !== undefined && this.#state !== 'lost') this.#group = RenewalGroup.join(channel, this)
     this.#isAttached = true
     this.#acknowledged(sentMs)
   }
 
   onDetached(): void {
+    this.#leaveGroup()
     this.#isAttached = false
     this.#sentMs = undefined
     this.#silentSinceMs = undefined
@@ -87,13 +109,38 @@ export class LeaseRenewer {
     this.#silentFrom(isWaiting ? this.#clock.nowMs() : undefined)
   }
 
-  /** The renewal in flight was acknowledged. */
+  /** The renewal on the stream was acknowledged. */
   onRenewed(): void {
-    if (this.#sentMs !== undefined) this.#acknowledged(this.#sentMs)
+    if (this.#sentMs !== undefined && this.#batch === undefined) this.#acknowledged(this.#sentMs)
+    this.#listener.onRenewed()
+  }
+
+  /** After a stall, the lease may have run out unnoticed. A renewal would then keep its locks from others for another TTL. */
+  isReadyForBatch(): boolean {
+    const nowMs = this.#clock.nowMs()
+    if (this.#sentMs !== undefined || nowMs >= this.#lease.deadlineMs) return false
+    return nowMs >= this.#nextMs - this.#lease.ttlMs * EARLY_SHARE
+  }
+
+  /** A session that is early waits at least until it is due, so its timer can stay as it is. */
+  onBatched(batch: object, place: number): void {
+    this.#batch = batch
+    this.#sentMs = this.#clock.nowMs()
+    const timeoutMs = this.#lease.renewalTimeoutMs * (1 + place * STAGGER_SHARE)
+    this.#nextMs = Math.max(this.#nextMs, this.#sentMs + timeoutMs)
+  }
+
+  onBatchEnded(batch: object, isRenewed: boolean): void {
+    if (batch !== this.#batch) return
+    this.#batch = undefined
+    if (isRenewed) return this.onRenewed()
+    this.#sentMs = this.#clock.nowMs()
+    this.#listener.sendRenewal()
   }
 
   /** The renewal in flight was refused with a transient error, as when there is no leader. */
   onPostponed(): void {
+    this.#batch = undefined
     this.#sentMs = undefined
     this.#nextMs = this.#clock.nowMs() + this.#lease.renewalTimeoutMs
     this.#arm()
@@ -102,8 +149,15 @@ export class LeaseRenewer {
   /** No more renewals; from now on the state is `lost`. */
   stop(): void {
     this.#timer?.cancel()
+    this.#leaveGroup()
     this.#isAttached = false
     this.#state = 'lost'
+  }
+
+  /** A batch in flight counts for nothing after this. */
+  #leaveGroup(): void {
+    this.#group?.leave(this)
+    this.#group = this.#batch = undefined
   }
 
   #silentFrom(sinceMs: number | undefined): void {
@@ -127,17 +181,19 @@ export class LeaseRenewer {
     if (this.state() === 'lost') return
     const nowMs = this.#clock.nowMs()
     if (this.#isAttached && nowMs >= this.#dueMs) {
+      const isRegular = nowMs >= this.#nextMs
       this.#nextMs = nowMs + this.#lease.renewalTimeoutMs
-      if (this.#sentMs === undefined) this.#renew(nowMs)
+      if (this.#sentMs === undefined) this.#renew(nowMs, isRegular)
       else this.#listener.onSilence()
     }
     this.#arm()
   }
 
-  #renew(nowMs: number): void {
+  /** A renewal that tests the node takes the way of the requests. */
+  #renew(nowMs: number, isRegular: boolean): void {
     this.#sentMs = nowMs
     if (this.#silentSinceMs !== undefined) this.#silenceMsMax *= 2
-    this.#listener.sendRenewal()
+    if (!isRegular || !this.#group?.renew(this)) this.#listener.sendRenewal()
   }
 
   #change(state: LeaseState): void {

@@ -12,31 +12,33 @@ export type LeaseState = 'held' | 'unsure' | 'lost'
  * The margin covers the difference between the rates of the two clocks (0.02 % for real oscillators; the default allows
  * 5 %), timers that are late, and one turn of the event loop.
  *
- * The time of sending is in memory that threads can share: a lease with the same numbers and the same memory in another
+ * The time of sending can be in memory that threads share: a lease with the same numbers and the same memory in another
  * thread is the same lease, and each thread can renew it.
  */
 export class Lease {
   readonly ttlMs: number
   readonly #marginMs: number
   /** When the newest acknowledged renewal was sent, in whole µs: a number that is read and written in one piece. */
-  readonly #sentUs: BigInt64Array
+  #sentUs: number
+  /** Replaces `#sentUs` once another thread needs it. Such memory is slow to allocate, and to collect. */
+  #shared: BigInt64Array<SharedArrayBuffer> | undefined
 
   /**
    * @param marginMs of the user's choice; by default 5 % of the TTL and at least 50 ms. Never above a third of the TTL,
    * and never below what P6 needs: the cluster counts whole milliseconds, and clocks differ.
    * @param memory that of the same lease in another thread
    */
-  constructor(
-    sentMs: number,
-    ttlMs: number,
-    marginMs: number | undefined,
-    readonly memory = new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT),
-  ) {
+  constructor(sentMs: number, ttlMs: number, marginMs: number | undefined, memory?: SharedArrayBuffer) {
     this.ttlMs = ttlMs
     const leastMs = 1 + ttlMs * 0.001
     this.#marginMs = Math.min(Math.max(leastMs, marginMs ?? Math.max(50, ttlMs * 0.05)), ttlMs / 3)
-    this.#sentUs = new BigInt64Array(memory)
-    Atomics.compareExchange(this.#sentUs, 0, 0n, toUs(sentMs))
+    this.#sentUs = toUs(sentMs)
+    if (memory !== undefined) this.#share(memory)
+  }
+
+  /** For the same lease in another thread. */
+  get memory(): SharedArrayBuffer {
+    return this.#shared?.buffer ?? this.#share(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT))
   }
 
   /** By the clock, not by a timer that may be late. */
@@ -50,11 +52,13 @@ export class Lease {
    * of the loss, and a lost lock never becomes held again.
    */
   onRenewed(sentMs: number, nowMs: number): void {
-    const knownUs = Atomics.load(this.#sentUs, 0)
+    const knownUs = this.#knownUs
     const sentUs = toUs(sentMs)
     if (sentUs <= knownUs || this.state(nowMs) === 'lost') return
+    if (this.#shared === undefined) this.#sentUs = sentUs
     // If another thread was faster, its renewal may be the newer one.
-    if (Atomics.compareExchange(this.#sentUs, 0, knownUs, sentUs) !== knownUs) this.onRenewed(sentMs, nowMs)
+    else if (Number(Atomics.compareExchange(this.#shared, 0, BigInt(knownUs), BigInt(sentUs))) !== knownUs)
+      this.onRenewed(sentMs, nowMs)
   }
 
   get renewAtMs(): number {
@@ -78,11 +82,21 @@ export class Lease {
   }
 
   get #sentMs(): number {
-    return Number(Atomics.load(this.#sentUs, 0)) / 1_000
+    return this.#knownUs / 1_000
+  }
+
+  get #knownUs(): number {
+    return this.#shared === undefined ? this.#sentUs : Number(Atomics.load(this.#shared, 0))
+  }
+
+  #share(memory: SharedArrayBuffer): SharedArrayBuffer {
+    this.#shared = new BigInt64Array(memory)
+    Atomics.compareExchange(this.#shared, 0, 0n, BigInt(this.#sentUs))
+    return memory
   }
 }
 
 /** Rounds down: to have been sent earlier is safe. */
-function toUs(ms: number): bigint {
-  return BigInt(Math.floor(ms * 1_000))
+function toUs(ms: number): number {
+  return Math.floor(ms * 1_000)
 }

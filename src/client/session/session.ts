@@ -62,7 +62,7 @@ export class ClientSession implements HandleSession {
   readonly #requests: SessionRequests
   readonly keeper: SessionKeeper
   readonly #handles = new Handles()
-  readonly #openTimeout: Timer
+  #openTimeout: Timer | undefined
   readonly opened: Promise<void>
   #settleOpened: { resolve: () => void; reject: (error: LockkeeperError) => void } | undefined
   #id = 0
@@ -73,7 +73,7 @@ export class ClientSession implements HandleSession {
   #lease: Lease | undefined
   #renewer: LeaseRenewer | undefined
   /** Streams that nodes have ended with BUSY since a request was last answered. */
-  readonly #unanswered = new Failures()
+  #unanswered: Failures | undefined
   /** For the background renewer, if there is one. */
   #heartbeats: Heartbeats | undefined
   /** Numbers the requests of slot 0, which is the session's own: renewals and its closing. */
@@ -255,7 +255,7 @@ export class ClientSession implements HandleSession {
   onWelcome(welcome: Welcome, helloSentMs: number): void {
     const isNew = this.#id === 0
     if (isNew) this.#open(welcome)
-    else this.#renewer?.onAttached(helloSentMs)
+    else this.#renewer?.onAttached(helloSentMs, this.#stream.renewalChannel)
     if (this.#id === 0 || this.#end !== undefined) return
     this.#requests.resend()
     if (this.#closing !== undefined) this.#sendOwn(CLOSE)
@@ -280,7 +280,7 @@ export class ClientSession implements HandleSession {
       if (this.#end !== undefined) return
     }
     if (replies.every(({ slot }) => slot === 0)) return
-    this.#unanswered.clear()
+    this.#unanswered = undefined
     this.#renewer?.onReplied(this.#requests.isWaiting)
   }
 
@@ -305,10 +305,11 @@ export class ClientSession implements HandleSession {
 
   /** To repeat the same requests at one node after the other would never end, and burden all of them. */
   #endedUnanswered(address: string, problem: Problem): void {
+    this.#unanswered ??= new Failures()
     this.#unanswered.add(address, problem, this.#ports.clock.nowMs())
     if (this.#unanswered.count < UNANSWERED_MAX) return
     const { count, tried } = this.#unanswered
-    this.#unanswered.clear()
+    this.#unanswered = undefined
     const ended = `${count} streams in a row were ended before any request was answered: ${describe(tried)}`
     const remedy = 'Send fewer requests at once, or try again later'
     this.#requests.failAllButReleases(new RefusedError('BUSY', `${ended}. ${remedy}`))
@@ -329,20 +330,22 @@ export class ClientSession implements HandleSession {
     this.#id = session.id
     this.#clusterId = clusterId
     this.#lease = lease
-    this.#renewer = new LeaseRenewer(this.#ports.clock, lease, {
+    this.#renewer = new LeaseRenewer(this.#ports.clock, session, lease, {
       sendRenewal: () => this.#sendOwn(KEEP_ALIVE),
+      onRenewed: () => this.#stream.stay(),
       onLate: (lateMs) => this.keeper.emit({ kind: 'lateRenewal', lateMs: Math.round(lateMs) }),
       onSilence: () => this.#stream.findNode(true),
       onChange: (state) => this.#leaseChanged(state),
     })
     this.#startBackgroundRenewer(openSentMs, lease)
-    this.#renewer.onAttached(openSentMs)
+    this.#renewer.onAttached(openSentMs, this.#stream.renewalChannel)
     if (this.#heartbeats === undefined) this.#ready()
   }
 
   #ready(): void {
-    this.#openTimeout.cancel()
+    this.#openTimeout?.cancel()
     this.#settleOpened?.resolve()
+    this.#openTimeout = this.#settleOpened = undefined
   }
 
   #notOpenedInTime(): void {
@@ -357,11 +360,12 @@ export class ClientSession implements HandleSession {
     )
   }
 
-  #startBackgroundRenewer(sentMs: number, { ttlMs, memory }: Lease): void {
+  #startBackgroundRenewer(sentMs: number, lease: Lease): void {
     const { maxStallMs, lostMarginMs } = this.#settings
     if (maxStallMs === undefined) return
     const session = { id: this.#id, key: this.#key }
     const addresses = this.#route.seeds
+    const { ttlMs, memory } = lease
     const config = { session, addresses, sentMs, ttlMs, lostMarginMs, memory, maxStallMs }
     this.#heartbeats = new Heartbeats(this.#ports, this.#route, config, {
       renewerReady: () => this.#ready(),
@@ -386,10 +390,7 @@ export class ClientSession implements HandleSession {
 
   #repliedToOwn({ seq, result }: NumberedReply): void {
     if (result === undefined || seq !== this.#ownSeq) return
-    if (result.$case === 'keepAlive') {
-      this.#renewer?.onRenewed()
-      this.#stream.stay()
-    }
+    if (result.$case === 'keepAlive') this.#renewer?.onRenewed()
     if (result.$case === 'closeSession') this.#ended('the session was closed')
     if (result.$case !== 'refusal') return
     const refusal = toRefusedError(result.value)
@@ -439,7 +440,7 @@ export class ClientSession implements HandleSession {
   #finish(end: LockkeeperError, requestError: LockkeeperError | undefined): void {
     this.#end = end
     this.#isClosed = requestError === undefined
-    this.#openTimeout.cancel()
+    this.#openTimeout?.cancel()
     this.#stream.stop()
     this.#stopRenewing()
     this.#requests.finish(requestError)

@@ -10,7 +10,7 @@ import type {
   Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusedError, UnreachableError } from '../errors.js'
-import type { Link, Ports, Problem } from '../ports.js'
+import type { Link, Ports, Problem, RenewalChannel } from '../ports.js'
 import { backoffMs } from './backoff.js'
 import { Outbox } from './outbox.js'
 import { addressesToAsk, findRival, foundingOf } from './rival-check.js'
@@ -39,7 +39,8 @@ interface LinkAttempt {
 
 /** A connection that has yet to be welcomed. */
 interface Attempt extends LinkAttempt {
-  readonly timeout: Timer
+  /** Dropped with the welcome: the handlers of the link keep the attempt for as long as the session lives. */
+  timeout: Timer | undefined
   /** Made because the attached node did not reply. */
   readonly isForSilence: boolean
   /** Its hello asks for a new session. */
@@ -91,7 +92,7 @@ export class SessionStream {
   #move: Timer | undefined
   #failures = 0
   /** Attempts that took too long, by address, since the last change of the attached node. */
-  readonly #timeouts = new Map<string, number>()
+  #timeouts: Map<string, number> | undefined
   #moves = 0
   /** The leader that was tried last, until it sends a welcome. */
   #triedLeader = 0
@@ -111,6 +112,10 @@ export class SessionStream {
 
   get nodeId(): number | undefined {
     return this.#attached?.nodeId
+  }
+
+  get renewalChannel(): RenewalChannel | undefined {
+    return this.#attached?.link.renewalChannel?.()
   }
 
   /** Sends at the end of this turn, if attached. Returns whether it is attached. */
@@ -157,9 +162,10 @@ export class SessionStream {
       onClosed: (problem) => this.#closed(attempt, problem),
     })
     const { firstMs, maxMs } = this.#attemptTimeout
-    const timeouts = this.#timeouts.get(address) ?? 0
+    const timeouts = this.#timeouts?.get(address) ?? 0
     const timeoutMs = Math.min(maxMs, firstMs * 4 ** timeouts)
     const timeout = this.#ports.clock.after(timeoutMs, () => {
+      this.#timeouts ??= new Map()
       this.#timeouts.set(address, timeouts + 1)
       link.close()
       this.#closed(attempt, new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`))
@@ -187,7 +193,7 @@ export class SessionStream {
     if (others.length === 0) return this.#receive(attempt, frame)
     const frames = [frame]
     attempt.heldBack = frames
-    attempt.timeout.cancel()
+    attempt.timeout?.cancel()
     void findRival(this.#ports.connector, welcome, others, this.#attemptTimeout.firstMs).then((problem) => {
       if (attempt !== this.#attempt) return
       attempt.heldBack = undefined
@@ -206,10 +212,12 @@ export class SessionStream {
     if (topology !== undefined && !this.#isStopped) this.#learn(topology)
   }
 
-  #welcomed({ link, address, helloSentMs, timeout }: Attempt, welcome: Welcome): void {
+  #welcomed(attempt: Attempt, welcome: Welcome): void {
+    const { link, address, helloSentMs } = attempt
     const { nodeId, topology } = welcome
-    timeout.cancel()
-    this.#timeouts.clear()
+    attempt.timeout?.cancel()
+    attempt.timeout = undefined
+    this.#timeouts = undefined
     this.#attempt = undefined
     this.#attached?.link.close()
     this.#outbox.clear()
@@ -233,7 +241,7 @@ export class SessionStream {
     if (this.#ports.clock.nowMs() - attached.sinceMs >= STEADY_MS) this.#failures = 0
     attached.link.close()
     this.#attached = undefined
-    this.#timeouts.clear()
+    this.#timeouts = undefined
     this.#move?.cancel()
     this.#outbox.clear()
     this.#listener.onDetached?.(attached.address, problem)
@@ -287,7 +295,7 @@ export class SessionStream {
   }
 
   #abandonAttempt(): void {
-    this.#attempt?.timeout.cancel()
+    this.#attempt?.timeout?.cancel()
     this.#attempt?.link.close()
     this.#attempt = undefined
   }

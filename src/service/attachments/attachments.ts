@@ -1,8 +1,4 @@
-import type {
-  ClaimId,
-  ClaimOutcome,
-  MachineEvent,
-} from '../../machine/commands/command.js'
+import type { ClaimId, ClaimOutcome, MachineEvent } from '../../machine/commands/command.js'
 import { pathOf } from '../../machine/keys/queue-keys.js'
 import type { NameChange } from '../../machine/name-change.js'
 import { ChangeHistory } from './history.js'

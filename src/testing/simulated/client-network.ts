@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../raft/index.js'
 import { UnreachableError } from '../../client/errors.js'
-import type { Connector, Link, LinkHandlers, Problem } from '../../client/ports.js'
+import type { Connector, Link, LinkHandlers, Problem, RenewalChannel } from '../../client/ports.js'
 import { AttachRequest, AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { METHODS, type StreamingMethod, type UnaryMethod } from '../../protocol/methods.js'
 import type { ClientPorts } from '../../server/node.js'
@@ -21,6 +21,8 @@ export interface ClientNetworkOptions extends Omit<CallNetwork, 'serving' | 'cal
 export interface FrameObserver {
   sent(connection: object, frame: AttachRequest): void
   received(connection: object, frame: AttachResponse): void
+  /** A client learns that a batch, which it sent at this true time, has renewed the session. */
+  renewedInBatch?(session: number, sentMs: number): void
 }
 
 /** Each function ends one call of a connector. */
@@ -34,6 +36,8 @@ const DRAIN_LOOK_MS = 20
 export class ClientNetwork {
   readonly #serving = new Map<string, Serving>()
   readonly #network: CallNetwork
+  /** What stands for the connection that the sessions of a process share, by the address of the node. */
+  readonly #connections = new WeakMap<Process, Map<string, object>>()
 
   constructor(readonly options: ClientNetworkOptions) {
     const serving = (host: string): Serving | undefined => {
@@ -196,7 +200,36 @@ export class ClientNetwork {
       call.send(AttachRequest.encode(frame).finish())
     }
     open.add(close)
-    return { send, close }
+    const credential = JSON.stringify(this.options.identityOf(client.name))
+    return { send, close, renewalChannel: () => this.#renewalChannel(client, address, credential) }
+  }
+
+  #renewalChannel(client: Process, address: string, credential: string): RenewalChannel {
+    const { world, observer } = this.options
+    const { requestSerialize, responseDeserialize } = METHODS.keepAliveSessions
+    const ofClient = this.#connections.get(client) ?? new Map<string, object>()
+    const connection = ofClient.get(address) ?? {}
+    this.#connections.set(client, ofClient.set(address, connection))
+    const renew: RenewalChannel['renew'] = (sessions, onDone) => {
+      const sentMs = world.nowMs
+      const opening = {
+        method: 'keepAliveSessions',
+        request: requestSerialize({ sessions }),
+        timeoutMs: 0,
+      } as const
+      const call = new SimulatedCall(this.#network, client, toHost(address), opening, {
+        onResponse: (bytes) => {
+          const { ttlMs } = responseDeserialize(bytes)
+          call.close()
+          for (const [k, { id }] of sessions.entries())
+            if (ttlMs[k]! > 0) observer.renewedInBatch?.(id, sentMs)
+          onDone(ttlMs)
+        },
+        onClosed: () => onDone([]),
+      })
+      return () => call.close()
+    }
+    return { connection, credential, renew }
   }
 
   /** Resolves when no client is connected to this host any more, or after a moment. */

@@ -13,11 +13,6 @@ export const TTL_MS = 10_000
 const { path, requestSerialize } = LockkeeperService.attach
 const HEADERS = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' }
 const HEAD_BYTES = 5
-const KEEP_ALIVE = frameOf({
-  slot: 0,
-  seq: 0,
-  operation: { $case: 'keepAlive', value: { session: undefined } },
-})
 const CLOSE = frameOf({
   slot: 0,
   seq: 0,
@@ -32,8 +27,6 @@ export class BareSession {
   readonly #stream: ClientHttp2Stream
   #received: Buffer = Buffer.alloc(0)
   #pending: { resolve(): void; reject(error: Error): void } | undefined
-  /** When the last acknowledged renewal was sent. */
-  #renewedMs = performance.now()
 
   private constructor(connection: ClientHttp2Session) {
     let reason = 'the stream has ended'
@@ -57,20 +50,6 @@ export class BareSession {
     await session.#send(whole(requestSerialize({ hello, requests: [] })))
     await session.#send(frameOf(acquire(1, 1, [name])))
     return session
-  }
-
-  /** As a keeper sees it: a session that went without an acknowledged renewal for its TTL is lost for good. */
-  get isLive(): boolean {
-    return this.#stream.writable && performance.now() - this.#renewedMs < TTL_MS
-  }
-
-  renew(): void {
-    if (this.#pending !== undefined || !this.isLive) return
-    const sentMs = performance.now()
-    const onRenewed = (): void => {
-      if (this.isLive) this.#renewedMs = sentMs
-    }
-    this.#send(KEEP_ALIVE).then(onRenewed, () => undefined)
   }
 
   close(): Promise<void> {
