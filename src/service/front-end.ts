@@ -70,6 +70,11 @@ export class FrontEnd {
     return [...this.#calls].filter(({ isWatch }) => isWatch).length
   }
 
+  /** Streams that are served. One that only waits for its refusal to be sent is not. */
+  get servedStreams(): number {
+    return [...this.#streams].filter(({ isGone }) => !isGone).length
+  }
+
   /** False if this node has no leader, or has applied nothing of its term. It may then have missed changes of the access policy. */
   get isUpToDate(): boolean {
     const { status, hasAppliedTerm } = this.context.replica

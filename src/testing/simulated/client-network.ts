@@ -74,7 +74,7 @@ export class ClientNetwork {
 
   /** Clients that are attached to the node at this host. */
   attachedTo(host: string): number {
-    return [...this.#network.calls].filter(({ node, isAttached }) => node === host && isAttached).length
+    return this.#serving.get(host)?.frontEnd.servedStreams ?? 0
   }
 
   /** Resets some connections. */

@@ -31,6 +31,7 @@ export const NO_PORTS = (): PortsStatus => ({
 /** A node that clients can reach. Calls pass through both ends of the real link to a gateway, which here share one process. */
 export class Serving {
   readonly process: Process
+  readonly frontEnd: FrontEnd
   readonly #relay: CallRelay
   /** Each client has one. */
   readonly #connections = new Map<string, ClientConnection>()
@@ -54,6 +55,7 @@ export class Serving {
     })
     const gateway = new CoreLink({ clock, write: (bytes) => core.receive(bytes), onControl: ignore })
     this.process = process
+    this.frontEnd = frontEnd
     this.#relay = new CallRelay(
       gateway,
       (owner) => ['certificate', owner!.name, owner!.roles],

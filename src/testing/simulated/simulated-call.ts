@@ -42,7 +42,7 @@ export class SimulatedCall {
   readonly client: Process
   readonly node: string
   /** Whether it is an `Attach` stream that the node serves. */
-  isAttached = false
+  #isAttached = false
   readonly #network: CallNetwork
   readonly #outcomes: CallOutcomes
   readonly #up: Channel
@@ -103,11 +103,11 @@ export class SimulatedCall {
     if (serving === undefined) return this.#end(new UnreachableError('connection refused'))
     this.#server = serving.process
     serving.process.take(() => {
-      this.isAttached = opening.method === 'attach'
+      this.#isAttached = opening.method === 'attach'
       this.#relayed = serving.open(this.client.name, identity, opening, {
         onResponse: (response) => this.#toClient(response),
         onEnd: (refusal) => {
-          this.isAttached = false
+          this.#isAttached = false
           this.#end(toProblem(refusal))
         },
       })
@@ -120,7 +120,7 @@ export class SimulatedCall {
 
   #cancelOver(channel: Channel): void {
     this.#toNode(channel, (relayed) => {
-      this.isAttached = false
+      this.#isAttached = false
       relayed.cancel()
     })
   }
@@ -129,7 +129,7 @@ export class SimulatedCall {
   #toClient(response: Buffer): void {
     const { world, random, fullSocketShare } = this.#network
     this.#down.send(() => this.client.take(() => this.#isOpen && this.#outcomes.onResponse(response)))
-    if (!this.isAttached || random.next() >= fullSocketShare) return
+    if (!this.#isAttached || random.next() >= fullSocketShare) return
     this.#relayed!.pause()
     world.plan(random.between(0, TAKING_MS_MAX), () => this.#server!.take(() => this.#relayed!.resume()))
   }
