@@ -2,7 +2,7 @@ import type { Replica } from '../replica/replica.js'
 
 /** Clients renew a session when a third of its TTL has passed. If less than this part is left, something holds them up. */
 const PART_LEFT = 1 / 3
-/** So many late renewals within one period are overload, and not a few clients with a habit of their own. */
+/** This many late renewals within one period are overload, and not a few clients with a habit of their own. */
 const OVERLOAD = { lateRenewals: 2_000, periodMs: 2_000 } as const
 
 /** Counts the renewals that this node has received late: the client, its network or this node is slow, and may soon lose sessions. */
