@@ -1,4 +1,4 @@
-# Made by: helm template lockkeeper cluster-configs/helm --namespace default --set clusterId=orders --set tls.secret=lockkeeper-tls
+# Made by: helm template lockkeeper cluster-configs/helm --namespace default --no-hooks --set clusterId=orders --set tls.secret=lockkeeper-tls
 ---
 # Source: lockkeeper/templates/network.yaml
 apiVersion: networking.k8s.io/v1
@@ -20,6 +20,10 @@ spec:
         - podSelector:
             matchLabels:
               {}
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: lockkeeper-job
+              app.kubernetes.io/instance: lockkeeper
     - ports: [{ port: client }, { port: peer }]
       from:
         - podSelector:
@@ -66,22 +70,22 @@ data:
       - id: 1
         peer: lockkeeper-1.lockkeeper-nodes.default.svc.cluster.local:7201
         client: lockkeeper-1.lockkeeper-nodes.default.svc.cluster.local:7101
-        admin: 0.0.0.0:7301
-        listen: { peer: 0.0.0.0:7201, client: 0.0.0.0:7101 }
+        admin: "[::]:7301"
+        listen: { peer: "[::]:7201", client: "[::]:7101" }
         data: /data/node
         tls: /etc/lockkeeper/tls
       - id: 2
         peer: lockkeeper-2.lockkeeper-nodes.default.svc.cluster.local:7201
         client: lockkeeper-2.lockkeeper-nodes.default.svc.cluster.local:7101
-        admin: 0.0.0.0:7301
-        listen: { peer: 0.0.0.0:7201, client: 0.0.0.0:7101 }
+        admin: "[::]:7301"
+        listen: { peer: "[::]:7201", client: "[::]:7101" }
         data: /data/node
         tls: /etc/lockkeeper/tls
       - id: 3
         peer: lockkeeper-3.lockkeeper-nodes.default.svc.cluster.local:7201
         client: lockkeeper-3.lockkeeper-nodes.default.svc.cluster.local:7101
-        admin: 0.0.0.0:7301
-        listen: { peer: 0.0.0.0:7201, client: 0.0.0.0:7101 }
+        admin: "[::]:7301"
+        listen: { peer: "[::]:7201", client: "[::]:7101" }
         data: /data/node
         tls: /etc/lockkeeper/tls
 
@@ -116,6 +120,7 @@ metadata:
     app.kubernetes.io/name: lockkeeper
     app.kubernetes.io/instance: lockkeeper
 spec:
+  type: ClusterIP
   selector:
     app.kubernetes.io/name: lockkeeper
     app.kubernetes.io/instance: lockkeeper
@@ -123,6 +128,7 @@ spec:
     - { name: client, port: 7101, targetPort: client }
 ---
 # Source: lockkeeper/templates/nodes.yaml
+# Nothing in the template of the pods depends on their number, so a resize restarts none.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -143,39 +149,48 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: lockkeeper
         app.kubernetes.io/instance: lockkeeper
+        app.kubernetes.io/name: lockkeeper
+      annotations:
+        checksum/config: 44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a
     spec:
-      automountServiceAccountToken: false
-      # They would be variables that begin with LOCKKEEPER_.
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: lockkeeper
-                  app.kubernetes.io/instance: lockkeeper
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/instance: lockkeeper
+                app.kubernetes.io/name: lockkeeper
+            topologyKey: kubernetes.io/hostname
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: lockkeeper
-              app.kubernetes.io/instance: lockkeeper
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/instance: lockkeeper
+            app.kubernetes.io/name: lockkeeper
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      securityContext:
+        fsGroup: 1000
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: node
           image: lockkeeper:0.2.0
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           args: [serve]
           env:
             - { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
@@ -186,9 +201,6 @@ spec:
             - name: LOCKKEEPER_NODE
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
           ports:
             - { name: client, containerPort: 7101 }
             - { name: peer, containerPort: 7201 }
@@ -209,40 +221,20 @@ spec:
             requests:
               cpu: 500m
               memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
-            - { name: tls, mountPath: /etc/lockkeeper/tls, subPathExpr: $(POD_NAME), readOnly: true }
+            - { name: tls, mountPath: /etc/lockkeeper/tls/peer/ca.crt, subPathExpr: $(LOCKKEEPER_NODE)-peer-ca.crt, readOnly: true }
+            - { name: tls, mountPath: /etc/lockkeeper/tls/peer/tls.crt, subPathExpr: $(LOCKKEEPER_NODE)-peer-tls.crt, readOnly: true }
+            - { name: tls, mountPath: /etc/lockkeeper/tls/peer/tls.key, subPathExpr: $(LOCKKEEPER_NODE)-peer-tls.key, readOnly: true }
+            - { name: tls, mountPath: /etc/lockkeeper/tls/client/ca.crt, subPathExpr: $(LOCKKEEPER_NODE)-client-ca.crt, readOnly: true }
+            - { name: tls, mountPath: /etc/lockkeeper/tls/client/tls.crt, subPathExpr: $(LOCKKEEPER_NODE)-client-tls.crt, readOnly: true }
+            - { name: tls, mountPath: /etc/lockkeeper/tls/client/tls.key, subPathExpr: $(LOCKKEEPER_NODE)-client-tls.key, readOnly: true }
       volumes:
         - name: config
           configMap: { name: lockkeeper }
         - name: tls
-          secret:
-            secretName: lockkeeper-tls
-            defaultMode: 0440
-            items:
-              - { key: 1-peer-ca.crt, path: lockkeeper-1/peer/ca.crt }
-              - { key: 1-peer-tls.crt, path: lockkeeper-1/peer/tls.crt }
-              - { key: 1-peer-tls.key, path: lockkeeper-1/peer/tls.key }
-              - { key: 1-client-ca.crt, path: lockkeeper-1/client/ca.crt }
-              - { key: 1-client-tls.crt, path: lockkeeper-1/client/tls.crt }
-              - { key: 1-client-tls.key, path: lockkeeper-1/client/tls.key }
-              - { key: 2-peer-ca.crt, path: lockkeeper-2/peer/ca.crt }
-              - { key: 2-peer-tls.crt, path: lockkeeper-2/peer/tls.crt }
-              - { key: 2-peer-tls.key, path: lockkeeper-2/peer/tls.key }
-              - { key: 2-client-ca.crt, path: lockkeeper-2/client/ca.crt }
-              - { key: 2-client-tls.crt, path: lockkeeper-2/client/tls.crt }
-              - { key: 2-client-tls.key, path: lockkeeper-2/client/tls.key }
-              - { key: 3-peer-ca.crt, path: lockkeeper-3/peer/ca.crt }
-              - { key: 3-peer-tls.crt, path: lockkeeper-3/peer/tls.crt }
-              - { key: 3-peer-tls.key, path: lockkeeper-3/peer/tls.key }
-              - { key: 3-client-ca.crt, path: lockkeeper-3/client/ca.crt }
-              - { key: 3-client-tls.crt, path: lockkeeper-3/client/tls.crt }
-              - { key: 3-client-tls.key, path: lockkeeper-3/client/tls.key }
+          secret: { secretName: lockkeeper-tls, defaultMode: 0440 }
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -250,3 +242,91 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: { storage: 10Gi }
+---
+# Source: lockkeeper/templates/members.yaml
+# Makes new pods voters. It is not a post-upgrade hook, because `helm --wait` runs those when all pods are ready, and only voters are.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # A Job runs once and can't be changed, so each revision has its own.
+  name: lockkeeper-members-307b1aae
+  labels:
+    app.kubernetes.io/name: lockkeeper-job
+    app.kubernetes.io/instance: lockkeeper
+spec:
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: lockkeeper-job
+        app.kubernetes.io/instance: lockkeeper
+      # Before an upgrade, the ConfigMap still has the old nodes.
+      annotations:
+        lockkeeper.yaml: |
+          cluster:
+            id: "orders"
+          nodes:
+            - id: 1
+              peer: lockkeeper-1.lockkeeper-nodes.default.svc.cluster.local:7201
+              client: lockkeeper-1.lockkeeper-nodes.default.svc.cluster.local:7101
+              admin: "[::]:7301"
+              listen: { peer: "[::]:7201", client: "[::]:7101" }
+              data: /data/node
+              tls: /etc/lockkeeper/tls
+            - id: 2
+              peer: lockkeeper-2.lockkeeper-nodes.default.svc.cluster.local:7201
+              client: lockkeeper-2.lockkeeper-nodes.default.svc.cluster.local:7101
+              admin: "[::]:7301"
+              listen: { peer: "[::]:7201", client: "[::]:7101" }
+              data: /data/node
+              tls: /etc/lockkeeper/tls
+            - id: 3
+              peer: lockkeeper-3.lockkeeper-nodes.default.svc.cluster.local:7201
+              client: lockkeeper-3.lockkeeper-nodes.default.svc.cluster.local:7101
+              admin: "[::]:7301"
+              listen: { peer: "[::]:7201", client: "[::]:7101" }
+              data: /data/node
+              tls: /etc/lockkeeper/tls
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 1000
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: sync
+          image: lockkeeper:0.2.0
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          args: ["members","sync","--config","/etc/lockkeeper/config/lockkeeper.yaml","--timeout","1h"]
+          resources:
+            requests: { cpu: 100m, memory: 128Mi }
+            limits: { memory: 256Mi }
+          env:
+            - { name: LOCKKEEPER_TLS, value: /etc/lockkeeper/tls }
+          volumeMounts:
+            - { name: config, mountPath: /etc/lockkeeper/config, readOnly: true }
+            - { name: tls, mountPath: /etc/lockkeeper/tls, readOnly: true }
+      volumes:
+        - name: config
+          downwardAPI:
+            items: [{ path: lockkeeper.yaml, fieldRef: { fieldPath: "metadata.annotations['lockkeeper.yaml']" } }]
+        # The certificate of a node as a client, whose role may change the members.
+        - name: tls
+          secret:
+            secretName: lockkeeper-tls
+            defaultMode: 0440
+            items:
+              - { key: 1-client-ca.crt, path: ca.crt }
+              - { key: 1-client-tls.crt, path: tls.crt }
+              - { key: 1-client-tls.key, path: tls.key }

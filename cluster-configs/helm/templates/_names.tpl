@@ -1,7 +1,52 @@
+{{/*
+`helm upgrade --reuse-values` has only the defaults of the chart that was installed. So templates read the values that are not in
+every version as (.Values.section).key, which may be missing, and repeat their defaults.
+*/}}
+
 {{- define "lockkeeper.labels" -}}
 app.kubernetes.io/name: lockkeeper
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
+
+{{/* Services, the disruption budget and the anti-affinity must not select the pods of jobs. */}}
+{{- define "lockkeeper.jobLabels" -}}
+app.kubernetes.io/name: lockkeeper-job
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{/* A value as it was written. Helm reads all numbers in a file as floats, and prints 20261229 as 2.0261229e+07. */}}
+{{- define "lockkeeper.text" -}}
+{{- if and (kindIs "float64" .) (contains "e+" (toString .)) }}
+{{- if or (ge . 1e15) (ne . (floor .)) }}{{ fail (printf "%v has lost digits as a number; put it in quotes" .) }}{{ end }}
+{{- int64 . }}
+{{- else }}{{ . }}{{ end }}
+{{- end }}
+
+{{- define "lockkeeper.clusterId" -}}
+{{ include "lockkeeper.text" .Values.clusterId }}
+{{- end }}
+
+{{/* Takes the root and the number of a node. */}}
+{{- define "lockkeeper.host" -}}
+{{- $ := first . }}
+{{- printf "%s-%d.%s-nodes.%s.svc.%s" $.Release.Name (last .) $.Release.Name $.Release.Namespace $.Values.clusterDomain }}
+{{- end }}
+
+{{/* The next three are empty for "no". */}}
+{{- define "lockkeeper.hasTls" -}}
+{{ if or .Values.tls.secret (.Values.tls.certManager).enabled }}true{{ end }}
+{{- end }}
+
+{{- define "lockkeeper.redisPort" -}}
+{{ if (.Values.redis).enabled }}{{ .Values.redis.port | default 7401 }}{{ end }}
+{{- end }}
+
+{{/* Whether the cluster is known to have been created. `helm template` can't look, and knows it only by `join`. */}}
+{{- define "lockkeeper.exists" -}}
+{{- $live := and .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) | default dict }}
+{{- if or .Values.join ($live.status).readyReplicas }}true{{ end }}
+{{- end }}
+
 {{- define "lockkeeper.scheme" -}}
-{{ if .Values.tls.secret }}HTTPS{{ else }}HTTP{{ end }}
+{{ if include "lockkeeper.hasTls" . }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}

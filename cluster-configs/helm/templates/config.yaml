@@ -1,27 +1,40 @@
 {{- if not .Values.clusterId }}{{ fail "set clusterId to a name that no other cluster has or had" }}{{ end }}
-{{- if not (or .Values.tls.secret .Values.insecure) }}{{ fail "set tls.secret, or insecure=true in a network that you trust" }}{{ end }}
+{{- if not (or (include "lockkeeper.hasTls" .) .Values.insecure) }}{{ fail "set tls.secret, or insecure=true in a network that you trust, or tls.certManager.enabled=true" }}{{ end }}
+{{- if pick (.Values.config | default dict) "cluster" "nodes" }}{{ fail "the chart writes config.cluster and config.nodes; set clusterId and nodes instead" }}{{ end }}
+
+{{- define "lockkeeper.config" -}}
+{{- $redisPort := include "lockkeeper.redisPort" . -}}
+cluster:
+  id: {{ include "lockkeeper.clusterId" . | quote }}
+nodes:
+{{- range $k := until (int .Values.nodes) }}
+{{- $host := include "lockkeeper.host" (list $ (add1 $k)) }}
+  - id: {{ add1 $k }}
+    peer: {{ $host }}:7201
+    client: {{ $host }}:7101
+    {{- if $redisPort }}
+    redis: {{ $host }}:{{ $redisPort }}
+    {{- end }}
+    admin: "[::]:7301"
+    listen: { peer: "[::]:7201", client: "[::]:7101"{{ if $redisPort }}, redis: "[::]:{{ $redisPort }}"{{ end }} }
+    data: /data/node
+    {{- if include "lockkeeper.hasTls" $ }}
+    tls: /etc/lockkeeper/tls
+    {{- end }}
+{{- end }}
+{{- with .Values.config }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
 data:
-  {{- if .Values.join }}
+  {{- if include "lockkeeper.exists" . }}
   join: "true"
   {{- end }}
   lockkeeper.yaml: |
-    cluster:
-      id: {{ quote .Values.clusterId }}
-    nodes:
-    {{- range $k := until (int .Values.nodes) }}
-    {{- $host := printf "%s-%d.%s-nodes.%s.svc.%s" $.Release.Name (add1 $k) $.Release.Name $.Release.Namespace $.Values.clusterDomain }}
-      - id: {{ add1 $k }}
-        peer: {{ $host }}:7201
-        client: {{ $host }}:7101
-        admin: 0.0.0.0:7301
-        listen: { peer: 0.0.0.0:7201, client: 0.0.0.0:7101 }
-        data: /data/node
-        {{- if $.Values.tls.secret }}
-        tls: /etc/lockkeeper/tls
-        {{- end }}
-    {{- end }}
+    {{- include "lockkeeper.config" . | nindent 4 }}

@@ -1,3 +1,51 @@
+{{- define "lockkeeper.service" -}}
+selector: {{- include "lockkeeper.labels" . | nindent 2 }}
+{{- with (.Values.service).ipFamilyPolicy }}
+ipFamilyPolicy: {{ . }}
+{{- end }}
+{{- with (.Values.service).ipFamilies }}
+ipFamilies: {{ toJson . }}
+{{- end }}
+ports:
+  - { name: client, port: 7101, targetPort: client }
+  {{- with include "lockkeeper.redisPort" . }}
+  - { name: redis, port: {{ . }}, targetPort: redis }
+  {{- end }}
+{{- end }}
+
+{{- define "lockkeeper.hasNetworkPolicy" -}}
+{{ if ne (toString (.Values.networkPolicy).enabled) "false" }}true{{ end }}
+{{- end }}
+
+{{- define "lockkeeper.networkPolicy" -}}
+{{- /* Helm merges maps, so the default label is still there when others are given. */}}
+{{- $monitoring := .Values.monitoringNamespaceLabels | default dict }}
+{{- if eq (get $monitoring "kubernetes.io/metadata.name") "monitoring" }}
+{{- $monitoring = omit $monitoring "kubernetes.io/metadata.name" | default $monitoring }}
+{{- end -}}
+podSelector:
+  matchLabels: {{- include "lockkeeper.labels" . | nindent 4 }}
+policyTypes: [Ingress]
+ingress:
+  - ports: [{ port: client }{{ if include "lockkeeper.redisPort" . }}, { port: redis }{{ end }}]
+    from:
+      - podSelector:
+          matchLabels: {{- toYaml .Values.clientPodLabels | nindent 12 }}
+      - podSelector:
+          matchLabels: {{- include "lockkeeper.jobLabels" . | nindent 12 }}
+      {{- with (.Values.networkPolicy).clients }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
+  - ports: [{ port: client }, { port: peer }]
+    from:
+      - podSelector:
+          matchLabels: {{- include "lockkeeper.labels" . | nindent 12 }}
+  - ports: [{ port: admin }]
+    from:
+      - namespaceSelector:
+          matchLabels: {{- toYaml $monitoring | nindent 12 }}
+{{- end -}}
+
 # Gives each node a name of its own. Nodes need it before they are ready.
 apiVersion: v1
 kind: Service
@@ -7,9 +55,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "lockkeeper.labels" . | nindent 4 }}
-  ports:
-    - { name: client, port: 7101, targetPort: client }
+  {{- include "lockkeeper.service" . | nindent 2 }}
     - { name: peer, port: 7201, targetPort: peer }
     - { name: admin, port: 7301, targetPort: admin }
 ---
@@ -19,10 +65,13 @@ kind: Service
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
-  selector: {{- include "lockkeeper.labels" . | nindent 4 }}
-  ports:
-    - { name: client, port: 7101, targetPort: client }
+  type: {{ (.Values.service).type | default "ClusterIP" }}
+  {{- include "lockkeeper.service" . | nindent 2 }}
+{{- if include "lockkeeper.hasNetworkPolicy" . }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -30,44 +79,5 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "lockkeeper.labels" . | nindent 4 }}
 spec:
-  podSelector:
-    matchLabels: {{- include "lockkeeper.labels" . | nindent 6 }}
-  policyTypes: [Ingress]
-  ingress:
-    - ports: [{ port: client }]
-      from:
-        - podSelector:
-            matchLabels: {{- toYaml .Values.clientPodLabels | nindent 14 }}
-    - ports: [{ port: client }, { port: peer }]
-      from:
-        - podSelector:
-            matchLabels: {{- include "lockkeeper.labels" . | nindent 14 }}
-    - ports: [{ port: admin }]
-      from:
-        - namespaceSelector:
-            matchLabels: {{- toYaml .Values.monitoringNamespaceLabels | nindent 14 }}
-{{- if .Values.serviceMonitor }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: ServiceMonitor
-metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "lockkeeper.labels" . | nindent 4 }}
-spec:
-  selector:
-    matchLabels: {{- include "lockkeeper.labels" . | nindent 6 }}
-  # The alerts expect the job "lockkeeper".
-  jobLabel: app.kubernetes.io/name
-  endpoints:
-    - port: admin
-      scheme: {{ include "lockkeeper.scheme" . | lower }}
-      {{- if .Values.tls.secret }}
-      {{- $secret := required "set tls.metricsSecret to a Secret with a client certificate for Prometheus" .Values.tls.metricsSecret }}
-      tlsConfig:
-        # Prometheus connects to IP addresses, which the certificates do not have.
-        serverName: {{ .Release.Name }}
-        ca: { secret: { name: {{ $secret }}, key: ca.crt } }
-        cert: { secret: { name: {{ $secret }}, key: tls.crt } }
-        keySecret: { name: {{ $secret }}, key: tls.key }
-      {{- end }}
+  {{- include "lockkeeper.networkPolicy" . | nindent 2 }}
 {{- end }}

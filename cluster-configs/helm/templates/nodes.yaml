@@ -1,3 +1,52 @@
+{{- $podSpec := .Values.podSpec | default dict }}
+{{- $restore := (.Values.restore).file }}
+{{- $files := list "ca.crt" "tls.crt" "tls.key" }}
+{{- if and $restore .Values.join }}{{ fail "restore.file creates a new cluster, and join=true prevents that; set only one of them" }}{{ end }}
+
+{{- /* A pod whose certificates are missing would never start. */}}
+{{- with and .Values.tls.secret (lookup "v1" "Secret" .Release.Namespace .Values.tls.secret) }}
+{{- $secret := . }}
+{{- range $k := until (int $.Values.nodes) }}
+{{- if not (hasKey ($secret.data | default dict) (printf "%d-peer-tls.key" (add1 $k))) }}
+{{- fail (printf "the Secret %s has no certificates for node %d; add them first" $secret.metadata.name (add1 $k)) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "lockkeeper.podDefaults" -}}
+automountServiceAccountToken: false
+# They would be variables that begin with LOCKKEEPER_.
+enableServiceLinks: false
+terminationGracePeriodSeconds: 60
+affinity:
+  podAntiAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels: {{- include "lockkeeper.labels" . | nindent 12 }}
+topologySpreadConstraints:
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{- include "lockkeeper.labels" . | nindent 8 }}
+{{- end }}
+
+{{- define "lockkeeper.nodeEnv" -}}
+- { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
+# From the ConfigMap, so that setting it replaces no pod.
+- name: LOCKKEEPER_JOIN
+  valueFrom:
+    configMapKeyRef: { name: {{ .Release.Name }}, key: join, optional: true }
+- name: LOCKKEEPER_NODE
+  valueFrom:
+    fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end }}
+{{- end -}}
+
+# Nothing in the template of the pods depends on their number, so a resize restarts none.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,56 +62,55 @@ spec:
     matchLabels: {{- include "lockkeeper.labels" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "lockkeeper.labels" . | nindent 8 }}
+      labels: {{- merge (include "lockkeeper.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      annotations:
+        checksum/config: {{ .Values.config | default dict | toJson | sha256sum }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # They would be variables that begin with LOCKKEEPER_.
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        seccompProfile: { type: RuntimeDefault }
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "lockkeeper.labels" . | nindent 18 }}
-      topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "lockkeeper.labels" . | nindent 14 }}
-      {{- with .Values.podSpec }}
-      {{- toYaml . | nindent 6 }}
+      {{- $replaced := omit $podSpec "securityContext" "initContainers" "containers" "volumes" }}
+      {{- include "lockkeeper.merged" (list (include "lockkeeper.podDefaults" .) $replaced) | nindent 6 }}
+      {{- include "lockkeeper.podSecurity" . | nindent 6 }}
+      {{- if or $podSpec.initContainers $restore }}
+      initContainers:
+        {{- with $podSpec.initContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if $restore }}
+        # It restores a volume once, and none that joins a running cluster. It refuses a volume with other data.
+        - name: restore
+          {{- include "lockkeeper.container" . | nindent 10 }}
+          command:
+            - sh
+            - -ec
+            - |
+              if [ -n "$LOCKKEEPER_JOIN" ] || [ -e "$1" ]; then exit; fi
+              /app/scripts/container-start restore "$2" --config "$LOCKKEEPER_CONFIG" --node "$LOCKKEEPER_NODE"
+              touch "$1" && sync "$1"
+            - restore
+            - /data/restored-{{ include "lockkeeper.clusterId" . }}
+            - {{ printf "/backups/%s" $restore | quote }}
+          env: {{- include "lockkeeper.nodeEnv" . | nindent 12 }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
+            - { name: backups, mountPath: /backups, readOnly: true }
+        {{- end }}
       {{- end }}
       containers:
         - name: node
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [serve{{ if .Values.insecure }}, --insecure{{ end }}]
-          env:
-            - { name: LOCKKEEPER_CONFIG, value: /etc/lockkeeper/lockkeeper.yaml }
-            # From the ConfigMap, so that setting it replaces no pod.
-            - name: LOCKKEEPER_JOIN
-              valueFrom:
-                configMapKeyRef: { name: {{ .Release.Name }}, key: join, optional: true }
-            - name: LOCKKEEPER_NODE
-              valueFrom:
-                fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
-            {{- if .Values.tls.secret }}
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
-            {{- end }}
+          {{- include "lockkeeper.container" . | nindent 10 }}
+          args: [serve{{ if .Values.insecure }}, --insecure{{ end }}{{ range .Values.extraArgs }}, {{ quote . }}{{ end }}]
+          env: {{- include "lockkeeper.nodeEnv" . | nindent 12 }}
           ports:
             - { name: client, containerPort: 7101 }
             - { name: peer, containerPort: 7201 }
             - { name: admin, containerPort: 7301 }
+            {{- with include "lockkeeper.redisPort" . }}
+            - { name: redis, containerPort: {{ . }} }
+            {{- end }}
           # It may load its data for minutes, and is alive meanwhile.
           livenessProbe:
             httpGet: { path: /livez, port: admin, scheme: {{ include "lockkeeper.scheme" . }} }
@@ -74,32 +122,45 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
-            {{- if .Values.tls.secret }}
-            - { name: tls, mountPath: /etc/lockkeeper/tls, subPathExpr: $(POD_NAME), readOnly: true }
+            {{- range $port := list "peer" "client" }}
+            {{- if $.Values.tls.secret }}
+            {{- /* Single files, because a directory that is mounted by subPath is emptied when its Secret changes. */}}
+            {{- range $files }}
+            - { name: tls, mountPath: /etc/lockkeeper/tls/{{ $port }}/{{ . }}, subPathExpr: $(LOCKKEEPER_NODE)-{{ $port }}-{{ . }}, readOnly: true }
             {{- end }}
+            {{- else if include "lockkeeper.hasTls" $ }}
+            - { name: tls-{{ $port }}, mountPath: /etc/lockkeeper/tls/{{ $port }}, readOnly: true }
+            {{- end }}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- with $podSpec.containers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: config
           configMap: { name: {{ .Release.Name }} }
         {{- if .Values.tls.secret }}
         - name: tls
-          secret:
-            secretName: {{ .Values.tls.secret }}
-            defaultMode: 0440
-            items:
-            {{- range $k := until (int .Values.nodes) }}
-            {{- range $port := list "peer" "client" }}
-            {{- range $file := list "ca.crt" "tls.crt" "tls.key" }}
-              - { key: {{ add1 $k }}-{{ $port }}-{{ $file }}, path: {{ $.Release.Name }}-{{ add1 $k }}/{{ $port }}/{{ $file }} }
-            {{- end }}
-            {{- end }}
-            {{- end }}
+          secret: { secretName: {{ .Values.tls.secret }}, defaultMode: 0440 }
+        {{- else if include "lockkeeper.hasTls" . }}
+        {{- range list "peer" "client" }}
+        - name: tls-{{ . }}
+          secret: { secretName: {{ include "lockkeeper.issuedSecret" (list $ .) }}, defaultMode: 0440 }
+        {{- end }}
+        {{- end }}
+        {{- if $restore }}
+        {{- $volume := .Values.restore.volume | default (.Values.backup).volume }}
+        {{- if not $volume }}{{ fail "set restore.volume to the volume that has the backup" }}{{ end }}
+        - name: backups
+          {{- toYaml $volume | nindent 10 }}
+        {{- end }}
+        {{- with concat ($podSpec.volumes | default list) (.Values.extraVolumes | default list) }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
@@ -110,7 +171,7 @@ spec:
         storageClassName: {{ .Values.storage.className }}
         {{- end }}
         resources:
-          requests: { storage: {{ .Values.storage.size }} }
+          requests: { storage: {{ include "lockkeeper.text" .Values.storage.size }} }
 ---
 # One at a time: the others are a majority.
 apiVersion: policy/v1

@@ -1,0 +1,140 @@
+# Alerts for Prometheus. docs/operate/troubleshooting.md says for each of them what it means and what to do.
+
+groups:
+  - name: lockkeeper
+    rules:
+      - alert: LockkeeperNoLeader
+        expr: max by (cluster) (lockkeeper_has_leader) == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no leader: locks can be neither acquired nor released."
+          runbook: docs/operate/troubleshooting.md#lockkeepernoleader
+      - alert: LockkeeperNoMajority
+        # With several clusters, give their targets the label "cluster".
+        expr: sum by (cluster) (up{job="lockkeeper"}) <= count by (cluster) (up{job="lockkeeper"}) / 2
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Only {{ $value }} nodes reply, too few for a majority: locks can be neither acquired nor released."
+          runbook: docs/operate/troubleshooting.md#lockkeepernomajority
+      - alert: LockkeeperNoTargets
+        # A pod without an address is not a target, so it has no `up` at all. The second half notices one of several clusters.
+        expr: |
+          group by (cluster) (
+            absent(up{job="lockkeeper"})
+            or
+            group by (cluster) (max_over_time(up{job="lockkeeper"}[1h])) unless group by (cluster) (up{job="lockkeeper"})
+          )
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus finds no node of the cluster: all of them are gone, or nothing monitors them."
+          runbook: docs/operate/troubleshooting.md#lockkeepernotargets
+      - alert: LockkeeperNodeDown
+        expr: up{job="lockkeeper"} == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The node at {{ $labels.instance }} does not reply. A cluster of three survives the loss of one."
+          runbook: docs/operate/troubleshooting.md#lockkeepernodedown
+      - alert: LockkeeperRefusesNewLocks
+        expr: max by (cluster) (lockkeeper_refuses_new_locks) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} refuses new sessions and locks, because too many nodes have too little disk space or memory."
+          runbook: docs/operate/troubleshooting.md#lockkeeperrefusesnewlocks
+      - alert: LockkeeperLowDisk
+        expr: lockkeeper_free_bytes{resource="disk"} < 2 * lockkeeper_reserve_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of node {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B left."
+          runbook: docs/operate/troubleshooting.md#lockkeeperlowdisk
+      - alert: LockkeeperLowMemory
+        expr: lockkeeper_free_bytes{resource="memory"} < 1.2 * lockkeeper_reserve_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The heap of node {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B left."
+          runbook: docs/operate/troubleshooting.md#lockkeeperlowmemory
+      - alert: LockkeeperDiskStalls
+        expr: |
+          lockkeeper_log_write_in_progress_seconds > 1
+          or
+          histogram_quantile(0.99, rate(lockkeeper_log_write_seconds_bucket[5m])) > 0.25
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Writes to the log of node {{ $labels.node }} of cluster {{ $labels.cluster }} take {{ $value | humanizeDuration }}."
+          runbook: docs/operate/troubleshooting.md#lockkeeperdiskstalls
+      - alert: LockkeeperLeaderChanges
+        expr: max by (cluster) (increase(lockkeeper_leader_changes_total[10m])) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} had {{ $value | humanize }} new leaders in ten minutes."
+          runbook: docs/operate/troubleshooting.md#lockkeeperleaderchanges
+      - alert: LockkeeperPeerDisconnected
+        expr: lockkeeper_peer_connected == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Nodes {{ $labels.node }} and {{ $labels.peer }} of cluster {{ $labels.cluster }} are not connected."
+          runbook: docs/operate/troubleshooting.md#lockkeeperpeerdisconnected
+      - alert: LockkeeperFencedOff
+        expr: lockkeeper_fenced_off == 1
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} may have lost data, and has not rejoined."
+          runbook: docs/operate/troubleshooting.md#lockkeeperfencedoff
+      - alert: LockkeeperBehind
+        expr: lockkeeper_entries_behind > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} is {{ $value }} log entries behind."
+          runbook: docs/operate/troubleshooting.md#lockkeeperbehind
+      - alert: LockkeeperCertificateExpires
+        expr: (lockkeeper_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate of node {{ $labels.node }} of cluster {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}."
+          runbook: docs/operate/troubleshooting.md#lockkeepercertificateexpires
+      - alert: LockkeeperEventLoopBlocked
+        expr: nodejs_eventloop_lag_p99_seconds{job="lockkeeper"} > 0.2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.node }} of cluster {{ $labels.cluster }} reacts {{ $value | humanizeDuration }} late."
+          runbook: docs/operate/troubleshooting.md#lockkeepereventloopblocked
+      - alert: LockkeeperLocksLost
+        expr: sum by (cluster, prefix) (max by (cluster, prefix, reason) (increase(lockkeeper_lock_ended_total{state="held",reason="expired"}[15m]))) > 0
+        labels:
+          severity: info
+        annotations:
+          summary: "Holders of {{ $value | humanize }} locks of cluster {{ $labels.cluster }} did not renew their sessions in time."
+          runbook: docs/operate/troubleshooting.md#lockkeeperlockslost
+      - alert: LockkeeperLongWait
+        expr: max by (cluster) (lockkeeper_longest_wait_seconds) > 600
+        labels:
+          severity: info
+        annotations:
+          summary: "A request of cluster {{ $labels.cluster }} has waited for {{ $value | humanizeDuration }}."
+          runbook: docs/operate/troubleshooting.md#lockkeeperlongwait
