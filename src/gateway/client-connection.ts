@@ -87,6 +87,7 @@ export class ClientConnection implements FrameSource {
   /** A call that exceeds a limit ends with `BUSY` or `LIMIT`, and has had no effect. */
   open(opening: CallOpening, listener: CallListener): RelayedCall {
     const { method, request, authorization } = opening
+    this.relay.onProgress()
     const isCounted = method !== 'attach' || this.#terms.hasLightStreams !== true
     const refusal = this.#refusalOf(method, request, isCounted)
     if (refusal !== undefined) {
@@ -164,6 +165,7 @@ export class ClientConnection implements FrameSource {
     this.#calls.delete(call)
     this.socket.release()
     if (isCounted) this.relay.calls--
+    this.relay.onProgress()
   }
 
   #refusalOf(

@@ -21,7 +21,7 @@ export class ClientPort {
     this.#parts = parts
     this.listener = new Listener({
       listensFor: 'clients',
-      limits: clientLimits(connectionsMax.clients),
+      limits: clientLimits(connectionsMax.clients, parts.memoryBytesMax),
       tls: files && { files, protocols: [NATIVE_ALPN, 'h2'], isCertificateOptional: true },
       clock: systemClock,
       logger,

@@ -72,6 +72,11 @@ export class CoreLink {
     this.#writer.add(FRAME.control, 0, Buffer.from(JSON.stringify(message)))
   }
 
+  /** Writes now what would be written at the end of this turn. */
+  flush(): void {
+    this.#writer.flush()
+  }
+
   /** Returns false if the frame has to wait: then keep it, and call `schedule` for the first one that waits. */
   trySend(type: number, call: number, payload: Uint8Array): boolean {
     if (this.#uncredited >= LINK_WINDOW) return false

@@ -16,6 +16,8 @@ export interface GatewayParts {
   /** The certificates that this node shows to clients; undefined without TLS. */
   readonly credentials: CredentialFiles | undefined
   readonly connectionsMax: ConnectionsByPort
+  /** The core restarts a gateway whose resident memory exceeds this. */
+  readonly memoryBytesMax: number
   readonly logger: LineLogger
   /** Runs a dynamic import. Meanwhile, the core does not take a silent gateway for hung. */
   readonly load: <Code>(load: () => Promise<Code>) => Promise<Code>
@@ -33,6 +35,7 @@ export async function gatewayParts(
     relay: new CallRelay(link, credentialReader(jwt, logger), callsMaxWithin(memoryBytesMax)),
     credentials: credentialsOf(config, 'client', logger),
     connectionsMax: connectionLimits(descriptorsMax(), config.clients.connectionsMax),
+    memoryBytesMax,
     logger,
     load,
   }

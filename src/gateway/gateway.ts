@@ -34,6 +34,7 @@ export class Gateway {
   #sequence = -1
   #isListening = false
   #silentReports = 0
+  #flushedAtMs = 0
   #logLines = 0
   #loads = 0
 
@@ -81,6 +82,7 @@ export class Gateway {
     const { admin, client, redis, listen } = parts.config
     // The status and the metrics include the figures of this process.
     parts.relay.beforeStatus = () => this.#report()
+    parts.relay.onProgress = () => this.#reportWhileBusy()
     this.#clientPort = new ClientPort(parts)
     this.#ports.push({ listener: this.#clientPort.listener, address: listen?.client ?? client })
     if (redis !== undefined) {
@@ -116,6 +118,15 @@ export class Gateway {
     if (++this.#silentReports <= SILENT_REPORTS_MAX) return this.#report()
     this.#clientPort?.setServing(false)
     this.#link.refuseAll(CORE_IS_HUNG)
+  }
+
+  /** One turn of the event loop can have thousands of calls. The core must not take a gateway that serves them for hung. */
+  #reportWhileBusy(): void {
+    const nowMs = performance.now()
+    if (nowMs - this.#flushedAtMs < REPORT_MS || this.#link.refusal !== undefined) return
+    this.#flushedAtMs = nowMs
+    this.#report()
+    this.#link.flush()
   }
 
   #report(): void {

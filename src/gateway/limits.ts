@@ -17,8 +17,6 @@ export const GATEWAY_LIMITS = {
   pausedAtCost: 64 * 1024,
   /** Beyond this cost, its new calls are refused. That stops what can't be paused: unary calls of gRPC. */
   refusedAtCost: 8 * MIB,
-  /** Between two pings of gRPC, and until one is acknowledged. This finds clients whose packets are lost silently. */
-  pingMs: 10_000,
   /** Between the end of the calls and of the connections, when a node stops: the last replies are still delivered. */
   drainMs: 1_000,
 } as const
@@ -32,12 +30,15 @@ export function callsMaxWithin(memoryBytesMax: number): number {
   return Math.min(GATEWAY_LIMITS.callsMax, Math.floor((memoryBytesMax - IDLE_BYTES) / CALL_BYTES))
 }
 
+/** Responses are copied, and garbage stays for a while. So a port may buffer only this part of the memory. */
+const BUFFERS_PART = 1 / 8
+
 /** For a port of clients. `connectionsMax` follows from the configuration and the descriptors. */
-export function clientLimits(connectionsMax: number): ConnectionLimits {
+export function clientLimits(connectionsMax: number, memoryBytesMax: number): ConnectionLimits {
   return {
     connectionsMax,
     connectionsPerAddressMax: Math.ceil(connectionsMax * (3 / 4)),
-    bufferedBytesMax: 64 * MIB,
+    bufferedBytesMax: Math.min(64 * MIB, Math.floor(memoryBytesMax * BUFFERS_PART)),
     bufferedBytesPerConnectionMax: 16 * MIB,
     silentMsMax: 20_000,
     idleMsMax: 5 * 60_000,
@@ -45,11 +46,11 @@ export function clientLimits(connectionsMax: number): ConnectionLimits {
   }
 }
 
-export function adminLimits(connectionsMax: number): ConnectionLimits {
+export function adminLimits(connectionsMax: number, memoryBytesMax: number): ConnectionLimits {
   return {
     connectionsMax,
     connectionsPerAddressMax: connectionsMax,
-    bufferedBytesMax: 32 * MIB,
+    bufferedBytesMax: Math.min(32 * MIB, Math.floor(memoryBytesMax * BUFFERS_PART)),
     bufferedBytesPerConnectionMax: 16 * MIB,
     silentMsMax: 10_000,
     idleMsMax: 30_000,

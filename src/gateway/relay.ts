@@ -14,6 +14,8 @@ export class CallRelay {
   callsRefused = 0
   /** Called before a call whose response has the figures of the gateway. */
   beforeStatus: () => void = () => undefined
+  /** Called whenever a call begins or ends. */
+  onProgress: () => void = () => undefined
 
   constructor(link: CoreLink, readCredential: ReadCredential, callsMax: number) {
     this.link = link

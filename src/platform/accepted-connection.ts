@@ -31,15 +31,16 @@ export class AcceptedConnection {
   isEncrypted = false
   /** A trusted authority has signed it. Undefined if the other end has shown none. */
   certificate: X509Certificate | undefined
-  /** Bytes that are kept for this connection outside of its socket. Whatever keeps them adds and subtracts them here. */
-  heldBytes = 0
   /** Infinite while it is in use. */
   unusedSinceMs: number
   /** Called when the port stops. A protocol replaces it with a way to end that loses no response. */
   onDrain: () => void = () => void this.socket.destroy()
   /** Closes the connection, counts that, and logs the reason. */
   readonly cut: (reason: string) => void
+  /** To be called after a write that may be large. Then the limits on buffers are checked in time, however fast they grow. */
+  readonly onBuffered: (moreBytes: number) => void
   readonly #clock: Pick<Clock, 'nowMs'>
+  #heldBytes = 0
   #owner: CertificateOwner | undefined
   #expiresMs = Number.POSITIVE_INFINITY
   #uses = 0
@@ -47,11 +48,17 @@ export class AcceptedConnection {
   /** How much had been written when a write was first seen unfinished. */
   #stall: { readonly writtenBytes: number; readonly sinceMs: number } | undefined
 
-  constructor(socket: Socket, clock: Pick<Clock, 'nowMs'>, cut: (reason: string) => void) {
+  constructor(
+    socket: Socket,
+    clock: Pick<Clock, 'nowMs'>,
+    cut: (reason: string) => void,
+    onBuffered: (moreBytes: number) => void,
+  ) {
     this.socket = socket
     this.address = socket.remoteAddress ?? ''
     this.key = `${this.address}:${socket.remotePort}`
     this.cut = cut
+    this.onBuffered = onBuffered
     this.#clock = clock
     this.unusedSinceMs = clock.nowMs()
   }
@@ -61,8 +68,18 @@ export class AcceptedConnection {
     return this.#owner !== undefined && this.#expiresMs >= Date.now() ? this.#owner : undefined
   }
 
+  /** Bytes that are kept for this connection outside of its socket. Whatever keeps them adds and subtracts them here. */
+  get heldBytes(): number {
+    return this.#heldBytes
+  }
+
+  set heldBytes(bytes: number) {
+    if (bytes > this.#heldBytes) this.onBuffered(bytes - this.#heldBytes)
+    this.#heldBytes = bytes
+  }
+
   get bufferedBytes(): number {
-    return this.heldBytes + this.socket.writableLength
+    return this.#heldBytes + this.socket.writableLength
   }
 
   /** Until as many calls of `release`, the connection is not closed for being idle, or to make room. */

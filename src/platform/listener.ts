@@ -40,6 +40,8 @@ export interface ListenerOptions {
 }
 
 const SWEEP_MS = 1_000
+/** Buffers can fill the memory between two sweeps. So the next one comes at once when this part of their limit was added. */
+const SWEEP_PART = 1 / 16
 const HANDSHAKE_MS = 10_000
 
 /** A TCP or TLS port with limits. When it is full, a new connection replaces the one that has been unused for longest. */
@@ -52,6 +54,8 @@ export class Listener {
   #tls: { readonly server: TlsServer; credentials: Credentials } | undefined
   #servers: readonly Server[] = []
   #sweep: Timer | undefined
+  /** Since the last sweep. */
+  #addedBytes = 0
   #refused = 0
   #closed = 0
 
@@ -115,11 +119,14 @@ export class Listener {
     socket.on('error', () => undefined)
     // A socket without an address is closed already.
     if (socket.remoteAddress === undefined) return void socket.destroy()
-    const connection: AcceptedConnection = new AcceptedConnection(socket, clock, (reason) =>
-      this.#cut(connection, reason),
+    const connection: AcceptedConnection = new AcceptedConnection(
+      socket,
+      clock,
+      (reason) => this.#cut(connection, reason),
+      this.#onBuffered,
     )
     const { key, address } = connection
-    this.#sweep ??= this.#sweepSoon()
+    this.#sweep ??= this.#sweepAfter(SWEEP_MS)
     // A host name may have several addresses of this machine, to which a client can connect from the same port.
     if (this.#byKey.has(key) || !this.#makeRoom(address)) {
       this.#refused++
@@ -209,9 +216,19 @@ export class Listener {
     return bytes
   }
 
-  #sweepSoon(): Timer {
+  readonly #onBuffered = (moreBytes: number): void => {
+    const bytesMax = this.#options.limits.bufferedBytesMax * SWEEP_PART
+    if (this.#addedBytes > bytesMax || this.#sweep === undefined) return
+    this.#addedBytes += moreBytes
+    if (this.#addedBytes <= bytesMax) return
+    this.#sweep.cancel()
+    this.#sweep = this.#sweepAfter(0)
+  }
+
+  #sweepAfter(ms: number): Timer {
     const { clock, limits, logger, listensFor } = this.#options
-    return clock.after(SWEEP_MS, () => {
+    return clock.after(ms, () => {
+      this.#addedBytes = 0
       for (const connection of [...this.connections]) {
         const breach = connection.breachOf(limits)
         if (breach !== undefined) this.#cut(connection, breach)
@@ -220,7 +237,7 @@ export class Listener {
       for (const [reason, count] of this.#reasons)
         logger.warn({ reason, count }, `connections of ${listensFor} refused or closed`)
       this.#reasons.clear()
-      this.#sweep = this.#byKey.size > 0 ? this.#sweepSoon() : undefined
+      this.#sweep = this.#byKey.size > 0 ? this.#sweepAfter(SWEEP_MS) : undefined
     })
   }
 

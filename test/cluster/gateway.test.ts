@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { connect as dial } from 'node:net'
+import { connect as dial } from 'node:http2'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
-import { PREFACE } from '../../src/protocol/frames.js'
 import { ask, valuesIn } from '../gateway/admin/operator.js'
 import { eventually } from './eventually.js'
 
@@ -55,18 +54,25 @@ describe('the two processes of a node', { timeout: 180_000 }, () => {
 
   it('restarts a gateway that exceeds its memory', async (t) => {
     const pid = gateway()
-    const nearlyWhole = Buffer.alloc(4_000_000, 1)
-    nearlyWhole.writeUInt32BE(nearlyWhole.length)
-    // Incomplete frames, faster than the listener looks at its buffers.
-    const flood = setInterval(() => {
-      for (let k = 0; k < 5; k++) {
-        const socket = dial(Number(cluster.addresses.split(':')[1]), '127.0.0.1').on('error', () => undefined)
-        socket.resume().write(PREFACE)
-        socket.write(nearlyWhole)
-        t.after(() => socket.destroy())
-      }
-    }, 20)
-    await untilEnded(pid).finally(() => clearInterval(flood))
+    // No limit sees the messages that gRPC has not received completely.
+    const nearlyWhole = Buffer.alloc(4_000_000, 1).fill(0, 0, 1)
+    nearlyWhole.writeUInt32BE(nearlyWhole.length, 1)
+    const client = dial(`http://${cluster.addresses}`, { maxSessionMemory: 1_000 }).on(
+      'error',
+      () => undefined,
+    )
+    t.after(() => client.destroy())
+    const headers = {
+      ':method': 'POST',
+      ':path': '/lockkeeper.v1.Lockkeeper/GetName',
+      'content-type': 'application/grpc',
+    }
+    for (let k = 0; k < 64; k++)
+      client
+        .request(headers)
+        .on('error', () => undefined)
+        .write(nearlyWhole)
+    await untilEnded(pid)
     assert.match(cluster.node(1).output(), /it takes more than 201326592 bytes of memory/)
     await untilStatus('/readyz', 200)
   })

@@ -85,7 +85,8 @@ describe('a listener', () => {
     const { clock, reasons, dial } = await listening(t, { connectionsMax: 4, connectionsPerAddressMax: 4 })
     const all = []
     for (const heldBytes of [70e6, 40e6, 50e6, 30e6]) all.push(Object.assign(await dial(), { heldBytes }))
-    await clock.pass(1_000)
+    // Long before the regular sweep.
+    await clock.pass(1)
     assert.deepEqual(closed(all), [true, false, true, false])
     assert.match(reasons.join(), /more than 60000000 bytes.*all 100000000 bytes/)
   })

@@ -62,7 +62,7 @@ export class AdminServer {
     })
     this.listener = new Listener({
       listensFor: 'operators',
-      limits: adminLimits(connectionsMax.operators),
+      limits: adminLimits(connectionsMax.operators, parts.memoryBytesMax),
       tls: files && { files, protocols: ['http/1.1'], isCertificateOptional: true },
       clock: systemClock,
       logger,
@@ -94,6 +94,7 @@ export class AdminServer {
     response.statusCode = status
     response.setHeaders(new Map(Object.entries(headers)))
     response.end(body)
+    accepted.onBuffered(body.length)
   }
 
   async #responseTo(exchange: HttpExchange): Promise<HttpResponse> {

@@ -148,6 +148,5 @@ export class ServedCall {
     this.#isOver = true
     this.#abort?.abort()
     this.#connection.accepted.release()
-    if (!this.#hasEnded) this.#connection.onCancelled()
   }
 }

@@ -53,7 +53,11 @@ function serveUnary(
       response = bytes
       if (bytes.length >= COUNTED_BYTES_MIN) call.once('cancelled', held(connection, bytes))
     },
-    onEnd: (refusal) => callback(refusal ? grpcError(refusal) : null, response),
+    onEnd: (refusal) => {
+      callback(refusal ? grpcError(refusal) : null, response)
+      // gRPC has copied it, and the client may not read for a long time.
+      response = undefined
+    },
   })
 }
 
@@ -106,9 +110,7 @@ function serveAttach(
     relayed.cancel()
     call.end()
   })
-  const stopPacing = connection.pace(call)
   call.once('cancelled', () => {
-    stopPacing()
     accepted.heldBytes -= unwrittenBytes
   })
 }
@@ -119,27 +121,13 @@ function relay(
   method: ContractMethod,
   call: GrpcCall,
   request: Buffer | undefined,
-  { onResponse, onEnd }: CallListener,
+  listener: CallListener,
 ): RelayedCall {
   const deadlineMs = Number(call.getDeadline())
   const timeoutMs = Number.isFinite(deadlineMs) ? Math.max(1, deadlineMs - Date.now()) : 0
   const authorization = call.metadata.get('authorization')[0]?.toString() ?? ''
-  let hasEnded = false
-  const relayed = connection.client.open(
-    { method, request, authorization, timeoutMs },
-    {
-      onResponse,
-      onEnd: (refusal) => {
-        hasEnded = true
-        onEnd(refusal)
-      },
-    },
-  )
-  call.once('cancelled', () => {
-    if (hasEnded) return
-    relayed.cancel()
-    connection.onCancelled()
-  })
+  const relayed = connection.client.open({ method, request, authorization, timeoutMs }, listener)
+  call.once('cancelled', () => relayed.cancel())
   return relayed
 }
 

@@ -60,6 +60,20 @@ export class GrpcConnection {
     return () => this.#streams.delete(stream)
   }
 
+  /** Calls `deliver` now, or when the connection is no longer paused. Until then, the request counts as buffered. */
+  admit({ length }: Buffer, deliver: () => void): void {
+    if (!this.#isPaused) return deliver()
+    this.accepted.heldBytes += length
+    const stopPacing = this.pace({
+      pause: () => undefined,
+      resume: () => {
+        stopPacing()
+        this.accepted.heldBytes -= length
+        deliver()
+      },
+    })
+  }
+
   /** The client has cancelled a call, or its deadline has passed. */
   onCancelled(): void {
     if (this.#injector === undefined || this.accepted.socket.destroyed) return

@@ -5,6 +5,7 @@ import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import { addEtcdServices } from '../etcd/etcd-services.js'
 import { GATEWAY_LIMITS } from '../limits.js'
 import type { CallRelay } from '../relay.js'
+import { callInterceptor } from './call-interceptor.js'
 import { addContract, type ConnectionOfCall } from './contract-service.js'
 import { GrpcConnection } from './grpc-connection.js'
 import { addStandardServices } from './standard-services.js'
@@ -23,20 +24,20 @@ export class GrpcServer {
   readonly #connections = new Map<string, GrpcConnection>()
 
   constructor(relay: CallRelay, logger: LineLogger) {
-    const { grpcCallsMax, spareCalls, pingMs } = GATEWAY_LIMITS
+    const { grpcCallsMax, spareCalls } = GATEWAY_LIMITS
     this.#relay = relay
     this.#logger = logger
     // By default gRPC writes to stderr, and its errors can contain data from the other end.
     setLogger({ error: (reason: unknown) => logger.warn({ kind: 'gRPC', reason }, 'gRPC reports an error') })
+    const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
+    // It sends no pings: one that is due after a GOAWAY fails, and gRPC then ends the calls in progress. TCP has keepalive.
     this.#server = new Server({
+      interceptors: [callInterceptor(connectionOf)],
       // Otherwise it counts every message, for statistics that are not used.
       'grpc.enable_channelz': 0,
       'grpc.max_concurrent_streams': grpcCallsMax + spareCalls + REFUSALS_PER_CONNECTION,
       'grpc.max_receive_message_length': MESSAGE_BYTES_MAX.attach,
-      'grpc.keepalive_time_ms': pingMs,
-      'grpc.keepalive_timeout_ms': pingMs,
     })
-    const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
     addContract(this.#server, connectionOf)
     addEtcdServices(this.#server, connectionOf, logger)
     this.setServing = addStandardServices(this.#server, connectionOf)

@@ -53,7 +53,7 @@ export class NativeConnection {
     })
     this.#reader = new CallFrameReader(FRAME_BYTES_MAX, this.#onFrame)
     this.#writer = new CallFrameWriter(systemClock, (bytes) => {
-      if (socket.writable) socket.write(bytes, this.#onWritten)
+      if (socket.writable && !socket.write(bytes, this.#onWritten)) accepted.onBuffered(bytes.length)
     })
     accepted.onDrain = () => {
       this.#isDraining = true

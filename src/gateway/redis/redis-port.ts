@@ -38,7 +38,11 @@ export function redisListener(parts: GatewayParts, own: string): Listener {
   const never = Number.POSITIVE_INFINITY
   return new Listener({
     listensFor: 'Redis clients',
-    limits: { ...clientLimits(connectionsMax.clients), silentMsMax: never, idleMsMax: never },
+    limits: {
+      ...clientLimits(connectionsMax.clients, parts.memoryBytesMax),
+      silentMsMax: never,
+      idleMsMax: never,
+    },
     tls: files && { files, isCertificateOptional: true },
     clock: systemClock,
     logger,

@@ -1,0 +1,40 @@
+import { ServerInterceptingCall, type ServerInterceptor, type ServerListener } from '@grpc/grpc-js'
+import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { ConnectionOfCall } from './contract-service.js'
+
+/**
+ * Does for a connection what the handlers of its calls can't. It counts all cancellations, also of calls whose request has
+ * not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16 further requests, which
+ * may have 64 MiB.
+ */
+export function callInterceptor(connectionOf: ConnectionOfCall): ServerInterceptor {
+  return ({ path, requestStream }, call) => {
+    const connection = connectionOf(call)
+    const isPaced = path === LockkeeperService.attach.path
+    let expectsRequest = true
+    let endedBy: 'client' | 'node' | undefined
+    const listener: ServerListener = {
+      onReceiveMessage: (request, deliver) => {
+        expectsRequest = requestStream
+        if (isPaced) connection?.admit(request, () => deliver(request))
+        else deliver(request)
+      },
+      // A client on Node.js ends its requests before it cancels, and the node may then be first to end the call.
+      onReceiveHalfClose: (deliver) => {
+        if (expectsRequest) endedBy ??= 'client'
+        deliver()
+      },
+      // gRPC calls this at the end of every call.
+      onCancel: () => {
+        if (endedBy !== 'node') connection?.onCancelled()
+      },
+    }
+    return new ServerInterceptingCall(call, {
+      start: (next) => next(listener),
+      sendStatus: (status, next) => {
+        endedBy ??= 'node'
+        next(status)
+      },
+    })
+  }
+}
