@@ -1,26 +1,17 @@
-import type { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import type { Attacker } from './attacker.js'
+import type { LockClient } from './clients/lock-client.js'
+import type { AttackProtocol } from './clients/protocols.js'
 
-/** One way in which a client or a peer misbehaves. Its traffic goes to this cluster only, and is bounded in count and time. */
-export interface Attack {
-  /** One line: what happens to the cluster. */
+/** One way in which a client that speaks its protocol correctly is greedy, buggy or slow. */
+export interface Attack<Client extends LockClient = LockClient> {
+  /** What the clients of each protocol do. */
   readonly summary: string
-  /** The number of nodes; 3 by default. */
-  readonly nodes?: number
-  /** With TLS. */
-  readonly isSecure?: boolean
-  /** How much the log grows between two checkpoints of a node; as in production by default. */
-  readonly checkpointMiB?: number
-  /** Added to the environment of each node, for limits that the attack is about. */
-  readonly nodeEnv?: NodeJS.ProcessEnv
-  /** Files and sockets that each node may have open; as many as this process by default. */
-  readonly descriptorsMax?: number
-  /** How many leaders the attack kills itself. Each explains one election, and one node that has ended. */
-  readonly leadersKilled?: number
-  /** What must exist before the attack; nothing is measured meanwhile. */
-  readonly prepare?: (cluster: LocalCluster) => Promise<void>
-  /**
-   * Resolves at the end, with additional figures to print. All its sockets and clients are closed by then. Refusals
-   * of its requests are figures, not errors.
-   */
-  readonly run: (cluster: LocalCluster) => Promise<Readonly<Record<string, number | string>>>
+  /** They all attack at the same time. */
+  readonly protocols: readonly AttackProtocol<Client>[]
+  /** What `Attacker.done` counts, and the count that proves that the node was put under this load. */
+  readonly work: readonly [countMin: number, unit: string]
+  /** If it needs longer than the others. */
+  readonly lastsMs?: number
+  /** It may return early: its connections stay open until the attack is over. */
+  run(attacker: Attacker<Client>): Promise<unknown>
 }

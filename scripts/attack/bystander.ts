@@ -1,75 +1,58 @@
 /**
- * A well-behaved client, in a process of its own so that only the nodes can slow it down: takes and releases a lock of its own
- * twenty times a second, over a session that it renews. Arguments: the addresses, beginning with the node to connect to first. It
- * measures from the message 'begin' to the message 'end', and then sends its measurements.
+ * A well-behaved client, in a process of its own so that only the nodes can slow it down. It takes and releases a lock
+ * twenty times a second. Its arguments are the addresses and the label of its session. It replies to each message with
+ * a report of the time since the last one.
  */
-import { connect, type Keeper } from '../../src/client/index.js'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect } from '../../src/client/index.js'
 import { quantile } from '../bench/quantile.js'
 
 export interface BystanderReport {
-  readonly cycles: number
-  /** Of one acquire, or one release. */
+  /** Of one acquire and its release. */
   readonly p99Ms: number
   readonly maxMs: number
   readonly sessionsLost: number
-  readonly failures: readonly string[]
 }
 
-const TTL_MS = 3_000
+const TTL_MS = 5_000
 const PAUSE_MS = 50
-const FAILURES_MAX = 5
 
-const addresses = process.argv[2]!
-const name = `bystander/${process.pid}`
-const tookMs: number[] = []
-const failures: string[] = []
+const [addresses = '', label = ''] = process.argv.slice(2)
+let tookMs: number[] = []
 let sessionsLost = 0
-let isMeasuring = false
-let isOver = false
+let isAsked = false
 
-process.on('message', (message) => {
-  if (message === 'begin') isMeasuring = true
-  else isOver = true
+process.on('disconnect', () => process.exit())
+process.on('message', () => {
+  isAsked = true
 })
-const keeper = await open()
-process.send?.('ready')
-while (!isOver) {
-  await cycle().catch((error: unknown) => {
-    if (isMeasuring) failures.push(String(error))
-  })
-  await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
-}
-await keeper.close().catch(() => undefined)
-const ascending = tookMs.sort((a, b) => a - b)
-const report: BystanderReport = {
-  cycles: Math.floor(ascending.length / 2),
-  p99Ms: ascending.length === 0 ? Number.POSITIVE_INFINITY : quantile(ascending, 0.99),
-  maxMs: ascending.at(-1) ?? Number.POSITIVE_INFINITY,
-  sessionsLost,
-  failures: failures.slice(0, FAILURES_MAX),
-}
-process.send?.(report)
-process.disconnect()
-
-async function open(): Promise<Keeper> {
-  const opened = await connect(addresses, { ttlMs: TTL_MS, label: 'bystander', connectTimeoutMs: 30_000 })
-  opened.onSessionLost(() => {
-    if (isMeasuring) sessionsLost++
-  })
-  return opened
+const keeper = await connect(addresses, { ttlMs: TTL_MS, label, connectTimeoutMs: 30_000 })
+keeper.onSessionLost(() => sessionsLost++)
+for (;;) {
+  // A report follows a whole cycle that began after the question, so it includes what was in progress.
+  const isLast = isAsked
+  const beganMs = performance.now()
+  while (!(await cycle())) await sleep(PAUSE_MS)
+  tookMs.push(performance.now() - beganMs)
+  if (isLast) report()
+  await sleep(PAUSE_MS)
 }
 
-async function cycle(): Promise<void> {
-  const lock = await timed(() => keeper.lock(name))
-  const outcome = await timed(() => lock.release())
-  if (outcome === 'lost') throw new Error('the lock was lost')
+function cycle(): Promise<boolean> {
+  return keeper
+    .lock(label)
+    .then((lock) => lock.release())
+    .then(
+      () => true,
+      () => false,
+    )
 }
 
-async function timed<T>(ask: () => Promise<T>): Promise<T> {
-  const askedMs = performance.now()
-  try {
-    return await ask()
-  } finally {
-    if (isMeasuring) tookMs.push(performance.now() - askedMs)
-  }
+function report(): void {
+  const ascending = tookMs.sort((a, b) => a - b)
+  const [p99Ms = 0, maxMs = 0] = [0.99, 1].map((share) => Math.round(quantile(ascending, share)))
+  process.send!({ p99Ms, maxMs, sessionsLost } satisfies BystanderReport)
+  tookMs = []
+  sessionsLost = 0
+  isAsked = false
 }

@@ -1,6 +1,6 @@
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { NodeWatch, startWatched } from '../attack/node-watch.js'
 import { type LoadOptions, ownLocks, runLoad, withKeepers } from './load.js'
+import { NodeWatch, startWatched } from './node-watch.js'
 import { whyNoPerf } from './perf.js'
 import { sampledTurns, sampleNodes } from './sampled-turns.js'
 
@@ -16,9 +16,7 @@ export interface FullLoadOptions extends LoadOptions {
 export async function measureFullLoad(options: FullLoadOptions) {
   const { workers, connections, nodes, secure: isSecure = false, stalls } = options
   await using cluster = await LocalCluster.create({ nodes, isSecure })
-  await (stalls
-    ? startWatched(cluster, {}, undefined)
-    : Promise.all(cluster.nodes.map((node) => node.start())))
+  await (stalls ? startWatched(cluster, {}) : Promise.all(cluster.nodes.map((node) => node.start())))
   await cluster.settled()
   process.env.LOCKKEEPER_TLS = cluster.tls
   return await withKeepers(cluster.addresses, connections, async (keepers) => {

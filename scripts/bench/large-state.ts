@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import type { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
-import { startWatched } from '../attack/node-watch.js'
 import { checkpointTables } from './checkpoints.js'
 import { fewLocks, HeldLocks, sessionsFor } from './held-locks.js'
 import { type LoadOptions, runLoad, withKeepers } from './load.js'
+import { startWatched } from './node-watch.js'
 
 const HEAP_PROBE = new URL('./heap-probe.js', import.meta.url).href
 /** A first run on cold processes would make the second look better than it is. */
@@ -28,7 +28,7 @@ export async function measureLargeState(options: LargeStateOptions) {
   const few = fewLocks(held, workers)
   if (nodes < 3) throw new Error('--held kills a follower, so --nodes must be at least 3')
   await using cluster = await LocalCluster.create({ nodes, logLevel: 'debug' })
-  await startWatched(cluster, { NODE_OPTIONS: `--expose-gc --import ${HEAP_PROBE}` }, undefined)
+  await startWatched(cluster, { NODE_OPTIONS: `--expose-gc --import ${HEAP_PROBE}` })
   const follower = cluster.others((await cluster.leader()).id)[0]!
   const connections = Math.max(options.connections, sessionsFor(held))
   return await withKeepers(cluster.addresses, connections, async (keepers) => {

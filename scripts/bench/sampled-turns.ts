@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import type { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import type { Stall } from '../attack/node-watch.js'
+import type { Stall } from './node-watch.js'
 import { PERF_RECORD, perf, SAMPLES_PER_SECOND } from './perf.js'
 
 const SAMPLE_MS = 1_000 / SAMPLES_PER_SECOND

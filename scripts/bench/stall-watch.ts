@@ -18,6 +18,9 @@ const PERIOD_MS = 2
 const STALL_MS_MIN = 5
 const NS_PER_MS = 1_000_000
 
+// Otherwise the gateway would inherit this file, and its stalls would count as those of the core.
+delete process.env.NODE_OPTIONS
+
 const processorMs = openThreadClock()
 let dueMs = performance.now()
 let before = processorMs()

@@ -63,7 +63,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
 }
 
 /** These measure real time, or need all cores. Nothing else runs next to them. */
-const ALONE = /-timing$|^cluster\/(failover|small-heap)$/
+const ALONE = /-timing$|^cluster\/(attacks|failover|small-heap)$/
 
 /** These depend on HTTP/2 and TLS of Node.js, its heap or its signals, and run again with the newest one. */
 const NEWEST_NODE = `

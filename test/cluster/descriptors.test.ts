@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import type { Socket } from 'node:net'
+import { once } from 'node:events'
+import { createConnection, type Socket } from 'node:net'
 import { it } from 'node:test'
-import { openSocket } from '../../scripts/attack/raw-http2.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
-import { portOf } from '../../src/platform/dns/names.js'
+import { hostOf, portOf } from '../../src/platform/dns/names.js'
 import { eventually } from './eventually.js'
 
 /** When Node.js starts, it opens all files of the program at once, more than 150. */
@@ -13,6 +13,12 @@ const SILENT_PER_PORT = 240
 /** Enough data for checkpoints, for which LevelDB opens new files. */
 const LOCKS = 300
 const DATA = 'x'.repeat(16_000)
+
+async function openSocket(address: string): Promise<Socket> {
+  const socket = createConnection(portOf(address), hostOf(address))
+  await once(socket, 'connect')
+  return socket
+}
 
 it('connections never take the descriptors that a node needs for its log (ulimit -n 256)', {
   timeout: 120_000,

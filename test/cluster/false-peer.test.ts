@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { encodeItems } from '../../src/cluster/transport/codec.js'
 import { encodeHello } from '../../src/cluster/transport/hello.js'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { encodeCommands } from '../../src/replica/payload.js'
 import { IdentityFile, openNodeDisk } from '../../src/storage/node-disk/index.js'
+import { rawPeer } from '../transport/raw-peer.js'
 
 const FIRST = 1_000_000_000
 const AHEAD = 100

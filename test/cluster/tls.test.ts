@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
-import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { Authority } from '../../src/cli/certificates/authority.js'
 import { addClientCertificate } from '../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
@@ -20,6 +19,7 @@ import type {
   OpenSessionResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
+import { rawPeer } from '../transport/raw-peer.js'
 import { runCli } from './cli.js'
 import { assertNothingLost, Load } from './load.js'
 

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { update } from '../../scripts/attack/attached.js'
 import type { NumberedRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { PROPOSAL_LIMITS } from '../../src/replica/proposals/proposals.js'
 import { acquire } from '../machine/commands.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
+import { operation } from './plain.js'
 import { acquireNow, KEEP_ALIVE } from './raw-stream.js'
 import { frameOf, streamByHand } from './stream-by-hand.js'
 
 const MIB = 1024 * 1024
 /** Room for 64 large updates, and a backlog of eight. */
 const LIMITS = { ...PROPOSAL_LIMITS, windowBytes: 16_000, heldBytesMax: MIB }
-const LARGE = update(0, 1, 1, 'x'.repeat(16_000))
+const LARGE = { slot: 0, seq: 1, operation: operation('update', { token: 1, data: 'x'.repeat(16_000) }) }
 const RENEWAL = { slot: 0, seq: 1, operation: KEEP_ALIVE }
 
 type Stream = Awaited<ReturnType<typeof streamByHand>>

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { update } from '../../scripts/attack/attached.js'
 import { connect } from '../../src/client/index.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import {
@@ -15,7 +14,7 @@ import { TOPOLOGIES_PER_STEP } from '../../src/service/topology-updates.js'
 import { acquire, options } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { OneNode, until } from './one-node.js'
-import { PLAIN_CLAIM } from './plain.js'
+import { operation, PLAIN_CLAIM } from './plain.js'
 import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from './raw-stream.js'
 import { frameOf, streamByHand } from './stream-by-hand.js'
 
@@ -283,7 +282,8 @@ describe('a stream with many renewals', () => {
 })
 
 describe('one step of a stream', () => {
-  const large = update(LIMITS.slotsPerSessionMax, 1, 1, 'x'.repeat(2_000))
+  const update = operation('update', { token: 1, data: 'x'.repeat(2_000) })
+  const large = { slot: LIMITS.slotsPerSessionMax, seq: 1, operation: update }
   for (const [count, request] of [
     [16, REFUSED],
     [1, large],

@@ -3,9 +3,10 @@ import { once } from 'node:events'
 import { json } from 'node:stream/consumers'
 import { it } from 'node:test'
 import { getHeapSnapshot } from 'node:v8'
-import { AttackStream, acquire, http2To } from '../../scripts/attack/attached.js'
 import { ListNamesRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { OneNode } from './one-node.js'
+import { operation } from './plain.js'
+import { RawStream } from './raw-stream.js'
 
 interface HeapSnapshot {
   readonly snapshot: { readonly meta: { readonly node_fields: string[]; readonly edge_fields: string[] } }
@@ -32,17 +33,13 @@ async function uniqueStrings(): Promise<string[]> {
 // Node.js 20 adds only the keys of objects. See `LinearHashMap`.
 it('keeps the names of locks out of the table of strings, which V8 rehashes in one pause', async (t) => {
   const node = await OneNode.start()
-  const client = http2To(node.address)
-  t.after(() => {
-    client.destroy()
-    return node.stop()
-  })
+  t.after(() => node.stop())
   const watch = node.client.watch({ name: 'watched' }).on('error', () => undefined)
   await once(watch, 'data')
-  const attached = await AttackStream.open(client)
+  const attached = await RawStream.attach(node.client)
   const names = Array.from({ length: 30 }, (_, k) => `held/${k}`)
-  attached.send([acquire(0, 1, names.slice(0, 1)), acquire(1, 1, names.slice(1))])
-  await attached.until(() => attached.answered === 2)
+  await attached.answerTo(0, 1, operation('acquire', { names: names.slice(0, 1) }))
+  await attached.answerTo(1, 1, operation('acquire', { names: names.slice(1) }))
   const page = await node.call('listNames', ListNamesRequest.decode(new Uint8Array()))
   assert.equal(page.names.length, names.length)
 

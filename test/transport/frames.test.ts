@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, it } from 'node:test'
-import { rawPeer } from '../../scripts/attack/raw-peer.js'
 import { encodeItems } from '../../src/cluster/transport/codec.js'
 import { FRAME_TYPE, FrameReader, withHeader } from '../../src/cluster/transport/frame-reader.js'
 import { encodeHello, encodeWelcome } from '../../src/cluster/transport/hello.js'
@@ -10,6 +9,7 @@ import { HELLO_MS, OPEN_PINGS_MAX, PING_MS, SILENT_PINGS_MAX } from '../../src/c
 import { portOf } from '../../src/platform/dns/names.js'
 import { FakeClock } from '../fake-clock.js'
 import fc from '../fast-check.js'
+import { rawPeer } from './raw-peer.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'
 
 const NOTHING = Buffer.alloc(0)

@@ -1,18 +1,18 @@
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2'
 import { randomKey } from '../../../../src/platform/random.js'
 import {
+  AcquireRequest,
   AttachResponse,
   LockkeeperService,
   type NumberedRequest,
 } from '../../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { acquire } from '../../../attack/attached.js'
-import { whole } from '../../../attack/raw-http2.js'
 
 export const TTL_MS = 10_000
 
 const { path, requestSerialize } = LockkeeperService.attach
 const HEADERS = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' }
 const HEAD_BYTES = 5
+const PLAIN_CLAIM = AcquireRequest.decode(new Uint8Array())
 const CLOSE = frameOf({
   slot: 0,
   seq: 0,
@@ -48,7 +48,8 @@ export class BareSession {
     const session = new BareSession(connection)
     const hello = { session: { id: 0, key: randomKey() }, ttlMs: TTL_MS, label: 'bench', clusterId: '' }
     await session.#send(whole(requestSerialize({ hello, requests: [] })))
-    await session.#send(frameOf(acquire(1, 1, [name])))
+    const value = { ...PLAIN_CLAIM, names: [name] }
+    await session.#send(frameOf({ slot: 1, seq: 1, operation: { $case: 'acquire', value } }))
     return session
   }
 
@@ -77,6 +78,13 @@ export class BareSession {
       this.#pending = undefined
     }
   }
+}
+
+/** A message as gRPC frames it. */
+function whole(message: Buffer): Buffer {
+  const head = Buffer.alloc(HEAD_BYTES)
+  head.writeUInt32BE(message.length, 1)
+  return Buffer.concat([head, message])
 }
 
 function frameOf(request: NumberedRequest): Buffer {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
-import type { ClientHttp2Session } from 'node:http2'
+import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect, type Keeper } from '../../../../src/client/index.js'
-import { http2To } from '../../../attack/attached.js'
 import { connectAlone } from '../../own-connection.js'
 import { BareSession, TTL_MS } from './bare-session.js'
 import { ARGUMENTS, type DrivenClient, isReader } from './drive.js'
@@ -18,7 +17,11 @@ const UNARY: DrivenClient<UnaryClient> = {
 }
 
 const BARE_CHURN: DrivenClient<ClientHttp2Session> = {
-  connect: async () => http2To(addresses),
+  connect: async () =>
+    connectHttp2(`http://${addresses}`, { settings: { initialWindowSize: 2 ** 24 } }).on(
+      'error',
+      () => undefined,
+    ),
   async acquire(connection, name) {
     const session = await BareSession.holding(connection, name)
     return () => session.close()

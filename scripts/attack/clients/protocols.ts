@@ -1,0 +1,46 @@
+import type { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { ContractClient } from './contract-client.js'
+import { EtcdLockClient } from './etcd.js'
+import { GrpcWire } from './grpc.js'
+import { JsonWire } from './json.js'
+import type { LockClient, WaitingClient } from './lock-client.js'
+import { NativeWire } from './native.js'
+import { RedisLockClient } from './redis.js'
+
+export interface AttackProtocol<Client extends LockClient = LockClient> {
+  readonly name: string
+  /** The port of each node that speaks it. */
+  readonly addressesIn: (cluster: LocalCluster) => readonly string[]
+  readonly connect: (address: string) => Client
+}
+
+export const GRPC: AttackProtocol<ContractClient> = {
+  name: 'grpc',
+  addressesIn: (cluster) => cluster.clientAddresses,
+  connect: (address) => new ContractClient(new GrpcWire(address)),
+}
+
+export const NATIVE: AttackProtocol<ContractClient> = {
+  name: 'native',
+  addressesIn: (cluster) => cluster.clientAddresses,
+  connect: (address) => new ContractClient(new NativeWire(address)),
+}
+
+export const ETCD: AttackProtocol<WaitingClient> = {
+  name: 'etcd',
+  addressesIn: (cluster) => cluster.clientAddresses,
+  connect: (address) => new EtcdLockClient(address),
+}
+
+export const REDIS: AttackProtocol = {
+  name: 'redis',
+  addressesIn: (cluster) => cluster.redisAddresses,
+  connect: (address) => new RedisLockClient(address),
+}
+
+/** It has no streams. */
+export const JSON_CALLS: AttackProtocol<ContractClient> = {
+  name: 'json',
+  addressesIn: (cluster) => cluster.adminAddresses,
+  connect: (address) => new ContractClient(new JsonWire(address)),
+}
