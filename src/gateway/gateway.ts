@@ -87,7 +87,9 @@ export class Gateway {
     this.#ports.push({ listener: this.#clientPort.listener, address: listen?.client ?? client })
     if (redis !== undefined) {
       const { redisListener } = await import('./redis/redis-port.js')
-      this.#ports.push({ listener: redisListener(parts, redis), address: listen?.redis ?? redis })
+      const listener = redisListener(parts, redis)
+      listener.shareLimitsWith(this.#clientPort.listener)
+      this.#ports.push({ listener, address: listen?.redis ?? redis })
     }
     if (admin === undefined) return
     const { AdminServer } = await import('./admin/admin-server.js')

@@ -48,7 +48,10 @@ const HANDSHAKE_MS = 10_000
 export class Listener {
   readonly #options: ListenerOptions
   readonly #byKey = new Map<string, AcceptedConnection>()
-  readonly #countByAddress = new Map<string, number>()
+  /** This port, and those whose connections count in the same limits. */
+  #group: Listener[] = [this]
+  /** Of the group. */
+  #countByAddress = new Map<string, number>()
   /** Why connections were refused or closed since the last sweep. */
   readonly #reasons = new Map<string, number>()
   #tls: { readonly server: TlsServer; credentials: Credentials } | undefined
@@ -67,18 +70,25 @@ export class Listener {
     return this.#byKey.values()
   }
 
+  /** From now on, the limits and the figures of each port are those of both together. To be called before `listen`. */
+  shareLimitsWith(other: Listener): void {
+    this.#group = other.#group
+    this.#group.push(this)
+    this.#countByAddress = other.#countByAddress
+  }
+
   get figures(): ConnectionFigures {
     const { connectionsMax, connectionsPerAddressMax, bufferedBytesMax, bufferedBytesPerConnectionMax } =
       this.#options.limits
     return {
-      connections: this.#byKey.size,
+      connections: this.#total((port) => port.#byKey.size),
       connectionsMax,
       connectionsPerAddressMax,
       bufferedBytes: this.#bufferedBytes(),
       bufferedBytesMax,
       bufferedBytesPerConnectionMax,
-      connectionsRefused: this.#refused,
-      connectionsClosed: this.#closed,
+      connectionsRefused: this.#total((port) => port.#refused),
+      connectionsClosed: this.#total((port) => port.#closed),
     }
   }
 
@@ -176,17 +186,25 @@ export class Listener {
   #makeRoom(address: string): boolean {
     const { connectionsMax, connectionsPerAddressMax } = this.#options.limits
     const isAddressFull = (this.#countByAddress.get(address) ?? 0) >= connectionsPerAddressMax
-    if (!isAddressFull && this.#byKey.size < connectionsMax) return true
+    if (!isAddressFull && this.#total((port) => port.#byKey.size) < connectionsMax) return true
     const reason = isAddressFull
       ? `more than ${connectionsPerAddressMax} connections from one address`
       : `more than ${connectionsMax} connections`
     let oldest: AcceptedConnection | undefined
-    for (const each of this.connections)
+    for (const each of this.#connectionsOfGroup())
       if (each.unusedSinceMs < (oldest?.unusedSinceMs ?? Number.POSITIVE_INFINITY))
         oldest = isAddressFull && each.address !== address ? oldest : each
     if (oldest === undefined) this.#count(reason)
-    else this.#cut(oldest, reason)
+    else oldest.cut(reason)
     return oldest !== undefined
+  }
+
+  #total(figureOf: (port: Listener) => number): number {
+    return this.#group.reduce((sum, port) => sum + figureOf(port), 0)
+  }
+
+  *#connectionsOfGroup(): Generator<AcceptedConnection, void> {
+    for (const port of this.#group) yield* port.connections
   }
 
   #remove(connection: AcceptedConnection): boolean {
@@ -212,7 +230,7 @@ export class Listener {
 
   #bufferedBytes(): number {
     let bytes = 0
-    for (const { bufferedBytes } of this.connections) bytes += bufferedBytes
+    for (const { bufferedBytes } of this.#connectionsOfGroup()) bytes += bufferedBytes
     return bytes
   }
 
@@ -246,10 +264,11 @@ export class Listener {
     const { bufferedBytesMax } = this.#options.limits
     let bytes = this.#bufferedBytes()
     if (bytes <= bufferedBytesMax) return
-    for (const connection of [...this.connections].sort((a, b) => b.bufferedBytes - a.bufferedBytes)) {
+    const largestFirst = [...this.#connectionsOfGroup()].sort((a, b) => b.bufferedBytes - a.bufferedBytes)
+    for (const connection of largestFirst) {
       if (bytes <= bufferedBytesMax) return
       bytes -= connection.bufferedBytes
-      this.#cut(connection, `all ${bufferedBytesMax} bytes of buffers are in use`)
+      connection.cut(`all ${bufferedBytesMax} bytes of buffers are in use`)
     }
   }
 }

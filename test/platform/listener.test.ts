@@ -70,6 +70,24 @@ describe('a listener', () => {
       assert.deepEqual([connections, connectionsClosed, connectionsRefused, reasons], [3, 1, 1, [reason]])
     })
 
+  it('shares its places, its buffers and its figures with another port', async (t) => {
+    const limits = { connectionsPerAddressMax: 9 }
+    const [one, other] = [await listening(t, limits), await listening(t, limits)]
+    other.listener.shareLimitsWith(one.listener)
+    const all = [await other.dial(), await other.dial(), await one.dial()]
+    for (const connection of all.slice(1)) connection.retain()
+    all.push(await one.dial())
+    assert.deepEqual(closed(all), [true, false, false, false])
+    all[3].retain()
+    assert.equal(await other.dial(), undefined)
+    all[1].heldBytes = 55e6
+    all[2].heldBytes = 50e6
+    await one.clock.pass(1_000)
+    assert.deepEqual(closed(all), [true, true, false, false])
+    const { connections, connectionsClosed, connectionsRefused, bufferedBytes } = one.listener.figures
+    assert.deepEqual([connections, connectionsClosed, connectionsRefused, bufferedBytes], [2, 2, 1, 50e6])
+  })
+
   it('closes a silent connection soon, an idle one later, and one in use never', async (t) => {
     const { clock, dial } = await listening(t)
     const all = [await dial(), await dial(), await dial()]

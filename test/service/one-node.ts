@@ -74,7 +74,8 @@ export function refusalCode(metadata: Metadata): string | undefined {
 const ANSWER_MS = 10_000
 const POLL_MS = 10
 
-export interface OneNodeOptions extends Partial<Pick<NodeConfig, 'tls' | 'jwt' | 'audit' | 'clients'>> {
+export interface OneNodeOptions
+  extends Partial<Pick<NodeConfig, 'tls' | 'jwt' | 'audit' | 'clients' | 'redis'>> {
   /** Of the generated client; without TLS by default. */
   readonly client?: ChannelCredentials
 }
@@ -113,7 +114,7 @@ export class OneNode {
   /** Resolves when it serves and has applied everything; with `members` above 1, where the others never start, when it listens. */
   static async start(
     members = 1,
-    { tls, jwt, audit, client, clients = DEFAULT_CLIENTS }: OneNodeOptions = {},
+    { tls, jwt, audit, redis, client, clients = DEFAULT_CLIENTS }: OneNodeOptions = {},
   ): Promise<OneNode> {
     const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
     const addresses = await freeAddresses(2 * members + 1)
@@ -136,6 +137,7 @@ export class OneNode {
       tls,
       jwt,
       audit,
+      redis,
     }
     const logger = createLogger('silent', {})
     const gateway = new GatewayProcess(config, logger)

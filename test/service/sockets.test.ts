@@ -1,14 +1,18 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { callsMaxWithin, GATEWAY_LIMITS } from '../../src/gateway/limits.js'
 import { DEFAULT_CLIENTS } from '../../src/platform/config.js'
 import { connectionLimits } from '../../src/platform/descriptors.js'
+import { RawRedisClient } from '../gateway/redis/raw-client.js'
 import { OneNode } from './one-node.js'
 
 describe('the sockets of a node', () => {
   let node: OneNode
+  let redis: string
   before(async () => {
-    node = await OneNode.start()
+    redis = (await freeAddresses(1))[0]
+    node = await OneNode.start(1, { redis })
   })
   after(() => node.stop())
 
@@ -19,6 +23,12 @@ describe('the sockets of a node', () => {
     assert.equal(clientPort?.connectionsMax, places.clients)
     assert.equal(clientPort?.callsPerConnectionMax, GATEWAY_LIMITS.grpcCallsMax)
     assert.deepEqual([peerPort?.connections, peerPort?.connectionsMax], [0, places.peers])
+  })
+
+  it('of Redis clients count as those of clients', async () => {
+    using client = await RawRedisClient.connect(redis)
+    assert.equal(await client.line('PING'), '+PONG')
+    assert.equal((await node.call('getStatus', {})).clientPort?.connections, 2)
   })
 })
 
