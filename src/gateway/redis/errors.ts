@@ -9,6 +9,9 @@ export const NOT_AN_INTEGER = new RespError('ERR value is not an integer or out 
 /** This node can't serve for now. The connection ends after the reply, so that its client looks for another node. */
 export class NodeDownError extends RespError {}
 
+/** The node has refused a call for now, for example because the user has exceeded its rate. */
+export class NodeBusyError extends RespError {}
+
 export function notForLocks(problem: string): UnsupportedError {
   return new UnsupportedError(
     `ERR ${problem}. This is Lockkeeper, a lock service that speaks only the part of Redis that locks need; ` +
@@ -40,7 +43,7 @@ export function errorOfRefusal(refusal: RefusalError, wasWrite: boolean): RespEr
   if (code === 'UNAUTHENTICATED')
     return new RespError(`NOAUTH Authentication required. The password is a Lockkeeper token: ${message}`)
   if (code === 'PERMISSION_DENIED') return new RespError(`NOPERM ${message}`)
-  const Kind = NODE_DOWN.has(code) ? NodeDownError : RespError
+  const Kind = NODE_DOWN.has(code) ? NodeDownError : code === 'BUSY' ? NodeBusyError : RespError
   if (wasWrite && !wasNotDone(refusal))
     return new Kind(`UNKNOWN the command may or may not have been done (${code}); read the key to find out`)
   const mayPass = NODE_DOWN.has(code) || code === 'BUSY'

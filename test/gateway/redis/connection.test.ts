@@ -164,6 +164,23 @@ describe('a command of a Redis client', () => {
     },
   )
 
+  itWithClient(
+    'extends and releases beyond the rate, from any connection, but reads nothing',
+    async (client, port) => {
+      await (await port.connect()).line('SET a mine NX PX 500')
+      port.before = (method, { isConfirmed }) => isConfirmed && refuse('BUSY')(method)
+      const extend = "return redis.call('pexpire', KEYS[1], redis.call('pttl', KEYS[1]) + 400)"
+      assert.equal(await client.call('EVAL', extend, 1, 'a'), ':1')
+      assert.equal(port.keys.get('a').ttlLeftMs, 900)
+      await expectReplies(client, [
+        ['GET a', /^-TRYAGAIN/],
+        ['DELEX a IFEQ theirs', /^-TRYAGAIN/],
+      ])
+      assert.equal(await (await port.connect()).call('EVAL', RELEASE, 1, 'a', 'mine'), ':1')
+      assert.equal(port.keys.size, 0)
+    },
+  )
+
   itWithClient('does not run in a transaction whose WATCH has failed', async (client, port) => {
     port.before = refuse('BUSY', 'read')
     await expectReplies(client, [

@@ -10,7 +10,7 @@ import {
   type WrittenKey,
 } from '../../../protocol/key-calls.js'
 import { internalRefusal, RefusalError } from '../../../protocol/refusal.js'
-import { errorOfRefusal, notForLocks } from '../errors.js'
+import { errorOfRefusal, NodeBusyError, notForLocks } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import { RespError, type RespReply, sizeOfReply } from '../resp/reply.js'
 import type { TimeSlice } from '../time-slice.js'
@@ -81,14 +81,44 @@ export class KeyAccess {
       } else if (isConfirmed) {
         if (swapped !== undefined) this.#noticeOwnValue(swapped, confirmed)
         return reply
-      } else confirmed = await this.read(namesToRead(names, operation))
+      } else {
+        const wanted = namesToRead(names, operation)
+        try {
+          confirmed = await this.read(wanted)
+        } catch (error) {
+          if (!(error instanceof NodeBusyError)) throw error
+          return await this.#writeWhileBusy(operation, wanted, error)
+        }
+      }
     }
     return new RespError('TRYAGAIN the command was not done: its keys have changed too often meanwhile')
   }
 
   /** A linearizable read. Without names, it checks the credential, and that this node has a leader. */
-  async read(names: readonly string[]): Promise<KnownKeys> {
-    const request = { keys: names.map((name) => ({ name, key: '' })), queues: [], isConfirmed: true }
+  read(names: readonly string[]): Promise<KnownKeys> {
+    return this.#read(names, true)
+  }
+
+  /**
+   * A user beyond its rate may still extend and release its keys. The core lets those swaps pass, and unconfirmed reads.
+   * Such a read is only a guess, so the reply is `busy` unless a swap bears it out.
+   */
+  async #writeWhileBusy(
+    operation: KeyOperation,
+    names: readonly string[],
+    busy: RespError,
+  ): Promise<RespReply> {
+    const { slice } = this.#options
+    const guessed = await this.#read(names, false)
+    while (slice.pause !== undefined) await slice.pause
+    const overlay = new Overlay((name) => guessed.get(name) ?? NO_KEY)
+    const reply = slice.spend(() => evaluate(operation, overlay))
+    if (overlay.writes.size === 0) return busy
+    return (await this.#swap(overlay, [...overlay.reads.keys()])) === undefined ? reply : busy
+  }
+
+  async #read(names: readonly string[], isConfirmed: boolean): Promise<KnownKeys> {
+    const request = { keys: names.map((name) => ({ name, key: '' })), queues: [], isConfirmed }
     try {
       return this.#learn(names, (await this.#options.calls.readKeys(request, this.#authorization)).keys)
     } catch (error) {
