@@ -9,7 +9,6 @@ import { TimedCall } from './timed-call.js'
 
 /** How long a call without a deadline waits for a leader. */
 export const LEADER_TIMEOUT_MS = 10_000
-const NOTHING = Buffer.alloc(0)
 
 /** For a command that was proposed, and may yet be applied. */
 const UNKNOWN_OUTCOME = new RefusalError(
@@ -41,11 +40,7 @@ export function propose(
         // A snapshot may have skipped the first copy, and this may be the refusal of a later one.
         if (context.replica.machine !== machine) return call.refuse(UNKNOWN_OUTCOME)
         call.removeTimeout()
-        call.respond(
-          context.replyQueue,
-          () => NOTHING,
-          () => resolve(reply),
-        )
+        call.resume(() => resolve(reply))
       },
     }
     const call = new TimedCall(frontEnd, caller, LEADER_TIMEOUT_MS, noLeader, (error) => {

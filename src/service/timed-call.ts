@@ -70,6 +70,15 @@ export class TimedCall implements OpenCall {
     })
   }
 
+  /** As `respond`, for a handler that goes on to make a small response. That is an ordinary step of the reply queue. */
+  resume(action: () => void): void {
+    this.#responding = this.#replyQueue.add(this.#connection, () => {
+      this.end()
+      action()
+      return false
+    })
+  }
+
   refuse(refusal: RefusalError): void {
     if (this.#isOver) return
     this.end()

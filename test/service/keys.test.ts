@@ -116,6 +116,25 @@ describe('the calls for keys', () => {
     assert.equal(served.node.batches.length, batches)
   })
 
+  it('answer the swaps of a full pipeline in one turn, without sleeping between them', async () => {
+    const served = await ServedNode.start()
+    await swap(served, {})
+    let ended = 0
+    for (let k = 0; k < 200; k++) {
+      const request = { keys: [{ name: `door/${k}`, key: '', seen: ABSENT, write: put('v') }], label: '' }
+      void served.service.call('swap', () => request, served.clientOf('ann')).then(() => ended++)
+    }
+    const counts = new Set([0])
+    for (let turn = 0; turn < 100 && ended < 200; turn++) {
+      await served.node.clock.turn()
+      counts.add(ended)
+      served.node.clock.stall(1)
+      await served.node.clock.nextTurn()
+      counts.add(ended)
+    }
+    assert.deepEqual([...counts], [0, 200])
+  })
+
   it('open another adapter session when the last one has expired, which is not reported as an expiry', async () => {
     const served = await ServedNode.start({ tickMs: 50 })
     await swap(served, { write: put('v', { kind: 'forever' }) })
