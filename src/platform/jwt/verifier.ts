@@ -40,12 +40,12 @@ export interface VerifiedToken {
 }
 
 /** A token is not accepted. The message says why, and never contains the token. */
-export class InvalidTokenError extends Error {
+class InvalidTokenError extends Error {
   override readonly name = 'InvalidTokenError'
 }
 
 /** The token may be valid, but its key is unknown and the issuer can't be asked now. The client may try again. */
-export class KeysUnavailableError extends Error {
+class KeysUnavailableError extends Error {
   override readonly name = 'KeysUnavailableError'
 }
 
