@@ -68,10 +68,10 @@ export class GatewayProcess {
     this.started = this.#want({})
     // `startNode` reports it.
     this.started.catch(() => undefined)
-    this.#spawn()
     this.#watch = setInterval(() => {
       if (this.#reportsLeft-- === 0) this.#kill('it does not respond')
     }, REPORT_MS)
+    this.#spawn()
   }
 
   /** Opens the ports for clients. Rejects with a `ListenError`. */
@@ -118,12 +118,20 @@ export class GatewayProcess {
   #spawn(): void {
     const heapMib = Math.floor(this.#setup.memoryBytesMax / MIB)
     const flags = [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=4']
-    const child = spawn(process.execPath, [...flags, MAIN], {
-      stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
-    })
-    this.#child = child
     this.#spawnedAtMs = performance.now()
     this.#reportsLeft = STARTING_REPORTS_MAX
+    try {
+      this.#child = spawn(process.execPath, [...flags, MAIN], {
+        stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
+      })
+    } catch (error) {
+      // Node.js emits only some errors, and throws the others, such as a lack of memory.
+      return this.#onEnded(undefined, (error as Error).message)
+    }
+    this.#connect(this.#child)
+  }
+
+  #connect(child: ChildProcess): void {
     child.on('error', (error) => this.#onEnded(child, error.message))
     child.once('exit', (code, signal) => this.#onEnded(child, signal ?? `exit code ${code}`))
     // Without descriptors, no process was started, and 'error' follows.
@@ -161,7 +169,8 @@ export class GatewayProcess {
     this.#hasStarted = true
     const isAwaited = this.#waiters.some((waiter) => waiter.sequence <= sequence)
     this.#settle(sequence, failure && errorOf(failure))
-    if (failure !== undefined && !isAwaited) this.#kill(failure.message)
+    // The failure of a restarted one may be that of its setup, which only the next one repeats.
+    if (failure !== undefined && (!isAwaited || this.restarts > 0)) this.#kill(failure.message)
   }
 
   #settle(upTo: number, error: Error | undefined): void {
@@ -178,7 +187,7 @@ export class GatewayProcess {
     this.#child.kill('SIGKILL')
   }
 
-  #onEnded(child: ChildProcess, reason: string): void {
+  #onEnded(child: ChildProcess | undefined, reason: string): void {
     if (child !== this.#child) return
     this.#child = undefined
     this.#link?.close()
