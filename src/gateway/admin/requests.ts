@@ -67,5 +67,7 @@ async function receivedBody(request: IncomingMessage): Promise<Buffer | undefine
     return undefined
   } finally {
     clearTimeout(timeout)
+    // Drops the rest: the next request of the connection comes after it.
+    request.resume()
   }
 }

@@ -101,6 +101,18 @@ describe('the port for operators', TIMEOUT, () => {
     socket.destroy()
   })
 
+  it('serves the request that follows one that is too large', async () => {
+    const [host, port] = node.adminAddress.split(':')
+    const socket = connectTcp(Number(port), host)
+    let received = ''
+    socket.on('error', () => undefined).on('data', (piece) => (received += piece))
+    socket.write('POST /lockkeeper.v1.Lockkeeper/GetStatus HTTP/1.1\r\nhost: localhost\r\n')
+    socket.write(`content-type: application/json\r\ncontent-length: 1000000\r\n\r\n${' '.repeat(1_000_000)}`)
+    socket.write('GET /livez HTTP/1.1\r\nconnection: close\r\n\r\n')
+    await new Promise((resolve) => socket.once('close', resolve))
+    assert.deepEqual(received.match(/HTTP\/1.1 \d+/g), ['HTTP/1.1 413', 'HTTP/1.1 200'])
+  })
+
   it('closes the oldest connection when there are too many', async () => {
     const [host, port] = node.adminAddress.split(':')
     const sockets = Array.from({ length: 280 }, () => connectTcp(Number(port), host))
