@@ -29,6 +29,8 @@ export interface CommandHandler {
   readonly version: RespVersion
   /** May throw a `RespError`. */
   handle(words: CommandWords): RespReply | PipelinedJob
+  /** The replies that wait for earlier ones have grown by this much, or have shrunk. */
+  hold(bytes: number): void
 }
 
 interface ReplyPlace {
@@ -130,8 +132,13 @@ export class Pipeline {
     this.#places.push(place)
     this.#commandBytes += commandBytes
     if (outcome instanceof PipelinedJob) this.#schedule(outcome, place)
-    else place.encoded = encodeReply(outcome, this.#handler.version)
+    else this.#fill(place, outcome)
     return true
+  }
+
+  #fill(place: ReplyPlace, reply: RespReply): void {
+    place.encoded = encodeReply(reply, this.#handler.version)
+    this.#handler.hold(place.encoded.length)
   }
 
   #schedule(planned: PipelinedJob, place: ReplyPlace): void {
@@ -139,7 +146,7 @@ export class Pipeline {
     const isAlone = planned.names === undefined
     const earlier = isAlone ? [...this.#jobs] : names.flatMap((name) => this.#newest.get(name) ?? [])
     const job: Promise<void> = this.#runAfter(earlier, run).then((reply) => {
-      place.encoded = encodeReply(reply, this.#handler.version)
+      this.#fill(place, reply)
       this.#jobs.delete(job)
       for (const name of names) if (this.#newest.get(name) === job) this.#newest.delete(name)
       if (isAlone) this.#isBlocked = false
@@ -176,7 +183,9 @@ export class Pipeline {
     const done = this.#places.splice(0, waiting < 0 ? this.#places.length : waiting)
     if (done.length === 0) return
     for (const { commandBytes } of done) this.#commandBytes -= commandBytes
-    this.#socket.write(done.map(({ encoded }) => encoded).join(''), 'latin1')
+    const replies = done.map(({ encoded }) => encoded).join('')
+    this.#handler.hold(-replies.length)
+    this.#socket.write(replies, 'latin1')
   }
 
   /** To destroy a socket with unread input would reset the connection, and the client could lose its replies. */

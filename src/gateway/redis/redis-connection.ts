@@ -24,6 +24,8 @@ export interface RedisConnectionOptions {
   /** The address of the client. */
   readonly peer: string
   readonly calls: RedisCalls
+  /** For the limits of the port: see `AcceptedConnection`. */
+  readonly buffers: { heldBytes: number }
   readonly scripts: ScriptCache
   readonly addresses: RedisAddresses
   readonly logger: LineLogger
@@ -88,6 +90,10 @@ export class RedisConnection implements CommandHandler {
   /** Closes the connection after the replies to the commands that have begun. */
   end(): void {
     this.#pipeline.end()
+  }
+
+  hold(bytes: number): void {
+    this.#options.buffers.heldBytes += bytes
   }
 
   handle(words: CommandWords): RespReply | PipelinedJob {

@@ -25,6 +25,7 @@ export function redisListener(parts: GatewayParts, own: string): Listener {
       ...shared,
       id: client.number,
       peer: accepted.key,
+      buffers: accepted,
       calls: {
         readKeys: (request, authorization) => client.call('readKeys', request, authorization),
         swap: (request, authorization) => client.call('swap', request, authorization),

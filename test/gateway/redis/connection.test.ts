@@ -246,8 +246,15 @@ describe('a pipeline', () => {
       ])
       await eventually('the later key is set', 30_000, () => port.keys.get('quick'))
       assert.deepEqual(port.calls, ['swap', 'swap'])
+      const waiting = '+PONG\r\n:1\r\n'.length
+      await eventually(
+        'the replies that wait count as buffered',
+        30_000,
+        () => port.buffers.heldBytes === waiting || undefined,
+      )
       open()
       await done
+      assert.equal(port.buffers.heldBytes, 0)
     },
   )
 

@@ -14,6 +14,7 @@ export class MemoryPort implements Disposable {
   readonly calls: string[] = []
   readonly warnings: string[] = []
   readonly sockets: Socket[] = []
+  readonly buffers = { heldBytes: 0 }
   /** Runs before each call. It may wait or throw. */
   before = (_method: string, _request): unknown => undefined
   #revision = 1
@@ -27,7 +28,15 @@ export class MemoryPort implements Disposable {
     const calls = { readKeys: (request) => this.#read(request), swap: (request) => this.#swap(request) }
     this.#server.on('connection', (socket) => {
       const id = this.sockets.push(socket)
-      new RedisConnection(socket, { id, peer: 'test', calls, scripts, addresses, logger })
+      new RedisConnection(socket, {
+        id,
+        peer: 'test',
+        calls,
+        buffers: this.buffers,
+        scripts,
+        addresses,
+        logger,
+      })
     })
   }
 
