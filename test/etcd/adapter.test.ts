@@ -202,6 +202,9 @@ describe('the etcd adapter', () => {
     assert.match(await txn(Buffer.from([0x0a, 0x05, 0xff])), /^INVALID_ARGUMENT .*decoded/)
     assert.equal(await txn(Buffer.alloc(200_000)), 'INVALID_ARGUMENT etcdserver: request is too large')
     assert.match(await txn(Buffer.alloc(1_000, Buffer.from([0x12, 0]))), /too many operations/)
+    using watches = client.watches()
+    watches.create({ key: 'a'.repeat(3_000) })
+    assert.equal(await watches.next(), 'INVALID_ARGUMENT')
     const lease = await client.grant()
     for (const key of ['a\nb', '\ufeffa', 'a'.repeat(2_000)])
       assert.match(

@@ -5,6 +5,7 @@ import { Etcd3, EtcdLockFailedError } from 'etcd3'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../src/client/index.js'
+import { Cli } from '../cluster/cli.js'
 import { eventually } from '../cluster/eventually.js'
 import type { Program } from '../cluster/program.js'
 import { etcd, untilReady } from '../migrating/old-systems.js'
@@ -100,6 +101,28 @@ describe('the clients of etcd', () => {
       leaders.map((line) => Number(line.split(', ')[1])),
       [(await cluster.leader()).id],
     )
+  })
+
+  it('etcdctl locks over TLS, with a certificate or with a token as its password', {
+    skip: NO_ETCDCTL,
+  }, async () => {
+    await using secure = await LocalCluster.start({ nodes: 1, isSecure: true })
+    const lockkeeper = (...args: string[]) =>
+      outputOf(new Cli(args, { LOCKKEEPER_ADDRESSES: secure.addresses, LOCKKEEPER_TLS: secure.tls }))
+    await lockkeeper('user', 'set', 'ann', '--role', 'admin')
+    await lockkeeper('auth', 'enable')
+    const token = (await lockkeeper('token', 'create', 'ann')).trim()
+    const env = {
+      ETCDCTL_ENDPOINTS: `https://${secure.addresses}`,
+      ETCDCTL_CACERT: join(secure.tls, 'ca.crt'),
+    }
+    const etcdctl = (...args: string[]) => project.start(['etcdctl', '--dial-timeout=30s', ...args], env)
+    const certificate = ['--cert', join(secure.tls, 'tls.crt'), '--key', join(secure.tls, 'tls.key')]
+    for (const credential of [certificate, ['--user', `anybody:${token}`]])
+      assert.equal(await outputOf(etcdctl(...credential, 'lock', 'secure', 'echo', 'held')), 'held\n')
+    assert.match(await outputOf(etcdctl(...certificate, 'member', 'list')), /https:\/\/127/)
+    await using refused = etcdctl('--user', 'ann:wrong', 'lock', 'secure', 'echo', 'held')
+    assert.match((await refused.ended()).stderr, /authentication failed/)
   })
 
   it('npm’s etcd3 locks and elects', async (t) => {

@@ -17,6 +17,8 @@ import * as wire from './wire/etcd.js'
 
 /** Of one stream, at the same time. */
 const RENEWALS_MAX = 128
+/** Of a request in a stream: room for the two ends of a range. A paused stream keeps 16 requests, which are not counted. */
+const STREAMED_BYTES_MAX = 2 * 1024
 const MALFORMED = lockkeeperError(
   STATUS.INVALID_ARGUMENT,
   'the request can’t be decoded, or has a revision or a version beyond 2^53',
@@ -39,12 +41,16 @@ const SERVED: Readonly<Record<string, EtcdMethod>> = {
   'etcdserverpb.KV/Put': unary(wire.EtcdPutRequest, wire.EtcdPutResponse, put),
   'etcdserverpb.KV/DeleteRange': unary(wire.EtcdDeleteRequest, wire.EtcdDeleteResponse, deleteRange),
   'etcdserverpb.KV/Txn': unary(wire.EtcdTxnRequest, wire.EtcdTxnResponse, txn),
-  'etcdserverpb.Watch/Watch': { kind: 'bidi', decode: decoder(wire.EtcdWatchRequest), serve: serveWatches },
+  'etcdserverpb.Watch/Watch': {
+    kind: 'bidi',
+    decode: decoder(wire.EtcdWatchRequest, STREAMED_BYTES_MAX),
+    serve: serveWatches,
+  },
   'etcdserverpb.Lease/LeaseGrant': unary(wire.EtcdGrantRequest, wire.EtcdLeaseResponse, grantLease),
   'etcdserverpb.Lease/LeaseRevoke': unary(wire.EtcdLeaseRequest, wire.EtcdHeaderResponse, revokeLease),
   'etcdserverpb.Lease/LeaseKeepAlive': {
     kind: 'bidi',
-    decode: decoder(wire.EtcdLeaseRequest),
+    decode: decoder(wire.EtcdLeaseRequest, STREAMED_BYTES_MAX),
     serve: serveRenewals,
   },
   'etcdserverpb.Lease/LeaseTimeToLive': unary(wire.EtcdLeaseRequest, wire.EtcdTimeToLiveResponse, timeToLive),
@@ -148,9 +154,12 @@ function serveObserver(call: ServedCall, request: wire.EtcdLeaderRequest | EtcdE
 }
 
 /** Returns an error in place of a request: gRPC would turn one that is thrown into INTERNAL, which clients repeat. */
-function decoder<Request>(type: WireMessage<Request>): (bytes: Buffer) => Request | EtcdError {
+function decoder<Request>(
+  type: WireMessage<Request>,
+  bytesMax: number = MESSAGE_BYTES_MAX.other,
+): (bytes: Buffer) => Request | EtcdError {
   return (bytes) => {
-    if (bytes.length > MESSAGE_BYTES_MAX.other) return ETCD_ERRORS.tooLarge
+    if (bytes.length > bytesMax) return ETCD_ERRORS.tooLarge
     try {
       return type.decode(bytes)
     } catch {

@@ -1,7 +1,7 @@
 import type { EventEmitter } from 'node:events'
 import type { ServerDuplexStream, ServerUnaryCall, ServerWritableStream, StatusObject } from '@grpc/grpc-js'
 import type { LineLogger } from '../../platform/logger.js'
-import { internalRefusal } from '../../protocol/refusal.js'
+import { CALLER_LEFT, internalRefusal } from '../../protocol/refusal.js'
 import type { GrpcConnection } from '../grpc/grpc-connection.js'
 import { GATEWAY_LIMITS } from '../limits.js'
 import { ConnectedCore } from './connected-core.js'
@@ -46,7 +46,7 @@ export class ServedCall {
   /** Aborted when the call is over. */
   get signal(): AbortSignal {
     this.#abort ??= new AbortController()
-    if (this.#isOver) this.#abort.abort()
+    if (this.#isOver) this.#abort.abort(CALLER_LEFT)
     return this.#abort.signal
   }
 
@@ -146,7 +146,7 @@ export class ServedCall {
   #onOver(): void {
     this.hold(-this.#heldBytes)
     this.#isOver = true
-    this.#abort?.abort()
+    this.#abort?.abort(CALLER_LEFT)
     this.#connection.accepted.release()
   }
 }

@@ -1,4 +1,4 @@
-import { STATUS } from '../../protocol/refusal.js'
+import { CALLER_LEFT, STATUS } from '../../protocol/refusal.js'
 import { asEtcdError, ETCD_ERRORS, lockkeeperError, notServed } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
 import { headerAt } from './view.js'
@@ -55,7 +55,7 @@ export class WatchStream {
   }
 
   close(): void {
-    for (const { stop } of this.#watches.values()) stop.abort()
+    for (const { stop } of this.#watches.values()) stop.abort(CALLER_LEFT)
     this.#watches.clear()
   }
 
@@ -118,7 +118,7 @@ export class WatchStream {
     const watch = this.#watches.get(id)
     if (watch === undefined) return
     this.#watches.delete(id)
-    watch.stop.abort()
+    watch.stop.abort(CALLER_LEFT)
     await this.#send(id, watch.revision ?? 0, { canceled: true, cancelReason })
   }
 
