@@ -9,6 +9,7 @@ import {
 } from '../platform/gateway-control.js'
 import type { Listener } from '../platform/listener.js'
 import type { LineLogger } from '../platform/logger.js'
+import { version } from '../platform/version.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { ClientPort } from './client-port.js'
 import { CoreLink } from './core-link.js'
@@ -78,6 +79,8 @@ export class Gateway {
   }
 
   async #setUp(setup: GatewaySetup): Promise<void> {
+    if (setup.version !== version)
+      throw new Error(`this node runs version ${setup.version}, but its files are of ${version}; restart it`)
     const parts = await gatewayParts(setup, this.#link, { logger: this.#logger, load: this.#load })
     const { admin, client, redis, listen } = parts.config
     // The status and the metrics include the figures of this process.

@@ -10,6 +10,8 @@ export const SILENT_REPORTS_MAX = 6
 /** What a gateway needs to start. */
 export interface GatewaySetup {
   readonly config: NodeConfig
+  /** The version of the core. A gateway that is restarted after the files were replaced has another. */
+  readonly version: string
   /** The core restarts a gateway whose resident memory exceeds this. */
   readonly memoryBytesMax: number
 }

@@ -43,7 +43,7 @@ export const TURN_BUDGET_MS = 4
  * A step that settles a promise causes work which runs later in the same turn and is not measured: some 40 µs for a
  * reply.
  */
-export const STEPS_PER_TURN_MAX = 256
+const STEPS_PER_TURN_MAX = 256
 const MS_PER_STEP = TURN_BUDGET_MS / STEPS_PER_TURN_MAX
 
 /**

@@ -15,13 +15,14 @@ import { heapLimitBytes } from '../platform/heap.js'
 import { ListenError } from '../platform/listen.js'
 import type { Logger } from '../platform/logger.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
+import { version } from '../platform/version.js'
 import { RefusalError } from '../protocol/refusal.js'
 import type { ClientCalls } from '../service/client-calls.js'
 import { GatewayLink } from '../service/gateway-link.js'
 
 const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
 const MIB = 1024 * 1024
-/** The ceiling for the resident memory of the gateway is half of the heap of the core, within these bounds. */
+/** The ceiling for the resident memory of the gateway stays within these bounds. */
 const MEMORY_BYTES = { min: 192 * MIB, max: 1024 * MIB } as const
 /** A process that loads its code on a busy machine may be silent for this many intervals. */
 const STARTING_REPORTS_MAX = 60
@@ -62,8 +63,7 @@ export class GatewayProcess {
   #failure: Error | undefined
 
   constructor(config: NodeConfig, logger: Logger) {
-    const memoryBytesMax = Math.min(MEMORY_BYTES.max, Math.max(MEMORY_BYTES.min, heapLimitBytes() / 2))
-    this.#setup = { config, memoryBytesMax }
+    this.#setup = { config, version, memoryBytesMax: memoryCeiling() }
     this.#logger = logger
     this.started = this.#want({})
     // `startNode` reports it.
@@ -203,6 +203,14 @@ export class GatewayProcess {
     const delayMs = this.#spawnedAtMs + RESTART_MS - performance.now()
     this.#restart = setTimeout(() => this.#spawn(), Math.max(0, delayMs))
   }
+}
+
+/** Half of the heap of the core, and no more than a quarter of the memory of a container. */
+function memoryCeiling(): number {
+  const containerBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY
+  return Math.floor(
+    Math.max(MEMORY_BYTES.min, Math.min(MEMORY_BYTES.max, heapLimitBytes() / 2, containerBytes / 4)),
+  )
 }
 
 /** The class of an error decides the exit code. */

@@ -15,7 +15,7 @@ export const SHORTCUTS: readonly Ban[] = [
     /^src\//,
   ],
   [
-    /[\w)\]]\??\._(?!tcp\b)[a-zA-Z]\w*|\b(process\.binding|internalBinding)\b|'@grpc\/[\w-]+\//,
+    /[\w)\]]\??\._(?!tcp\b)[a-zA-Z]\w*|\b(process\.binding|internalBinding|experimental(?=\.\w))\b|'@grpc\/[\w-]+\//,
     'private parts of Node.js and gRPC change without notice: use a documented API',
     // The interface for implementations of abstract-level is documented.
     /^src\/(?!storage\/leveldb\/reused-batches).*\.ts$/,
