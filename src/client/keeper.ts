@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events'
+import { CloseSignals } from './close-signals.js'
 import type { DeprecatedExpiry, ListedSession } from './deprecated/fields.js'
 import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.js'
 import { type KeeperEvent, logEvent } from './events.js'
@@ -88,12 +88,9 @@ export class Keeper implements AsyncDisposable {
   readonly #settings: ConnectSettings
   readonly #route: Route
   readonly #reader: Reader
-  readonly #watcher: Watcher
-  readonly #context: ClientContext
+  readonly #context: ClientContext & CloseSignals
   readonly #eventListeners = new Set<(event: KeeperEvent) => void>()
   readonly #acquireListeners = new Set<(event: AcquireEvent) => void>()
-  readonly #closed = new AbortController()
-  readonly #beforeClose = new AbortController()
   #session: ClientSession
   #closing: Promise<void> | undefined
 
@@ -106,14 +103,10 @@ export class Keeper implements AsyncDisposable {
     if (logger !== undefined) this.onEvent((event) => logEvent(logger, event))
     const address = () => this.#session.address
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, address)
-    this.#watcher = new Watcher(ports, this.#route, connectTimeoutMs, address, this.#closed.signal)
-    // Each watch, schedule, retry and handoff listens to it.
-    setMaxListeners(0, this.#closed.signal, this.#beforeClose.signal)
-    this.#context = {
+    const signals = new CloseSignals()
+    const services: Omit<ClientContext, 'closed' | 'closing'> = {
       clock: ports.clock,
       wallMs: ports.wallMs,
-      closed: this.#closed.signal,
-      closing: this.#beforeClose.signal,
       random: ports.random,
       connectTimeoutMs,
       ttlMs: settings.ttlMs,
@@ -127,14 +120,16 @@ export class Keeper implements AsyncDisposable {
         )
       },
       escrow: (hello) => {
-        this.#closed.signal.throwIfAborted()
-        return new Escrow(ports, this.#route, hello, connectTimeoutMs, this.#closed.signal)
+        signals.closed.throwIfAborted()
+        return new Escrow(ports, this.#route, hello, connectTimeoutMs, signals.closed)
       },
       perform: (operation) => this.#currentSession().perform(operation),
       get: (name) => this.#reader.get(name),
       claims: (name, list) => this.#reader.claims(name, list),
-      watch: (name, options) => this.#watcher.watch(name, options),
+      watch: (name, options) =>
+        new Watcher(ports, this.#route, connectTimeoutMs, address, signals.closed).watch(name, options),
     }
+    this.#context = Object.assign(signals, services)
     this.#session = this.#openSession()
   }
 
@@ -259,7 +254,7 @@ export class Keeper implements AsyncDisposable {
    * `connectTimeoutMs`.
    */
   watch(name: string, options: WatchOptions = {}): AsyncGenerator<WatchEvent, void, undefined> {
-    return this.#watcher.watch(name, options)
+    return this.#context.watch(name, options)
   }
 
   /** The holders and waiters of a name. Linearizable. Rejects with a `ConnectError` or `RefusedError`. */
@@ -352,11 +347,11 @@ export class Keeper implements AsyncDisposable {
 
   async #close(): Promise<void> {
     this.#reader.close()
-    this.#beforeClose.abort()
+    this.#context.onClosing()
     const closed = new KeeperClosedError()
     const closing = this.#session.close(closed)
     // Afterwards, so that waits end with the session instead of being cancelled one by one.
-    this.#closed.abort(closed)
+    this.#context.onClosed(closed)
     await closing
     this.#ports.connector.close()
     this.#emit({ kind: 'closed' })

@@ -1,0 +1,44 @@
+import { setMaxListeners } from 'node:events'
+
+/** The signals of a keeper: see `ClientContext`. Most keepers need none, and they are a fifth of the cost of a short session. */
+export class CloseSignals {
+  readonly #closing = new LazyAborter()
+  readonly #closed = new LazyAborter()
+
+  get closing(): AbortSignal {
+    return this.#closing.signal
+  }
+
+  get closed(): AbortSignal {
+    return this.#closed.signal
+  }
+
+  onClosing(): void {
+    this.#closing.abort(undefined)
+  }
+
+  onClosed(reason: Error): void {
+    this.#closed.abort(reason)
+  }
+}
+
+/** An `AbortController` that is made when its signal is first asked for. */
+class LazyAborter {
+  #controller: AbortController | undefined
+  #aborted: { readonly reason: unknown } | undefined
+
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController()
+      // Each watch, schedule, retry and handoff listens to it.
+      setMaxListeners(0, this.#controller.signal)
+      if (this.#aborted !== undefined) this.#controller.abort(this.#aborted.reason)
+    }
+    return this.#controller.signal
+  }
+
+  abort(reason: unknown): void {
+    this.#aborted = { reason }
+    this.#controller?.abort(reason)
+  }
+}
