@@ -10,7 +10,7 @@ import type { Deployment } from './system.js'
 import type { Workload } from './workloads.js'
 
 /** For a driver to connect, and to finish. */
-const SPARE_MS = 120_000
+const SPARE_MS = 240_000
 
 export type BenchTimes = Omit<LoadOptions, 'workers'>
 

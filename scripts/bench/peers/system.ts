@@ -30,7 +30,7 @@ export interface Deployment extends AsyncDisposable {
    *
    *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS RATE WARM_UP_MS MEASURED_MS
    *
-   * 1. It connects the clients, and opens as many of the idle sessions as it can in a minute. It need not close those.
+   * 1. It connects the clients, and opens as many of the idle sessions as it can in three minutes. It need not close those.
    * 2. It runs the workers. If RATE is 0, a cycle is due when the one before has ended. Otherwise, the workers take turns:
    *    cycle k is due k / RATE seconds into the warm-up, and is skipped if it can't begin by a second after the measured time.
    *    A worker whose cycle has failed continues with another name.

@@ -77,7 +77,7 @@ public class ZooKeeperDriver {
     }
   }
 
-  /** Returns those that got their lock within a minute. */
+  /** Returns those that got their lock within three minutes. */
   static List<ZooKeeper> openSessions(String kind, int count) throws InterruptedException {
     Queue<ZooKeeper> opened = new ConcurrentLinkedQueue<>();
     ExecutorService opening = Executors.newFixedThreadPool(32);
@@ -89,7 +89,7 @@ public class ZooKeeperDriver {
         return opened.add(client);
       });
     }
-    finish(opening, 60);
+    finish(opening, 180);
     return new ArrayList<>(opened);
   }
 

@@ -76,7 +76,7 @@ func openIdleSessions(count int) *atomic.Int64 {
 	// Only the leader renews leases. A follower would forward the renewals one by one.
 	client, began := must(clientv3.New(clientv3.Config{Endpoints: config.Endpoints[:1]})), time.Now()
 	inParallel(openers, func(k int) {
-		for ; k < count && time.Since(began) < time.Minute; k += openers {
+		for ; k < count && time.Since(began) < 3*time.Minute; k += openers {
 			if session, err := openAndLock(client, fmt.Sprint(os.Getpid(), "/idle/", k)); err == nil {
 				live.Add(1)
 				go func() {

@@ -2,7 +2,7 @@ import { connect, type Keeper } from '../../../../src/client/index.js'
 import { TTL_MS } from './bare-session.js'
 
 const OPENERS = 256
-const OPENING_MS_MAX = 60_000
+const OPENING_MS_MAX = 180_000
 
 /**
  * Connects keepers with one lock each, which renew their sessions as those of any program do. Each opener stops at its first
