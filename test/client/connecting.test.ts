@@ -30,7 +30,7 @@ describe('connecting', () => {
     assert.ok(world.connectorClosed)
   })
 
-  for (const address of ['nonsense', 'http://n1:1', 'n1:1, n2', '']) {
+  for (const address of ['nonsense', 'http://n1:1/locks', 'n1:1, n2', '']) {
     it(`refuses ${JSON.stringify(address)} before any node is tried`, async () => {
       const world = new World()
       await assert.rejects(connectWith(world.ports, address, {}), { name: 'RefusedError', code: 'INVALID' })
