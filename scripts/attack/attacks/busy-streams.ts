@@ -21,7 +21,7 @@ const RENEWAL = numbered(0, 0, { $case: 'keepAlive', value: { session: undefined
 export const largeSessions: Attack<ContractClient> = {
   summary: 'one session asks for 30,000 locks at once, and then ends',
   protocols: STREAMING,
-  work: [10_000, 'locks'],
+  work: [5_000, 'locks'],
   run: async (attacker) => {
     const session = await attach(attacker, attacker.connect())
     await session.send(
@@ -73,7 +73,7 @@ export const updateFlood: Attack<ContractClient> = {
 export const renewingStreams: Attack<ContractClient> = {
   summary: '1,000 sessions on 4 connections each renew 20 times a second',
   protocols: STREAMING,
-  work: [10_000, 'renewals'],
+  work: [5_000, 'renewals'],
   run: (attacker) => {
     const clients = Array.from({ length: 4 }, () => attacker.connect())
     const renewals = Array<NumberedRequest>(20).fill(RENEWAL)

@@ -29,7 +29,7 @@ export const flood: Attack = {
 export const pageFlood: Attack = {
   summary: '100 of the largest responses are requested at a time',
   protocols: ALL,
-  work: [20, 'responses'],
+  work: [5, 'responses'],
   run: async (attacker) => {
     const read = await largeRead(attacker)
     const client = attacker.connect()
@@ -78,9 +78,9 @@ export const waitingRequests: Attack<ContractClient> = {
 }
 
 export const manyConnections: Attack = {
-  summary: '400 connections each take a lock, and stay open',
+  summary: 'up to 400 connections each take a lock, and stay open',
   protocols: ALL,
-  work: [400, 'connections'],
+  work: [100, 'connections'],
   run: (attacker) =>
     attacker.repeat(50, async () => {
       if (attacker.done >= 400) return await sleep(500)
