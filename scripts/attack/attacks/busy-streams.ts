@@ -23,7 +23,8 @@ export const largeSessions: Attack<ContractClient> = {
   protocols: STREAMING,
   work: [5_000, 'locks'],
   run: async (attacker) => {
-    const session = await attach(attacker, attacker.connect())
+    const client = attacker.connect()
+    const session = await attacker.insist(() => attach(attacker, client))
     await session.send(
       Array.from({ length: 30_000 }, (_, slot) => claim(slot, { names: [attacker.newName()] })),
     )
