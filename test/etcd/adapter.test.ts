@@ -93,6 +93,11 @@ describe('the etcd adapter', () => {
     )
   })
 
+  it('labels a lease as that of an etcd client, so that its locks are not shown as elections', async () => {
+    await client.lock('labelled', await client.grant())
+    assert.match((await keeper.get('labelled')).holders[0]!.sessionLabel, /^etcd /)
+  })
+
   it('shows a name in other use as a key that can’t be put or deleted', async () => {
     await using lock = await keeper.lock('orders/7')
     const lease = await client.grant()
