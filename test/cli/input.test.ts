@@ -56,13 +56,18 @@ describe('the command line', () => {
 
   it('reads variables that have kept the quotes and line ends of their file', () => {
     Object.assign(process.env, { LOCKKEEPER_CONFIG: '"~/a.yaml"\r', LOCKKEEPER_NODE: '2\r' })
-    for (const [value, joins] of Object.entries({ false: false, '"0"\r': false, 1: true, '': true })) {
+    const { config, node, logLevel } = parsed('serve', 'serve --log-level WARNING').opts()
+    assert.deepEqual([config, node, logLevel], [join(root, 'a.yaml'), 2, 'warn'])
+  })
+
+  it('joins with any value of LOCKKEEPER_JOIN, and warns of one that says no', (t) => {
+    const write = t.mock.method(process.stderr, 'write', () => true)
+    for (const [value, warnings] of Object.entries({ false: 1, '"0"\r': 1, 1: 0, '': 0 })) {
       process.env.LOCKKEEPER_JOIN = value
-      const { config, node, join: read, logLevel } = parsed('serve', 'serve --log-level WARNING').opts()
-      assert.deepEqual([config, node, read, logLevel], [join(root, 'a.yaml'), 2, joins, 'warn'])
+      write.mock.resetCalls()
+      assert.equal(parsed('serve', 'serve --config a.yaml --node 2').opts().join, true)
+      assert.equal(write.mock.callCount(), warnings)
     }
-    process.env.LOCKKEEPER_JOIN = 'false'
-    assert.equal(parsed('serve', 'serve --join').opts().join, true)
   })
 })
 

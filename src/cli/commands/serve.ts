@@ -7,6 +7,7 @@ import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, logLevelOption, nodeOption } from '../options.js'
 import { duration } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
+import { printError } from '../printing/print.js'
 
 /** A peer waits up to a second between two attempts to connect, and gives up each after two. */
 const FOUND_AFTER_MS = 3_000
@@ -23,7 +24,7 @@ without failed requests, send SIGTERM or SIGINT.
 
 With --join, the node does not create a new cluster. Add it with "lockkeeper
 members add". The option has no effect on a node that has data.
-LOCKKEEPER_JOIN turns it on with any value but false, no, off or 0.
+LOCKKEEPER_JOIN turns it on with any value, including "false".
 
 Without --join, a node that has no data first looks for a cluster of its name,
 and creates one only if it finds none. It cannot find nodes that are down, so
@@ -69,7 +70,7 @@ export function addServe(program: Command): void {
     .option('--insecure', 'without TLS, although other machines can connect')
     .addOption(logLevelOption('info'))
     .addHelpText('after', HELP)
-    .hook('preAction', readJoinVariable)
+    .hook('preAction', warnOfJoinVariable)
     .action(
       async ({ config: file, node, join = false, foundAfter, insecure = false, logLevel }: ServeFlags) => {
         const { listenAddresses, loadNodeConfig } = await import('../../platform/config.js')
@@ -86,10 +87,10 @@ export function addServe(program: Command): void {
     )
 }
 
-/** Commander looks only at whether the variable is set. A doubtful value means to join, which creates no second cluster. */
-function readJoinVariable(serve: Command): void {
-  if (serve.getOptionValueSource('join') === 'env')
-    serve.setOptionValue('join', parseBoolean(process.env.LOCKKEEPER_JOIN!) ?? true)
+/** Any value means to join. Units rely on that, and a node that read "false" as it looks could create a second cluster. */
+function warnOfJoinVariable(serve: Command): void {
+  if (serve.getOptionValueSource('join') === 'env' && parseBoolean(process.env.LOCKKEEPER_JOIN!) === false)
+    printError('warning: LOCKKEEPER_JOIN means --join with any value; unset it to create a new cluster')
 }
 
 /** Without TLS, anyone who can connect to a node can read and change everything. */
