@@ -5,6 +5,8 @@ import type { IssuerKeys } from './key-file.js'
 
 /** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer is down. */
 const MAX_AGE_MS = 5 * 60_000
+/** From this age on, keys that are used are fetched in the background, so that a busy node never waits for a slow issuer. */
+const DUE_AGE_MS = 4 * 60_000
 /** Anybody can send tokens with unknown keys, and must not be able to flood the issuer that way. */
 const COOLDOWN_MS = 5_000
 
@@ -18,6 +20,8 @@ export class KeyUrl {
   readonly #logger: LineLogger
   #keys: IssuerKeys | undefined
   #attemptedMs = Number.NEGATIVE_INFINITY
+  /** When the last attempt began that has ended. */
+  #checkedMs = Number.NEGATIVE_INFINITY
   #attempt: Promise<boolean> | undefined
 
   /** `tokenFile` has a bearer token for the request, and is read for each. */
@@ -32,8 +36,13 @@ export class KeyUrl {
     return this.#keys
   }
 
+  /** Also while they are being fetched: no call may pass with the old keys meanwhile. */
   get isOutdated(): boolean {
-    return performance.now() - this.#attemptedMs > MAX_AGE_MS
+    return performance.now() - this.#checkedMs > MAX_AGE_MS
+  }
+
+  refreshIfDue(): void {
+    if (performance.now() - this.#attemptedMs > DUE_AGE_MS) void this.refresh()
   }
 
   /** Resolves with false if the request has failed, or if it is too early for another. Never rejects. */
@@ -42,6 +51,7 @@ export class KeyUrl {
       this.#attemptedMs = performance.now()
       this.#attempt = this.#fetch().finally(() => {
         this.#attempt = undefined
+        this.#checkedMs = this.#attemptedMs
       })
     }
     return (await this.#attempt) ?? false

@@ -89,6 +89,7 @@ export class JwtVerifier {
   /** `hash`: of the token. Undefined if it has to be verified. */
   remembered(hash: string): VerifiedToken | undefined {
     if (this.#keyUrl?.isOutdated) return undefined
+    this.#keyUrl?.refreshIfDue()
     this.#currentKeys()
     const token = this.#remembered.get(hash)
     if (token === undefined || token.expiresMs > Date.now()) return token

@@ -5,6 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { JwtConfig } from '../../../src/platform/config-schema.js'
 import { JwtVerifier } from '../../../src/platform/jwt/verifier.js'
 import { TestIssuer } from './issuer.js'
@@ -53,7 +54,24 @@ describe('keys for tokens from a URL', () => {
     await nameIn(token)
     await issuer.replaceKeys('ES256')
     site.nowMs += 300_001
-    await assert.rejects(nameIn(token), { name: 'InvalidTokenError' })
+    // The second call arrives while the first waits for the issuer.
+    await Promise.all([1, 2].map(() => assert.rejects(nameIn(token), { name: 'InvalidTokenError' })))
+  })
+
+  it('are fetched in the background before any call has to wait for them', async (t) => {
+    const { issuer, site, start } = await publishing(t)
+    const nameIn = start()
+    const token = await issuer.token()
+    await nameIn(token)
+    await issuer.replaceKeys('ES256')
+    site.nowMs += 240_001
+    assert.equal(await nameIn(token), 'orders')
+    await assert.rejects(
+      async () => {
+        for (let k = 0; k < 3_000; k++) await sleep(10, await nameIn(token))
+      },
+      { message: /key/ },
+    )
   })
 
   it('are not fetched for each token with an unknown key, whose client may try again', async (t) => {
