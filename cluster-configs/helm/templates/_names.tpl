@@ -41,10 +41,14 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ if (.Values.redis).enabled }}{{ .Values.redis.port | default 7401 }}{{ end }}
 {{- end }}
 
-{{/* Whether the cluster is known to have been created. `helm template` can't look, and knows it only by `join`. */}}
+{{/*
+Whether the cluster counts as created. `helm template` can't look, and knows it only by `join`. At a resize it counts even if no pod is
+ready: it may only be down, and then new pods could be the majority of a second cluster.
+*/}}
 {{- define "lockkeeper.exists" -}}
 {{- $live := and .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) | default dict }}
-{{- if or .Values.join ($live.status).readyReplicas }}true{{ end }}
+{{- $isResized := and $live (ne (int $live.spec.replicas) (int .Values.nodes)) }}
+{{- if or .Values.join ($live.status).readyReplicas $isResized }}true{{ end }}
 {{- end }}
 
 {{- define "lockkeeper.scheme" -}}
