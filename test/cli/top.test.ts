@@ -86,6 +86,13 @@ describe('lockkeeper top', () => {
     ])
   })
 
+  it('puts the kind and the state last for a script', () => {
+    assert.deepEqual(tableOf([lock('a', 1)], { ...WIDE, columns: Number.POSITIVE_INFINITY }), [
+      'NAME  WAITING  LONGEST WAIT  AVERAGE WAIT  HELD FOR  HOLDER  KIND  STATE',
+      'a           0             -             -       1ms  ada     lock  held',
+    ])
+  })
+
   it('adds colours without changing the text', () => {
     const names = [lock('a', 1, 180_000), lock('b', 1, 80)]
     const colored = topText(DOWN, names, { ...WIDE, columns: 76, hasColors: true })

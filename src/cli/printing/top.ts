@@ -47,6 +47,9 @@ export function byUrgency(one: NameInfo, other: NameInfo): number {
 /** Leaves out the least important columns if that keeps each name on one line. */
 function tableOf(rows: readonly NameInfo[], { columns: width, hasColors }: TopScreen): string {
   const { name, kind, state, waiting, longestWait, averageWait, heldFor, holder } = TOP
+  // Without a terminal a script may be reading, which finds its columns by their places.
+  if (width === Number.POSITIVE_INFINITY)
+    return renderTable([name, waiting, longestWait, averageWait, heldFor, holder, kind, state], rows, width)
   const client = { ...holder, cell: (row: NameInfo) => holdersText(row, false) }
   const choices = [
     [name, kind, state, waiting, longestWait, averageWait, heldFor, holder],
