@@ -117,7 +117,9 @@ export class GatewayProcess {
 
   #spawn(): void {
     const heapMib = Math.floor(this.#setup.memoryBytesMax / MIB)
-    const flags = [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=4']
+    // Calls of gRPC and Redis live for a commit. In a small young generation, each is copied several times.
+    const youngMib = Math.min(16, Math.floor(heapMib / 48))
+    const flags = [`--max-old-space-size=${heapMib}`, `--max-semi-space-size=${youngMib}`]
     this.#spawnedAtMs = performance.now()
     this.#reportsLeft = STARTING_REPORTS_MAX
     try {
