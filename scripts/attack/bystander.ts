@@ -8,7 +8,7 @@ import { connect } from '../../src/client/index.js'
 import { quantile } from '../bench/quantile.js'
 
 export interface BystanderReport {
-  /** Of one acquire and its release. */
+  /** The latency of one acquire and its release. */
   readonly p99Ms: number
   readonly maxMs: number
   readonly sessionsLost: number

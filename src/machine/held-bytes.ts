@@ -19,10 +19,10 @@ export const BYTES = {
   options: 150,
   /** Of a claim that names an owner. */
   owner: 340,
-  /** Of a claim that is a key, and in addition of a queue key. */
+  /** The bytes of a claim that is a key; a queue key takes `queueKey` more. */
   key: 70,
   queueKey: 200,
-  /** Of the reply to a swap in a slot, and for each of its steps. */
+  /** The bytes of the reply to a swap in a slot, and of each of its steps. */
   swapReply: 400,
   swapStep: 16,
   /** Of a claim on a semaphore. */

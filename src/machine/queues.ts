@@ -185,7 +185,7 @@ export class Queue {
   readonly waiting = new LinkedClaims()
   /** In the order of their tokens. They neither wait nor block others. */
   members: LinkedClaims | undefined
-  /** Those of `granted` and `waiting` that are queue keys, in the same order. See `QueueKeys`. */
+  /** The claims of `granted` and `waiting` that are queue keys, in the same order. See `QueueKeys`. */
   keys: LinkedClaims | undefined
   /** Set while the name is a semaphore with holders. */
   permitNumbers: PermitNumbers | undefined

@@ -156,7 +156,7 @@ export class Sessions {
     return this.#byKey.get(handleOf({ use: 'lease', lease, key: 0 }))
   }
 
-  /** Those of `listed`, and then those of single keys. */
+  /** The sessions of `listed`, and then those of single keys. */
   *values(): Generator<Session, void> {
     yield* this.#byId.values()
     yield* this.#ofKeys.values()

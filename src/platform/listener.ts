@@ -50,7 +50,7 @@ export class Listener {
   readonly #byKey = new Map<string, AcceptedConnection>()
   /** This port, and those whose connections count in the same limits. */
   #group: Listener[] = [this]
-  /** Of the group. */
+  /** The connections of the group. */
   #countByAddress = new Map<string, number>()
   /** Why connections were refused or closed since the last sweep. */
   readonly #reasons = new Map<string, number>()

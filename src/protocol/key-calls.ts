@@ -24,13 +24,13 @@ export const KEY_LIMITS = {
   /** In one read, and the keys that are returned of each. */
   queuesMax: 8,
   listedMax: 1_000,
-  /** Of a value that is UTF-8. Other values are stored as base64, and can have three quarters of it. */
+  /** The size of a value that is UTF-8. Other values are stored as base64, and can have three quarters of it. */
   valueBytesMax: 16 * 1024,
-  /** Of all values that one swap writes, as they are stored. */
+  /** The size of all values that one swap writes, as they are stored. */
   writtenBytesMax: 64 * 1024,
-  /** Of all values in one response. A read of more is refused with `LIMIT`. */
+  /** The size of all values in one response. A read of more is refused with `LIMIT`. */
   readBytesMax: 1024 * 1024,
-  /** Of a key or a lease. */
+  /** The longest TTL of a key or a lease. */
   ttlMsMax: 31 * 24 * 60 * 60 * 1000,
   leaseTtlMsMin: 100,
 } as const
@@ -53,7 +53,7 @@ export interface KeyId {
   readonly key: string
 }
 
-/** Of a key that is `ABSENT` or `TAKEN`, all other fields are 0, '', false or undefined. */
+/** If the key is `ABSENT` or `TAKEN`, all other fields are 0, '', false or undefined. */
 export interface KeyState {
   /** As in `KeyId`. */
   readonly key: string
@@ -69,7 +69,7 @@ export interface KeyState {
   readonly token: number
   /** '' if it has none. */
   readonly lease: LeaseId
-  /** Of the key or its lease; undefined if it never expires. It is 0 for a moment before the key is gone. */
+  /** The time left to the key or its lease; undefined if it never expires. It is 0 for a moment before the key is gone. */
   readonly ttlLeftMs: number | undefined
   /** It belongs to the user of the caller. To write another user's key takes the permission `force`. */
   readonly isOwn: boolean
@@ -89,7 +89,7 @@ export interface QueueState {
   readonly keys: readonly KeyState[]
   /** Whether `limit` has left out keys that the query selects. */
   readonly hasMore: boolean
-  /** Of all queue keys of the name. It may include some that have just ended. */
+  /** The number of queue keys of the name. It may include some that have just ended. */
   readonly count: number
   /** The raw key of the name is `ABSENT`. */
   readonly isFree: boolean
@@ -174,7 +174,7 @@ export interface SwapRequest {
 }
 
 export interface WrittenKey {
-  /** Of the write: the key's `modRevision` after a put, and its create revision if it is new. 0 without a write. */
+  /** The revision of the write: the key's `modRevision` after a put, and its create revision if it is new. 0 without a write. */
   readonly revision: number
   /** After a put, the token; 0 if the key waits. 0 without a put. */
   readonly token: number

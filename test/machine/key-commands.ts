@@ -6,7 +6,7 @@ export function openAdapter(key: number, principal: Principal = DEFAULT_PRINCIPA
   return { op: 'openAdapter', key, label: '', principal }
 }
 
-/** Of the raw key of `door`, unless `rest` says otherwise. */
+/** A comparison with the raw key of `door`, unless `rest` says otherwise. */
 export function compare(seen: number, rest: Partial<KeyStep> = {}): KeyStep {
   const nothing = { value: undefined, isBinary: false, lease: '', ttlMs: undefined }
   return { name: 'door', key: '', seen, action: 'compare', ...nothing, ...rest }

@@ -86,7 +86,7 @@ const swaps = fc.record({ user, shapes }).map(
       }),
 )
 
-/** Of any kind of session, or of several at once. */
+/** Renewals of any kind of session, or of several at once. */
 const renewals = fc
   .record({
     picks: fc.array(pick, { minLength: 1, maxLength: 5 }),

@@ -115,7 +115,7 @@ export class TwinSessions extends TwinNames {
     else this.answer(claim, 'SESSION_EXPIRED', reason)
   }
 
-  /** That of its first name that has one; a steal before a force-release. */
+  /** The eviction of its first name that has one; a steal before a force-release. */
   evictionOf({ names, token }: TwinClaim): TwinEviction {
     const covering = this.evictions.filter(({ upTo }) => token! <= upTo)
     const inOrder = covering.sort((a, b) => b.kind.localeCompare(a.kind))

@@ -70,7 +70,7 @@ export function longestHoldMs({ holders }: NameInfo): number {
   return holders.reduce((longest, { elapsedMs }) => Math.max(longest, elapsedMs), 0)
 }
 
-/** Of the claims that were granted while the node was running that replied. */
+/** The average covers the claims that were granted since the replying node started. */
 export function averageWaitMs({ usage }: NameInfo): number {
   return usage === undefined ? 0 : usage.waitedMs / Math.max(1, usage.grants)
 }

@@ -7,7 +7,7 @@ import type { Destination } from './transport.js'
  * connections each time took 500 clients of one process longer than the election.
  */
 export class Connections {
-  /** Those that are not retired. */
+  /** The connections that are not retired. */
   readonly #byAddress = new Map<string, Set<SharedConnection>>()
   /** By directory. */
   readonly #credentials = new Map<string, ClientCredentials>()

@@ -13,10 +13,10 @@ const SILENCE_FIRST_MS = 250
 const UNANSWERED_MS = 1_000
 /** Of the TTL: half of the time from when a renewal is due until the lease is `unsure`. */
 const LATE_SHARE = 1 / 6
-/** Of the TTL: a session joins the batch of another one this long before it is due. That is half of the time between renewals. */
+/** A session joins the batch of another one this share of its TTL before it is due. That is half of the time between renewals. */
 const EARLY_SHARE = 1 / 6
 /**
- * Of the timeout of a renewal: each session of a batch waits this much longer than the one before it. If a thousand looked for
+ * Each session of a batch waits this share of the timeout longer than the one before it. If a thousand looked for
  * another node at once whenever theirs was slow for a moment, their hellos would overload the cluster.
  */
 const STAGGER_SHARE = 1 / 500

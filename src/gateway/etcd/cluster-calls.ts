@@ -12,7 +12,7 @@ import type {
   EtcdStatusResponse,
 } from './wire/etcd.js'
 
-/** Of the API. Clients parse it, and choose features by it. */
+/** The version of the API. Clients parse it, and choose features by it. */
 const ETCD_VERSION = '3.5.0'
 const OWN_ACCESS = { user: '', roles: [], verb: AccessVerb.READ, resource: '' }
 /** What metadata can carry. */

@@ -6,7 +6,7 @@ import type { GrpcConnection } from '../grpc/grpc-connection.js'
 import { GATEWAY_LIMITS } from '../limits.js'
 import type { KeyCore } from './key-core.js'
 
-/** Of one connection. They leave room for the calls that release what the watches wait for. */
+/** The watches of one connection leave room for the calls that release what the watches wait for. */
 const WATCHES_MAX = (GATEWAY_LIMITS.grpcCallsMax * 3) / 4
 const TOO_MANY_WATCHES = new RefusalError(
   'LIMIT',

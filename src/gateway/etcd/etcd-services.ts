@@ -15,9 +15,9 @@ import { deleteRange, put, range, txn } from './txn.js'
 import { WatchStream } from './watch-stream.js'
 import * as wire from './wire/etcd.js'
 
-/** Of one stream, at the same time. */
+/** The renewals that one stream may have under way. */
 const RENEWALS_MAX = 128
-/** Of a request in a stream: room for the two ends of a range. A paused stream keeps 16 requests, which are not counted. */
+/** A request in a stream has room for the two ends of a range. A paused stream keeps 16 requests, which are not counted. */
 const STREAMED_BYTES_MAX = 2 * 1024
 const MALFORMED = lockkeeperError(
   STATUS.INVALID_ARGUMENT,

@@ -14,7 +14,7 @@ import type {
   EtcdUnlockRequest,
 } from './wire/etcd.js'
 
-/** Of the lease that etcd makes for a request without one. */
+/** The TTL of the lease that etcd makes for a request without one. */
 const DEFAULT_TTL = '60'
 /** A call is given up if others with the same lease and name put the key this often meanwhile. */
 const PUTS_MAX = 16

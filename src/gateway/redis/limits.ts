@@ -17,7 +17,7 @@ export const REDIS_LIMITS = {
   databasesMax: 65_536,
   channelsMax: 32,
   scriptBytesMax: 16 * 1024,
-  /** Of source, in all scripts that a node remembers. */
+  /** The source of all scripts that a node remembers. */
   cachedScriptBytesMax: 512 * 1024,
   /** A step is an operation, or 64 bytes of a string. So this limits both the time and the memory of a script. */
   scriptStepsMax: 50_000,

@@ -358,7 +358,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       steps: [list(KEY_STEP, 1, LIMITS.swapKeysMax)],
       label: [
         LABEL,
-        'Of the sessions that it makes for keys without a lease, and the note of what it does by force.',
+        'The label of the sessions that it makes for keys without a lease, and the note of what it does by force.',
       ],
     },
   },

@@ -382,7 +382,7 @@ export interface Resume extends RequestId {
 export interface Swap extends RequestId {
   readonly op: 'swap'
   readonly steps: readonly KeyStep[]
-  /** Of the sessions that it makes for keys without a lease, and the note of what it does by force. */
+  /** The label of the sessions that it makes for keys without a lease, and the note of what it does by force. */
   readonly label: string
 }
 

@@ -133,7 +133,7 @@ const LEVEL_3 = {
   queueKeyBytesMax: 64,
   /** A 64-bit integer in decimal. */
   leaseIdBytesMax: 20,
-  /** Of a key or a lease. */
+  /** The longest TTL of a key or a lease. */
   keyTtlMsMax: 31 * 24 * 60 * 60 * 1000,
   /** An adapter session ends this long after its last request. */
   adapterTtlMs: 10_000,

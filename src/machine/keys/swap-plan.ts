@@ -19,7 +19,7 @@ export interface PlannedWrite {
   readonly old: Claim | undefined
   /** That claim belongs to another user. */
   readonly isForced: boolean
-  /** Of the key after a put; undefined if it has a session of its own. */
+  /** The lease of the key after a put; undefined if it has a session of its own. */
   readonly lease: Session | undefined
 }
 

@@ -68,7 +68,7 @@ const KEY_FIELDS = struct('KeyFields', {
   common: {
     key: [TEXT, 'See `KeyStep`, also for `isBinary`.'],
     createRevision: [NUMBER],
-    modRevision: [NUMBER, 'Of the last put.'],
+    modRevision: [NUMBER, 'The revision of the last put.'],
     version: [NUMBER, 'Counts the puts.'],
     isBinary: [flag],
   },

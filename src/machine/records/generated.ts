@@ -37,7 +37,7 @@ export interface KeyFields {
   /** See `KeyStep`, also for `isBinary`. */
   readonly key: string
   readonly createRevision: number
-  /** Of the last put. */
+  /** The revision of the last put. */
   readonly modRevision: number
   /** Counts the puts. */
   readonly version: number

@@ -56,7 +56,7 @@ export class RawRedisClient implements Disposable {
     this.socket.destroy()
   }
 
-  /** Of the reply that begins at `start`; -1 if it is incomplete. */
+  /** The end of the reply that begins at `start`; -1 if it is incomplete. */
   #endOf(start: number): number {
     const lineEnd = this.#input.indexOf('\r\n', start)
     if (lineEnd < 0) return -1

@@ -143,7 +143,7 @@ function lanesOf(spans: readonly ClaimSpan[]): ClaimSpan[][] {
   return lanes
 }
 
-/** Those that were seen last, in their order. */
+/** The lanes that were seen last, in their order. */
 function mostRelevant(lanes: readonly ClaimSpan[][]): ClaimSpan[][] {
   const endOf = (lane: readonly ClaimSpan[]): number => lane.at(-1)!.lastSeenAtMs
   const kept = new Set([...lanes].sort((one, other) => endOf(other) - endOf(one)).slice(0, LANES_MAX))

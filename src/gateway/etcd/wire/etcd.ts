@@ -209,14 +209,14 @@ export interface EtcdGrantRequest {
   id: string;
 }
 
-/** Of LeaseRevoke, LeaseKeepAlive and LeaseTimeToLive. */
+/** The request of LeaseRevoke, LeaseKeepAlive and LeaseTimeToLive. */
 export interface EtcdLeaseRequest {
   id: string;
   /** Only in LeaseTimeToLive. */
   keys: boolean;
 }
 
-/** Of LeaseGrant and LeaseKeepAlive. */
+/** The response of LeaseGrant and LeaseKeepAlive. */
 export interface EtcdLeaseResponse {
   header: EtcdHeader | undefined;
   id: string;
@@ -231,7 +231,7 @@ export interface EtcdTimeToLiveResponse {
   keys: Buffer[];
 }
 
-/** Of Lock and Campaign. */
+/** The request of Lock and Campaign. */
 export interface EtcdContendRequest {
   name: Buffer;
   lease: string;
@@ -260,7 +260,7 @@ export interface EtcdCampaignResponse {
   leader: EtcdLeaderKey | undefined;
 }
 
-/** Of Proclaim and Resign. */
+/** The request of Proclaim and Resign. */
 export interface EtcdProclaimRequest {
   leader:
     | EtcdLeaderKey
@@ -269,7 +269,7 @@ export interface EtcdProclaimRequest {
   value: Buffer;
 }
 
-/** Of Leader and Observe. */
+/** The request of Leader and Observe. */
 export interface EtcdLeaderRequest {
   name: Buffer;
 }

@@ -71,7 +71,7 @@ export class Overlay {
     return this.#read(name).modRevision
   }
 
-  /** Of a key that exists. Undefined: it never expires. */
+  /** The key must exist. Undefined: it never expires. */
   ttlLeftMs(name: string): number | undefined {
     const lifetime = this.#writes.get(name)?.lifetime
     if (lifetime?.kind === 'ttl') return lifetime.ttlMs

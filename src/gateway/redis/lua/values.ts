@@ -64,7 +64,7 @@ export interface StepBudget {
 
 /** One run of a script: what it can reach, and what it has spent. */
 export class ScriptRun {
-  /** Of the current statement. */
+  /** The line of the current statement. */
   line = 1
   #depth = 0
 

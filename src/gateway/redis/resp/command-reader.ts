@@ -7,7 +7,7 @@ const CR = 0x0d
 const ARRAY = 0x2a
 const BULK = 0x24
 const TLS_HANDSHAKE = 0x16
-/** Of a line with a length, and of a command that is typed as a line. */
+/** The limit for a line with a length, and for a command that is typed as a line. */
 const LINE_BYTES_MAX = 8 * 1024
 const EMPTY = Buffer.alloc(0)
 
@@ -23,7 +23,7 @@ export class CommandReader {
   #piecesBytes = 0
   #words: string[] = []
   #wordsLeft = 0
-  /** Of the string whose length has been read, or -1. */
+  /** The length that was announced for the next string, or -1. */
   #length = -1
   #commandBytes = 0
 
