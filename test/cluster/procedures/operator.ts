@@ -5,7 +5,10 @@ import { eventually } from '../eventually.js'
 import { Machines } from './machines.js'
 import { UsingService } from './service.js'
 
-export const OPERATOR_PAGES = readdirSync('docs/operate').map((name) => `docs/operate/${name}`)
+/** The procedures for Kubernetes need its controllers: see `test/deployment/kubernetes`. */
+export const OPERATOR_PAGES = readdirSync('docs/operate')
+  .filter((name) => name !== 'kubernetes.md')
+  .map((name) => `docs/operate/${name}`)
 export const NO_LOOPBACK_NETWORK = process.platform !== 'linux' && 'needs the whole loopback network of Linux'
 
 const MAJORITY = 2
