@@ -12,7 +12,10 @@ export function needsCommit(commit: string): string | false {
   return status !== 0 && `needs the git history, with commit ${commit}`
 }
 
-/** The server, command line and client of an earlier commit, in a temporary directory. They use today's packages. */
+/**
+ * The server, command line and client of an earlier commit, in a temporary directory. They use today's packages, so the group
+ * `checks` of test/dependencies has those that only a release imports.
+ */
 export class ReleasedBuild {
   private constructor(readonly directory: string) {}
 
