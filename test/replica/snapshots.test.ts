@@ -143,7 +143,7 @@ describe('a follower that needs compacted entries', () => {
     const { cluster, leader, lost } = await withOneLeftBehind(100)
     cluster.heal()
     await cluster.agree()
-    const token = leader.machine.claims.nextToken
+    const granted = () => leader.machine.name('asked while away').holders[0]?.token
     const replies = lost.submit(
       acquire(1, { slot: 500, names: ['asked while away'] }),
       open(107, TTL_MS),
@@ -152,7 +152,8 @@ describe('a follower that needs compacted entries', () => {
     await cluster.clock.turn()
     // Its messages arrive; those to it are lost.
     cluster.copies = (_, __, to) => (to === lost.id ? 0 : 1)
-    await cluster.until('its request is done', () => leader.machine.claims.nextToken > token)
+    await cluster.until('its request is done', () => granted() !== undefined)
+    const token = granted()
     await loseSight(cluster, leader, lost)
     assert.equal(replies.length, 0)
     cluster.copies = () => 1

@@ -15,7 +15,7 @@ import { deleteRange, put, range, txn } from './txn.js'
 import { WatchStream } from './watch-stream.js'
 import * as wire from './wire/etcd.js'
 
-/** The renewals that one stream may have under way. */
+/** The renewals that one stream may have in progress. */
 const RENEWALS_MAX = 128
 /** A request in a stream has room for the two ends of a range. A paused stream keeps 16 requests, which are not counted. */
 const STREAMED_BYTES_MAX = 2 * 1024
