@@ -143,7 +143,7 @@ describe('a follower that needs compacted entries', () => {
     const { cluster, leader, lost } = await withOneLeftBehind(100)
     cluster.heal()
     await cluster.agree()
-    const granted = () => leader.machine.name('asked while away').holders[0]?.token
+    const granted = () => leader.machine.name('asked while away')?.holders[0]?.token
     const replies = lost.submit(
       acquire(1, { slot: 500, names: ['asked while away'] }),
       open(107, TTL_MS),
