@@ -28,6 +28,11 @@ export class History {
     return this.#breach
   }
 
+  /** The true time, which no process sees. */
+  get nowMs(): number {
+    return this.#world.nowMs
+  }
+
   note(who: string, what: string): void {
     const line = `${this.#world.nowMs.toFixed(3)} ${who} ${what}`
     this.#print?.(line)

@@ -50,7 +50,7 @@ export class KeyClient extends Actor {
     const id = { name, key: '' }
     const value = Buffer.from([0xff, ...Buffer.from(`${process.name} ${this.#calls}`)])
     const ttlMs = random.pick([1, 100, 1_000])
-    const sentMs = process.clock.nowMs()
+    const sentMs = history.nowMs
     const taken = await this.#swap(id, ABSENT, putOf(value, { kind: 'ttl', ttlMs }))
     if (taken?.outcome !== 'applied') return
     const { token, revision } = taken.keys[0]!
@@ -59,8 +59,8 @@ export class KeyClient extends Actor {
       return history.broken('P5 exactly once: a key that is not in the log', { taken, claim })
     if (random.chance(0.5)) await this.#swap(id, revision, putOf(undefined, { kind: 'ttl', ttlMs }))
     await this.#pause(random.exponential(holdMs))
-    const heldMs = process.clock.nowMs() - sentMs
-    if (claim.end === 'expired' && heldMs < ttlMs * (1 - 2 * DRIFT_MAX) - 2)
+    const heldMs = history.nowMs - sentMs
+    if (claim.end === 'expired' && heldMs < ttlMs / (1 + DRIFT_MAX) - 2)
       history.broken('P7 honest TTL: a key expired early, in true time', { heldMs, ttlMs, claim })
     const guess = await this.#call('readKeys', { isConfirmed: false, keys: [id], queues: [] })
     if (!guess?.keys[0]?.value?.equals(value)) return
