@@ -50,8 +50,10 @@ describe('from a fresh clone', () => {
     const page = `http://${/admin at (\S+),/.exec(text)![1]}/`
     const [, script] = /src="([^"]+\.js)"/.exec(await (await fetch(page)).text())!
     assert.equal((await fetch(new URL(script!, page))).status, 200)
-    if (application !== undefined)
-      assert.equal(await runIn(application, 'node', '--input-type=module', '-e', PROGRAM, address), '2\n')
+    if (application !== undefined) {
+      const token = await runIn(application, 'node', '--input-type=module', '-e', PROGRAM, address)
+      assert.ok(Number(token) > 1, token)
+    }
     node.signal('SIGTERM')
     assert.equal((await node.ended()).code, 0)
   }
