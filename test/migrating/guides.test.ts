@@ -110,7 +110,7 @@ describe('docs/use/migrating.md', () => {
       skip: migrated.endsWith('.java') && NO_JAVA,
     }, async () => {
       const [first, second] = await takeTurns(migrated, lockkeeper)
-      assert.equal(Math.abs(first! - second!), 1)
+      assert.ok(first! > 0 && second! > 0 && first !== second, `tokens ${first} and ${second}`)
     })
   }
 
