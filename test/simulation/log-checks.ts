@@ -34,13 +34,13 @@ export function checkNotEarlyInTrueTime(
 
 /**
  * The cluster's clock is the live time of its leader. It never runs ahead of the time in which the leader's
- * process was running; a stop of the process counts as one long turn of its event loop.
+ * process was running; a stop of the process counts as one sleep, until a heartbeat at most, and one long turn of its event loop.
  */
-export function checkLiveTime(before: Stamped, entry: Stamped, tickMs: number, history: History): void {
+export function checkLiveTime(before: Stamped, entry: Stamped, sleepMsMax: number, history: History): void {
   const { stamp } = entry
   if (stamp === undefined || before.stamp === undefined || stamp.term !== before.stamp.term) return
   const livedMs = stamp.awakeMs - before.stamp.awakeMs
-  const stallsMs = (stamp.stops - before.stamp.stops) * (tickMs + TURN_MS_MAX)
+  const stallsMs = (stamp.stops - before.stamp.stops) * (sleepMsMax + TURN_MS_MAX)
   // The clock is read when a turn begins, and the entry is seen at its end.
   if (entry.at - before.at > livedMs * (1 + DRIFT_MAX) + stallsMs + TURN_MS_MAX + ROUNDING_MS)
     history.broken('P7 honest TTL: the cluster’s clock runs ahead', { before, entry, livedMs })

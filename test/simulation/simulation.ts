@@ -355,7 +355,8 @@ export class Simulation {
     checkNotEarlyInTrueTime(times, nowMs, (id) => this.#checks.renewalSentMs(id), this.#history)
     checkNotLate(times, this.#calm, this.#history)
     const stamped = { at: entry.at, stamp: this.#cluster.checks.stampOf(index) }
-    checkLiveTime(this.#newest, stamped, this.#scenario.tuning.tickMs, this.#history)
+    const { tickMs, raft } = this.#scenario.tuning
+    checkLiveTime(this.#newest, stamped, tickMs * raft.heartbeatTicks, this.#history)
     this.#newest = stamped
     for (const claim of times.granted) this.#checks.passedOn(claim)
     this.#access.applied(index, entry, applied)
