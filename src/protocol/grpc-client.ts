@@ -3,14 +3,29 @@ import {
   type Client,
   type ClientOptions,
   makeGenericClientConstructor,
+  type requestCallback,
 } from '@grpc/grpc-js'
 import { LockkeeperService } from './lockkeeper/v1/lockkeeper.js'
 
-export type LockkeeperClient = Client
+type Service = typeof LockkeeperService
+type UnaryName = {
+  [M in keyof Service]: Service[M]['responseStream'] extends false ? M : never
+}[keyof Service]
+
+/** Only the unary calls have types. */
+export type LockkeeperClient = Client & {
+  readonly [M in UnaryName]: (
+    request: ReturnType<Service[M]['requestDeserialize']>,
+    done: requestCallback<ReturnType<Service[M]['responseDeserialize']>>,
+  ) => unknown
+}
 
 /** The stock gRPC client of the contract. It has a file of its own, so that the messages load without gRPC. */
-export const LockkeeperClient: new (
+export const LockkeeperClient = makeGenericClientConstructor(
+  LockkeeperService,
+  'lockkeeper.v1.Lockkeeper',
+) as unknown as new (
   address: string,
   credentials: ChannelCredentials,
   options?: ClientOptions,
-) => LockkeeperClient = makeGenericClientConstructor(LockkeeperService, 'lockkeeper.v1.Lockkeeper')
+) => LockkeeperClient

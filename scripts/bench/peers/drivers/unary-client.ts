@@ -52,8 +52,8 @@ export class UnaryClient {
   }
 }
 
-function call<T>(begin: (done: (error: Error | null, response: T) => void) => void): Promise<T> {
+function call<T>(begin: (done: (error: Error | null, response?: T) => void) => void): Promise<T> {
   return new Promise((resolve, reject) =>
-    begin((error, response) => (error ? reject(error) : resolve(response))),
+    begin((error, response) => (error ? reject(error) : resolve(response!))),
   )
 }
