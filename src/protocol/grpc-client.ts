@@ -7,16 +7,16 @@ import {
 } from '@grpc/grpc-js'
 import { LockkeeperService } from './lockkeeper/v1/lockkeeper.js'
 
-type Service = typeof LockkeeperService
+type Definition = typeof LockkeeperService
 type UnaryName = {
-  [M in keyof Service]: Service[M]['responseStream'] extends false ? M : never
-}[keyof Service]
+  [M in keyof Definition]: Definition[M]['responseStream'] extends false ? M : never
+}[keyof Definition]
 
 /** Only the unary calls have types. */
 export type LockkeeperClient = Client & {
   readonly [M in UnaryName]: (
-    request: ReturnType<Service[M]['requestDeserialize']>,
-    done: requestCallback<ReturnType<Service[M]['responseDeserialize']>>,
+    request: ReturnType<Definition[M]['requestDeserialize']>,
+    done: requestCallback<ReturnType<Definition[M]['responseDeserialize']>>,
   ) => unknown
 }
 
