@@ -21,6 +21,12 @@ test('the shipped alerts report a disk that stalls, and then a dead node, and no
   const leader = await cluster.leader()
   const [follower, other] = cluster.others(leader.id)
   await eventually('all nodes are seen', SOON_MS, async () => (await prometheus.seen()) === 3 || undefined)
+  // Prometheus takes seconds to discover its targets, and reports their absence until its next evaluation.
+  await eventually(
+    'no alert is left',
+    SOON_MS,
+    async () => (await prometheus.alerts()).length === 0 || undefined,
+  )
 
   await using disk = await Disk.stall(follower!.pid!)
   await (await keeper.lock('a')).release()

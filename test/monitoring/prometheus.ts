@@ -64,10 +64,16 @@ export class Prometheus implements AsyncDisposable {
     return new Prometheus(address!, child)
   }
 
+  /** The alerts that fire, or are about to. */
+  async alerts(): Promise<readonly Alert[]> {
+    return (await this.#get<{ alerts: Alert[] }>('alerts', { alerts: [] })).alerts
+  }
+
   /** The names of the alerts that fire. */
   async firing(): Promise<readonly string[]> {
-    const { alerts } = await this.#get<{ alerts: Alert[] }>('alerts', { alerts: [] })
-    return alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.alertname)
+    return (await this.alerts())
+      .filter(({ state }) => state === 'firing')
+      .map(({ labels }) => labels.alertname)
   }
 
   /** How many nodes reply. */
