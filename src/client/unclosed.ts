@@ -4,6 +4,8 @@ import type { Keeper } from './keeper.js'
 const CHECK_MS = 2_000
 /** In a row: Node does not list work in its thread pool. */
 const IDLE_CHECKS = 3
+/** A program with more keepers has not forgotten one, and to look at all of them would delay their renewals. */
+const KEEPERS_MAX = 100
 const WARNING =
   'only an open keeper keeps this process running, with all locks that it holds; call keeper.close(), or declare it with "await using"'
 
@@ -35,6 +37,7 @@ function startChecking(): void {
 }
 
 function isIdle(): boolean {
+  if (keepers.size > KEEPERS_MAX) return false
   // Such a program holds its locks until it is asked to end.
   if (process.listenerCount('SIGTERM') + process.listenerCount('SIGINT') > 0) return false
   const sessions = [...keepers.keys()].map(({ session }) => session)

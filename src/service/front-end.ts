@@ -135,7 +135,7 @@ export class FrontEnd {
   /** There is another leader, or it is ready now, or there is none. */
   onStatus(): void {
     this.#leaderOutlook.onStatus()
-    if (this.#streams.size > 0) this.#topologyUpdates.send(this.#routes())
+    this.#topologyUpdates.send(this.#routes())
   }
 
   /** The members or their addresses have changed. A node that is no longer a member sends its clients away. */

@@ -25,9 +25,14 @@ export class TopologyUpdates {
     this.#queue = queue
   }
 
-  /** Unless a round is in progress, the first streams get it at once. */
+  /**
+   * Call it for every change, also without streams. Unless a round is in progress, the first streams get it at once. The same topology
+   * is not sent twice: a round for many thousands of streams delays their renewals.
+   */
   send(topology: Topology): void {
-    this.#frame = topologyFrame(topology)
+    const frame = topologyFrame(topology)
+    if (Buffer.compare(frame, this.#frame) === 0) return
+    this.#frame = frame
     this.#isRoundDue = true
     if (this.#isSending) return
     const rounds = this.#rounds()

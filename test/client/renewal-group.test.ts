@@ -111,6 +111,17 @@ describe('sessions that share a connection', () => {
     )
   })
 
+  it('stay together if a batch is answered after the next one was due', async () => {
+    const { world, first, second, batch } = await Shared.withBatch()
+    await world.clock.pass(RENEWAL_MS * 1.5)
+    batch.answer([TTL_MS, TTL_MS])
+    await world.clock.pass(0)
+    assert.deepEqual(
+      [world.batches[1]?.size, first.link.count('keepAlive'), second.link.count('keepAlive')],
+      [2, 0, 0],
+    )
+  })
+
   it('do not take the reply to an old batch for that to a newer renewal (P6)', async () => {
     const { world, first, batch } = await Shared.withBatch()
     world.onDial = (link) => link.address === 'n2:1' && link.welcome()

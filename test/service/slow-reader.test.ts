@@ -318,10 +318,21 @@ describe('many streams', () => {
     const node = await HandDrivenNode.leading()
     for (let k = 0; k < TOPOLOGIES_PER_STEP + 10; k++) await streamByHand(node, 1)
     const { mock } = t.mock.method(Outgoing.prototype, 'topology')
-    node.frontEnd.onStatus()
+    changeTopology(node)
     assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP)
     await node.clock.pass(100)
     assert.equal(mock.callCount(), TOPOLOGIES_PER_STEP + 10)
+  })
+
+  it('are not given the same topology again, as after each compaction of the log', async (t) => {
+    const node = await HandDrivenNode.leading()
+    await streamByHand(node, 1)
+    const { mock } = t.mock.method(Outgoing.prototype, 'topology')
+    changeTopology(node)
+    node.frontEnd.onMembers()
+    node.frontEnd.onStatus()
+    await node.clock.pass(100)
+    assert.equal(mock.callCount(), 1)
   })
 
   it('all get a topology while it changes in every turn', async (t) => {
@@ -330,7 +341,7 @@ describe('many streams', () => {
     for (let k = 0; k < streams; k++) await streamByHand(node, 1)
     const { mock } = t.mock.method(Outgoing.prototype, 'topology')
     for (let turns = 0; turns < 2 * streams; turns++) {
-      node.frontEnd.onStatus()
+      changeTopology(node)
       await node.clock.nextTurn()
     }
     assert.equal(new Set(mock.calls.map((call) => call.this)).size, streams)
@@ -360,8 +371,8 @@ describe('many streams', () => {
     }
     await node.clock.pass(1_000)
     frames.length = 0
-    frontEnd.onStatus()
-    frontEnd.onStatus()
+    changeTopology(node)
+    changeTopology(node)
     await node.clock.turn()
     assert.ok(frames.length <= 1, 'in one turn')
     await node.clock.pass(1_000)
@@ -369,3 +380,12 @@ describe('many streams', () => {
     assert.equal(new Set(frames).size, 1, 'it was encoded once')
   })
 })
+
+let port = 10_000
+
+function changeTopology({ frontEnd }: HandDrivenNode): void {
+  const { directory } = frontEnd.context
+  const members = directory.members().map((member) => ({ ...member, client: `moved:${port++}` }))
+  directory.members = () => members
+  frontEnd.onStatus()
+}

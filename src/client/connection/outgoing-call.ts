@@ -1,4 +1,4 @@
-import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { AttachResponse, LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import { RefusedError, UnreachableError } from '../errors.js'
@@ -10,6 +10,8 @@ import type { CallName, CallReceiver, CallTransport, TransportCall } from './tra
 
 /** Timers and the protocols take 32 bits. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
+/** In protobuf, the first byte of the field `topology` of an `AttachResponse`. */
+const TOPOLOGY_TAG = (3 << 3) | 2
 
 /** Never called from within a method of the call, except `onEnd` from within `fail`. */
 export interface CallHandlers<M extends CallName> {
@@ -114,7 +116,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     this.#isAnswered = true
     let response: ResponseOf<M>
     try {
-      response = LockkeeperService[this.method].responseDeserialize(bytes) as ResponseOf<M>
+      response = decode(this.method, bytes)
     } catch (error) {
       return this.fail(
         new UnreachableError(`the node sent a malformed response: ${(error as Error).message}`),
@@ -172,6 +174,18 @@ function renewalChannelOf(connection: SharedConnection, credential: string): Ren
       return () => call.close()
     },
   }
+}
+
+/** The last frame of `Attach` that began with a topology. */
+let lastTopology: { readonly bytes: Buffer; readonly frame: AttachResponse } | undefined
+
+/** A node sends the same topology on all of its streams at once. Their sessions share one copy, which none of them changes. */
+function decode<M extends CallName>(method: M, bytes: Buffer): ResponseOf<M> {
+  if (method !== 'attach' || bytes[0] !== TOPOLOGY_TAG)
+    return LockkeeperService[method].responseDeserialize(bytes) as ResponseOf<M>
+  if (!lastTopology?.bytes.equals(bytes))
+    lastTopology = { bytes: Buffer.from(bytes), frame: AttachResponse.decode(bytes) }
+  return lastTopology.frame as ResponseOf<M>
 }
 
 /** A node would close the connection, which other sessions share, for a frame that is too large. */

@@ -20,6 +20,8 @@ const EARLY_SHARE = 1 / 6
  * another node at once whenever theirs was slow for a moment, their hellos would overload the cluster.
  */
 const STAGGER_SHARE = 1 / 500
+/** A session that was taken along is due this share of its TTL later. It is then taken along again before its timer fires. */
+const FOLLOW_SHARE = 1 / 20
 
 export interface LeaseListener {
   /** Sends a renewal, if a node is attached. */
@@ -54,6 +56,8 @@ export class LeaseRenewer implements RenewedTogether {
   #sentMs: number | undefined
   /** The batch that carries it; undefined if the stream does. */
   #batch: object | undefined
+  /** Its last renewal was in the batch of another session. */
+  #isTakenAlong = false
   #group: RenewalGroup | undefined
   /** When to send the next renewal, or to report that the one in flight is unanswered. */
   #nextMs = 0
@@ -71,9 +75,9 @@ export class LeaseRenewer implements RenewedTogether {
   }
 
   /** By the clock at this moment. If it has changed, the listener has been notified when this returns. */
-  state(): LeaseState {
+  state(nowMs = this.#clock.nowMs()): LeaseState {
     if (this.#state === 'lost') return 'lost'
-    const state = this.#lease.state(this.#clock.nowMs())
+    const state = this.#lease.state(nowMs)
     if (state !== this.#state) this.#change(state)
     return state
   }
@@ -116,16 +120,16 @@ export class LeaseRenewer implements RenewedTogether {
   }
 
   /** After a stall, the lease may have run out unnoticed. A renewal would then keep its locks from others for another TTL. */
-  isReadyForBatch(): boolean {
-    const nowMs = this.#clock.nowMs()
+  isReadyForBatch(nowMs: number): boolean {
     if (this.#sentMs !== undefined || nowMs >= this.#lease.deadlineMs) return false
     return nowMs >= this.#nextMs - this.#lease.ttlMs * EARLY_SHARE
   }
 
   /** A session that is early waits at least until it is due, so its timer can stay as it is. */
-  onBatched(batch: object, place: number): void {
+  onBatched(batch: object, place: number, nowMs: number): void {
     this.#batch = batch
-    this.#sentMs = this.#clock.nowMs()
+    this.#isTakenAlong = place > 0
+    this.#sentMs = nowMs
     const timeoutMs = this.#lease.renewalTimeoutMs * (1 + place * STAGGER_SHARE)
     this.#nextMs = Math.max(this.#nextMs, this.#sentMs + timeoutMs)
   }
@@ -168,12 +172,16 @@ export class LeaseRenewer implements RenewedTogether {
   }
 
   #acknowledged(sentMs: number): void {
+    const nowMs = this.#clock.nowMs()
     this.#sentMs = undefined
-    if (this.#silentSinceMs !== undefined) this.#silentSinceMs = this.#clock.nowMs()
-    const lateMs = this.#clock.nowMs() - this.#lease.renewAtMs
-    this.#lease.onRenewed(sentMs, this.#clock.nowMs())
-    this.#nextMs = this.#lease.renewAtMs
-    this.#check()
+    if (this.#silentSinceMs !== undefined) this.#silentSinceMs = nowMs
+    const lateMs = nowMs - this.#lease.renewAtMs
+    this.#lease.onRenewed(sentMs, nowMs)
+    this.#nextMs = this.#lease.renewAtMs + (this.#isTakenAlong ? this.#lease.ttlMs * FOLLOW_SHARE : 0)
+    this.#isTakenAlong = false
+    // Even if the next renewal is due, it waits for the timer: the rest of its batch is acknowledged by then, and can join it.
+    this.state(nowMs)
+    this.#arm()
     if (this.#state !== 'lost' && lateMs > this.#lease.ttlMs * LATE_SHARE) this.#listener.onLate(lateMs)
   }
 
@@ -193,7 +201,7 @@ export class LeaseRenewer implements RenewedTogether {
   #renew(nowMs: number, isRegular: boolean): void {
     this.#sentMs = nowMs
     if (this.#silentSinceMs !== undefined) this.#silenceMsMax *= 2
-    if (!isRegular || !this.#group?.renew(this)) this.#listener.sendRenewal()
+    if (!isRegular || !this.#group?.renew(this, nowMs)) this.#listener.sendRenewal()
   }
 
   #change(state: LeaseState): void {

@@ -8,9 +8,9 @@ const BATCH_MAX = 1_000
 export interface RenewedTogether {
   readonly credentials: SessionCredentials
   /** Its renewal is due, or soon will be, and none is in flight. */
-  isReadyForBatch(): boolean
+  isReadyForBatch(nowMs: number): boolean
   /** Called before the batch is sent. `batch` only identifies it, and `place` counts from 0. */
-  onBatched(batch: object, place: number): void
+  onBatched(batch: object, place: number, nowMs: number): void
   onBatchEnded(batch: object, isRenewed: boolean): void
 }
 
@@ -49,12 +49,12 @@ export class RenewalGroup {
   }
 
   /** Returns false, and sends nothing, if no other member is ready. */
-  renew(due: RenewedTogether): boolean {
+  renew(due: RenewedTogether, nowMs: number): boolean {
     const batch = [due]
     for (const member of this.#members)
-      if (member !== due && batch.length < BATCH_MAX && member.isReadyForBatch()) batch.push(member)
+      if (member !== due && batch.length < BATCH_MAX && member.isReadyForBatch(nowMs)) batch.push(member)
     if (batch.length === 1) return false
-    for (const [place, member] of batch.entries()) member.onBatched(batch, place)
+    for (const [place, member] of batch.entries()) member.onBatched(batch, place, nowMs)
     const sessions = batch.map(({ credentials }) => credentials)
     const cancel = this.#channel.renew(sessions, (ttlsMs) => {
       this.#cancels.delete(cancel)

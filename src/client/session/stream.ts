@@ -11,6 +11,7 @@ import type {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Link, Ports, Problem, RenewalChannel } from '../ports.js'
+import { type AttemptTurn, AttemptWindow } from './attempt-window.js'
 import { backoffMs } from './backoff.js'
 import { Outbox } from './outbox.js'
 import { addressesToAsk, findRival, foundingOf } from './rival-check.js'
@@ -37,12 +38,16 @@ interface LinkAttempt {
   readonly helloSentMs: number
 }
 
+interface StreamTurn extends AttemptTurn {
+  readonly window: AttemptWindow
+  /** Taken because the attached node did not reply. */
+  readonly isForSilence: boolean
+}
+
 /** A connection that has yet to be welcomed. */
 interface Attempt extends LinkAttempt {
   /** Dropped with the welcome: the handlers of the link keep the attempt for as long as the session lives. */
   timeout: Timer | undefined
-  /** Made because the attached node did not reply. */
-  readonly isForSilence: boolean
   /** Its hello asks for a new session. */
   readonly isOpening: boolean
   /** The welcome and the frames after it, while other nodes are asked about this one. */
@@ -87,6 +92,8 @@ export class SessionStream {
   readonly #attemptTimeout: AttemptTimeout
   readonly #outbox: Outbox
   #attached: AttachedLink | undefined
+  /** From the choice of an address until the end of the attempt there. */
+  #turn: StreamTurn | undefined
   #attempt: Attempt | undefined
   #retry: Timer | undefined
   #move: Timer | undefined
@@ -127,7 +134,7 @@ export class SessionStream {
 
   /** Looks for another node, and keeps the attached one until then. Has no effect while that is in progress. */
   findNode(isForSilence = false): void {
-    if (this.#isStopped || this.#attempt !== undefined || this.#retry !== undefined) return
+    if (this.#isStopped || this.#turn !== undefined || this.#retry !== undefined) return
     this.#connect(this.#route.next(this.#attached?.address), isForSilence)
   }
 
@@ -136,7 +143,7 @@ export class SessionStream {
    * progress again just before it is answered, and make a slow cluster slower.
    */
   stay(): void {
-    if (this.#attached !== undefined && this.#attempt?.isForSilence) this.#abandonAttempt()
+    if (this.#attached !== undefined && this.#turn?.isForSilence) this.#abandonAttempt()
   }
 
   /** Leaves the attached node as if its stream had broken. */
@@ -156,6 +163,19 @@ export class SessionStream {
 
   #connect(address: string, isForSilence = false): void {
     this.#route.trying(address)
+    const window = AttemptWindow.at(this.#ports.clock, address)
+    this.#turn = {
+      previous: undefined,
+      next: undefined,
+      window,
+      isForSilence,
+      start: () => this.#sendHello(address),
+      fail: (problem) => this.#attemptFailed(address, problem),
+    }
+    window.enter(this.#turn)
+  }
+
+  #sendHello(address: string): void {
     const helloSentMs = this.#ports.clock.nowMs()
     const link = this.#ports.connector.attach(address, {
       onFrame: (frame) => this.#check(attempt, frame),
@@ -167,8 +187,9 @@ export class SessionStream {
     const timeout = this.#ports.clock.after(timeoutMs, () => {
       this.#timeouts ??= new Map()
       this.#timeouts.set(address, timeouts + 1)
-      link.close()
-      this.#closed(attempt, new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`))
+      const problem = new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`)
+      this.#turn?.window.failWaiting(problem)
+      this.#closed(attempt, problem)
     })
     const hello = this.#listener.hello()
     const attempt: Attempt = {
@@ -176,7 +197,6 @@ export class SessionStream {
       address,
       helloSentMs,
       timeout,
-      isForSilence,
       isOpening: hello.session?.id === 0,
     }
     this.#attempt = attempt
@@ -219,6 +239,7 @@ export class SessionStream {
     attempt.timeout = undefined
     this.#timeouts = undefined
     this.#attempt = undefined
+    this.#leaveTurn()
     this.#attached?.link.close()
     this.#outbox.clear()
     this.#attached = { link, address, helloSentMs, nodeId, sinceMs: this.#ports.clock.nowMs() }
@@ -229,12 +250,13 @@ export class SessionStream {
   }
 
   #closed(from: LinkAttempt, problem: Problem): void {
-    if (from === this.#attempt) {
-      this.#abandonAttempt()
-      this.#failed(from.address, problem)
-    } else if (this.#attached?.link === from.link) {
-      this.#broken(this.#attached, problem)
-    }
+    if (from === this.#attempt) this.#attemptFailed(from.address, problem)
+    else if (this.#attached?.link === from.link) this.#broken(this.#attached, problem)
+  }
+
+  #attemptFailed(address: string, problem: Problem): void {
+    this.#abandonAttempt()
+    this.#failed(address, problem)
   }
 
   #broken(attached: AttachedLink, problem: Problem): void {
@@ -252,7 +274,7 @@ export class SessionStream {
     if (this.#isStopped) return
     this.#route.onFailed(address, problem)
     if (problem instanceof RefusedError) this.#listener.onRefused(problem)
-    if (this.#isStopped || this.#attached !== undefined || this.#attempt !== undefined) return
+    if (this.#isStopped || this.#attached !== undefined || this.#turn !== undefined) return
     const pauseMs = backoffMs(this.#failures++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#ports.random)
     this.#retry = this.#ports.clock.after(pauseMs, () => {
       this.#retry = undefined
@@ -283,7 +305,7 @@ export class SessionStream {
 
   #moveTo(leaderId: number): void {
     const address = this.#route.leaderAddress
-    if (address === undefined || this.#attempt !== undefined) return
+    if (address === undefined || this.#turn !== undefined) return
     this.#moves++
     this.#triedLeader = leaderId
     this.#connect(address)
@@ -298,5 +320,11 @@ export class SessionStream {
     this.#attempt?.timeout?.cancel()
     this.#attempt?.link.close()
     this.#attempt = undefined
+    this.#leaveTurn()
+  }
+
+  #leaveTurn(): void {
+    this.#turn?.window.leave(this.#turn)
+    this.#turn = undefined
   }
 }
