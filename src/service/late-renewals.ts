@@ -1,7 +1,9 @@
 import type { Replica } from '../replica/replica.js'
 
 /** Clients renew a session when a third of its TTL has passed. If less than this part is left, something holds them up. */
-const PART_LEFT = 1 / 3
+const PART_LEFT = 1 / 2
+/** With less than this part left, a renewal is reported as late. */
+const REPORTED_PART_LEFT = 1 / 3
 /** This many late renewals within one period are overload, and not a few clients with a habit of their own. */
 const OVERLOAD = { lateRenewals: 2_000, periodMs: 2_000 } as const
 
@@ -24,8 +26,9 @@ export class LateRenewals {
     const session = this.#replica.machine.sessions.get(id)
     if (session === undefined) return
     const nowMs = this.#replica.clusterNow()
-    if (session.expiry.at - nowMs >= session.ttlMs * PART_LEFT) return
-    this.#count++
+    const partLeft = (session.expiry.at - nowMs) / session.ttlMs
+    if (!(partLeft < PART_LEFT)) return
+    if (partLeft < REPORTED_PART_LEFT) this.#count++
     if (nowMs - this.#current.sinceMs >= OVERLOAD.periodMs) {
       this.#previous = this.#current
       this.#current = new LatePeriod(nowMs)

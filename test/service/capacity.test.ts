@@ -33,10 +33,11 @@ describe('a node at its capacity', () => {
       principal: { name, roles: [] },
     })
     node.submit(opening(1))
-    await node.clock.pass(19_000)
+    await node.clock.pass(14_000)
     for (let k = 0; k < 2_000; k++) context.lateRenewals.onRenewal(1)
     await node.clock.pass(2_000)
     for (let k = 0; k < 1_999; k++) context.lateRenewals.onRenewal(1)
+    assert.equal(context.lateRenewals.count, 0, 'the metric counts only those that are much later')
     assert.equal(codeOf(opening(2)), undefined)
     assert.equal(codeOf(keepAlive(1, 1)), undefined)
     assert.equal(codeOf(opening(3)), 'BUSY')

@@ -15,11 +15,8 @@ const UNANSWERED_MS = 1_000
 const LATE_SHARE = 1 / 6
 /** A session joins the batch of another one this share of its TTL before it is due. That is half of the time between renewals. */
 const EARLY_SHARE = 1 / 6
-/**
- * Each session of a batch waits this share of the timeout longer than the one before it. If a thousand looked for
- * another node at once whenever theirs was slow for a moment, their hellos would overload the cluster.
- */
-const STAGGER_SHARE = 1 / 500
+/** A session that was taken along waits this share of its TTL for the reply, unless it is left behind. */
+const PATIENCE_SHARE = 1 / 4
 /** A session that was taken along is due this share of its TTL later. It is then taken along again before its timer fires. */
 const FOLLOW_SHARE = 1 / 20
 
@@ -126,12 +123,21 @@ export class LeaseRenewer implements RenewedTogether {
   }
 
   /** A session that is early waits at least until it is due, so its timer can stay as it is. */
-  onBatched(batch: object, place: number, nowMs: number): void {
+  onBatched(batch: object, isTakenAlong: boolean, nowMs: number): void {
+    const { renewalTimeoutMs, ttlMs } = this.#lease
     this.#batch = batch
-    this.#isTakenAlong = place > 0
+    this.#isTakenAlong = isTakenAlong
     this.#sentMs = nowMs
-    const timeoutMs = this.#lease.renewalTimeoutMs * (1 + place * STAGGER_SHARE)
-    this.#nextMs = Math.max(this.#nextMs, this.#sentMs + timeoutMs)
+    this.#nextMs = Math.max(
+      this.#nextMs,
+      nowMs + Math.max(renewalTimeoutMs, isTakenAlong ? ttlMs * PATIENCE_SHARE : 0),
+    )
+  }
+
+  onLeftBehind(batch: object): void {
+    if (batch !== this.#batch) return
+    this.#nextMs = this.#sentMs! + this.#lease.renewalTimeoutMs
+    this.#arm()
   }
 
   onBatchEnded(batch: object, isRenewed: boolean): void {
@@ -139,7 +145,10 @@ export class LeaseRenewer implements RenewedTogether {
     this.#batch = undefined
     if (isRenewed) return this.onRenewed()
     this.#sentMs = this.#clock.nowMs()
+    this.#nextMs = this.#sentMs + this.#lease.renewalTimeoutMs
+    this.#isTakenAlong = false
     this.#listener.sendRenewal()
+    this.#arm()
   }
 
   /** The renewal in flight was refused with a transient error, as when there is no leader. */
