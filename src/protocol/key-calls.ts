@@ -232,7 +232,22 @@ export interface LeaseDetails extends LeaseResponse {
   readonly keys: readonly KeyId[]
 }
 
-const packr = new Packr({ useRecords: false, int64AsType: 'number' })
+/** Both ends know these lists of fields, so a swap and its response carry only values. Other objects carry their own list. */
+const STRUCTURES = [
+  ['keys', 'label'],
+  ['name', 'key', 'seen', 'write'],
+  ['kind'],
+  ['kind', 'ttlMs'],
+  ['kind', 'lease'],
+  ['kind', 'value', 'lifetime', 'isNewHolder'],
+  ['outcome', 'revision', 'keys'],
+  ['revision', 'token'],
+]
+const packr = new Packr({
+  structures: STRUCTURES,
+  maxSharedStructures: STRUCTURES.length,
+  int64AsType: 'number',
+})
 
 /** Without its optional add-on, msgpackr drops a byte order mark at the beginning of a text: that would be another name. */
 function checkNames({ keys = [], queues = [] }: Partial<KeysQuery>): void {

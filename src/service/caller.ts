@@ -12,7 +12,7 @@ export interface ConnectedClient {
   /** Until the caller's own deadline; infinite if there is none. */
   readonly remainingMs: number
   /** `action` is called once if the caller has left, or leaves before the call has ended. It is never called synchronously. */
-  onGone(action: () => void): void
+  readonly onGone: (action: () => void) => void
 }
 
 /** The same, and whether it may make this call. */

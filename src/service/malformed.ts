@@ -17,7 +17,7 @@ const FIELDS_MAX: { readonly [M in AnyMethod]?: number } = {
 }
 
 /** Decodes a received request. @throws RefusalError if the bytes are not that message */
-export type Undecoded<Request> = () => Request | Promise<Request>
+export type Undecoded<Request> = () => Request
 
 export function malformedRefusal(): RefusalError {
   const hint = `whole numbers are at most 2^53 - 1 and never negative; a request has at most ${REQUEST_LIMITS.fieldsMax} fields`

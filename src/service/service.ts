@@ -9,6 +9,7 @@ import {
 } from '../protocol/methods.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { AccessCalls } from './access-calls.js'
+import type { EndAudit } from './audit.js'
 import { Backups } from './backups.js'
 import { BatchedRenewals } from './batched-renewals.js'
 import { encodedInStep } from './call-step.js'
@@ -75,11 +76,9 @@ export class Service {
     decode: Undecoded<RequestTo<M>>,
     client: ConnectedClient,
   ): Promise<Buffer> {
-    const perform = (request: RequestTo<M>) => this.#perform(method, request, client)
-    const response =
-      method === 'setAccessPolicy'
-        ? await this.#policyRequests.admit(client, decode, perform)
-        : await perform(await decode())
+    const response = await (method === 'setAccessPolicy'
+      ? this.#policyRequests.admit(client, decode, (request) => this.#perform(method, request, client))
+      : this.#perform(method, decode(), client))
     return Buffer.isBuffer(response) ? response : await this.#encoded(method, response, client)
   }
 
@@ -90,12 +89,12 @@ export class Service {
     return encodedInStep(readQueue, client, definition, () => response)
   }
 
-  async #perform<M extends UnaryMethod>(
+  #perform<M extends UnaryMethod>(
     method: M,
     request: RequestTo<M>,
     client: ConnectedClient,
   ): Promise<unknown> {
-    return await audited(method, request, client, async () => {
+    return audited(method, request, client, async () => {
       checkRequestNames(request)
       const caller = this.#callerOf(method, request, client)
       const response = await this.#unary[method](request, caller)
@@ -121,25 +120,28 @@ export class Service {
   }
 
   #callerOf<M extends AnyMethod>(method: M, request: RequestTo<M>, client: ConnectedClient): Caller {
-    const { principal } = client
+    const { connection, principal, audit, remainingMs, onGone } = client
     // `PolicyRequests` has checked the rate already, before it decoded the request.
     const isExempt = method === 'setAccessPolicy' || maintainsKeys(method, request)
     const tooMany = isExempt ? undefined : this.#frontEnd.rates.refusalOf(method, principal)
     if (tooMany !== undefined) throw tooMany
     const { replica } = this.#frontEnd.context
-    return { ...client, permission: Permission.for(method, request, principal, replica) }
+    const permission = Permission.for(method, request, principal, replica)
+    return { connection, principal, audit, remainingMs, onGone, permission }
   }
 }
 
 /** Tells the audit log, if there is one, how the call ends. */
-async function audited<T>(
+function audited<T>(
   method: AnyMethod,
   request: object,
   { audit }: ConnectedClient,
   perform: () => Promise<T>,
 ): Promise<T> {
-  if (audit === undefined) return await perform()
-  const end = audit(method, request)
+  return audit === undefined ? perform() : endedWith(audit(method, request), perform)
+}
+
+async function endedWith<T>(end: EndAudit, perform: () => Promise<T>): Promise<T> {
   try {
     const response = await perform()
     end('OK', response)
@@ -151,12 +153,13 @@ async function audited<T>(
 }
 
 /** The fields of reads that have a name, or the beginning of one. `user` has the name of a client, which is shorter. */
-const NAME_FIELDS = new Set(['name', 'prefix', 'after', 'resource', 'user'])
+const NAME_FIELDS = ['name', 'prefix', 'after', 'resource', 'user'] as const
 
 /** Reads have no command that `validateCommand` checks, and keep their request while they wait. Throws a `RefusalError`. */
 function checkRequestNames(request: object): void {
-  for (const [field, value] of Object.entries(request)) {
-    if (typeof value !== 'string' || !NAME_FIELDS.has(field)) continue
+  for (const field of NAME_FIELDS) {
+    const value = (request as Record<string, unknown>)[field]
+    if (typeof value !== 'string') continue
     const refused = checkText(field, value, field === 'name' ? 1 : 0, LIMITS.nameBytesMax)
     if (refused !== undefined) throw RefusalError.of(refused)
   }

@@ -12,18 +12,22 @@ const TIMEOUT_SHARE = 0.8
 /** gRPC needs up to 300 µs to end a call, later in the turn. */
 const STEPS_PER_ENDED_CALL = 4
 
+interface WaitingCall {
+  readonly leave: () => void
+  readonly stopListening: () => void
+  readonly timeout: Timer
+  readonly onFailed: (error: unknown) => void
+  responding: QueuedWork | undefined
+}
+
 /** A call that waits for the cluster, as long as its caller's deadline leaves time to refuse it. */
 export class TimedCall implements OpenCall {
   readonly needsLeader = true
   readonly principal: ClientIdentity
   readonly #connection: unknown
   readonly #replyQueue: WorkQueue
-  readonly #leave: () => void
-  readonly #stopListening: () => void
-  readonly #timeout: Timer
-  readonly #onFailed: (error: unknown) => void
-  #responding: QueuedWork | undefined
-  #isOver = false
+  /** Undefined when the call is over: a set that it has left can keep it until the next full collection, but not its request. */
+  #waiting: WaitingCall | undefined
 
   /**
    * `onFailed` is called once if the node can't serve the call, the caller leaves, the time is over, or `respond` fails; `late` returns
@@ -39,18 +43,19 @@ export class TimedCall implements OpenCall {
     this.principal = caller.principal
     this.#connection = caller.connection
     this.#replyQueue = frontEnd.context.replyQueue
-    this.#onFailed = onFailed
-    this.#leave = frontEnd.enter(this)
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
-    this.#timeout = queuedTimer(frontEnd.context, caller.connection, limitMs, () =>
-      this.refuse(late(limitMs)),
-    )
-    this.#stopListening = listenWhileWaiting(caller, () => this.refuse(CALLER_LEFT))
+    this.#waiting = {
+      leave: frontEnd.enter(this),
+      timeout: queuedTimer(frontEnd.context, caller.connection, limitMs, () => this.refuse(late(limitMs))),
+      stopListening: listenWhileWaiting(caller, () => this.refuse(CALLER_LEFT)),
+      onFailed,
+      responding: undefined,
+    }
   }
 
   /** From now on it waits as long as it takes. */
   removeTimeout(): void {
-    this.#timeout.cancel()
+    this.#waiting?.timeout.cancel()
   }
 
   /**
@@ -58,40 +63,46 @@ export class TimedCall implements OpenCall {
    * response. If that throws, the call fails.
    */
   respond(queue: WorkQueue, make: () => Buffer, onResponse: (response: Buffer) => void): void {
-    this.#responding = queue.add(this.#connection, () => {
-      this.end()
+    this.#endInStep(queue, ({ onFailed }) => {
       queue.spend(STEPS_PER_ENDED_CALL)
       try {
         onResponse(charged(queue, make()))
       } catch (error) {
-        this.#onFailed(error)
+        onFailed(error)
       }
-      return false
     })
   }
 
   /** As `respond`, for a handler that goes on to make a small response. That is an ordinary step of the reply queue. */
   resume(action: () => void): void {
-    this.#responding = this.#replyQueue.add(this.#connection, () => {
-      this.end()
-      action()
-      return false
-    })
+    this.#endInStep(this.#replyQueue, action)
   }
 
   refuse(refusal: RefusalError): void {
-    if (this.#isOver) return
+    const waiting = this.#waiting
+    if (waiting === undefined) return
     this.end()
     this.#replyQueue.spend(STEPS_PER_ENDED_CALL)
-    this.#responding?.cancel()
-    this.#onFailed(refusal)
+    waiting.responding?.cancel()
+    waiting.onFailed(refusal)
   }
 
   /** The call has its response. */
   end(): void {
-    this.#isOver = true
-    this.#timeout.cancel()
-    this.#stopListening()
-    this.#leave()
+    const waiting = this.#waiting
+    this.#waiting = undefined
+    waiting?.timeout.cancel()
+    waiting?.stopListening()
+    waiting?.leave()
+  }
+
+  #endInStep(queue: WorkQueue, action: (waiting: WaitingCall) => void): void {
+    const waiting = this.#waiting
+    if (waiting === undefined) return
+    waiting.responding = queue.add(this.#connection, () => {
+      this.end()
+      action(waiting)
+      return false
+    })
   }
 }
