@@ -171,6 +171,8 @@ export interface SwapRequest {
   readonly keys: readonly SwappedKey[]
   /** Shown to operators as the session of each new key without a lease: the protocol and the client. Text of up to 256 bytes. */
   readonly label: string
+  /** If it has the writes of several requests of the client: how many count toward the user's rate. */
+  readonly requests?: number
 }
 
 export interface WrittenKey {
@@ -235,6 +237,7 @@ export interface LeaseDetails extends LeaseResponse {
 /** Both ends know these lists of fields, so a swap and its response carry only values. Other objects carry their own list. */
 const STRUCTURES = [
   ['keys', 'label'],
+  ['keys', 'label', 'requests'],
   ['name', 'key', 'seen', 'write'],
   ['kind'],
   ['kind', 'ttlMs'],

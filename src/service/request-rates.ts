@@ -17,8 +17,11 @@ export class RequestRates {
     this.#context = context
   }
 
-  /** `BUSY` if the quota of the user does not allow this request now. `name`: of a call, or of an operation. */
-  refusalOf(name: string, principal: ClientIdentity): RefusalError | undefined {
+  /**
+   * `BUSY` if the quota of the user does not allow this request now. `name`: of a call, or of an operation. A call that stands for
+   * several `requests` is not counted if it is refused: they then come one by one.
+   */
+  refusalOf(name: string, principal: ClientIdentity, requests = 1): RefusalError | undefined {
     const { policy, rules } = this.#context.replica.machine.access
     if (!policy.isEnabled || ESSENTIAL_CALLS.has(name)) return undefined
     const { requestsPerSecond: max } = rules.quotaOf(principal)
@@ -28,10 +31,12 @@ export class RequestRates {
       this.#sinceMs = nowMs
       this.#countByUser.clear()
     }
-    const count = this.#countByUser.get(principal.name) ?? 0
-    this.#countByUser.set(principal.name, count + 1)
-    if (count < max) return undefined
-    this.refused++
+    const count = (this.#countByUser.get(principal.name) ?? 0) + requests
+    if (count <= max) {
+      this.#countByUser.set(principal.name, count)
+      return undefined
+    }
+    if (requests === 1) this.refused++
     return new RefusalError(
       'BUSY',
       `at most ${max} requests of this user per second on one node; repeat it later`,

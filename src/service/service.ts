@@ -1,5 +1,6 @@
 import { checkText } from '../machine/commands/fields.js'
 import { LIMITS } from '../machine/commands/limits.js'
+import type { SwapRequest } from '../protocol/key-calls.js'
 import {
   type AnyMethod,
   METHODS,
@@ -123,7 +124,8 @@ export class Service {
     const { connection, principal, audit, remainingMs, onGone } = client
     // `PolicyRequests` has checked the rate already, before it decoded the request.
     const isExempt = method === 'setAccessPolicy' || maintainsKeys(method, request)
-    const tooMany = isExempt ? undefined : this.#frontEnd.rates.refusalOf(method, principal)
+    const requests = method === 'swap' ? (request as SwapRequest).requests : 1
+    const tooMany = isExempt ? undefined : this.#frontEnd.rates.refusalOf(method, principal, requests)
     if (tooMany !== undefined) throw tooMany
     const { replica } = this.#frontEnd.context
     const permission = Permission.for(method, request, principal, replica)

@@ -172,6 +172,18 @@ describe('the calls for keys', () => {
     assert.equal((await swap(served, { seen: extended.revision, write: REMOVE })).outcome, 'applied')
   })
 
+  it('count a merged swap toward the rate as its requests, and not at all if it is refused', async () => {
+    const served = await ServedNode.start()
+    await served.setRules({ ann: [allow('acquire', '')] }, { requestsPerSecond: 3 })
+    const merged = (...names: string[]) => {
+      const keys = names.map((name) => ({ name, key: '', seen: ABSENT, write: put('v') }))
+      return endOf(served.call('swap', { keys, label: '', requests: names.length }, 'ann'))
+    }
+    const ends = [await merged('a', 'b'), await merged('c', 'd'), await merged('c'), await merged('d')]
+    assert.deepEqual(ends, ['OK', 'BUSY', 'OK', 'BUSY'])
+    assert.equal(served.node.frontEnd.rates.refused, 1)
+  })
+
   it('show and change only what the roles allow, and audit a removal by force (P12)', async () => {
     const served = await ServedNode.start()
     const acquires = allow('acquire', 'd')

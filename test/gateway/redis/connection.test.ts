@@ -242,7 +242,7 @@ describe('a pipeline', () => {
         ['SETNX slow 1', ':1'],
         ['GET slow', '$1 1'],
         ['PING', '+PONG'],
-        ['SETNX quick 2', ':1'],
+        [`SETNX quick ${'too long to be merged '.repeat(20).replaceAll(' ', '-')}`, ':1'],
       ])
       await eventually('the later key is set', 30_000, () => port.keys.get('quick'))
       assert.deepEqual(port.calls, ['swap', 'swap'])
@@ -260,10 +260,11 @@ describe('a pipeline', () => {
 
   itWithClient('has at most 512 commands in progress', async (client, port) => {
     let [running, most] = [0, 0]
-    port.before = async () => {
-      most = Math.max(most, ++running)
+    port.before = async (_, { keys }) => {
+      running += keys.length
+      most = Math.max(most, running)
       await eventually('the pipeline is full', 30_000, () => most >= 512 || undefined)
-      running--
+      running -= keys.length
     }
     await expectReplies(
       client,
@@ -310,6 +311,68 @@ describe('a pipeline', () => {
     const replies = await Promise.all([other.line('EXISTS a'), other.send('*x\r\n'), other.line('DEL a')])
     assert.deepEqual(replies, [':1', '-ERR Protocol error: invalid multibulk length', 'closed'])
   })
+})
+
+describe('the locks of one pipeline', () => {
+  const KEYS = ['a', 'b', 'c']
+  /** In one write, so that they arrive together. */
+  async function together(client, commands: string[][]): Promise<string[]> {
+    client.socket.cork()
+    const replies = commands.map((words) => client.call(...words))
+    client.socket.uncork()
+    return await Promise.all(replies)
+  }
+  const take = (client) =>
+    together(
+      client,
+      KEYS.map((key) => ['SETNX', key, `of-${key}`]),
+    )
+
+  itWithClient(
+    'are taken in one swap and released in another, each with its own token',
+    async (client, port) => {
+      const requests: unknown[] = []
+      port.before = (_, request) => void requests.push(request.requests)
+      assert.deepEqual(await take(client), [':1', ':1', ':1'])
+      assert.equal(new Set(KEYS.map((key) => port.keys.get(key).token)).size, 3)
+      const releases = KEYS.map((key) => ['EVAL', RELEASE, '1', key, `of-${key}`])
+      assert.deepEqual(await together(client, [...releases, ['SETNX', 'd', 'v']]), [':1', ':1', ':1', ':1'])
+      assert.deepEqual([requests, [...port.keys.keys()]], [[3, 3, undefined], ['d']])
+    },
+  )
+
+  itWithClient('are taken although one of them is held by another client', async (client, port) => {
+    await (await port.connect()).line('SETNX b other')
+    assert.deepEqual(await take(client), [':1', ':0', ':1'])
+    assert.equal(String(port.keys.get('b').value), 'other')
+  })
+
+  itWithClient(
+    'are taken although one of them is refused, and then no longer together',
+    async (client, port) => {
+      port.before = (_, { keys }) =>
+        keys.some(({ name }) => name === 'b') && refuse('PERMISSION_DENIED')('swap')
+      const [a, b, c] = await take(client)
+      assert.deepEqual([a, b!.split(' ')[0], c], [':1', '-NOPERM', ':1'])
+      port.calls.length = 0
+      await together(client, [
+        ['SETNX', 'x', 'v'],
+        ['SETNX', 'y', 'v'],
+      ])
+      assert.deepEqual(port.calls, ['swap', 'swap'])
+    },
+  )
+
+  for (const [code, error] of [
+    ['NO_LEADER', /^-UNKNOWN/],
+    ['INTERNAL', /^-UNKNOWN/],
+    ['NOT_LEADER', /^-TRYAGAIN/],
+  ] as const)
+    itWithClient(`are not sent again after ${code}`, async (client, port) => {
+      port.before = refuse(code)
+      for (const reply of await take(client)) assert.match(reply, error)
+      assert.deepEqual(port.calls, ['swap'])
+    })
 })
 
 describe('a node as Sentinel', () => {

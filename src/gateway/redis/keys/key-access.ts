@@ -15,6 +15,7 @@ import { REDIS_LIMITS } from '../limits.js'
 import { RespError, type RespReply, sizeOfReply } from '../resp/reply.js'
 import type { TimeSlice } from '../time-slice.js'
 import type { KeyOperation } from './key-commands.js'
+import { MergedSwaps } from './merged-swaps.js'
 import { type KnownKey, Overlay } from './overlay.js'
 
 const { attemptsMax, rememberedKeysMax, rememberedValueBytesMax, replyBytesMax } = REDIS_LIMITS
@@ -55,11 +56,13 @@ const NONE_KNOWN: KnownKeys = new Map()
 export class KeyAccess {
   readonly #options: KeyAccessOptions
   readonly #authorization: string
+  readonly #swaps: MergedSwaps
   readonly #remembered = new Map<string, KnownKey>()
 
   constructor(options: KeyAccessOptions, authorization: string) {
     this.#options = options
     this.#authorization = authorization
+    this.#swaps = new MergedSwaps((request) => options.calls.swap(request, authorization))
   }
 
   /** Rejects with a `RespError` if the core refuses. */
@@ -136,7 +139,7 @@ export class KeyAccess {
     }))
     let response: SwapResponse
     try {
-      response = await this.#options.calls.swap({ keys, label: this.#options.label() }, this.#authorization)
+      response = await this.#swaps.swap({ keys, label: this.#options.label() })
     } catch (error) {
       throw this.#errorOf(error, true)
     }
