@@ -171,7 +171,7 @@ export interface SwapRequest {
   readonly keys: readonly SwappedKey[]
   /** Shown to operators as the session of each new key without a lease: the protocol and the client. Text of up to 256 bytes. */
   readonly label: string
-  /** If it has the writes of several requests of the client: how many count toward the user's rate. */
+  /** How many requests count toward the user's rate; 1 by default. */
   readonly requests?: number
 }
 

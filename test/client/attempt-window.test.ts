@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { connectWith } from '../../src/client/connect.js'
-import { ATTEMPTS_MAX } from '../../src/client/session/attempt-window.js'
+import { FIRST_WINDOW } from '../../src/client/session/attempt-window.js'
 import { led, TTL_MS, World } from './peer.js'
 
 const MORE = 50
 const RENEWAL_MS = TTL_MS / 3
 
 /** More sessions than the window has room for, all attached to n1, which then sends nothing by itself. */
-async function crowd() {
+async function crowd(count = FIRST_WINDOW + MORE) {
   const world = new World()
   world.onDial = (link) => link.welcome()
-  const opening = Array.from({ length: ATTEMPTS_MAX + MORE }, () =>
+  const opening = Array.from({ length: count }, () =>
     connectWith(world.ports, 'n1:1,n2:1,n3:1', { ttlMs: TTL_MS }),
   )
   await world.clock.pass(0)
@@ -26,15 +26,27 @@ describe('the sessions of a process that look for another node at once', () => {
     const { world, keepers, at } = await crowd()
     for (const link of at(1)) link.say({ topology: led(2) })
     await world.clock.pass(100)
-    assert.equal(at(2).length, ATTEMPTS_MAX)
+    assert.equal(at(2).length, FIRST_WINDOW)
 
-    for (const link of at(2).slice(0, 10)) link.welcome()
+    at(2)[0]!.welcome()
+    await world.clock.pass(500)
+    assert.equal(at(2).length, FIRST_WINDOW + 2)
+
+    for (const link of at(2).slice(1, 10)) link.welcome()
     await world.clock.turn()
-    assert.equal(at(2).length, ATTEMPTS_MAX + 10)
+    assert.equal(at(2).length, FIRST_WINDOW + 2 + 9, 'slower welcomes do not widen the window')
 
     world.onDial = (link) => link.welcome()
     for (const link of at(2).slice(10)) link.welcome()
     await world.clock.pass(0)
+    assert.ok(keepers.every(({ session }) => session.nodeId === 2))
+  })
+
+  it('move in a few round trips to a node that is distant, but not busy', async () => {
+    const { world, keepers, at } = await crowd(7 * FIRST_WINDOW)
+    world.onDial = (link) => void world.clock.after(400, () => link.welcome())
+    for (const link of at(1)) link.break()
+    await world.clock.pass(3 * 400 + 100)
     assert.ok(keepers.every(({ session }) => session.nodeId === 2))
   })
 
@@ -43,7 +55,7 @@ describe('the sessions of a process that look for another node at once', () => {
     await world.clock.pass(RENEWAL_MS + 600)
     for (const link of at(1)) link.renewed()
     await world.clock.pass(100)
-    assert.equal(at(2).length, ATTEMPTS_MAX)
+    assert.equal(at(2).length, FIRST_WINDOW)
     assert.ok(at(2).every(({ closed }) => closed))
     assert.ok(keepers.every(({ session }) => session.nodeId === 1 && session.state === 'held'))
   })
@@ -53,7 +65,7 @@ describe('the sessions of a process that look for another node at once', () => {
     world.onDial = (link) => link.nodeId === 3 && link.welcome()
     for (const link of at(1)) link.break()
     await world.clock.pass(2_500)
-    assert.equal(at(2).length, ATTEMPTS_MAX)
+    assert.equal(at(2).length, FIRST_WINDOW)
     assert.ok(keepers.every(({ session }) => session.nodeId === 3))
   })
 
@@ -67,6 +79,6 @@ describe('the sessions of a process that look for another node at once', () => {
       link.answer(link.last('closeSession'), { $case: 'closeSession', value: {} } as never)
     await world.clock.turn()
     const again = await world.connect({}, 'n2:1')
-    assert.deepEqual([again.session.nodeId, at(2).length], [2, ATTEMPTS_MAX + 1])
+    assert.deepEqual([again.session.nodeId, at(2).length], [2, FIRST_WINDOW + 1])
   })
 })

@@ -3,7 +3,9 @@ import type { Clock } from '../../platform/clock.js'
 import type { Problem } from '../ports.js'
 
 /** Enough hellos to fill an entry of the log, and few enough that a renewal behind them is not late. */
-export const ATTEMPTS_MAX = 256
+export const FIRST_WINDOW = 256
+/** A welcome that takes longer than this multiple of the fastest one has waited behind others. */
+const QUEUED_FACTOR = 2
 
 /** A session that wants to attach at an address. */
 export interface AttemptTurn extends Linked<AttemptTurn> {
@@ -20,11 +22,15 @@ const windows = new WeakMap<Clock, Map<string, AttemptWindow>>()
  * Limits the hellos that one process has in flight to one address. When the leader changes or a node is slow, all of its sessions look
  * for another node at once. A hello costs both ends far more than a batched renewal, so tens of thousands of them would delay the
  * renewals until every session has expired.
+ *
+ * The window doubles with each round trip for as long as welcomes get no slower, so distance alone does not limit how many sessions move.
  */
 export class AttemptWindow {
   readonly #clock: Clock
   readonly #address: string
   readonly #waiting = new LinkedList<AttemptTurn>()
+  #size = FIRST_WINDOW
+  #fastestMs = Number.POSITIVE_INFINITY
   #started = 0
   #isAdmitting = false
 
@@ -55,6 +61,12 @@ export class AttemptWindow {
     else if (this.#started === 0) windows.get(this.#clock)!.delete(this.#address)
   }
 
+  /** Call it before `leave`. */
+  onWelcomed(tookMs: number): void {
+    this.#fastestMs = Math.min(this.#fastestMs, tookMs)
+    if (this.#waiting.size > 0 && tookMs <= this.#fastestMs * QUEUED_FACTOR) this.#size++
+  }
+
   /** An attempt has timed out. Otherwise the others would wait for the same dead node, one window after the other. */
   failWaiting(problem: Problem): void {
     for (const turn of [...this.#waiting]) if (this.#waiting.has(turn)) turn.fail(problem)
@@ -71,7 +83,7 @@ export class AttemptWindow {
   }
 
   #admit(): void {
-    while (this.#started < ATTEMPTS_MAX && this.#waiting.size > 0) {
+    while (this.#started < this.#size && this.#waiting.size > 0) {
       const turn = this.#waiting.oldest!
       this.#waiting.remove(turn)
       this.#started++

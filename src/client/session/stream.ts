@@ -239,6 +239,7 @@ export class SessionStream {
     attempt.timeout = undefined
     this.#timeouts = undefined
     this.#attempt = undefined
+    this.#turn?.window.onWelcomed(this.#ports.clock.nowMs() - helloSentMs)
     this.#leaveTurn()
     this.#attached?.link.close()
     this.#outbox.clear()

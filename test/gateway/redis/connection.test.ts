@@ -343,7 +343,12 @@ describe('the locks of one pipeline', () => {
 
   itWithClient('are taken although one of them is held by another client', async (client, port) => {
     await (await port.connect()).line('SETNX b other')
+    let counted = 0
+    port.before = (_, { requests = 1 }) => {
+      counted += requests
+    }
     assert.deepEqual(await take(client), [':1', ':0', ':1'])
+    assert.equal(counted, 3, 'each counts once toward the rate')
     assert.equal(String(port.keys.get('b').value), 'other')
   })
 

@@ -42,8 +42,10 @@ export class MergedSwaps {
     else this.#sendEach(swaps)
   }
 
-  #sendEach(swaps: readonly WaitingSwap[]): void {
-    for (const { request, resolve } of swaps) resolve(this.#send(request))
+  /** `isCounted`: they have counted toward the rate already, in a merged swap. */
+  #sendEach(swaps: readonly WaitingSwap[], isCounted = false): void {
+    for (const { request, resolve } of swaps)
+      resolve(this.#send(isCounted ? { ...request, requests: 0 } : request))
   }
 
   async #sendTogether(swaps: readonly WaitingSwap[]): Promise<void> {
@@ -59,9 +61,9 @@ export class MergedSwaps {
       }
       // A client that meets a quota or a permission does so again, and the audit log should name the key that was refused.
       this.#wasRefused = true
-      return this.#sendEach(swaps)
+      return this.#sendEach(swaps, (error as RefusalError).code !== 'BUSY')
     }
-    if (response.outcome === 'changed') return this.#sendEach(swaps)
+    if (response.outcome === 'changed') return this.#sendEach(swaps, true)
     const { revision, keys: written } = response
     for (const [k, { resolve }] of swaps.entries())
       resolve({ outcome: 'applied', revision, keys: [written[k]!] })
