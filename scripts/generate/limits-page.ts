@@ -44,7 +44,7 @@ export function limitsPage(): string {
 ${table(['what', 'at most'], totals)}
 
 These are the numbers at which the state machine refuses more, not what a cluster can sustain. On two cores, one cluster has been
-[measured](performance.md#capacity) with 50,000 live sessions, and with a million locks. [Overload](overload.md) has the limits of a node.
+[measured](performance.md#capacity) with 100,000 live sessions, and with a million locks. [Overload](overload.md) has the limits of a node.
 
 ## The search for deadlocks
 

@@ -16,7 +16,7 @@ const LATE_SHARE = 1 / 6
 /** A session joins the batch of another one this share of its TTL before it is due. That is half of the time between renewals. */
 const EARLY_SHARE = 1 / 6
 /** A session that was taken along waits this share of its TTL for the reply, unless it is left behind. */
-const PATIENCE_SHARE = 1 / 4
+const BATCH_TIMEOUT_SHARE = 1 / 4
 /** A session that was taken along is due this share of its TTL later. It is then taken along again before its timer fires. */
 const FOLLOW_SHARE = 1 / 20
 
@@ -130,7 +130,7 @@ export class LeaseRenewer implements RenewedTogether {
     this.#sentMs = nowMs
     this.#nextMs = Math.max(
       this.#nextMs,
-      nowMs + Math.max(renewalTimeoutMs, isTakenAlong ? ttlMs * PATIENCE_SHARE : 0),
+      nowMs + Math.max(renewalTimeoutMs, isTakenAlong ? ttlMs * BATCH_TIMEOUT_SHARE : 0),
     )
   }
 
