@@ -91,11 +91,16 @@ export class EtcdClient extends Actor {
     return revision !== undefined
   }
 
-  /** At that revision its key was the newest grant of the name, and had not ended. So the revision is a fencing token. */
+  /**
+   * At that revision its key was the newest grant of the name, and had not ended. So the revision is a fencing token. Members of a group
+   * don't count: they are granted next to any holder.
+   */
   #checkGranted({ name, lease }: RecipeParts, kind: string, revision: number): void {
     const { log, history } = this.#parts
     const changes = log.changesOf(name).filter((change) => change.revision <= revision)
-    const grant = changes.filter((change) => change.kind === 'granted').at(-1)
+    const grant = changes
+      .filter(({ kind, claim }) => kind === 'granted' && claim.mode.kind !== 'member')
+      .at(-1)
     if (
       grant === undefined ||
       grant.claim.queueKey !== BigInt(lease).toString(16) ||

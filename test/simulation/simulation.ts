@@ -234,8 +234,10 @@ export class Simulation {
       EXPIRED_WITHIN_MS,
       () => !this.#log.nameAttributes.some(({ until }) => until < Number.POSITIVE_INFINITY),
     )
-    await this.#demand('P8 durability: all nodes apply the whole log', LEADER_WITHIN_MS, () =>
-      this.#isSettled(),
+    await this.#demand(
+      'P8 durability: all nodes apply the whole log, and no work is left',
+      LEADER_WITHIN_MS,
+      () => this.#members.every(({ replica }) => this.#isSettled() && !replica.machine.hasWorkLeft),
     )
     await this.#demand('P10 availability: new requests are accepted again', LEADER_WITHIN_MS, () =>
       this.#members.every(({ shortage }) => shortage === undefined),
