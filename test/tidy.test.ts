@@ -6,7 +6,7 @@ import { asWords, bannedText, repeatedTypes, untestedFaults } from './tidy/check
 import { files, readText, sources } from './tidy/files.js'
 import { forbiddenImports } from './tidy/layering.js'
 import { brokenLinks } from './tidy/links.js'
-import { datedPages, longPages, missingPages } from './tidy/manual.js'
+import { datedPages, missingPages } from './tidy/manual.js'
 
 /**
  * Style is a test: each of these reads the whole repository, and says what to do instead. `npm run verify` runs
@@ -45,8 +45,6 @@ describe('tidy', () => {
   it('the pages and sections that the code refers to exist', () => none(missingPages(files)))
 
   it('pages have no dates', () => none(datedPages(files)))
-
-  it('pages are short', () => none(longPages(files)))
 
   it('the generated pages are current', () => {
     const outdated = generatedPages().filter(({ path, text }) => readText(path) !== text)

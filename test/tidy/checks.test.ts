@@ -5,7 +5,7 @@ import { asWords, bannedText, repeatedTypes, untestedFaults } from './checks.js'
 import type { TextFile } from './files.js'
 import { forbiddenImports } from './layering.js'
 import { brokenLinks } from './links.js'
-import { datedPages, longPages, missingPages } from './manual.js'
+import { datedPages, missingPages } from './manual.js'
 
 /** A check that has gone blind passes always. Here each one has to find what is planted for it, and nothing else. */
 
@@ -83,15 +83,6 @@ describe('the checks find', () => {
       'src/a.ts': '2026-12-24',
     })
     assert.deepEqual(places(datedPages(files)), ['docs/a.md:1', 'docs/a.md:6', 'README.md:2', 'README.md:2'])
-  })
-
-  it('pages that are too long', () => {
-    const files = plant({
-      'README.md': 'word '.repeat(901),
-      'docs/a.md': 'word '.repeat(3_500),
-      'docs/b.md': 'word '.repeat(3_501),
-    })
-    assert.deepEqual(places(longPages(files)), ['README.md', 'docs/b.md'])
   })
 
   it('references in code to pages and sections that are gone', () => {

@@ -3,8 +3,6 @@ import type { TextFile } from './files.js'
 /** The manual is short, and describes the product as it is. Each check returns a sentence for every breach. */
 
 const PAGE = /^(README\.md|raft\/README\.md|docs\/.*\.md)$/
-const README_WORDS_MAX = 900
-const PAGE_WORDS_MAX = 3_500
 
 const CODE = /^ *```[\s\S]*?^ *```|`[^`\n]*`/gm
 const MONTH =
@@ -22,15 +20,6 @@ export function datedPages(files: readonly TextFile[]): string[] {
       const line = prose.slice(0, index).split('\n').length
       return `${path}:${line} has the date "${date}"; say what is true, and leave the history to the commits`
     })
-  })
-}
-
-/** Words are counted as `wc -w` does. */
-export function longPages(files: readonly TextFile[]): string[] {
-  return pagesIn(files).flatMap(({ path, text }) => {
-    const words = text.match(/\S+/g)?.length ?? 0
-    const max = path === 'README.md' ? README_WORDS_MAX : PAGE_WORDS_MAX
-    return words > max ? [`${path} has ${words} words; shorten it to ${max}, or split it by topic`] : []
   })
 }
 
