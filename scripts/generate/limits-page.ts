@@ -43,8 +43,8 @@ export function limitsPage(): string {
 
 ${table(['what', 'at most'], totals)}
 
-These are the numbers at which the state machine refuses more, not what a cluster can sustain. On two cores, one cluster has been
-[measured](performance.md#capacity) with 100,000 live sessions, and with a million locks. [Overload](overload.md) has the limits of a node.
+These are the numbers at which the state machine refuses more, not what a cluster can sustain. [Performance](performance.md#capacity) has
+the measured capacity, and [Overload](overload.md) has the limits of a node.
 
 ## The search for deadlocks
 

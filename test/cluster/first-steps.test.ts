@@ -25,8 +25,8 @@ describe('a newcomer with "lockkeeper dev"', () => {
     await node.ended()
   })
 
-  it('takes a lock with the first program of the README, as a plain module', async () => {
-    const [{ code }] = blocksOf('README.md', { language: 'js' })
+  it('takes a lock with lock.mjs of the README, as a plain module', async () => {
+    const [{ code }] = blocksOf('README.md', { heading: 'Try it in your project', language: 'js' })
     assert.ok(code.includes("'127.0.0.1:7101'"))
     project.write('lock.mjs', code.replace('127.0.0.1:7101', client))
     assert.match(await project.run(process.execPath, 'lock.mjs'), /^only me, with fencing token \d+\n$/)
