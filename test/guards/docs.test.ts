@@ -194,6 +194,17 @@ describe('docs/use/fencing.md', { skip: NO_POSTGRES }, () => {
     await assert.rejects(run(PROOF), /NotFencedError/)
   })
 
+  it('has a short form in the README, which refuses a stale token', async () => {
+    const [{ code }] = blocksOf('README.md', { language: 'js' })
+    const program = code.replace('127.0.0.1:7101', served.address)
+    await using database = await SQL_LIBRARIES.pg(postgres.url)
+    await database.run('create table orders (id int, state text, fence bigint)')
+    await database.run("insert into orders values (42, 'open', 0)")
+    await run(program)
+    await database.run("update orders set fence = fence + 1000000 where state = 'paid'")
+    await assert.rejects(run(program), /Error: a later holder has written/)
+  })
+
   for (const [title, { server, code }] of Object.entries(EXAMPLES))
     it(`has working code for ${title}`, { skip: server !== undefined && SKIPS[server] }, async () => {
       await using started = server && (await DatabaseServer[server]())
