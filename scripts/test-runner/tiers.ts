@@ -24,7 +24,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     storage: 'storage/ recovery/',
     peers: 'transport/ membership/ tls/ dns/',
     platform: 'platform/',
-    api: 'service/ gateway/ attachments/ audit/ metrics/ protocol/',
+    api: 'service/ gateway/ attachments/ audit/ metrics/ protocol/ etcd/adapter etcd/confirmed-reads',
     client: 'client/ testing/',
     cli: 'cli/',
     releases: 'releases/',

@@ -152,6 +152,17 @@ describe('the etcd adapter', () => {
     assert.equal(await watches.next(), `0 DELETE chief/! PUT ${keyOf('chief', lease)}`)
   })
 
+  it('gives a Lock that has waited a token above all that were granted meanwhile (P2)', async () => {
+    const holder = await keeper.lock('fenced')
+    const waiting = client.lock('fenced', await client.grant())
+    await untilWaiters('fenced', 1)
+    const thief = await keeper.lock('fenced', { steal: true })
+    await thief.release()
+    const { revision } = (await waiting).header!
+    assert.ok(revision > thief.token && thief.token > holder.token)
+    assert.equal(revision, (await keeper.get('fenced')).holders[0]!.token)
+  })
+
   it('keeps the place of a repeated Lock when the first call is cancelled afterwards', async () => {
     const native = await keeper.lock('repeated')
     const lease = await client.grant()

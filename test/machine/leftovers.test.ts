@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Acquire, Command } from '../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
+import { SEEN } from '../../src/machine/keys/steps.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import {
   acquire,
@@ -17,6 +18,7 @@ import {
   SHARED,
 } from './commands.js'
 import { allow, GuardedMachine, named } from './guarded-machine.js'
+import { grantLease, openAdapter, put, swap } from './key-commands.js'
 
 const WORK_MAX = 8
 /** Claims that take about ten entries to remove. */
@@ -235,6 +237,18 @@ describe('a claim whose session is over', () => {
     assert.deepEqual(cluster.all(close(LARGE), permit), ['closed', 'BUSY'])
     cluster.drain()
     assert.deepEqual(cluster.all(permit), ['granted'])
+  })
+
+  it('makes a swap BUSY for good, because the adapter has reported it as not done (P5)', () => {
+    const cluster = new Cluster(3)
+    cluster.all(openAdapter(105), grantLease(5, 1, '7'))
+    cluster.many(() =>
+      cluster.claim(LARGE, 'door', { mode: { kind: 'permits', permits: 1, capacity: MANY } }),
+    )
+    const take = (seq: number) => swap(5, seq, put(SEEN.absent, { key: '7', lease: '7' }))
+    assert.deepEqual(cluster.all(close(LARGE), take(2)), ['closed', 'BUSY'])
+    cluster.drain()
+    assert.deepEqual(cluster.all(take(2), take(3)), ['BUSY', 'swapped'])
   })
 
   it('has left its group before the next member joins, so a barrier does not count it', () => {

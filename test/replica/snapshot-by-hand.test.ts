@@ -7,6 +7,7 @@ import { Sessions } from '../../src/machine/sessions.js'
 import type { Backup } from '../../src/replica/ports/snapshot.js'
 import { acquire, open } from '../machine/commands.js'
 import { portrait } from '../machine/portrait.js'
+import { streamByHand } from '../service/stream-by-hand.js'
 import { snapshotChunks } from '../suites/checkpoint.js'
 import { HandDrivenNode, heartbeat } from './hand-driven.js'
 
@@ -76,6 +77,18 @@ describe('a snapshot, chunk by chunk', () => {
         .map(({ to, message }) => [to, message.kind === 'append_entries_response' && message.index]),
       [[2, 10]],
     )
+  })
+
+  it('ends the streams of clients, whose replies and events it may have skipped', async () => {
+    const { node, give, offer, records, end } = await receiving(start)
+    const { state } = await streamByHand(node, 10, { id: 1, key: 101 })
+    await offer()
+    await give(records)
+    assert.equal(state.ending, undefined)
+    await give(end)
+    await node.clock.pass(10)
+    assert.equal(state.ending?.code, 'NO_LEADER')
+    assert.match(state.ending.message, /caught up by a snapshot/)
   })
 
   it('starts again if its sender has no chunk with the requested number, because it divides the checkpoint differently', async () => {

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { RAFT_DEFAULTS } from '../../raft/index.js'
+import { TURN_MS_MAX } from '../../src/replica/cluster-clock.js'
 import { Ticker } from '../../src/replica/ticker.js'
 import { FakeClock } from '../fake-clock.js'
-import { HandDrivenNode, open } from './hand-driven.js'
+import { HandDrivenNode, heartbeat, keepAlive, open } from './hand-driven.js'
 
 function ticking() {
   const clock = new FakeClock()
@@ -56,6 +58,37 @@ describe('an idle leader', () => {
       assert.equal(node.replica.machine.sessions.openCount, 1)
       await node.clock.pass(16)
       assert.equal(node.replica.machine.sessions.openCount, 0)
+    }
+  })
+
+  it('reads a renewal that has waited through a stall shortly before the deadline (fault 39)', async () => {
+    for (let ttlMs = 1_000; ttlMs < 1_060; ttlMs += 10) {
+      const node = await HandDrivenNode.leading()
+      node.submit(open(1, ttlMs))
+      await node.clock.pass(ttlMs - TURN_MS_MAX - 15)
+      node.clock.stall(5_000)
+      await node.clock.nextTurn()
+      node.submit(keepAlive(1, 1))
+      await node.clock.pass(500)
+      assert.equal(node.replica.machine.sessions.openCount, 1, `with a TTL of ${ttlMs} ms`)
+    }
+  })
+})
+
+describe('an idle follower', () => {
+  it('reads a heartbeat that has waited through a stall, before it starts an election', async () => {
+    for (const electionTicks of [RAFT_DEFAULTS.electionTicks, RAFT_DEFAULTS.electionTicks + 1]) {
+      const node = await HandDrivenNode.start({ voters: [1, 2, 3], raft: { electionTicks } })
+      const hasCampaigned = () => node.takeMessages().some(({ message }) => message.kind === 'request_vote')
+      node.hears(2, heartbeat(1))
+      await node.clock.pass(10 * electionTicks - 15)
+      node.clock.stall(5_000)
+      await node.clock.nextTurn()
+      node.hears(2, heartbeat(1))
+      await node.clock.pass(10 * electionTicks - 5)
+      assert.equal(hasCampaigned(), false)
+      await node.clock.pass(5)
+      assert.equal(hasCampaigned(), true)
     }
   })
 })
