@@ -67,7 +67,7 @@ it('links the span of a client that waits to that of the holder', async () => {
   const spans = new InMemorySpanExporter()
   const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }).getTracer('t')
   context.setGlobalContextManager(new AsyncLocalStorageContextManager())
-  const node = await OneNode.start()
+  const node = await OneNode.inline()
   await using holder = await connect(node.address, { traceParent })
   await using waiter = await connect(node.address, { traceParent })
   instrument(waiter, { tracer })

@@ -11,7 +11,7 @@ export class Served {
 
   constructor() {
     before(async () => {
-      this.#node = await OneNode.start()
+      this.#node = await OneNode.inline()
     })
     after(async () => {
       await Promise.all(this.#keepers.map((keeper) => keeper.close()))

@@ -36,7 +36,7 @@ class AuditedNode {
     const issuer = await TestIssuer.create('ES256')
     const directory = join(issuer.directory, 'audit')
     const audit = { directory, operations, maxFileBytes: 1_000_000, maxFiles: 10 }
-    return new AuditedNode(issuer, directory, await OneNode.start(1, { jwt: issuer.config, audit }))
+    return new AuditedNode(issuer, directory, await OneNode.inline(1, { jwt: issuer.config, audit }))
   }
 
   async stop(): Promise<void> {

@@ -19,7 +19,7 @@ describe('unary calls', () => {
   let mine: SessionCredentials
   let theirs: SessionCredentials
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
     mine = await node.openSession()
     theirs = await node.openSession()
   })

@@ -21,7 +21,7 @@ const TOO_LARGE = [...Array<number>(7).fill(0), 16]
 describe('malformed bytes', () => {
   let node: OneNode
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
   })
   after(() => node.stop())
 

@@ -8,7 +8,7 @@ import { acquire, CLOSE, helloOf, KEEP_ALIVE, newKey, RawStream, release, tokenO
 describe('hello', () => {
   let node: OneNode
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
   })
   after(() => node.stop())
 

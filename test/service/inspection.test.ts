@@ -26,8 +26,9 @@ describe('inspection', () => {
   let node: OneNode
   let stream: RawStream
   before(async () => {
-    node = await OneNode.start()
-    stream = await RawStream.attach(node.client)
+    node = await OneNode.inline()
+    // Nothing renews this session, which all tests share.
+    stream = await RawStream.attach(node.client, undefined, { ttlMs: 3_600_000 })
   })
   after(() => node.stop())
 

@@ -17,7 +17,7 @@ describe('calls about a claim that is held', () => {
   let theirs: SessionCredentials
   let seq = 0
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
     mine = await node.openSession()
     theirs = await node.openSession()
   })

@@ -12,7 +12,7 @@ describe('the log entries of a lock', () => {
   let first: RawStream
   let second: RawStream
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
     first = await RawStream.attach(node.client)
     second = await RawStream.attach(node.client)
   })

@@ -33,7 +33,7 @@ describe('names', () => {
   let session: SessionCredentials
   let seq = 0
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
     keeper = await connect(node.address)
     session = await node.openSession()
   })

@@ -15,7 +15,7 @@ const KNOWN_MS = 1_500
 describe('a node without a majority', () => {
   let node: OneNode
   before(async () => {
-    node = await OneNode.start(3)
+    node = await OneNode.inline(3)
   })
   after(() => node.stop())
 
@@ -90,7 +90,7 @@ describe('a node without a majority', () => {
   })
 
   it('lets the client give up in time, with an error that says what was tried', async () => {
-    const lonely = await OneNode.start(3)
+    const lonely = await OneNode.inline(3)
     const error = await connect(lonely.address, { connectTimeoutMs: 700 }).catch((problem: Error) => problem)
     assert.ok(error instanceof Error)
     assert.equal(error.name, 'ConnectError')

@@ -17,7 +17,7 @@ describe('a notice to a holder', () => {
   let operator: SessionCredentials
   let seq = 0
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
     operator = await node.openSession()
   })
   after(() => node.stop())

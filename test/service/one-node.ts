@@ -15,6 +15,7 @@ import * as wire from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { GatewayProcess } from '../../src/server/gateway-process.js'
 import { type RunningNode, startNode } from '../../src/server/start-node.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
+import { InlineGateway } from './inline-gateway.js'
 
 /** The requests of the unary calls, by the names of the calls. */
 export interface CallTypes {
@@ -78,6 +79,8 @@ export interface OneNodeOptions
   extends Partial<Pick<NodeConfig, 'tls' | 'jwt' | 'audit' | 'clients' | 'redis'>> {
   /** Of the generated client; without TLS by default. */
   readonly client?: ChannelCredentials
+  /** Runs the gateway in this process, which is cheaper. The node then has only its client port. */
+  readonly isInline?: boolean
 }
 
 /** A node in this process, with a generated client. Alone it is a cluster of one. */
@@ -114,7 +117,7 @@ export class OneNode {
   /** Resolves when it serves and has applied everything; with `members` above 1, where the others never start, when it listens. */
   static async start(
     members = 1,
-    { tls, jwt, audit, redis, client, clients = DEFAULT_CLIENTS }: OneNodeOptions = {},
+    { tls, jwt, audit, redis, client, clients = DEFAULT_CLIENTS, isInline = false }: OneNodeOptions = {},
   ): Promise<OneNode> {
     const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
     const addresses = await freeAddresses(2 * members + 1)
@@ -140,7 +143,7 @@ export class OneNode {
       redis,
     }
     const logger = createLogger('silent', {})
-    const gateway = new GatewayProcess(config, logger)
+    const gateway = new (isInline ? InlineGateway : GatewayProcess)(config, logger) as GatewayProcess
     const running = await startNode(config, {
       logger,
       gateway,
@@ -161,6 +164,10 @@ export class OneNode {
     if (members === 1)
       await until(async () => ((await node.call('getStatus', {})).topology?.leaderId ?? 0) !== 0)
     return node
+  }
+
+  static inline(members = 1, options: OneNodeOptions = {}): Promise<OneNode> {
+    return OneNode.start(members, { ...options, isInline: true })
   }
 
   /** Rejects with a `CallError`. */

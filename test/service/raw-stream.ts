@@ -65,9 +65,10 @@ export class RawStream {
   static async attach(
     client: LockkeeperClient,
     session: SessionCredentials = { id: 0, key: newKey() },
+    hello: Partial<ClientHello> = {},
   ): Promise<RawStream> {
     const stream = new RawStream(client)
-    stream.send(helloOf(session))
+    stream.send(helloOf(session, hello))
     await stream.welcome()
     return stream
   }

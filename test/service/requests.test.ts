@@ -11,7 +11,7 @@ describe('requests on a stream', () => {
   let holder: RawStream
   let other: RawStream
   before(async () => {
-    node = await OneNode.start()
+    node = await OneNode.inline()
     holder = await RawStream.attach(node.client)
     other = await RawStream.attach(node.client)
   })

@@ -68,7 +68,7 @@ describe('the standard services', () => {
   })
 
   it('health reports NOT_SERVING without a majority', async () => {
-    const lonely = await OneNode.start(3)
+    const lonely = await OneNode.inline(3)
     const client = new (healthV1())(lonely.address, credentials.createInsecure())
     const answer = await new Promise<{ status: string }>((resolve, reject) => {
       client.Check!({ service: '' }, (error: Error | null, response: { status: string }) =>
@@ -81,7 +81,7 @@ describe('the standard services', () => {
   })
 
   it('reflection serves the contract as it is written', async () => {
-    const asked = await OneNode.start()
+    const asked = await OneNode.inline()
     const client = new (reflectionV1())(asked.address, credentials.createInsecure())
     const stream = client.ServerReflectionInfo!()
     const answers: {
@@ -103,7 +103,7 @@ describe('the standard services', () => {
   })
 
   it('reflection is enough for a client in Go to read a refusal from the details of the status', async () => {
-    const asked = await OneNode.start()
+    const asked = await OneNode.inline()
     const url = `http://${asked.address}/lockkeeper.v1.Lockkeeper/GetName`
     const data = JSON.stringify({ name: 'x'.repeat(LIMITS.nameBytesMax + 1) })
     const options = ['curl', '--protocol', 'grpc', '--http2-prior-knowledge', '-d', data, url]

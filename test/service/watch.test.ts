@@ -23,7 +23,8 @@ describe('watching a name', () => {
   let stream: RawStream
   before(async () => {
     node = await OneNode.start()
-    stream = await RawStream.attach(node.client)
+    // Nothing renews this session, which all tests share.
+    stream = await RawStream.attach(node.client, undefined, { ttlMs: 3_600_000 })
   })
   after(() => node.stop())
 

@@ -35,7 +35,7 @@ describe('a node with TLS, for clients without a certificate', { timeout: 60_000
     await mkdir(tls)
     await writeFile(join(tls, 'ca.crt'), ca)
     const client = credentials.createFromSecureContext(context)
-    node = await OneNode.start(1, { tls: join(certs, 'nodes/1'), client })
+    node = await OneNode.inline(1, { tls: join(certs, 'nodes/1'), client })
   })
   after(async () => {
     await node.stop()
