@@ -105,7 +105,7 @@ export class Applier {
     return this.#index
   }
 
-  /** Its term; 0 if this process has applied none yet. */
+  /** Its term; 0 if this process has applied none yet, until `onCheckpointCurrent`. */
   get term(): Term {
     return this.#term
   }
@@ -145,6 +145,11 @@ export class Applier {
     if (this.isBehind && this.#next < APPLIED_MAX) return
     this.#entries.splice(0, this.#next)
     this.#next = 0
+  }
+
+  /** Nothing was committed after the checkpoint that this process started from, whose last entry has this term. */
+  onCheckpointCurrent(term: Term): void {
+    this.#term = term
   }
 
   /** The machine has been replaced by that of a peer's snapshot, which has applied all waiting entries, and more. */

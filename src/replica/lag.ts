@@ -28,6 +28,11 @@ export class Lag {
     return keepsUp ? 0 : Math.max(0, this.#committed - this.#appliedIndex())
   }
 
+  /** The greatest commit index that a leader has reported to this process; 0 before the first. */
+  get committed(): LogIndex {
+    return this.#committed
+  }
+
   /** The leader has committed the log up to here. To be called for each heartbeat, also without a change. */
   onCommitted(index: LogIndex): void {
     this.#committed = Math.max(this.#committed, index)

@@ -375,6 +375,7 @@ export class Replica {
    */
   #apply(): void {
     this.#applier.apply()
+    if (this.#applier.term === 0) this.#confirmCheckpoint()
     this.#disk.setPaused(this.#applier.isFarBehind)
     if (!this.#status.serving && this.#status.role === 'leader') this.#updateStatus(this.#parts.raft.status())
     this.#reads.onApplied(this.appliedIndex)
@@ -384,6 +385,13 @@ export class Replica {
       this.#applyPaused = false
       this.#turnSoon()
     })
+  }
+
+  /** An idle cluster has no entry for a restarted node to apply. Only the leader's commit index shows that its state is current. */
+  #confirmCheckpoint(): void {
+    if (this.appliedIndex === 0 || this.appliedIndex !== this.lag.committed) return
+    this.#applier.onCheckpointCurrent(this.#parts.raft.startAt(this.appliedIndex).term)
+    if (this.hasAppliedTerm) this.#handlers?.onTermApplied()
   }
 
   #carryOut(output: Output): void {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type CheckedParts, checksOf } from '../../src/server/readiness.js'
+import { open } from '../machine/commands.js'
 import { HandDrivenCluster } from './hand-driven-cluster.js'
-import { cycle, withOneLeftBehind } from './left-behind.js'
+import { ask, cycle, withOneLeftBehind } from './left-behind.js'
 
 function checks(replica: CheckedParts['replica'], readings: CheckedParts['reserves']['readings'] = []) {
   return checksOf({ replica, reserves: { readings }, fencedOff: () => '', certificateExpiresMs: 0 })
@@ -30,6 +31,27 @@ describe('the readiness of a node', () => {
         await cycle(cluster, leader)
         for (const { replica } of cluster.nodes) assert.deepEqual(failed(replica), [])
       }
+    })
+
+  for (const isIdle of [true, false])
+    it(`${isIdle ? 'passes' : 'fails'} after an orderly restart if ${isIdle ? 'no' : 'an'} entry was missed`, async () => {
+      const cluster = await HandDrivenCluster.start(3)
+      const leader = await cluster.leader()
+      await cluster.clock.pass(1_000)
+      const follower = cluster.nodes.find((node) => node !== leader)!
+      await Promise.all([follower.replica.checkpoint(), cluster.clock.pass(100)])
+      follower.crash()
+      if (!isIdle) await ask(cluster, leader, open(1))
+      cluster.copies = (item) =>
+        item.kind === 'raft' && item.message.kind === 'append_entries' && item.message.entries.length > 0
+          ? 0
+          : 1
+      await follower.boot()
+      assert.equal(follower.replica.appliedIndex, follower.replica.status.lastIndex)
+      cluster.heal()
+      await cluster.until('it knows the leader', () => follower.replica.status.leader === leader.id)
+      assert.deepEqual(failed(follower.replica), isIdle ? [] : ['caught-up'])
+      assert.equal(follower.frontEnd.isUpToDate, isIdle)
     })
 
   it('fails without a vote, and passes with little memory', async () => {
