@@ -11,6 +11,8 @@ export interface Job {
   readonly env?: NodeJS.ProcessEnv
   /** Nothing else may run next to it. */
   readonly isAlone?: boolean
+  /** It starts before the others. */
+  readonly isLong?: boolean
   /** Reads the output. Without it, the job counts as one test. */
   readonly count?: (output: string) => Counts
 }
@@ -31,7 +33,7 @@ export interface JobResult extends Counts {
 /** A job that takes longer is considered to hang. */
 const JOB_MS_MAX = 900_000
 
-/** Reads the output of `node --test --test-reporter=spec`. */
+/** Reads the output of `node --test-reporter=spec`. */
 export function countTests(output: string): Counts {
   const total = (name: string): number => lastNumber(output, new RegExp(`^ℹ ${name} (\\d+)$`, 'gm'))
   // The total of skipped tests leaves out whole suites, so the lines with a reason are collected.

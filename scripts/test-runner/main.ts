@@ -18,11 +18,14 @@ const home = mkdtempSync(join(tmpdir(), 'lockkeeper-home-'))
 process.on('exit', () => rmSync(home, { recursive: true, force: true }))
 process.on('SIGINT', () => process.exit(130))
 for (const name of Object.keys(process.env))
-  if (/^(XDG_|LOCKKEEPER_|FORCE_COLOR$)/.test(name)) delete process.env[name]
+  if (/^(XDG_|LOCKKEEPER_|FORCE_COLOR$|SOAK$)/.test(name)) delete process.env[name]
 // Node.js would parse the extra certificates at the start of every process, and tests connect only to this machine.
 Object.assign(process.env, { HOME: home, NODE_EXTRA_CA_CERTS: '' })
-// The shims of version managers need the real home directory to find Node.js.
-process.env.PATH = [dirname(process.execPath), process.env.PATH].join(delimiter)
+// The shims of version managers need the real home directory to find Node.js. A directory that is already on the PATH
+// keeps its place: /usr/bin would hide the Go and the Python that the user has chosen.
+const path = (process.env.PATH ?? '').split(delimiter)
+if (!path.includes(dirname(process.execPath)))
+  process.env.PATH = [dirname(process.execPath), ...path].join(delimiter)
 mkdirSync(LOGS, { recursive: true })
 
 for (const tier of tiers) await runTier(tier)

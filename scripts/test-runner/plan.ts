@@ -1,20 +1,30 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { countSeeds, countTests, type Job } from './job.js'
-import { partsOf, runsAlone, runsWithNewestNode, type Tier, testFiles } from './tiers.js'
+import {
+  doesMoreInSoak,
+  type Part,
+  partsOf,
+  runsAlone,
+  runsWithNewestNode,
+  sharedFolderOf,
+  startsFirst,
+  type Tier,
+  testFiles,
+} from './tiers.js'
 
 /** scripts/tools installs it. */
-const NEWEST_NODE = resolve('node_modules/.cache/deployment/bin')
-/** A test file that takes longer is considered to hang. */
-const TEST_MS_MAX = 600_000
+const NEWEST_NODE = resolve('node_modules/.cache/newest-node/bin')
+/** `--test` would start a second process for each file, and `--enable-source-maps` would parse the map of each module. */
+const NODE = ['node', '--test-reporter=spec'] as const
 /** A change to Raft or the machine needs thousands: npm run simulate. */
-const SEEDS = { default: 4, cluster: 36 } as const
+const SEEDS = { default: 2, cluster: 14, soak: 200 } as const
 
 /** The jobs of a tier, in the order in which they start. */
 export function jobsOf(tier: Tier): Job[] {
   const files = testFiles()
   const parts = partsOf(files).filter((part) => part.tier === tier)
-  const tests = parts.flatMap(({ name, files }) => files.map((file) => testJob(name, file)))
+  const tests = parts.flatMap(jobsOfPart)
   switch (tier) {
     case 'default':
       return [check('lint', 'biome', 'check'), check('lint', 'knip'), ...tests, seeds(1, SEEDS.default)]
@@ -23,17 +33,44 @@ export function jobsOf(tier: Tier): Job[] {
     case 'faults':
       return tests
     case 'integrations':
-      return [check('benchmarks', 'tsc', '-p', 'scripts'), ...tests, ...withNewestNode(files)]
+      return [check('scripts', 'tsc', '-p', 'scripts'), ...tests]
+    case 'soak':
+      return [
+        ...[...tests, ...atFullLength(files)].map((job) => ({ ...job, env: { SOAK: '1' } })),
+        ...withNewestNode(files),
+        seeds(1 + SEEDS.default + SEEDS.cluster, SEEDS.soak),
+      ]
+  }
+}
+
+function jobsOfPart({ tier, name, files }: Part): Job[] {
+  const folders = files.map((file) => (tier === 'default' ? sharedFolderOf(file) : undefined))
+  const filesOf = (folder?: string): string[] => files.filter((_, k) => folders[k] === folder)
+  return [...new Set(folders)].flatMap((folder) =>
+    folder === undefined
+      ? filesOf().map((file) => testJob(name, file))
+      : folderJob(name, folder, filesOf(folder)),
+  )
+}
+
+function folderJob(part: string, folder: string, files: readonly string[]): Job {
+  const paths = files.map((file) => `dist/test/${file}.test.js`)
+  return {
+    name: `test/${folder.slice(0, -1)}`,
+    part,
+    command: [...NODE, 'dist/scripts/test-runner/together.js', ...paths],
+    isLong: true,
+    count: countTests,
   }
 }
 
 function testJob(part: string, file: string): Job {
-  const options = ['--enable-source-maps', '--test', '--test-reporter=spec', `--test-timeout=${TEST_MS_MAX}`]
   return {
     name: `test/${file}.test.ts`,
     part,
-    command: ['node', ...options, `dist/test/${file}.test.js`],
+    command: [...NODE, `dist/test/${file}.test.js`],
     isAlone: runsAlone(file),
+    isLong: startsFirst(file),
     count: countTests,
   }
 }
@@ -54,6 +91,18 @@ function seeds(from: number, count: number): Job {
   }
 }
 
+function atFullLength(files: readonly string[]): Job[] {
+  return partsOf(files.filter(doesMoreInSoak))
+    .flatMap(({ tier, files }) => (tier === 'soak' ? [] : files))
+    .map((file) => repeatedJob('full length', file))
+}
+
+/** Its name differs from that of the file's usual job, so that it has its own log. */
+function repeatedJob(part: string, file: string): Job {
+  const job = testJob(part, file)
+  return { ...job, name: `${job.name} (${part})` }
+}
+
 function withNewestNode(files: readonly string[]): Job[] {
   const part = 'newest node'
   if (!existsSync(`${NEWEST_NODE}/node`)) {
@@ -61,8 +110,5 @@ function withNewestNode(files: readonly string[]): Job[] {
     return [{ name: part, part, command: ['true'], count: () => ({ passed: 0, failed: 0, skipped }) }]
   }
   const env = { PATH: `${NEWEST_NODE}:${process.env.PATH}` }
-  return files
-    .filter(runsWithNewestNode)
-    .map((file) => testJob(part, file))
-    .map((job) => ({ ...job, name: `${job.name} (${part})`, env }))
+  return files.filter(runsWithNewestNode).map((file) => ({ ...repeatedJob(part, file), env }))
 }

@@ -1,12 +1,13 @@
 import type { Job } from './job.js'
 
-/** Runs up to `width` jobs at a time, in their order, and then those that must be alone. */
+/** Runs up to `width` jobs at a time, the long ones first, and then those that must be alone. */
 export async function runAll(
   jobs: readonly Job[],
   width: number,
   run: (job: Job) => Promise<void>,
 ): Promise<void> {
   const waiting = jobs.filter(({ isAlone }) => !isAlone)
+  waiting.sort((a, b) => Number(b.isLong ?? false) - Number(a.isLong ?? false))
   const work = async (): Promise<void> => {
     for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) await run(job)
   }

@@ -1,6 +1,6 @@
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 
-const TIERS = ['default', 'cluster', 'faults', 'integrations'] as const
+const TIERS = ['default', 'cluster', 'faults', 'integrations', 'soak'] as const
 export type Tier = (typeof TIERS)[number]
 
 /** Test files that are reported in one line. */
@@ -20,7 +20,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     processes: 'cluster/failover',
     raft: 'raft/',
     machine: 'machine/ collections/ generated',
-    replica: 'replica/ proposals/ reserves/ performance/',
+    replica: 'replica/ proposals/ reserves/',
     storage: 'storage/ recovery/',
     peers: 'transport/ membership/ tls/ dns/',
     platform: 'platform/',
@@ -36,11 +36,10 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     // These need nothing but Node.js, and take too long for the default tier.
     overload: 'service/slow-reader service/backups service/real-client service/identity',
     'large state': `
-      machine/held-bytes machine/name-attributes-limit machine/budget machine/permit-numbers
-      replica/snapshots replica/checkpoints replica/slow-followers`,
+      machine/budget machine/bounded-steps machine/permit-numbers replica/snapshots replica/checkpoints performance/`,
     'random runs': `
       machine/twin machine/checkpoints replica/chaos storage/node-disk-damage storage/power-cuts
-      recovery/restore-disk testing/test-cluster`,
+      recovery/restore-disk recovery/restoration testing/test-cluster`,
     simulation: 'simulation/',
   },
   faults: {
@@ -55,15 +54,35 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     frameworks: 'nestjs/ testing/runners',
     migrating: 'migrating/',
     redis: 'redis/',
-    monitoring: 'monitoring/ cluster/alerts',
-    browser: 'cluster/page cluster/sale',
+    monitoring: 'monitoring/',
+    browser: 'cluster/page',
     shells: 'cli/shells',
-    benchmarks: 'cluster/bench',
+  },
+  soak: {
+    'large state': `
+      machine/held-bytes machine/name-attributes-limit replica/slow-followers cluster/growth cluster/small-heap
+      cluster/learner-snapshot`,
+    'long stories': 'cluster/moving cluster/observer cluster/alerts cluster/sale',
+    kubernetes: 'deployment/kubernetes/procedures-timing',
+    benchmarks: 'cluster/bench cluster/failover-figures cluster/transfer-timing',
   },
 }
 
 /** These measure real time, or need all cores. Nothing else runs next to them. */
 const ALONE = /-timing$|^cluster\/(attacks|failover|small-heap)$/
+
+/** These start first, so that the other cores don't wait for one of them at the end. */
+const LONG = `
+  simulation/ machine/twin cluster/upgrade cluster/procedures/ deployment/installs deployment/image deployment/systemd
+  etcd/clients redis/libraries guards/postgres cluster/page`
+
+/** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
+const TOGETHER = `
+  raft/ machine/ replica/ proposals/ storage/ recovery/ membership/ attachments/ service/ client/`
+
+/** A file that measures or changes its process gets its own. */
+const NEEDS_OWN_PROCESS =
+  /heap-bytes|node:v8|memoryUsage|process\.(env|on|chdir|getActive)|globalThis|mock\.timers/
 
 /** These depend on HTTP/2 and TLS of Node.js, its heap or its signals, and run again with the newest one. */
 const NEWEST_NODE = `
@@ -96,6 +115,27 @@ export function partsOf(files: readonly string[]): Part[] {
 
 export function runsAlone(file: string): boolean {
   return ALONE.test(file)
+}
+
+export function startsFirst(file: string): boolean {
+  return longestMatch(LONG, file) > 0
+}
+
+/** Returns the folder whose process the file shares, if there is one. */
+export function sharedFolderOf(file: string): string | undefined {
+  if (runsAlone(file) || NEEDS_OWN_PROCESS.test(sourceOf(`${file}.test`))) return undefined
+  return file.slice(0, longestMatch(TOGETHER, file)) || undefined
+}
+
+/** True if the file imports test/soak.ts, itself or through a shared suite. */
+export function doesMoreInSoak(file: string): boolean {
+  const source = sourceOf(`${file}.test`)
+  const suites = source.match(/suites\/[\w-]+-suite(?=\.js')/g) ?? []
+  return [source, ...suites.map(sourceOf)].some((text) => text.includes("/soak.js'"))
+}
+
+function sourceOf(module: string): string {
+  return readFileSync(`test/${module}.ts`, 'utf8')
 }
 
 export function runsWithNewestNode(file: string): boolean {

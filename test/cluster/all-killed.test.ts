@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
+import { effort } from '../soak.js'
 import { assertNothingLost, Load } from './load.js'
 import { UnarySession } from './unary-session.js'
 
-const KILLS_OF_ALL = 3
+const KILLS_OF_ALL = effort(1, 3)
 const LONG_TTL_MS = 60_000
 
 test('kill -9 of all nodes at once under load loses nothing', { timeout: 90_000 }, async (t) => {

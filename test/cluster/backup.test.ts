@@ -6,6 +6,7 @@ import { EXIT } from '../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
 import { firstTokenAt } from '../../src/machine/founding.js'
+import { soakTest } from '../soak.js'
 import { runCli } from './cli.js'
 import { eventually } from './eventually.js'
 import { assertNothingLost, Load } from './load.js'
@@ -84,65 +85,73 @@ test('a cluster that is lost is restored from its backup, and grants no token tw
   for (const { token } of load.history.passages) assert.ok(token === undefined || token > newestToken)
 })
 
-test('a backup can be restored twice by the same steps, and the second cluster grants greater tokens than the first', {
-  timeout: 120_000,
-}, async (t) => {
-  await using old = await LocalCluster.start({ clusterId: 'old' })
-  const file = join(old.directory, 'backup')
-  await cli('backup', file, '--connect', old.addresses)
-  using first = new UnarySession(old.clientAddress(1))
-  await first.open(LONG_TTL_MS)
-  const tokens = [await first.acquire('a', 0)]
-  await Promise.all(old.nodes.map((node) => node.kill()))
-  for (const clusterId of ['second', 'third']) {
-    await using cluster = await LocalCluster.create({ clusterId })
-    for (const { id } of cluster.nodes) {
-      const config = join(cluster.directory, `node-${id}.yaml`)
-      await cli('restore', file, '--config', config, '--node', String(id))
+soakTest(
+  'a backup can be restored twice by the same steps, and the second cluster grants greater tokens than the first',
+  {
+    timeout: 120_000,
+  },
+  async (t) => {
+    await using old = await LocalCluster.start({ clusterId: 'old' })
+    const file = join(old.directory, 'backup')
+    await cli('backup', file, '--connect', old.addresses)
+    using first = new UnarySession(old.clientAddress(1))
+    await first.open(LONG_TTL_MS)
+    const tokens = [await first.acquire('a', 0)]
+    await Promise.all(old.nodes.map((node) => node.kill()))
+    for (const clusterId of ['second', 'third']) {
+      await using cluster = await LocalCluster.create({ clusterId })
+      for (const { id } of cluster.nodes) {
+        const config = join(cluster.directory, `node-${id}.yaml`)
+        await cli('restore', file, '--config', config, '--node', String(id))
+      }
+      // The greatest token that was granted is stored nowhere else.
+      await Promise.all(cluster.nodes.map((node) => node.start()))
+      await cluster.leader()
+      using session = new UnarySession(cluster.clientAddress(1))
+      await session.open(LONG_TTL_MS)
+      for (const name of ['a', 'b', 'c']) tokens.push(await session.acquire(name, 0))
+      await Promise.all(cluster.nodes.map((node) => node.kill()))
+      await Promise.all(cluster.nodes.map((node) => node.start()))
+      await cluster.leader()
+      using again = session.at(cluster.clientAddress(2))
+      tokens.push(await again.acquire('d', 0))
     }
-    // The greatest token that was granted is stored nowhere else.
-    await Promise.all(cluster.nodes.map((node) => node.start()))
-    await cluster.leader()
-    using session = new UnarySession(cluster.clientAddress(1))
-    await session.open(LONG_TTL_MS)
-    for (const name of ['a', 'b', 'c']) tokens.push(await session.acquire(name, 0))
-    await Promise.all(cluster.nodes.map((node) => node.kill()))
-    await Promise.all(cluster.nodes.map((node) => node.start()))
-    await cluster.leader()
-    using again = session.at(cluster.clientAddress(2))
-    tokens.push(await again.acquire('d', 0))
-  }
-  t.diagnostic(tokens.join(' '))
-  assert.deepEqual(
-    [...new Set(tokens)].sort((a, b) => a - b),
-    tokens,
-  )
-})
-
-test('a node that was not restored and starts empty gets the state from the others', {
-  timeout: 60_000,
-}, async () => {
-  await using old = await LocalCluster.start({ clusterId: 'old', nodes: 1 })
-  await using fresh = await LocalCluster.create({ clusterId: 'fresh' })
-  const file = join(old.directory, 'backup')
-  const takenAtMs = Date.now()
-  await cli('backup', file, '--connect', old.addresses)
-  for (const id of [1, 2]) {
-    await cli('restore', file, '--config', join(fresh.directory, `node-${id}.yaml`), '--node', String(id))
-  }
-  await Promise.all(fresh.nodes.map((node) => node.start()))
-  const { id: leader } = await fresh.leader()
-  await eventually('node 3 catches up', CATCH_UP_MS, async () => {
-    const [{ appliedIndex = 0 } = {}, { commitIndex = 1 } = {}] = await Promise.all(
-      [3, leader].map((id) => fresh.status(id)),
+    t.diagnostic(tokens.join(' '))
+    assert.deepEqual(
+      [...new Set(tokens)].sort((a, b) => a - b),
+      tokens,
     )
-    return appliedIndex >= commitIndex || undefined
-  })
-  // It replies from its own state, whose revisions begin where those of the others do.
-  using session = new UnarySession(fresh.clientAddress(3))
-  await session.open(LONG_TTL_MS)
-  assert.ok((await session.acquire('a', 0)) > firstTokenAt(takenAtMs))
-})
+  },
+)
+
+soakTest(
+  'a node that was not restored and starts empty gets the state from the others',
+  {
+    timeout: 60_000,
+  },
+  async () => {
+    await using old = await LocalCluster.start({ clusterId: 'old', nodes: 1 })
+    await using fresh = await LocalCluster.create({ clusterId: 'fresh' })
+    const file = join(old.directory, 'backup')
+    const takenAtMs = Date.now()
+    await cli('backup', file, '--connect', old.addresses)
+    for (const id of [1, 2]) {
+      await cli('restore', file, '--config', join(fresh.directory, `node-${id}.yaml`), '--node', String(id))
+    }
+    await Promise.all(fresh.nodes.map((node) => node.start()))
+    const { id: leader } = await fresh.leader()
+    await eventually('node 3 catches up', CATCH_UP_MS, async () => {
+      const [{ appliedIndex = 0 } = {}, { commitIndex = 1 } = {}] = await Promise.all(
+        [3, leader].map((id) => fresh.status(id)),
+      )
+      return appliedIndex >= commitIndex || undefined
+    })
+    // It replies from its own state, whose revisions begin where those of the others do.
+    using session = new UnarySession(fresh.clientAddress(3))
+    await session.open(LONG_TTL_MS)
+    assert.ok((await session.acquire('a', 0)) > firstTokenAt(takenAtMs))
+  },
+)
 
 test('a backup that would do harm is not restored, and the error says why', { timeout: 60_000 }, async () => {
   await using old = await LocalCluster.start({ clusterId: 'old', nodes: 1 })
@@ -183,7 +192,7 @@ test('a backup that would do harm is not restored, and the error says why', { ti
   assert.match(twice.stderr, /it is not empty\): give the new node a directory of its own/)
 })
 
-test('a backup fails without a node, and without a majority', { timeout: 60_000 }, async () => {
+soakTest('a backup fails without a node, and without a majority', { timeout: 60_000 }, async () => {
   await using cluster = await LocalCluster.start()
   await Promise.all([cluster.node(1).kill(), cluster.node(2).kill()])
   const file = join(cluster.directory, 'backup')
@@ -194,44 +203,48 @@ test('a backup fails without a node, and without a majority', { timeout: 60_000 
   assert.equal(await readFile(file, 'utf8'), 'an earlier backup')
 })
 
-test('if a node is frozen, the backup comes from another one', { timeout: 60_000 }, async () => {
+soakTest('if a node is frozen, the backup comes from another one', { timeout: 60_000 }, async () => {
   await using cluster = await LocalCluster.start()
   cluster.node(1).freeze()
   const file = join(cluster.directory, 'backup')
   assert.match(await cli('backup', file, '--connect', cluster.addresses), /^Saved cluster local to /)
 })
 
-test('a cluster that has lost its majority is restored from a survivor that lagged, and grants no token twice', {
-  timeout: 180_000,
-}, async () => {
-  await using old = await LocalCluster.start({ clusterId: 'old' })
-  const file = join(old.directory, 'survivor')
-  const backup = ['backup', '--data', old.dataDirectory(3), '--json', file]
-  assert.equal((await runCli(backup)).code, EXIT.noInput, 'the node is running')
-  await using keeper = await connect(old.addresses, { ttlMs: LONG_TTL_MS })
-  // From now on nothing is committed without the disk of node 3.
-  await old.node(2).stop()
-  const known = await keeper.withLock('a', ({ token }) => token)
-  await old.node(3).kill()
-  await old.node(2).start()
-  await keeper.withLock('a', () => {})
-  const missed = await keeper.withLock('a', ({ token }) => token)
-  await keeper.close()
-  await Promise.all(old.nodes.map((node) => node.kill()))
+soakTest(
+  'a cluster that has lost its majority is restored from a survivor that lagged, and grants no token twice',
+  {
+    timeout: 180_000,
+  },
+  async () => {
+    await using old = await LocalCluster.start({ clusterId: 'old' })
+    const file = join(old.directory, 'survivor')
+    const backup = ['backup', '--data', old.dataDirectory(3), '--json', file]
+    assert.equal((await runCli(backup)).code, EXIT.noInput, 'the node is running')
+    await using keeper = await connect(old.addresses, { ttlMs: LONG_TTL_MS })
+    // From now on nothing is committed without the disk of node 3.
+    await old.node(2).stop()
+    const known = await keeper.withLock('a', ({ token }) => token)
+    await old.node(3).kill()
+    await old.node(2).start()
+    await keeper.withLock('a', () => {})
+    const missed = await keeper.withLock('a', ({ token }) => token)
+    await keeper.close()
+    await Promise.all(old.nodes.map((node) => node.kill()))
 
-  const verifyDisk = () => cli('verify', '--data', old.dataDirectory(3))
-  const before = await verifyDisk()
-  const { code, stdout, stderr } = await runCli(backup)
-  assert.equal(code, 0, stderr)
-  const { nextToken, index } = JSON.parse(stdout)
-  assert.equal(nextToken, known + 1, 'it has the log after the checkpoint')
-  assert.match(stderr, new RegExp(`Changes after log entry ${index} .* are lost`))
-  assert.equal(await verifyDisk(), before)
+    const verifyDisk = () => cli('verify', '--data', old.dataDirectory(3))
+    const before = await verifyDisk()
+    const { code, stdout, stderr } = await runCli(backup)
+    assert.equal(code, 0, stderr)
+    const { nextToken, index } = JSON.parse(stdout)
+    assert.equal(nextToken, known + 1, 'it has the log after the checkpoint')
+    assert.match(stderr, new RegExp(`Changes after log entry ${index} .* are lost`))
+    assert.equal(await verifyDisk(), before)
 
-  await using next = await LocalCluster.create({ clusterId: 'next', nodes: 1 })
-  await cli('restore', file, '--config', join(next.directory, 'node-1.yaml'), '--node', '1')
-  await next.node(1).start()
-  await next.leader()
-  await using successor = await connect(next.addresses)
-  assert.ok((await successor.lock('a')).token > missed)
-})
+    await using next = await LocalCluster.create({ clusterId: 'next', nodes: 1 })
+    await cli('restore', file, '--config', join(next.directory, 'node-1.yaml'), '--node', '1')
+    await next.node(1).start()
+    await next.leader()
+    await using successor = await connect(next.addresses)
+    assert.ok((await successor.lock('a')).token > missed)
+  },
+)

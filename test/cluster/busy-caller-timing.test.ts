@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Worker } from 'node:worker_threads'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { type ConnectOptions, connect, type Lock, SessionLostError } from '../../src/client/index.js'
+import { soakTest } from '../soak.js'
 import { BusyHolder } from './busy-holder.js'
 import { eventually, within } from './eventually.js'
 
@@ -55,7 +56,7 @@ function assertHandles(holder: BusyHolder, tokens: readonly number[], refusal: s
   assert.ok(seen.every(({ remainingMs }) => remainingMs > 0 === (refusal === undefined)))
 }
 
-test('a job that computes for longer than its TTL loses its lock', { timeout: 120_000 }, async (t) => {
+soakTest('a job that computes for longer than its TTL loses its lock', { timeout: 120_000 }, async (t) => {
   const { holder, waiting, tokens } = await scene(t, {})
   holder.beBusy()
   const next = await within('the waiter is granted the lock', SOON_MS, waiting)
@@ -75,21 +76,25 @@ test('a background renewer keeps all its locks for several TTLs', { timeout: 120
   assert.ok((await within('the waiter is granted the lock', SOON_MS, waiting)).token > Math.max(...tokens))
 })
 
-test('a background renewer keeps them even if the attached node is killed meanwhile', {
-  timeout: 120_000,
-}, async (t) => {
-  const options = { ttlMs: ELECTION_TTL_MS, maxStallMs: LONG_MS }
-  const { cluster, holder, tokens, assertHeldInCluster } = await scene(t, options)
-  const node = cluster.nodes.find(({ id }) => cluster.clientAddress(id) === holder.said.address)!
-  holder.beBusy()
-  await sleep(ELECTION_TTL_MS)
-  await node.kill()
-  await sleep(2 * ELECTION_TTL_MS)
-  await assertHeldInCluster()
-  await holder.letGo()
-  assertHandles(holder, tokens, undefined)
-  assert.equal(await holder.finish(), 0)
-})
+soakTest(
+  'a background renewer keeps them even if the attached node is killed meanwhile',
+  {
+    timeout: 120_000,
+  },
+  async (t) => {
+    const options = { ttlMs: ELECTION_TTL_MS, maxStallMs: LONG_MS }
+    const { cluster, holder, tokens, assertHeldInCluster } = await scene(t, options)
+    const node = cluster.nodes.find(({ id }) => cluster.clientAddress(id) === holder.said.address)!
+    holder.beBusy()
+    await sleep(ELECTION_TTL_MS)
+    await node.kill()
+    await sleep(2 * ELECTION_TTL_MS)
+    await assertHeldInCluster()
+    await holder.letGo()
+    assertHandles(holder, tokens, undefined)
+    assert.equal(await holder.finish(), 0)
+  },
+)
 
 test('a process that hangs loses its locks, and knows it as soon as it continues', {
   timeout: 120_000,
@@ -106,27 +111,31 @@ test('a process that hangs loses its locks, and knows it as soon as it continues
   assertHandles(holder, tokens, 'LOCK_LOST')
 })
 
-test('a session without its background renewer is lost, and the next lock() opens another; close() ends the thread', {
-  timeout: 120_000,
-}, async (t) => {
-  await using cluster = await LocalCluster.start()
-  const threads: Worker[] = []
-  const onWorker = (worker: Worker): void => void threads.push(worker)
-  process.on('worker', onWorker)
-  t.after(() => process.off('worker', onWorker))
+soakTest(
+  'a session without its background renewer is lost, and the next lock() opens another; close() ends the thread',
+  {
+    timeout: 120_000,
+  },
+  async (t) => {
+    await using cluster = await LocalCluster.start()
+    const threads: Worker[] = []
+    const onWorker = (worker: Worker): void => void threads.push(worker)
+    process.on('worker', onWorker)
+    t.after(() => process.off('worker', onWorker))
 
-  await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS, maxStallMs: LONG_MS })
-  const lock = await keeper.lock('a')
-  assert.equal(threads.length, 1)
-  const lost = new Promise<Error>((resolve) => keeper.onSessionLost(resolve))
-  await threads[0]!.terminate()
-  assert.ok((await within('the session is lost', SOON_MS, lost)) instanceof SessionLostError)
-  assert.throws(() => lock.assertHeld(), { code: 'LOCK_LOST', message: /the background renewer has ended/ })
+    await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS, maxStallMs: LONG_MS })
+    const lock = await keeper.lock('a')
+    assert.equal(threads.length, 1)
+    const lost = new Promise<Error>((resolve) => keeper.onSessionLost(resolve))
+    await threads[0]!.terminate()
+    assert.ok((await within('the session is lost', SOON_MS, lost)) instanceof SessionLostError)
+    assert.throws(() => lock.assertHeld(), { code: 'LOCK_LOST', message: /the background renewer has ended/ })
 
-  const again = await keeper.lock('a')
-  assert.ok(again.token > lock.token)
-  assert.equal(threads.length, 2)
-  const ended = once(threads[1]!, 'exit')
-  await keeper.close()
-  await within('the thread ends', SOON_MS, ended)
-})
+    const again = await keeper.lock('a')
+    assert.ok(again.token > lock.token)
+    assert.equal(threads.length, 2)
+    const ended = once(threads[1]!, 'exit')
+    await keeper.close()
+    await within('the thread ends', SOON_MS, ended)
+  },
+)

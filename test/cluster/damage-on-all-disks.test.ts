@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { EXIT } from '../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Lock } from '../../src/client/index.js'
+import { effort, soakTest } from '../soak.js'
 import { agree } from './agreement.js'
 import { runCli } from './cli.js'
 import { flipByteOf, flipByteOfCheckpoint, flipByteOfLog, flipBytesOfTable, zeroTailOfLog } from './damage.js'
@@ -40,7 +41,7 @@ test('disks that are all damaged, but not all at one entry, are restored from ea
   await using cluster = await LocalCluster.start()
   await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS, connectTimeoutMs: TTL_MS })
   const locks: Lock[] = []
-  for (const [what, damages] of ROUNDS) {
+  for (const [what, damages] of effort(ROUNDS.slice(0, 1), ROUNDS)) {
     // Nodes that are up to date write each entry separately. One that catches up writes all at once, and one damaged byte affects all.
     await areVoters(cluster)
     await cluster.settled()
@@ -76,31 +77,35 @@ function endLost(_: readonly string[], directory: string): Promise<void> {
   return zeroTailOfLog(directory)
 }
 
-test('a checkpoint, a table and a log damaged on one node each, under load, are restored from each other (fault 31)', {
-  timeout: 240_000,
-}, async (t) => {
-  await using cluster = await LocalCluster.start(SMALL)
-  await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
-  const held = await hold(keeper, HELD)
-  await using load = await Load.start(cluster, [], TTL_MS)
-  const damages = [flipByteOfCheckpoint, flipBytesOfTable, flipByteOfLog]
-  await churn(keeper, MIB_BEYOND)
-  // LevelDB makes a table of its log when it is opened.
-  await cluster.node(2).stop()
-  await cluster.node(2).start()
-  await load.progress()
-  await Promise.all(cluster.nodes.map((node) => node.kill()))
-  for (const [k, damage] of damages.entries()) await damage(cluster.dataDirectory(k + 1))
-  const found = await Promise.all(cluster.nodes.map(({ id }) => verifyExit(cluster.dataDirectory(id))))
-  assert.deepEqual(found, [EXIT.damaged, EXIT.damaged, EXIT.damaged])
-  await startDamaged(cluster)
-  assert.ok(cluster.nodes.some((node) => RESTORED.test(node.output())))
-  await assertHeld(keeper, held)
-  await Promise.all(held.map((lock) => lock.release()))
-  await assertNothingLost(t, load)
-  await keeper.close()
-  await assertAllSound(cluster)
-})
+soakTest(
+  'a checkpoint, a table and a log damaged on one node each, under load, are restored from each other (fault 31)',
+  {
+    timeout: 240_000,
+  },
+  async (t) => {
+    await using cluster = await LocalCluster.start(SMALL)
+    await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
+    const held = await hold(keeper, HELD)
+    await using load = await Load.start(cluster, [], TTL_MS)
+    const damages = [flipByteOfCheckpoint, flipBytesOfTable, flipByteOfLog]
+    await churn(keeper, MIB_BEYOND)
+    // LevelDB makes a table of its log when it is opened.
+    await cluster.node(2).stop()
+    await cluster.node(2).start()
+    await load.progress()
+    await Promise.all(cluster.nodes.map((node) => node.kill()))
+    for (const [k, damage] of damages.entries()) await damage(cluster.dataDirectory(k + 1))
+    const found = await Promise.all(cluster.nodes.map(({ id }) => verifyExit(cluster.dataDirectory(id))))
+    assert.deepEqual(found, [EXIT.damaged, EXIT.damaged, EXIT.damaged])
+    await startDamaged(cluster)
+    assert.ok(cluster.nodes.some((node) => RESTORED.test(node.output())))
+    await assertHeld(keeper, held)
+    await Promise.all(held.map((lock) => lock.release()))
+    await assertNothingLost(t, load)
+    await keeper.close()
+    await assertAllSound(cluster)
+  },
+)
 
 test('a single node continues if its checkpoint has what its log has lost (fault 31)', {
   timeout: 120_000,

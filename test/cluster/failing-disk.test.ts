@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { BreakableCluster } from '../../scripts/cluster/breakable-cluster.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
+import { soakTest } from '../soak.js'
 import { agree, assertSameLogs } from './agreement.js'
 import { eventually, within } from './eventually.js'
 import { assertNothingLost, Load } from './load.js'
@@ -110,54 +111,62 @@ test('a leader whose disk stalls steps down, another leads, and it follows when 
   await assertSameLogs(cluster)
 })
 
-test('a follower whose disk stalls delays nobody (fault 28)', {
-  skip: NO_STRACE,
-  timeout: 60_000,
-}, async (t) => {
-  await using cluster = await LocalCluster.start()
-  const leader = await cluster.leader()
-  const follower = cluster.others(leader.id)[0]!
-  await using load = await Load.start(cluster, [leader])
-  await load.progress()
-  const { term } = (await cluster.status(leader.id))!
-  await using disk = await Disk.stall(follower.pid!)
-  await load.progress()
-  await sleep(WATCH_MS)
-  assert.equal((await cluster.status(leader.id))!.term, term)
-  await disk.recover()
-  await assertNothingLost(t, load)
-  await agree(cluster)
-  await assertSameLogs(cluster)
-})
+soakTest(
+  'a follower whose disk stalls delays nobody (fault 28)',
+  {
+    skip: NO_STRACE,
+    timeout: 60_000,
+  },
+  async (t) => {
+    await using cluster = await LocalCluster.start()
+    const leader = await cluster.leader()
+    const follower = cluster.others(leader.id)[0]!
+    await using load = await Load.start(cluster, [leader])
+    await load.progress()
+    const { term } = (await cluster.status(leader.id))!
+    await using disk = await Disk.stall(follower.pid!)
+    await load.progress()
+    await sleep(WATCH_MS)
+    assert.equal((await cluster.status(leader.id))!.term, term)
+    await disk.recover()
+    await assertNothingLost(t, load)
+    await agree(cluster)
+    await assertSameLogs(cluster)
+  },
+)
 
-test('an entry that a new leader truncates during its write is gone (fault 7)', {
-  skip: NO_STRACE,
-  timeout: 60_000,
-}, async () => {
-  await using net = await BreakableCluster.start()
-  const { cluster } = net
-  await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
-  const old = await cluster.leader()
-  using pinned = new UnarySession(cluster.clientAddress(old.id))
-  await pinned.open(TTL_MS)
-  const { commitIndex, term } = (await cluster.status(old.id))!
+soakTest(
+  'an entry that a new leader truncates during its write is gone (fault 7)',
+  {
+    skip: NO_STRACE,
+    timeout: 60_000,
+  },
+  async () => {
+    await using net = await BreakableCluster.start()
+    const { cluster } = net
+    await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
+    const old = await cluster.leader()
+    using pinned = new UnarySession(cluster.clientAddress(old.id))
+    await pinned.open(TTL_MS)
+    const { commitIndex, term } = (await cluster.status(old.id))!
 
-  // Its last entries reach neither a follower nor its disk.
-  net.isolate(old.id)
-  await using disk = await Disk.stall(old.pid!)
-  await assert.rejects(pinned.acquire('never', 0, 1_000), { code: 'NO_LEADER' })
-  await cluster.leader(cluster.others(old.id))
-  const lock = await within('a lock is granted elsewhere', SOON_MS, keeper.lock('other'))
-  net.heal()
-  await eventually('the old leader follows', SOON_MS, async () => {
-    const status = await cluster.status(old.id)
-    return status !== undefined && status.term > term && status.topology?.leaderId !== 0 ? true : undefined
-  })
+    // Its last entries reach neither a follower nor its disk.
+    net.isolate(old.id)
+    await using disk = await Disk.stall(old.pid!)
+    await assert.rejects(pinned.acquire('never', 0, 1_000), { code: 'NO_LEADER' })
+    await cluster.leader(cluster.others(old.id))
+    const lock = await within('a lock is granted elsewhere', SOON_MS, keeper.lock('other'))
+    net.heal()
+    await eventually('the old leader follows', SOON_MS, async () => {
+      const status = await cluster.status(old.id)
+      return status !== undefined && status.term > term && status.topology?.leaderId !== 0 ? true : undefined
+    })
 
-  await disk.recover()
-  await agree(cluster)
-  assert.equal(await lock.release(), 'released')
-  assert.ok((await cluster.status(old.id))!.commitIndex > commitIndex)
-  await keeper.close()
-  await assertSameLogs(cluster)
-})
+    await disk.recover()
+    await agree(cluster)
+    assert.equal(await lock.release(), 'released')
+    assert.ok((await cluster.status(old.id))!.commitIndex > commitIndex)
+    await keeper.close()
+    await assertSameLogs(cluster)
+  },
+)

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import { effort } from '../soak.js'
 import { assertNothingLost, Load } from './load.js'
 
-const KILLS_OF_LEADER = 5
+const KILLS_OF_LEADER = effort(2, 5)
 const FIRST_GRANT_MS_MAX = 1_500
 
 test('kill -9 of the leader under load loses nothing, and the failover takes less than 1.5 s', {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { connectOnlyTo } from '../../scripts/cluster/client-proxies.js'
 import { connect } from '../../src/client/index.js'
+import { soakTest } from '../soak.js'
 import { agree, assertSameLogs } from './agreement.js'
 import { eventually, within } from './eventually.js'
 import { NO_SMALL_DISKS } from './mounts.js'
@@ -57,29 +58,33 @@ test('when all disks are nearly full, new locks are refused, and renewals and re
   await agree(cluster)
 })
 
-test('a leader whose disk is nearly full transfers its leadership, and all clients are served (fault 29)', {
-  skip: NO_SMALL_DISKS,
-  timeout: 60_000,
-}, async () => {
-  await using small = await SmallCluster.start()
-  const { cluster } = small
-  const leader = await cluster.leader()
-  const session = await opened(cluster.clientAddress(leader.id), TTL_MS)
-  const disk = small.disks.get(leader.id)!
-  await disk.fill(LOW_MIB)
-  const transferee = await eventually('another leads', SOON_MS, async () => {
-    const { id } = await cluster.leader()
-    return id === leader.id ? undefined : id
-  })
-  await session.release(await session.acquire('at the low node', 0))
-  const { term } = (await cluster.status(transferee))!
+soakTest(
+  'a leader whose disk is nearly full transfers its leadership, and all clients are served (fault 29)',
+  {
+    skip: NO_SMALL_DISKS,
+    timeout: 60_000,
+  },
+  async () => {
+    await using small = await SmallCluster.start()
+    const { cluster } = small
+    const leader = await cluster.leader()
+    const session = await opened(cluster.clientAddress(leader.id), TTL_MS)
+    const disk = small.disks.get(leader.id)!
+    await disk.fill(LOW_MIB)
+    const transferee = await eventually('another leads', SOON_MS, async () => {
+      const { id } = await cluster.leader()
+      return id === leader.id ? undefined : id
+    })
+    await session.release(await session.acquire('at the low node', 0))
+    const { term } = (await cluster.status(transferee))!
 
-  await small.disks.get(cluster.others(leader.id).find(({ id }) => id !== transferee)!.id)!.fill(LOW_MIB)
-  await eventually('two of three are low', SOON_MS, () => refusal(session, 'no room'))
-  assert.equal((await cluster.status(transferee))!.term, term, 'it continues to lead')
-  await disk.makeRoom()
-  await served(session, 'two of three have free space')
-})
+    await small.disks.get(cluster.others(leader.id).find(({ id }) => id !== transferee)!.id)!.fill(LOW_MIB)
+    await eventually('two of three are low', SOON_MS, () => refusal(session, 'no room'))
+    assert.equal((await cluster.status(transferee))!.term, term, 'it continues to lead')
+    await disk.makeRoom()
+    await served(session, 'two of three have free space')
+  },
+)
 
 test('a node whose disk is completely full stops with an error, and follows again when there is free space (fault 29)', {
   skip: NO_SMALL_DISKS,

@@ -4,11 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { ClientProxies } from '../../scripts/cluster/client-proxies.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper, type LockState } from '../../src/client/index.js'
+import { effort } from '../soak.js'
 import { eventually, within } from './eventually.js'
 import { FrozenWriter } from './frozen-writer.js'
 
 const TTL_MS = 1_000
-const TRIALS = 100
+const TRIALS = effort(40, 100)
 const AT_ONCE = 20
 const GRANT_MS_MAX = 15_000
 /** Longer than the margin of a holder's deadline: detects a deadline that is counted from the reply instead of the request. */

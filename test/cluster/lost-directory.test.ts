@@ -4,6 +4,7 @@ import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import { effort } from '../soak.js'
 import { eventually } from './eventually.js'
 import { UnarySession } from './unary-session.js'
 
@@ -47,7 +48,7 @@ const LOSSES: readonly [what: string, loss: (directory: string) => Promise<void>
   ],
 ]
 
-for (const [what, loss, says] of LOSSES)
+for (const [what, loss, says] of effort(LOSSES.slice(0, 1), LOSSES))
   test(`a leader whose data directory ${what} while it runs stops, and the others have all that it acknowledged`, {
     timeout: 120_000,
   }, async () => {

@@ -8,6 +8,7 @@ import { type Keeper, type Lock, LockkeeperError } from '../../src/client/index.
 import { restoreBackup } from '../../src/cluster/recovery/backup/restore.js'
 import { Machine } from '../../src/machine/machine.js'
 import { writeBackup } from '../recovery/backup/write-backup.js'
+import { effort, soakTest } from '../soak.js'
 import { flipByteOf } from './damage.js'
 import { eventually } from './eventually.js'
 import { ALL, Site, type SiteOptions, TIMEOUT_MS } from './site.js'
@@ -49,7 +50,7 @@ describe('lost disks (faults 17, 30, 31)', { concurrency: 2, timeout: 900_000 },
         assert.equal(count(one, other), count(one) * count(other), `columns ${other} and ${one}`)
   })
 
-  for (const [founded, options, losses] of TABLE)
+  for (const [founded, options, losses] of effort(TABLE.slice(3, 4), TABLE))
     it(`node 1 of a cluster founded ${founded}, ${JSON.stringify(options)}, rejoins three times and grants no held lock`, async () => {
       await using site = await Site.create(options)
       await found(site, founded)
@@ -62,7 +63,7 @@ describe('lost disks (faults 17, 30, 31)', { concurrency: 2, timeout: 900_000 },
       }
     })
 
-  it('a copy of the disk from before the cluster grew is given up', async () => {
+  soakTest('a copy of the disk from before the cluster grew is given up', async () => {
     await using site = await Site.create()
     const { data } = site.node(1)
     await site.serve(1, { listed: [1], flags: AT_ONCE })
@@ -79,31 +80,34 @@ describe('lost disks (faults 17, 30, 31)', { concurrency: 2, timeout: 900_000 },
     await assertHeld(site, held)
   })
 
-  it('new nodes without --join found nothing next to a running node; if it is down, they do, and status fails', async () => {
-    await using site = await Site.create()
-    await site.serve(1, { listed: [1], flags: AT_ONCE })
-    await using keeper = await site.connect([site.node(1).client], { ttlMs: TTL_MS })
-    const held = await keeper.lock('payout')
-    const added = await Promise.all([2, 3].map((id) => site.serve(id, { flags: UNTIL_FOUND })))
-    for (const { stderr } of added) assert.match(stderr, /a cluster of this name exists/)
-    assert.equal((await site.run('status')).code, 0)
+  soakTest(
+    'new nodes without --join found nothing next to a running node; if it is down, they do, and status fails',
+    async () => {
+      await using site = await Site.create()
+      await site.serve(1, { listed: [1], flags: AT_ONCE })
+      await using keeper = await site.connect([site.node(1).client], { ttlMs: TTL_MS })
+      const held = await keeper.lock('payout')
+      const added = await Promise.all([2, 3].map((id) => site.serve(id, { flags: UNTIL_FOUND })))
+      for (const { stderr } of added) assert.match(stderr, /a cluster of this name exists/)
+      assert.equal((await site.run('status')).code, 0)
 
-    await site.kill(...ALL)
-    await Promise.all([2, 3].map((id) => site.empty(id).then(() => site.serve(id, { flags: AT_ONCE }))))
-    await (await site.connect()).close()
-    const first = await site.serve(1, { listed: [1] })
-    await eventually(
-      'they meet',
-      TIMEOUT_MS,
-      () => first.stderr.match(/belongs to another cluster/) ?? undefined,
-    )
-    const { code, stdout } = await site.run('status')
-    assert.equal(code, EXIT.config)
-    assert.match(stdout, /^Two clusters have the name site/)
-    await using other = await site.connect([site.node(1).client])
-    assert.equal((await other.get('payout')).holders[0]?.token, held.token, 'node 1 keeps its disk')
-    await site.kill(2, 3)
-  })
+      await site.kill(...ALL)
+      await Promise.all([2, 3].map((id) => site.empty(id).then(() => site.serve(id, { flags: AT_ONCE }))))
+      await (await site.connect()).close()
+      const first = await site.serve(1, { listed: [1] })
+      await eventually(
+        'they meet',
+        TIMEOUT_MS,
+        () => first.stderr.match(/belongs to another cluster/) ?? undefined,
+      )
+      const { code, stdout } = await site.run('status')
+      assert.equal(code, EXIT.config)
+      assert.match(stdout, /^Two clusters have the name site/)
+      await using other = await site.connect([site.node(1).client])
+      assert.equal((await other.get('payout')).holders[0]?.token, held.token, 'node 1 keeps its disk')
+      await site.kill(2, 3)
+    },
+  )
 })
 
 async function found(site: Site, founded: Founded): Promise<void> {

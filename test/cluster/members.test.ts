@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { EXIT } from '../../src/cli/exit-codes.js'
 import { createConnector } from '../../src/client/connector.js'
 import { connect } from '../../src/client/index.js'
+import { soakTest } from '../soak.js'
 import { ChangingCluster } from './changing-cluster.js'
 import { assertNothingLost, Load } from './load.js'
 
@@ -11,7 +12,7 @@ const TTL_MS = 30_000
 /** More than a learner may be behind. */
 const ENTRIES = 150
 
-test('a node joins as a learner, catches up, and gets a vote', TIMEOUT, async () => {
+soakTest('a node joins as a learner, catches up, and gets a vote', TIMEOUT, async () => {
   await using cluster = await ChangingCluster.start()
   await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
   const lock = await keeper.lock('held')
@@ -55,7 +56,7 @@ test(
   },
 )
 
-test(
+soakTest(
   'a client that knows the first three nodes continues when all of them are replaced, one after the other, under load',
   TIMEOUT,
   async (t) => {
@@ -81,7 +82,7 @@ test(
   },
 )
 
-test(
+soakTest(
   'a member that was down while all others were replaced is contacted by nodes that it does not know',
   TIMEOUT,
   async () => {
@@ -100,7 +101,7 @@ test(
   },
 )
 
-test('an invalid change is refused, and the error says what to do', TIMEOUT, async (t) => {
+soakTest('an invalid change is refused, and the error says what to do', TIMEOUT, async (t) => {
   await using cluster = await ChangingCluster.start()
   await using keeper = await connect(cluster.addresses)
   for (let k = 0; k < ENTRIES; k++) await (await keeper.lock('log')).release()
@@ -169,7 +170,7 @@ test('an invalid change is refused, and the error says what to do', TIMEOUT, asy
   )
 })
 
-test('--join only counts at the first start: later starts depend on the disk', TIMEOUT, async () => {
+soakTest('--join only counts at the first start: later starts depend on the disk', TIMEOUT, async () => {
   await using cluster = await ChangingCluster.start()
   const { node, peer, client } = await cluster.newcomer(4)
   await node.kill()
@@ -182,7 +183,7 @@ test('--join only counts at the first start: later starts depend on the disk', T
   await cluster.voters(1, 2, 3, 4)
 })
 
-test(
+soakTest(
   'a node that founded its own cluster is not mixed with another one of the same name',
   TIMEOUT,
   async () => {

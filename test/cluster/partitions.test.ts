@@ -5,6 +5,7 @@ import { BreakableCluster } from '../../scripts/cluster/breakable-cluster.js'
 import { connectOnlyTo } from '../../scripts/cluster/client-proxies.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
+import { soakTest } from '../soak.js'
 import { agree, assertSameLogs } from './agreement.js'
 import { within } from './eventually.js'
 import { UnaryError, UnarySession } from './unary-session.js'
@@ -57,47 +58,51 @@ test('a leader that is cut off from its followers acknowledges nothing', { timeo
   await assertSameLogs(cluster)
 })
 
-test('if any one pair of nodes is cut off from each other, there is one stable leader, and all clients are served', {
-  timeout: 60_000,
-}, async (t) => {
-  await using net = await BreakableCluster.start()
-  const { cluster } = net
-  for (const [one, other] of [
-    [1, 2],
-    [1, 3],
-    [2, 3],
-  ] as const) {
-    await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
-    net.cut(one, other)
-    const cutMs = performance.now()
-    // Requests and connections in flight must time out first.
-    const served = await within('a lock is granted', STABLE_WITHIN_MS, keeper.lock(`pair/${one}${other}`))
-    const settled = await leadership(cluster)
-    t.diagnostic(
-      `${one} and ${other} cut off, node ${settled.leader} leads: granted after ${Math.round(performance.now() - cutMs)} ms`,
-    )
-    await sleep(1_500)
-    assert.deepEqual(await leadership(cluster), settled)
-    // Whichever node a client connects to first.
-    for (const { id } of cluster.nodes) {
-      const addresses = [id, ...cluster.others(id).map((node) => node.id)].map((node) =>
-        cluster.clientAddress(node),
+soakTest(
+  'if any one pair of nodes is cut off from each other, there is one stable leader, and all clients are served',
+  {
+    timeout: 60_000,
+  },
+  async (t) => {
+    await using net = await BreakableCluster.start()
+    const { cluster } = net
+    for (const [one, other] of [
+      [1, 2],
+      [1, 3],
+      [2, 3],
+    ] as const) {
+      await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
+      net.cut(one, other)
+      const cutMs = performance.now()
+      // Requests and connections in flight must time out first.
+      const served = await within('a lock is granted', STABLE_WITHIN_MS, keeper.lock(`pair/${one}${other}`))
+      const settled = await leadership(cluster)
+      t.diagnostic(
+        `${one} and ${other} cut off, node ${settled.leader} leads: granted after ${Math.round(performance.now() - cutMs)} ms`,
       )
-      await using client = await connect(addresses, { ttlMs: TTL_MS })
-      const lock = await within(
-        `a client that connects to node ${id} first is served`,
-        SOON_MS,
-        client.lock(`asked/${id}`),
-      )
-      assert.equal(await lock.release(), 'released')
+      await sleep(1_500)
+      assert.deepEqual(await leadership(cluster), settled)
+      // Whichever node a client connects to first.
+      for (const { id } of cluster.nodes) {
+        const addresses = [id, ...cluster.others(id).map((node) => node.id)].map((node) =>
+          cluster.clientAddress(node),
+        )
+        await using client = await connect(addresses, { ttlMs: TTL_MS })
+        const lock = await within(
+          `a client that connects to node ${id} first is served`,
+          SOON_MS,
+          client.lock(`asked/${id}`),
+        )
+        assert.equal(await lock.release(), 'released')
+      }
+      assert.equal(await served.release(), 'released')
+      net.heal()
+      await agree(cluster)
+      assert.deepEqual(await leadership(cluster), settled, 'a returning node disturbs nobody')
     }
-    assert.equal(await served.release(), 'released')
-    net.heal()
-    await agree(cluster)
-    assert.deepEqual(await leadership(cluster), settled, 'a returning node disturbs nobody')
-  }
-  await assertSameLogs(cluster)
-})
+    await assertSameLogs(cluster)
+  },
+)
 
 test('a leader that was frozen is replaced, and steps down when it continues', {
   timeout: 60_000,

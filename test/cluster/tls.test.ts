@@ -18,6 +18,7 @@ import type {
   OpenSessionRequest,
   OpenSessionResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { soakTest } from '../soak.js'
 import { AS_LOCALHOST } from '../tls/certificates.js'
 import { rawPeer } from '../transport/raw-peer.js'
 import { runCli } from './cli.js'
@@ -98,40 +99,44 @@ async function assertKeyIsBound(cluster: LocalCluster): Promise<void> {
 
 type Call<Request, Response> = (request: Request) => Promise<Response>
 
-test('authorities and certificates are replaced under load without a failed request', {
-  timeout: 240_000,
-}, async (t: TestContext) => {
-  await using cluster = await LocalCluster.start({ isSecure: true })
-  const { directory, tls } = cluster
-  process.env.LOCKKEEPER_TLS = tls
-  try {
-    await using load = await Load.start(cluster)
-    for (const step of ['trust', 'issue', 'retire']) {
-      const { code, stderr } = await runCli([
-        'certs',
-        'rotate',
-        step,
-        '--directory',
-        join(directory, 'certs'),
-      ])
-      assert.equal(code, 0, stderr)
-      for (const address of cluster.clientAddresses) {
-        // Another spelling of the directory, so that this shares neither files nor connections with the load.
-        await using keeper = await connect(address, { tls: `${tls}/../../${step}/../clients/admin` })
-        await keeper.withLock(step, () => {})
+soakTest(
+  'authorities and certificates are replaced under load without a failed request',
+  {
+    timeout: 240_000,
+  },
+  async (t: TestContext) => {
+    await using cluster = await LocalCluster.start({ isSecure: true })
+    const { directory, tls } = cluster
+    process.env.LOCKKEEPER_TLS = tls
+    try {
+      await using load = await Load.start(cluster)
+      for (const step of ['trust', 'issue', 'retire']) {
+        const { code, stderr } = await runCli([
+          'certs',
+          'rotate',
+          step,
+          '--directory',
+          join(directory, 'certs'),
+        ])
+        assert.equal(code, 0, stderr)
+        for (const address of cluster.clientAddresses) {
+          // Another spelling of the directory, so that this shares neither files nor connections with the load.
+          await using keeper = await connect(address, { tls: `${tls}/../../${step}/../clients/admin` })
+          await keeper.withLock(step, () => {})
+        }
+        await load.progress()
       }
-      await load.progress()
+      // Every connection is made again, with the new certificates only.
+      for (const node of cluster.nodes) {
+        await node.stop()
+        await node.start()
+        await cluster.settled()
+        await load.progress()
+      }
+      await assertNothingLost(t, load)
+    } finally {
+      delete process.env.LOCKKEEPER_TLS
     }
-    // Every connection is made again, with the new certificates only.
-    for (const node of cluster.nodes) {
-      await node.stop()
-      await node.start()
-      await cluster.settled()
-      await load.progress()
-    }
-    await assertNothingLost(t, load)
-  } finally {
-    delete process.env.LOCKKEEPER_TLS
-  }
-  for (const node of cluster.nodes) assert.doesNotMatch(node.output(), /new certificates are not used/)
-})
+    for (const node of cluster.nodes) assert.doesNotMatch(node.output(), /new certificates are not used/)
+  },
+)

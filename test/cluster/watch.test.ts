@@ -7,6 +7,7 @@ import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import { ChangeKind, type ClaimChange } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { until } from '../service/one-node.js'
 import { RawWatch } from '../service/raw-watch.js'
+import { soakTest } from '../soak.js'
 import { eventually } from './eventually.js'
 import { churn, SMALL, snapshots } from './log-growth.js'
 
@@ -73,25 +74,29 @@ test('a watch has no gap and no repetition when nodes are killed, the leader amo
   assert.deepEqual(tokens, held.slice(first, first + tokens.length), 'every grant, once, in order')
 })
 
-test('a node that installs a snapshot sends its watches away, and returning ones get the state', {
-  timeout: 180_000,
-}, async () => {
-  await using cluster = await LocalCluster.start(SMALL)
-  await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
-  const leader = await cluster.leader()
-  const follower = cluster.others(leader.id)[0]!
-  const client = clientOf(cluster, follower.id)
-  const before = await keeper.lock('quiet')
-  const watch = await RawWatch.begin(client, 'quiet')
-  follower.freeze()
-  await before.release()
-  await using after = await keeper.lock('quiet')
-  await churn(keeper, MIB_BEYOND_FLIGHT)
-  follower.thaw()
-  await eventually('it has a snapshot', CATCH_UP_MS, () => snapshots(follower) || undefined)
-  const { code } = await watch.end()
-  assert.equal(code, 'NO_LEADER')
-  const again = await RawWatch.begin(client, 'quiet', watch.revision)
-  assert.deepEqual([again.words, again.states.map(({ holders }) => holders[0]?.token)], [[], [after.token]])
-  client.close()
-})
+soakTest(
+  'a node that installs a snapshot sends its watches away, and returning ones get the state',
+  {
+    timeout: 180_000,
+  },
+  async () => {
+    await using cluster = await LocalCluster.start(SMALL)
+    await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
+    const leader = await cluster.leader()
+    const follower = cluster.others(leader.id)[0]!
+    const client = clientOf(cluster, follower.id)
+    const before = await keeper.lock('quiet')
+    const watch = await RawWatch.begin(client, 'quiet')
+    follower.freeze()
+    await before.release()
+    await using after = await keeper.lock('quiet')
+    await churn(keeper, MIB_BEYOND_FLIGHT)
+    follower.thaw()
+    await eventually('it has a snapshot', CATCH_UP_MS, () => snapshots(follower) || undefined)
+    const { code } = await watch.end()
+    assert.equal(code, 'NO_LEADER')
+    const again = await RawWatch.begin(client, 'quiet', watch.revision)
+    assert.deepEqual([again.words, again.states.map(({ holders }) => holders[0]?.token)], [[], [after.token]])
+    client.close()
+  },
+)

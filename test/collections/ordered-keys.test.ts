@@ -4,6 +4,7 @@ import { hashOfKey } from '../../src/collections/linear-hash-map.js'
 import { OrderedKeys } from '../../src/collections/ordered-keys.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
+import { effort } from '../soak.js'
 import { splicesIn } from './splices.js'
 
 describe('the keys of a map in order', () => {
@@ -30,7 +31,7 @@ describe('the keys of a map in order', () => {
           assert.deepEqual([...keys.from(first)], expected)
         },
       ),
-      { numRuns: 300 },
+      { numRuns: effort(60, 300) },
     )
   })
 
@@ -95,7 +96,7 @@ describe('the keys of a map in order', () => {
         }
         assert.deepEqual(Int32Array.from(keys.from(0)), Int32Array.from(map).sort())
       }),
-      { numRuns: 20 },
+      { numRuns: effort(4, 20) },
     )
   })
 

@@ -10,17 +10,17 @@ import { HandDrivenCluster } from '../replica/hand-driven-cluster.js'
 import { endOf, ServedNode } from '../service/served-node.js'
 import { message, operation } from './wire-client.js'
 
-const DOOR = { key: 'door' }
+const KEY = { key: 'door' }
 const CONTENDERS = { key: 'door/', rangeEnd: 'door0', sortTarget: wire.EtcdSortTarget.CREATE }
 
 const READS: Record<string, (core: KeyCore) => Promise<unknown>> = {
-  'a Range of a key': (core) => range(core, message(wire.EtcdRangeRequest, DOOR)),
+  'a Range of a key': (core) => range(core, message(wire.EtcdRangeRequest, KEY)),
   'a Range of a prefix': (core) => range(core, message(wire.EtcdRangeRequest, CONTENDERS)),
   'a Txn whose chosen branch only reads': (core) =>
     txn(core, {
       compares: [],
-      success: [operation('range', DOOR)],
-      failure: [operation('delete', DOOR)],
+      success: [operation('range', KEY)],
+      failure: [operation('delete', KEY)],
     }),
   'the Leader of an election': (core) => electedLeader(core, { name: Buffer.from('door') }),
 }

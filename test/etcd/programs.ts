@@ -7,10 +7,12 @@ import { needs } from '../needs.js'
 
 /** Only Debian's own Python sees the modules that Debian installs. */
 export const PYTHON = '/usr/bin/python3'
+/** Debian's Go matches Debian's libraries. */
+const GO = existsSync('/usr/bin/go') ? '/usr/bin/go' : 'go'
 const GO_LIBRARIES = ['go.etcd.io/etcd/clientv3', 'github.com/lib/pq']
 
 export const NO_GO =
-  needs('go') ||
+  needs(GO) ||
   (!GO_LIBRARIES.every((path) => existsSync(`${GO_ENVIRONMENT.GOPATH}/src/${path}`)) &&
     'needs the Go libraries for etcd and PostgreSQL')
 
@@ -27,7 +29,7 @@ export function programPath(file: string): string {
 /** Resolves with the path of the program, which is in `directory`. */
 export async function buildGo(source: string, directory: string): Promise<string> {
   const program = resolve(directory, source.replace(/.*\/|\.go$/g, ''))
-  await promisify(execFile)('go', ['build', '-ldflags=-s -w', '-o', program, source], {
+  await promisify(execFile)(GO, ['build', '-ldflags=-s -w', '-o', program, source], {
     env: { ...process.env, ...GO_ENVIRONMENT },
   })
   return program

@@ -6,6 +6,7 @@ import { Machine } from '../../src/machine/machine.js'
 import type { RecordChange } from '../../src/machine/records/dirty-records.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
+import { effort } from '../soak.js'
 import { acquire, CheckedMachine, machineWith, options, release } from './commands.js'
 import { crowdedEntriesWith } from './crowded-stories.js'
 import { keyEntriesWith } from './key-stories.js'
@@ -76,7 +77,7 @@ for (const workMax of [LIMITS.workMax, 1, 3])
         shelf.put(checkpoint(machine))
         assert.deepEqual(portrait(shelf.restore()), portrait(machine))
       })
-      fc.assert(property, { numRuns: 400 })
+      fc.assert(property, { numRuns: effort(40, 400) })
     })
 
     it('restores a machine that continues exactly like the original (fault 23)', () => {
@@ -92,7 +93,7 @@ for (const workMax of [LIMITS.workMax, 1, 3])
         shelf.put(checkpoint(restored))
         assert.deepEqual(portrait(shelf.restore()), portrait(machine))
       })
-      fc.assert(property, { numRuns: 400 })
+      fc.assert(property, { numRuns: effort(40, 400) })
     })
   })
 

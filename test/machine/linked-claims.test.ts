@@ -4,6 +4,7 @@ import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src
 import { largestMapIn } from '../collections/largest-map.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
+import { effort } from '../soak.js'
 
 function placeOf(claim: Pick<Claim, 'id' | 'rank'>): QueuePlace {
   return { claim: claim as Claim, queue: {} as Queue, previous: undefined, next: undefined }
@@ -40,7 +41,7 @@ describe('the list of waiters', () => {
           )
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: effort(200, 1_000) },
     )
   }
 

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import type { Acquire, Release } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
+import { soakTest } from '../soak.js'
 import { acquire, cancel, granted, machineWith, options, outcome, release, SHARED } from './commands.js'
 
 const WORK = options({ fingerprint: 'work' })
@@ -95,7 +96,7 @@ describe('work that is done once', () => {
     assert.deepEqual([machine.nameAttributes.size, scans.mock.callCount()], [0, 0])
   })
 
-  it('counts its result in the limit of data while it is stored, at level 1', () => {
+  soakTest('counts its result in the limit of data while it is stored, at level 1', () => {
     const machine = machineWith(1, 1)
     const data = 'x'.repeat(LIMITS.dataBytesMax)
     const count = LIMITS.dataHeapBytesMax / data.length

@@ -4,6 +4,7 @@ import { BYTES } from '../../src/machine/held-bytes.js'
 import { PermitNumbers } from '../../src/machine/permit-numbers.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
+import { effort } from '../soak.js'
 
 const CAPACITY = 400
 const turn = fc.record({ count: fc.integer({ min: 1, max: 100 }), which: fc.nat() })
@@ -31,7 +32,7 @@ describe('the permit numbers of a semaphore', () => {
       assert.equal(restored.free, permitNumbers.free)
       assert.deepEqual(restored.take(restored.free), permitNumbers.take(permitNumbers.free))
     })
-    fc.assert(property, { numRuns: 500 })
+    fc.assert(property, { numRuns: effort(100, 500) })
   })
 
   for (const permits of [1, 1_024])

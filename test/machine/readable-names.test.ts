@@ -5,6 +5,7 @@ import { NameRanges } from '../../src/machine/access/name-ranges.js'
 import type { PolicyRule } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL, DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import fc from '../fast-check.js'
+import { effort } from '../soak.js'
 import { acquire, namesQuery } from './commands.js'
 import { allow, deny, GuardedMachine, NOTHING, named } from './guarded-machine.js'
 
@@ -59,7 +60,7 @@ describe('the names that a client may read', () => {
         assert.ok(next === undefined || next >= name)
         assert.equal(next === name, mayRead(own.flat(), name))
       }),
-      { numRuns: 2_000 },
+      { numRuns: effort(400, 2_000) },
     )
   })
 

@@ -8,6 +8,7 @@ import { validateCommand } from '../../src/machine/commands/validate.js'
 import { MESSAGE_BYTES_MAX, REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
 import { API_LIMITS } from '../../src/service/limits.js'
 import fc from '../fast-check.js'
+import { effort, soakTest } from '../soak.js'
 import {
   acquire,
   cancel,
@@ -104,7 +105,7 @@ describe('limits', () => {
     assert.ok(LIMITS.claimsPerNameMax <= LIMITS.claimsMax)
   })
 
-  it('one name has at most 131,072 claims (fault 58)', () => {
+  soakTest('one name has at most 131,072 claims (fault 58)', () => {
     const machine = machineWith(4)
     const last = LIMITS.claimsPerNameMax - 1
     const crowd = (session: number, count: number): Acquire[] =>
@@ -145,5 +146,5 @@ it('a message quotes the first and the last 32 characters of a longer text', () 
     const shown = all.length > 64 ? [...all.slice(0, 32), '...', ...all.slice(-32)] : all
     assert.equal(quoted(all.join('')), `'${shown.join('')}'`)
   })
-  fc.assert(property, { numRuns: 2_000 })
+  fc.assert(property, { numRuns: effort(400, 2_000) })
 })

@@ -5,6 +5,7 @@ import type { ClaimRecord } from '../../src/machine/records/generated.js'
 import { RecordReader } from '../../src/machine/records/records.js'
 import { finish, forEach, type Steps, sorted } from '../../src/machine/steps.js'
 import fc from '../fast-check.js'
+import { effort } from '../soak.js'
 import { acquire } from './commands.js'
 
 /** What `work` did in each step, by the count that `done` gives. */
@@ -69,7 +70,7 @@ describe('work in steps', () => {
       const all = Array.from({ length: times }, () => some).flat()
       assert.deepEqual(finish(sorted(all, compare)), [...all].sort(compare))
     })
-    fc.assert(property, { numRuns: 50 })
+    fc.assert(property, { numRuns: effort(10, 50) })
   })
 
   it('sorts a hundred thousand items without many comparisons in one step', () => {

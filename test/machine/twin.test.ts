@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import fc from '../fast-check.js'
+import { effort } from '../soak.js'
 import { CheckedMachine, outcome } from './commands.js'
 import { crowdedEntriesWith } from './crowded-stories.js'
 import { keyEntriesWith } from './key-stories.js'
@@ -138,7 +139,7 @@ describe('the machine', () => {
     )
   })
 
-  for (const workMax of [1, 2, 5])
+  for (const workMax of effort([2], [1, 2, 5]))
     it(`replies like the model with a budget of ${workMax} for each entry`, () => {
       fc.assert(
         fc.property(entriesWith(workMax), (story) => play(story, workMax)),
@@ -194,6 +195,6 @@ describe('the machine', () => {
       }
       assert.deepEqual({ ...portrait(cut), digest: 0 }, { ...portrait(whole), digest: 0 })
     })
-    fc.assert(property, { numRuns: 300 })
+    fc.assert(property, { numRuns: effort(60, 300) })
   })
 })

@@ -9,6 +9,7 @@ import { DevNode } from '../cluster/dev-node.js'
 import { NO_POSTGRES, NO_REDIS } from '../guards/database-server.js'
 import { needs } from '../needs.js'
 import { PageProject } from '../page-project.js'
+import { soakTest } from '../soak.js'
 import {
   CLASS_PATH,
   consul,
@@ -99,7 +100,7 @@ describe('docs/use/migrating.md', () => {
   }
 
   for (const [old, migrated, startSystem, skip] of GUIDES) {
-    it(`${old} lets two processes take turns`, { skip }, async () => {
+    soakTest(`${old} lets two processes take turns`, { skip }, async () => {
       const system = await startSystem(project)
       await using _ = system.server
       await untilReady(project, system)

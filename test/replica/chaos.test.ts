@@ -4,6 +4,7 @@ import type { CommandReply } from '../../src/machine/commands/command.js'
 import fc from '../fast-check.js'
 import { acquire, open, release } from '../machine/commands.js'
 import { portrait } from '../machine/portrait.js'
+import { effort } from '../soak.js'
 import { HandDrivenCluster } from './hand-driven-cluster.js'
 
 /** A fault of the cluster of three, while its clients continue. */
@@ -84,6 +85,6 @@ describe('three nodes with small checkpoints, after random faults (faults 19 to 
         for (const replies of chaos.replies) assert.equal(replies.length, 1)
       }
     })
-    await fc.assert(property, { numRuns: 60 })
+    await fc.assert(property, { numRuns: effort(12, 60) })
   })
 })

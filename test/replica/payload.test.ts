@@ -18,6 +18,7 @@ import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 import { anyOf } from '../machine/any-value.js'
 import { acquire, release } from '../machine/commands.js'
+import { effort } from '../soak.js'
 
 const id = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER })
 const command = anyOf(COMMAND) as fc.Arbitrary<Command>
@@ -153,7 +154,7 @@ describe('the payload of an entry', () => {
         decoded(other, 3)
         assert.deepEqual(decoded(poison, count), once)
       }),
-      { numRuns: 3_000 },
+      { numRuns: effort(600, 3_000) },
     )
   })
 
@@ -163,7 +164,7 @@ describe('the payload of an entry', () => {
         const { replies } = withSession().apply({ at: 1, commands: decoded(poison, count) })
         assert.equal(replies.length, count)
       }),
-      { numRuns: 3_000 },
+      { numRuns: effort(600, 3_000) },
     )
   })
 
@@ -176,7 +177,7 @@ describe('the payload of an entry', () => {
         assert.deepEqual(machine.apply({ at: 1, commands: once }), other.apply({ at: 1, commands: again }))
         checkMachine(machine)
       }),
-      { numRuns: 5_000 },
+      { numRuns: effort(1_000, 5_000) },
     )
   })
 
@@ -195,7 +196,7 @@ describe('the payload of an entry', () => {
           assert.deepEqual(poisoned, { op: 'unknownRequest', session, key, slot, seq }, field)
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: effort(200, 1_000) },
     )
   })
 

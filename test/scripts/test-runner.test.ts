@@ -5,17 +5,18 @@ import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { countTests, type Job, runJob } from '../../scripts/test-runner/job.js'
+import { jobsOf } from '../../scripts/test-runner/plan.js'
 import { runAll } from '../../scripts/test-runner/pool.js'
 import { conclusion } from '../../scripts/test-runner/report.js'
-import { partsOf } from '../../scripts/test-runner/tiers.js'
+import { partsOf, testFiles } from '../../scripts/test-runner/tiers.js'
 
 const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-runner-'))
 after(() => rmSync(directory, { recursive: true }))
 
-function runFile(source: string) {
+function runFile(source: string, ...before: string[]) {
   const file = join(directory, 'a.test.mjs')
   writeFileSync(file, `import { describe, it } from 'node:test'\n${source}`)
-  const command = [process.execPath, '--test', '--test-reporter=spec', file] as const
+  const command = [process.execPath, '--test-reporter=spec', ...before, file] as const
   const job = { name: 'a', part: 'a', command, env: { NODE_TEST_CONTEXT: undefined }, count: countTests }
   return runJob(job, join(directory, 'log'))
 }
@@ -38,6 +39,38 @@ describe('the test runner', () => {
       await runJob(missing, join(directory, 'log')),
     ]
     assert.deepEqual(conclusion(results, false), { line: '0 passed, 3 failed', hasPassed: false })
+  })
+
+  it('keeps the hooks of files in one process apart, and fails if one of them does not load', async () => {
+    const other = join(directory, 'other.test.mjs')
+    writeFileSync(
+      other,
+      `import { before, after, it } from 'node:test'
+      before(() => { process.isOpen = true })
+      after(() => { process.isOpen = false })
+      it('a', () => { if (!process.isOpen) throw new Error('closed') })`,
+    )
+    const runBoth = async (source: string) =>
+      conclusion([await runFile(source, 'dist/scripts/test-runner/together.js', other)], true).line
+    assert.equal(
+      await runBoth(`it('b', () => { if (process.isOpen) throw new Error('open') })`),
+      '2 passed, 0 failed',
+    )
+    assert.equal(await runBoth(`import 'missing'`), '1 passed, 1 failed')
+  })
+
+  it('runs each file of the default tier once', () => {
+    const planned = jobsOf('default').flatMap(({ command }) =>
+      command.filter((word) => word.endsWith('.test.js')),
+    )
+    const files = partsOf(testFiles()).flatMap(({ tier, files }) => (tier === 'default' ? files : []))
+    assert.deepEqual(planned.sort(), files.map((file) => `dist/test/${file}.test.js`).sort())
+  })
+
+  it('runs a file again in the tier soak if it or its suite does more there', () => {
+    const names = jobsOf('soak').flatMap(({ name, env }) => (env?.SOAK ? name : []))
+    for (const file of ['cluster/members', 'storage/node-disk'])
+      assert.ok(names.includes(`test/${file}.test.ts (full length)`), file)
   })
 
   it('puts a file into the part that names it most exactly, and refuses one that is in no part', () => {

@@ -14,6 +14,7 @@ import {
 import type { Operation } from '../../src/protocol/operations.js'
 import { UNUSED } from '../../src/service/attachments/usage.js'
 import { API_LIMITS } from '../../src/service/limits.js'
+import { effort } from '../soak.js'
 import { OneNode } from './one-node.js'
 import { operation, PLAIN_CLAIM, PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from './plain.js'
 import { CANCEL, newKey, RawStream } from './raw-stream.js'
@@ -225,7 +226,7 @@ describe('inspection', () => {
     )
     for (const [k, names] of claims.entries())
       await ask(claimOf(names, { data: 'x'.repeat(4_000 + 9 * (k % 50)) }))
-    for (let begin = 0; begin < 20; begin++) {
+    for (let begin = 0; begin < effort(4, 20); begin++) {
       const after = claims[begin]![0]!
       const page = await node.call('listNames', { prefix: 'large/', after, pageSize: 1_000 })
       assert.ok(page.hasMore && page.names.length < 1_000)
@@ -245,6 +246,7 @@ describe('inspection', () => {
   })
 
   it('counts sessions and names in the status, and names the leader', async () => {
+    await node.openSession()
     const status = await node.call('getStatus', {})
     assert.deepEqual(
       [status.clusterId, status.nodeId, status.role, status.topology?.leaderId],

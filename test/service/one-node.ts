@@ -73,6 +73,7 @@ export function refusalCode(metadata: Metadata): string | undefined {
 }
 
 const ANSWER_MS = 10_000
+const UNTIL_MS = 30_000
 const POLL_MS = 10
 
 export interface OneNodeOptions
@@ -234,7 +235,7 @@ export async function refusalOf(call: Promise<unknown>): Promise<Ending> {
 }
 
 /** Tries repeatedly; rejects if it does not become true in time. */
-export async function until(isTrue: () => boolean | Promise<boolean>, withinMs = ANSWER_MS): Promise<void> {
+export async function until(isTrue: () => boolean | Promise<boolean>, withinMs = UNTIL_MS): Promise<void> {
   const endMs = performance.now() + withinMs
   while (!(await isTrue())) {
     if (performance.now() > endMs) throw new Error(`still false after ${withinMs} ms: ${isTrue}`)

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { NO_MEMBERS } from '../../raft/index.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { type DiskChange, MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
+import { soakTest } from '../soak.js'
 import type { Seams, SimulationResult } from './options.js'
 import { Simulation } from './simulation.js'
 
@@ -127,7 +128,7 @@ describe('the simulation', () => {
 })
 
 describe('the simulation detects', () => {
-  it('a disk that acknowledges a write before it is durable (P8)', async () => {
+  soakTest('a disk that acknowledges a write before it is durable (P8)', async () => {
     const createDisk: Seams['createDisk'] = (options) => new ForgetfulDisk(options)
     const breach = await firstBreach({ createDisk }, 40, 20_000)
     // Peers may notice first that the disk has less than the node has reported.
@@ -137,7 +138,7 @@ describe('the simulation detects', () => {
     )
   })
 
-  it('a disk on which a power cut leaves a new checkpoint with the old log (P8)', async () => {
+  soakTest('a disk on which a power cut leaves a new checkpoint with the old log (P8)', async () => {
     const createDisk: Seams['createDisk'] = (options) => new TearingDisk(options)
     const breach = await firstBreach({ createDisk }, 60, 20_000)
     assert.match(breach, /^invariant/)
@@ -156,12 +157,12 @@ describe('the simulation detects', () => {
     assert.match(breach, /^(invariant|P8)/)
   })
 
-  it('snapshots with the wrong members', async () => {
+  soakTest('snapshots with the wrong members', async () => {
     const breach = await firstBreach({ tamper: mistakeMembers }, 20, TROUBLE_MS)
     assert.match(breach, /^(invariant|all members have the newest feature level)/)
   })
 
-  it('clients whose clocks run at half speed (P6)', async () => {
+  soakTest('clients whose clocks run at half speed (P6)', async () => {
     const breach = await firstBreach({ clientClockRate: () => 0.5 }, 60, 20_000)
     assert.match(breach, /^P6/)
   })

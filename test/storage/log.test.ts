@@ -17,6 +17,7 @@ import {
 import { encodeEntry, encodeHardState } from '../../src/storage/log/format.js'
 import { type Identity, openLevelLog } from '../../src/storage/log/index.js'
 import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
+import { effort, soakTest } from '../soak.js'
 import { entry, logStoreSuite, plain, run, startAt, write } from '../suites/log-store-suite.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }
@@ -259,7 +260,7 @@ describe('a LevelDB data directory', () => {
       })
     }
 
-    it('is reported as damaged for every single altered byte of every value', async () => {
+    soakTest('is reported as damaged for every single altered byte of every value', async () => {
       await fill([entry(1, 1, 'one'), entry(2, 2, '')])
       for (const key of ['identity', 'hard-state', 'log/0000000000000001', 'log/0000000000000002']) {
         await tamper(async (database) => {
@@ -363,7 +364,8 @@ describe('a LevelDB data directory', () => {
     await store.close()
     await cp(database, pristine, { recursive: true })
     const end = (await readFile(log)).length
-    for (let cut = start; cut <= end; cut++) {
+    const step = effort(11, 1)
+    for (let cut = start; cut <= end; cut += cut + step < end ? step : 1) {
       await rm(database, { recursive: true })
       await cp(pristine, database, { recursive: true })
       await truncate(log, cut)

@@ -6,6 +6,7 @@ import { after, before, describe, it } from 'node:test'
 import { Level } from 'level'
 import { GAP, recordsIn } from '../../src/storage/leveldb/log-file.js'
 import fc from '../fast-check.js'
+import { effort } from '../soak.js'
 
 const BLOCK_BYTES = 32 * 1024
 /** Some share a block, and some take several blocks. */
@@ -51,7 +52,7 @@ describe('a log file of LevelDB', () => {
         const lost = written.filter((record) => !left.includes(record))
         assert.ok(lost.length > 0 && lost.every((record) => touches(record, Math.floor(at / BLOCK_BYTES))))
       }),
-      { numRuns: 2_000 },
+      { numRuns: effort(400, 2_000) },
     )
   })
 

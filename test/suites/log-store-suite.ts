@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, it } from 'node:test'
 import { type Entry, type HardState, InvariantError, type LogStart, type Write } from '../../raft/index.js'
 import type { LogStore, RecoveredLog } from '../../src/replica/ports/log-store.js'
 import fc from '../fast-check.js'
+import { effort } from '../soak.js'
 
 /** One disk under test: `open` is called again after the store that it returned before has been closed. */
 export interface LogStoreUnderTest {
@@ -185,7 +186,7 @@ export function logStoreSuite(name: string, create: () => Promise<LogStoreUnderT
             await fresh.dispose()
           }
         }),
-        { numRuns: 100 },
+        { numRuns: effort(20, 100) },
       )
     })
   })

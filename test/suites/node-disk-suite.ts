@@ -7,6 +7,7 @@ import { DamagedSnapshotError, NoSuchChunkError, type Staging } from '../../src/
 import type { StateRecordChange } from '../../src/replica/ports/state-record.js'
 import { CHUNK_BYTES_MAX, lastChunk } from '../../src/storage/checkpoints/chunks.js'
 import fc from '../fast-check.js'
+import { effort } from '../soak.js'
 import { writeCheckpoint } from './checkpoint.js'
 import { plain, run, startAt, write } from './log-store-suite.js'
 
@@ -361,7 +362,7 @@ export function nodeDiskSuite(name: string, create: () => Promise<NodeDiskUnderT
         fc.asyncProperty(fc.array(stepArbitrary, { maxLength: 12 }), async (steps) => {
           await elsewhere((other) => followModel(other, steps))
         }),
-        { numRuns: 60 },
+        { numRuns: effort(12, 60) },
       )
     })
   })

@@ -3,8 +3,9 @@ import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LockLostError, LockTimeoutError } from '../../src/client/index.js'
 import { type TestClusterOptions, testCluster } from '../../src/testing/index.js'
+import { effort } from '../soak.js'
 
-const SEEDS = 20
+const SEEDS = effort(3, 20)
 
 async function withHolder(options: TestClusterOptions = {}) {
   const t = await testCluster(options)

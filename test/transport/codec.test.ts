@@ -11,6 +11,7 @@ import { BATCH_BYTES_MAX, BATCH_COMMANDS_MAX } from '../../src/replica/ports/pro
 import type { NodeItem, PeerItem } from '../../src/replica/ports/transport.js'
 import fc from '../fast-check.js'
 import { anyOf } from '../machine/any-value.js'
+import { effort } from '../soak.js'
 
 const messageArbitrary = anyOf(MESSAGE) as fc.Arbitrary<Message>
 
@@ -48,7 +49,9 @@ describe('a frame', () => {
   })
 
   it('of random bytes is refused with a FrameError, or is a frame', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodesOrRefuses), { numRuns: 5_000 })
+    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodesOrRefuses), {
+      numRuns: effort(1_000, 5_000),
+    })
   })
 
   it('with a few bytes changed is refused with a FrameError, or is a frame', () => {
@@ -59,7 +62,7 @@ describe('a frame', () => {
         for (const [at, value] of flips) frame[at % frame.length] = value
         decodesOrRefuses(frame)
       }),
-      { numRuns: 2_000 },
+      { numRuns: effort(400, 2_000) },
     )
   })
 
