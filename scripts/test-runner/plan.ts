@@ -18,7 +18,7 @@ const NEWEST_NODE = resolve('node_modules/.cache/newest-node/bin')
 /** `--test` would start a second process for each file, and `--enable-source-maps` would parse the map of each module. */
 const NODE = ['node', '--test-reporter=spec'] as const
 /** A change to Raft or the machine needs thousands: npm run simulate. */
-const SEEDS = { default: 2, cluster: 14, soak: 200 } as const
+const SEEDS = { default: 2, cluster: 24, soak: 200 } as const
 
 /** The jobs of a tier, in the order in which they start. */
 export function jobsOf(tier: Tier): Job[] {

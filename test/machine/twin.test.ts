@@ -139,7 +139,7 @@ describe('the machine', () => {
     )
   })
 
-  for (const workMax of effort([2], [1, 2, 5]))
+  for (const workMax of [1, 2, 5])
     it(`replies like the model with a budget of ${workMax} for each entry`, () => {
       fc.assert(
         fc.property(entriesWith(workMax), (story) => play(story, workMax)),

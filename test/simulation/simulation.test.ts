@@ -112,7 +112,7 @@ describe('the simulation', () => {
     assert.notEqual(once.hash, other.hash)
   })
 
-  it('finds every promise kept despite faults, and covers all events', async () => {
+  soakTest('finds every promise kept despite faults, and covers all events', async () => {
     const totals: Record<string, number> = {}
     const missing = (): string[] => [...EVENTS, ...WAYS_TO_COORDINATE].filter((what) => !(totals[what]! > 0))
     const check = async (seed: number, troubleMs: number): Promise<void> => {
