@@ -39,6 +39,7 @@ import { addVerify } from './commands/verify.js'
 import { addWatch } from './commands/watch.js'
 import { addWhy } from './commands/why.js'
 import { addDeprecated } from './deprecated.js'
+import { guardJobOptions } from './job-options.js'
 import { defaultConnectOption, tlsOption, tokenFileOption } from './options.js'
 import { shareInput } from './shared-input.js'
 
@@ -101,6 +102,7 @@ export function createProgram(args: readonly string[]): Command {
   }
   addDeprecated(program)
   shareInput(program)
+  guardJobOptions(program)
   return program
 }
 

@@ -1,0 +1,62 @@
+/** Without `--`, the options of a job look like ours: `lockkeeper lock backup dump -h db1`. */
+import type { Command } from 'commander'
+import { printError } from './printing/print.js'
+
+const HELP_FLAGS = ['-h', '--help']
+/** As for commander, a negative number is not an option. */
+const OPTION = /^-(?!(\d+|\d*\.\d+)(e[+-]?\d+)?$)./s
+
+interface TypedOption {
+  readonly flag: string
+  readonly isOurs: boolean
+  /** The number of the job's words that precede it. */
+  readonly position: number
+}
+
+/** To be called when all commands have been added. */
+export function guardJobOptions(parent: Command): void {
+  parent.hook('preSubcommand', (_, command) => {
+    if (command.usage().includes('-- <command...>')) check(command, parent.args.slice(1))
+  })
+  for (const command of parent.commands) guardJobOptions(command)
+}
+
+/** Scripts rely on our options at the very end, as in `lock backup ./job --wait 0`, so those only cause a warning. */
+function check(command: Command, words: readonly string[]): void {
+  const { options, jobLength } = scan(command, words)
+  if (jobLength <= 0) return
+  const remedy = 'write the options of lockkeeper first, then "--", and then the command with its own options'
+  // A misspelt option of ours may have a value, so the start of the job is unknown. Commander reports that option.
+  const isMisspelt = options.some(({ isOurs, position }) => !isOurs && position <= 0)
+  const late = isMisspelt ? [] : options.filter(({ position }) => position > 0)
+  const refused =
+    late.find(({ isOurs, position }) => !isOurs || position < jobLength) ??
+    options.find(({ flag }) => HELP_FLAGS.includes(flag))
+  if (refused !== undefined)
+    command.error(
+      `error: '${refused.flag}' may be an option of the command to run, so nothing was started; ${remedy}`,
+    )
+  for (const { flag } of late)
+    printError(
+      `warning: lockkeeper takes '${flag}' for itself, and does not pass it to the command; ${remedy}`,
+    )
+}
+
+function scan(command: Command, words: readonly string[]): { options: TypedOption[]; jobLength: number } {
+  const options: TypedOption[] = []
+  let position = -command.registeredArguments.filter(({ variadic }) => !variadic).length
+  for (let k = 0; k < words.length; k++) {
+    const word = words[k]!
+    if (word === '--') return { options, jobLength: Math.max(0, position) + words.length - k - 1 }
+    if (!OPTION.test(word)) {
+      position++
+      continue
+    }
+    // The value stays out of messages: it may be a password, as in `-psecret`.
+    const flag = word.startsWith('--') ? word.split('=', 1)[0]! : word.slice(0, 2)
+    const option = command.options.find(({ long, short }) => flag === long || flag === short)
+    options.push({ flag, isOurs: option !== undefined, position })
+    if (option?.required && word === flag) k++
+  }
+  return { options, jobLength: position }
+}
