@@ -1,22 +1,13 @@
 import { createPublicKey } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { createLocalJWKSet, type JWK, type LocalJWKSet } from 'jose'
+import type { JWK } from 'jose'
 import { foundInstead, toPem } from '../input/pem.js'
 import { decodeText } from '../input/text.js'
 import { CredentialsError } from '../tls/credential-files.js'
+import { type IssuerKeys, issuerKeys } from './issuer-keys.js'
 
 const PEM = /-----BEGIN ((?:RSA )?PUBLIC KEY|CERTIFICATE)-----[^-]+-----END \1-----/g
 const JSON_START = /^\s*(\[\s*)?\{/
-
-/** The public keys of an issuer of tokens. */
-export interface IssuerKeys {
-  /** Of the file. */
-  readonly text: string
-  /** Finds the keys that a token may be signed with, by its header. */
-  readonly find: LocalJWKSet
-  /** In a JWKS. Keys in PEM have no names, and a single JWK may have none, so each may be that of a token. */
-  readonly haveIds: boolean
-}
 
 /** Reads a JWKS, one JWK or a list of them, or public keys in PEM. Returns `before` if the file is the same. Throws a `CredentialsError`. */
 export function readKeys(path: string, before?: IssuerKeys): IssuerKeys {
@@ -31,7 +22,7 @@ export function readKeys(path: string, before?: IssuerKeys): IssuerKeys {
       : { keys: (text.match(PEM) ?? []).map(toJwk), haveIds: false }
     if (keys.length === 0) throw new Error(`it has no public keys${foundInstead(text)}`)
     if (keys.some(({ d, k }) => d !== undefined || k !== undefined)) throw new Error('it has a secret key')
-    return { text, find: createLocalJWKSet({ keys }), haveIds }
+    return issuerKeys(text, keys, haveIds)
   } catch (cause) {
     throw new CredentialsError(
       `the keys for tokens in ${path} can't be used (${(cause as Error).message}): write a JWKS, or public keys in PEM`,

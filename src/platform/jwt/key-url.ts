@@ -1,12 +1,13 @@
 import { readFile } from 'node:fs/promises'
-import { createLocalJWKSet, createRemoteJWKSet } from 'jose'
+import { createRemoteJWKSet } from 'jose'
 import type { LineLogger } from '../logger.js'
-import type { IssuerKeys } from './key-file.js'
+import { type IssuerKeys, issuerKeys, logUnusable } from './issuer-keys.js'
 
 /** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer is down. */
 const MAX_AGE_MS = 5 * 60_000
-/** From this age on, keys that are used are fetched in the background, so that a busy node never waits for a slow issuer. */
+/** A timer fetches keys of this age, so that no call waits for a slow issuer, not even the first one after a failover. */
 const DUE_AGE_MS = 4 * 60_000
+const RETRY_MS = 30_000
 /** Anybody can send tokens with unknown keys, and must not be able to flood the issuer that way. */
 const COOLDOWN_MS = 5_000
 
@@ -23,6 +24,7 @@ export class KeyUrl {
   /** When the last attempt began that has ended. */
   #checkedMs = Number.NEGATIVE_INFINITY
   #attempt: Promise<boolean> | undefined
+  #timer: NodeJS.Timeout | undefined
 
   /** `tokenFile` has a bearer token for the request, and is read for each. */
   constructor(url: string, tokenFile: string | undefined, logger: LineLogger) {
@@ -41,17 +43,16 @@ export class KeyUrl {
     return performance.now() - this.#checkedMs > MAX_AGE_MS
   }
 
-  refreshIfDue(): void {
-    if (performance.now() - this.#attemptedMs > DUE_AGE_MS) void this.refresh()
-  }
-
   /** Resolves with false if the request has failed, or if it is too early for another. Never rejects. */
   async refresh(): Promise<boolean> {
     if (this.#attempt === undefined && performance.now() - this.#attemptedMs >= COOLDOWN_MS) {
       this.#attemptedMs = performance.now()
-      this.#attempt = this.#fetch().finally(() => {
+      this.#attempt = this.#fetch().then((isFetched) => {
         this.#attempt = undefined
         this.#checkedMs = this.#attemptedMs
+        clearTimeout(this.#timer)
+        this.#timer = setTimeout(() => this.refresh(), isFetched ? DUE_AGE_MS : RETRY_MS).unref()
+        return isFetched
       })
     }
     return (await this.#attempt) ?? false
@@ -65,7 +66,8 @@ export class KeyUrl {
       const jwks = remote.jwks()!
       const text = JSON.stringify(jwks)
       if (text === this.#keys?.text) return true
-      this.#keys = { text, find: createLocalJWKSet(jwks), haveIds: true }
+      this.#keys = issuerKeys(text, jwks.keys, true)
+      logUnusable(this.#keys, url, this.#logger)
       this.#logger.info({ url, ids: jwks.keys.map(({ kid }) => kid) }, 'fetched new keys for tokens')
       return true
     } catch (error) {

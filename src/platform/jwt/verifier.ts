@@ -1,16 +1,12 @@
-import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
+import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import type { JwtConfig } from '../config-schema.js'
 import type { LineLogger } from '../logger.js'
 import { Reloaded } from '../tls/reloaded.js'
 import { claimAt, isObject, rolesIn } from './claims.js'
-import { type IssuerKeys, readKeys } from './key-file.js'
+import { ALGORITHMS, type IssuerKeys, logUnusable } from './issuer-keys.js'
+import { readKeys } from './key-file.js'
 import { KeyUrl } from './key-url.js'
 
-/** Only asymmetric ones: with others, everyone who can verify a token could make one. */
-const ALGORITHMS = [
-  ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
-  ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
-]
 /** How far the clocks of the issuer and of this node may differ. */
 const TOLERANCE_S = 10
 /**
@@ -70,7 +66,11 @@ export class JwtVerifier {
     const { keys, keysUrl, keysUrlTokenFile } = config
     if (keys !== undefined)
       this.#keyFile = new Reloaded(
-        (before) => readKeys(keys, before),
+        (before) => {
+          const read = readKeys(keys, before)
+          if (read !== before) logUnusable(read, keys, logger)
+          return read
+        },
         ({ message }) =>
           logger.error({ reason: message }, 'new keys for tokens are not used; those before stay in use'),
       )
@@ -89,7 +89,6 @@ export class JwtVerifier {
   /** `hash`: of the token. Undefined if it has to be verified. */
   remembered(hash: string): VerifiedToken | undefined {
     if (this.#keyUrl?.isOutdated) return undefined
-    this.#keyUrl?.refreshIfDue()
     this.#currentKeys()
     const token = this.#remembered.get(hash)
     if (token === undefined || token.expiresMs > Date.now()) return token
@@ -102,12 +101,21 @@ export class JwtVerifier {
     const isFresh = this.#keyUrl?.isOutdated === true && (await this.#keyUrl.refresh())
     const verified = await this.#verifyWithKnownKeys(token, hash)
     if (verified !== undefined) return verified
-    if (this.#keyUrl === undefined || isFresh) throw new InvalidTokenError(UNKNOWN_KEY)
+    if (this.#keyUrl === undefined || isFresh)
+      throw this.#unusableKey(token) ?? new InvalidTokenError(UNKNOWN_KEY)
     // The issuer may have begun to use a new key.
-    if (!(await this.#keyUrl.refresh())) throw new KeysUnavailableError(NO_KEYS)
+    if (!(await this.#keyUrl.refresh())) throw this.#unusableKey(token) ?? new KeysUnavailableError(NO_KEYS)
     const again = await this.#verifyWithKnownKeys(token, hash)
-    if (again === undefined) throw new InvalidTokenError(UNKNOWN_KEY)
+    if (again === undefined) throw this.#unusableKey(token) ?? new InvalidTokenError(UNKNOWN_KEY)
     return again
+  }
+
+  /** The error for a token that names a key which was left out. */
+  #unusableKey(token: string): InvalidTokenError | undefined {
+    const key = this.#keys
+      .flatMap(({ unusable }) => unusable)
+      .find(({ kid }) => kid === decodeProtectedHeader(token).kid)
+    return key && new InvalidTokenError(`${UNKNOWN_KEY}; ${key.problem}`)
   }
 
   /** Undefined if none of them has signed the token. */

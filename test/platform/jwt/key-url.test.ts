@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
+import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { JwtConfig } from '../../../src/platform/config-schema.js'
 import { JwtVerifier } from '../../../src/platform/jwt/verifier.js'
 import { TestIssuer } from './issuer.js'
@@ -58,20 +58,47 @@ describe('keys for tokens from a URL', () => {
     await Promise.all([1, 2].map(() => assert.rejects(nameIn(token), { name: 'InvalidTokenError' })))
   })
 
-  it('are fetched in the background before any call has to wait for them', async (t) => {
+  it('are fetched by a timer while no token arrives, and sooner after a failure', async (t) => {
     const { issuer, site, start } = await publishing(t)
+    const timers = t.mock.method(globalThis, 'setTimeout').mock
+    const pass = async (ms: number) => {
+      site.nowMs += ms
+      await timers.calls.findLast((call) => call.arguments[1] === ms).arguments[0]()
+    }
     const nameIn = start()
-    const token = await issuer.token()
-    await nameIn(token)
+    await nameIn(await issuer.token())
     await issuer.replaceKeys('ES256')
-    site.nowMs += 240_001
-    assert.equal(await nameIn(token), 'orders')
-    await assert.rejects(
-      async () => {
-        for (let k = 0; k < 3_000; k++) await sleep(10, await nameIn(token))
-      },
-      { message: /key/ },
-    )
+    site.isDown = true
+    await pass(240_000)
+    site.isDown = false
+    await pass(30_000)
+    Object.assign(site, { isDown: true, nowMs: 400_000 })
+    assert.equal(await nameIn(await issuer.token()), 'orders')
+    assert.equal(site.authorizations.length, 3)
+  })
+
+  it('are reported if they are unusable, as are those of a file, and the others keep working', async (t) => {
+    const { issuer, site, start } = await publishing(t)
+    await issuer.replaceKeys('ES256', 'ES256')
+    const file = issuer.config.keys!
+    const [good, other] = JSON.parse(readFileSync(file, 'utf8')).keys
+    const short = generateKeyPairSync('rsa', { modulusLength: 1_024 }).publicKey.export({ format: 'jwk' })
+    for (const [change, message] of [
+      [{ x: 'AAAA' }, /is malformed/],
+      [{ crv: 'secp256k1' }, /type is secp256k1/],
+      [{ alg: 'RS256' }, /algorithm is RS256/],
+      [{ ...short, alg: 'RS256' }, /has 1024 bits/],
+    ])
+      for (const source of [{}, { keys: file, keysUrl: undefined }]) {
+        const keys = [good, { ...other, ...change }, { ...good, kid: 'other', use: 'enc' }]
+        writeFileSync(file, JSON.stringify({ keys }))
+        const nameIn = start(source)
+        assert.equal(await nameIn(await issuer.token()), 'orders')
+        await assert.rejects(nameIn(await issuer.token({}, 1)), { name: 'InvalidTokenError', message })
+        const warnings = site.log.splice(0).filter((line) => line.includes('unusable'))
+        assert.equal(warnings.length, 1)
+        assert.match(warnings[0], message)
+      }
   })
 
   it('are not fetched for each token with an unknown key, whose client may try again', async (t) => {
