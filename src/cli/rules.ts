@@ -5,13 +5,17 @@
 
 import { InvalidArgumentError } from 'commander'
 import { type AccessRule, parseVerb, ruleOf, VERB_NAMES, verbName } from '../client/reading/policy.js'
+import { ESCAPED, type PrefixMistake, parsePrefix } from '../platform/input/prefixes.js'
 import { unquoted } from '../platform/input/text.js'
 
 /** These are checked without a name, so a rule with a prefix never applies. */
 const WITHOUT_NAME = ['admin', 'backup', 'members']
-const ESCAPED = /\\([,;|* ])/g
-/** A comma, or another separator after what looks like a whole prefix. */
-const LIST = /,|\/\s*[;|]|\/\s+\S/
+const PREFIX_MISTAKES: Readonly<Record<PrefixMistake, string>> = {
+  list: 'A rule has one prefix: repeat the option for each. For a comma or another separator in a name, put a backslash before it: "\\,".',
+  pattern:
+    'A prefix is the beginning of the names, not a pattern: write orders/ for orders/*. For an asterisk in a name, write "\\*".',
+  space: 'The prefix begins or ends with white space: remove it. For a space in a name, write "\\ ".',
+}
 /** They are part of some names, but also of lists, patterns and quotations. */
 const DOUBTFUL = /[,*\s;|?^$"'[\]{}]/
 
@@ -23,30 +27,13 @@ export function parseRules(isDenied: boolean, text: string): AccessRule[] {
     throw new InvalidArgumentError(
       `Write verbs, and the beginning of the names if not all: acquire,read:orders/. Verbs are ${VERB_NAMES.join(', ')}.`,
     )
-  const prefix = parsePrefix(typed ?? '')
+  const prefix = parsePrefix(typed ?? '', (mistake) => new InvalidArgumentError(PREFIX_MISTAKES[mistake]))
   const rules = verbs.map((verb) => ruleOf(isDenied, verb!, prefix))
   const idle = rules.find(neverApplies)
   if (idle === undefined) return rules
   throw new InvalidArgumentError(
     `"${verbName(idle.verb)}" is about the whole cluster, and has no effect with a prefix: give it an option of its own, without one.`,
   )
-}
-
-function parsePrefix(typed: string): string {
-  const unescaped = typed.replace(ESCAPED, '_')
-  if (LIST.test(unescaped))
-    throw new InvalidArgumentError(
-      'A rule has one prefix: repeat the option for each. For a comma or another separator in a name, put a backslash before it: "\\,".',
-    )
-  if (unescaped.includes('*'))
-    throw new InvalidArgumentError(
-      'A prefix is the beginning of the names, not a pattern: write orders/ for orders/*. For an asterisk in a name, write "\\*".',
-    )
-  if (unescaped !== unescaped.trim())
-    throw new InvalidArgumentError(
-      'The prefix begins or ends with white space: remove it. For a space in a name, write "\\ ".',
-    )
-  return typed.replace(ESCAPED, '$1')
 }
 
 /** For an option that takes one role each time. Throws an `InvalidArgumentError`. */

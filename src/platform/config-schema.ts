@@ -247,7 +247,7 @@ const PREFIXES = expect('a list of up to 20 prefixes of names, for example [orde
 const metrics = section(
   {
     prefixes: z
-      .array(z.string(PREFIXES).min(1, PREFIXES).max(64, PREFIXES).meta({ kind: 'name' }), PREFIXES)
+      .array(z.string(PREFIXES).min(1, PREFIXES).max(64, PREFIXES).meta({ kind: 'prefix' }), PREFIXES)
       .max(20, PREFIXES)
       .default([])
       .describe('Names that begin with one of these have metrics of their own.'),

@@ -3,6 +3,7 @@ import type { z } from 'zod'
 import { plainAddress } from './input/addresses.js'
 import { parseDuration } from './input/durations.js'
 import { InputError } from './input/input-error.js'
+import { type PrefixMistake, parsePrefix } from './input/prefixes.js'
 import { parseSize } from './input/sizes.js'
 import { parseBoolean, parseWholeNumber } from './input/text.js'
 import { expandVariables } from './input/variables.js'
@@ -11,17 +12,25 @@ import type { KeyPath, LocatedYaml } from './located-yaml.js'
 type ValueSchema = z.core.JSONSchema.JSONSchema
 type ValueReader = (text: string) => unknown
 
+const PREFIX_MISTAKES: Readonly<Record<PrefixMistake, string>> = {
+  list: 'that looks like several prefixes: write [orders/, payouts/], or put a backslash before a separator in a name',
+  pattern:
+    'a prefix is not a pattern: write orders/ for orders/*, or put a backslash before an asterisk in a name',
+  space: 'it begins or ends with white space: remove that, or put a backslash before a space in a name',
+}
+
 /** By the `kind` in the metadata of a key, or else by its type. Each returns undefined for a text that it can't read. */
 const READERS: Readonly<Record<string, ValueReader>> = {
   address: plainAddress,
   milliseconds: (text) => parseWholeNumber(text) ?? parseDuration(text),
   bytes: (text) => parseWholeNumber(text) ?? parseSize(text),
   mebibytes: (text) => parseWholeNumber(text) ?? (parseSize(text) ?? Number.NaN) / 2 ** 20,
+  prefix: (text) => parsePrefix(text, (mistake) => new InputError(PREFIX_MISTAKES[mistake])),
   integer: parseWholeNumber,
   boolean: parseBoolean,
 }
 /** Names of locks may contain anything. A path is expanded only by the node that uses it. */
-const UNEXPANDED: readonly unknown[] = ['name', 'path']
+const UNEXPANDED: readonly unknown[] = ['prefix', 'path']
 
 /** A value that can't be converted is left as it is, for the schema to report. */
 export function convertValues(

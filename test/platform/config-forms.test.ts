@@ -79,6 +79,13 @@ describe('a configuration file', () => {
       assert.equal(load(PLAIN.replace('orders', id)).clusterId, id)
   })
 
+  it('refuses a prefix for metrics that is a pattern or a list, unless it is escaped', () => {
+    const prefixes = (text: string) => load(`${PLAIN}metrics: { prefixes: ${text} }`).metricsPrefixes
+    for (const text of ['[orders/*]', 'orders/*']) assert.throws(() => prefixes(text), /not a pattern/)
+    assert.throws(() => prefixes('["a/,b/"]'), /several prefixes/)
+    assert.deepEqual(prefixes('[a\\*, 007]'), ['a*', '007'])
+  })
+
   it('reads sizes, choices and a single prefix, and expands nothing in a prefix', () => {
     const more =
       'audit: { directory: ~/log, maxFileBytes: 1MiB, operations: ALL }\nmetrics: { prefixes: $SYS/ }'
