@@ -1,4 +1,5 @@
 import type { RefusalCode } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { shareClass } from './copies.js'
 import { type Outcome, type OutcomeReport, REPORTS_OUTCOME, withOutcome } from './outcome.js'
 
 /** The codes of the contract (`RefusalCode` in lockkeeper.proto). */
@@ -31,6 +32,7 @@ export class LockkeeperError extends Error implements OutcomeReport {
     this.code = code
   }
 }
+shareClass(LockkeeperError, 'LockkeeperError')
 
 /** The cluster refused the request. */
 export class RefusedError extends LockkeeperError {
@@ -41,6 +43,7 @@ export class RefusedError extends LockkeeperError {
     super(code, message === '' ? `the cluster refused: ${code}` : message)
   }
 }
+shareClass(RefusedError, 'RefusedError')
 
 /** The owner of the claim would wait for itself. The message shows the circle. */
 export class DeadlockError extends RefusedError {
@@ -50,6 +53,7 @@ export class DeadlockError extends RefusedError {
     super('DEADLOCK', message)
   }
 }
+shareClass(DeadlockError, 'DeadlockError')
 
 /** One node did not reply: no connection, a broken one, or no reply in time. */
 export class UnreachableError extends LockkeeperError {
@@ -59,6 +63,7 @@ export class UnreachableError extends LockkeeperError {
     super('UNREACHABLE', message)
   }
 }
+shareClass(UnreachableError, 'UnreachableError')
 
 /** What was tried at one address, and how the last attempt failed. */
 export interface Tried {
@@ -86,6 +91,7 @@ export class ConnectError extends LockkeeperError {
     this.tried = tried
   }
 }
+shareClass(ConnectError, 'ConnectError')
 
 /** The lock was not granted within `waitMs`. Nothing is left in the queue. */
 export class LockTimeoutError extends LockkeeperError {
@@ -95,6 +101,7 @@ export class LockTimeoutError extends LockkeeperError {
     super('TIMEOUT', `${quote(names)} was not granted within ${waitMs} ms; ${remedy}`)
   }
 }
+shareClass(LockTimeoutError, 'LockTimeoutError')
 
 interface NamesAndToken {
   readonly names: readonly string[]
@@ -133,6 +140,7 @@ export class LockLostError extends LockkeeperError {
     return new LockLostError(message, claim.token, 'this program has released it')
   }
 }
+shareClass(LockLostError, 'LockLostError')
 
 /** A scheduled run took longer than `atMost`. Another host may run now. */
 export class ScheduleOverrunError extends LockkeeperError {
@@ -146,6 +154,7 @@ export class ScheduleOverrunError extends LockkeeperError {
     )
   }
 }
+shareClass(ScheduleOverrunError, 'ScheduleOverrunError')
 
 /** A scheduled run was skipped, or is held up for longer than its schedule explains. */
 export class ScheduleMissedError extends LockkeeperError {
@@ -159,6 +168,7 @@ export class ScheduleMissedError extends LockkeeperError {
     this.due = due
   }
 }
+shareClass(ScheduleMissedError, 'ScheduleMissedError')
 
 /** The session is over, and with it everything that it held or waited for. The next `lock()` opens a new session. */
 export class SessionLostError extends LockkeeperError {
@@ -168,6 +178,7 @@ export class SessionLostError extends LockkeeperError {
     super('SESSION_LOST', `the session was lost: ${reason}. Try again: this opens a new session`)
   }
 }
+shareClass(SessionLostError, 'SessionLostError')
 
 /** The keeper was closed by this program. */
 export class KeeperClosedError extends LockkeeperError {
@@ -177,6 +188,7 @@ export class KeeperClosedError extends LockkeeperError {
     super('CLOSED', 'this keeper has been closed; connect() again')
   }
 }
+shareClass(KeeperClosedError, 'KeeperClosedError')
 
 /** '127.0.0.1:7101 (3 times: connection refused), 127.0.0.1:7102 (once: the same), …', for messages. */
 export function describe(tried: readonly Tried[]): string {

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { shareValue } from './copies.js'
 import { LockkeeperError, quote } from './errors.js'
 import type { Held } from './primitives/held.js'
 
@@ -16,12 +17,8 @@ interface LockScope {
   isOver: boolean
 }
 
-/** A program may load this module twice: as CommonJS and as an ES module, or through two entry points. */
-const STORAGE: unique symbol = Symbol.for('lockkeeper.lockContext')
-const shared = globalThis as { [STORAGE]?: AsyncLocalStorage<readonly LockScope[]> }
-shared[STORAGE] ??= new AsyncLocalStorage()
 /** The innermost scope first. */
-const storage = shared[STORAGE]
+const storage = shareValue('lockContext', new AsyncLocalStorage<readonly LockScope[]>())
 
 /**
  * Runs `work` so that everything it calls finds `lock` with `currentLock()` and `assertHeld()`. It neither acquires nor

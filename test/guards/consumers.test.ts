@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Job, type Processor, Queue, Worker } from 'bullmq'
 import { bullmqProcessor, consumeOnce } from '../../src/client/guards/index.js'
+import { RefusedError } from '../../src/client/index.js'
+import { testCluster } from '../../src/testing/index.js'
 import { Served, until } from '../client/served.js'
 import { DatabaseServer, NO_REDIS } from './database-server.js'
 
@@ -47,6 +49,28 @@ describe('consumers', { timeout: 120_000 }, () => {
     const first = await queue.add('a')
     assert.equal(await queue.resultOf(await queue.add('a')), first.id)
   })
+
+  for (const [name, wrap] of Object.entries({
+    bullmqProcessor: (keeper, work) => bullmqProcessor(keeper, { name: ({ id }) => id }, work),
+    consumeOnce: (keeper, work) => consumeOnce(keeper, { key: ({ id }) => id, ttl: '1h' }, work),
+  }))
+    it(`${name} delays a job that cannot start without the cluster, and no other`, async (t) => {
+      await using cluster = await testCluster({ nodes: 1 })
+      const keeper = await cluster.connect()
+      const moveToDelayed = t.mock.fn(async () => undefined)
+      const processor = wrap(keeper, () => Promise.reject(new RefusedError('NO_LEADER', 'in the work')))
+      const run = (id: string) => processor({ id, moveToDelayed }, 'worker')
+      await assert.rejects(run('a'), /^RefusedError: in the work/)
+      await assert.rejects(run(''), { code: 'INVALID' })
+      cluster.cutOff(keeper)
+      await Promise.all([assert.rejects(run('b'), { name: 'DelayedError' }), cluster.advance('1m')])
+      await keeper.close()
+      await assert.rejects(run('c'), { name: 'DelayedError' })
+      assert.deepEqual(
+        moveToDelayed.mock.calls.map((call) => call.arguments[1]),
+        ['worker', 'worker'],
+      )
+    })
 
   it('delays a BullMQ job whose lock is taken, without using up the worker or its only attempt', {
     skip: NO_REDIS,

@@ -2,10 +2,14 @@
 import assert from 'node:assert/strict'
 import { createHash, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import http from 'node:http'
 import http2 from 'node:http2'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
 import { after, before, describe, it } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import express from 'express'
@@ -25,6 +29,10 @@ import { PausePoint } from './pause-point.js'
 const KEY = { 'idempotency-key': 'k1' }
 const BYTES = Buffer.from([0, 0xff, 0xfe, 0xe2, 0x82, 10])
 const halves = () => Readable.from([BYTES.subarray(0, 4), BYTES.subarray(4)])
+const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-replies-'))
+const FILE = join(directory, 'receipt')
+writeFileSync(FILE, BYTES)
+after(() => rmSync(directory, { recursive: true }))
 
 const RAW_REPLIES = {
   end(response) {
@@ -38,6 +46,7 @@ const RAW_REPLIES = {
   'pairs of headers': (response) =>
     void response.writeHead(201, [['x-a', '1']]).end(BYTES.toString('latin1'), 'latin1'),
   pipe: (response) => void halves().pipe(response.writeHead(201, { 'x-a': '1' })),
+  pipeline: (response) => pipeline(halves(), response.writeHead(201, { 'x-a': '1' })),
   trailers(response) {
     response.writeHead(201, { 'x-a': '1', trailer: 'x-sum' }).write(BYTES)
     response.addTrailers({ 'x-sum': '7' })
@@ -48,6 +57,13 @@ const RAW_REPLIES = {
 const { 'pairs of headers': _, ...withoutPairs } = RAW_REPLIES
 const EXPRESS_REPLIES = {
   ...withoutPairs,
+  file: (response) =>
+    new Promise((resolve, reject) =>
+      response
+        .status(201)
+        .set('x-a', '1')
+        .download(FILE, (error) => (error ? reject(error) : resolve())),
+    ),
   send: (response) => void response.status(201).set('x-a', '1').send(BYTES),
 }
 const FASTIFY_REPLIES = {
@@ -192,7 +208,35 @@ for (const [name, framework] of Object.entries(FRAMEWORKS))
       assert.equal(await server.statusOf(token(6)), 200)
     }
 
+    /** Resolves with the response to a retry, once a handler that has replied after its client left has ended. */
+    async function retryAfterLeaving(reply) {
+      const leaving = new AbortController()
+      let ends = 0
+      using server = await serve(framework, idempotent({ waitMs: 10_000 }), async (response) => {
+        leaving.abort()
+        await once(response.raw ?? response, 'close')
+        await setImmediate()
+        const result = await reply(response)
+        ends++
+        return result
+      })
+      await assert.rejects(server.post(KEY, leaving.signal))
+      const retry = await server.post(KEY)
+      await until(() => ends === 1)
+      return retry
+    }
+
+    it('replay an empty reply after the client has left', async () => {
+      const reply = (response) => void (response.code?.(204) ?? response.writeHead(204).end())
+      assert.equal((await retryAfterLeaving(reply)).status, 204)
+    })
+
     for (const [way, reply] of Object.entries(framework.replies)) {
+      it(`replay a reply after the client has left: ${way}`, async () => {
+        const { status, headers, body } = await retryAfterLeaving(reply)
+        assert.deepEqual([status, headers['x-a'], body], [201, '1', BYTES])
+      })
+
       it(`replay a reply byte for byte, and admit the next holder after it: ${way}`, async () => {
         let runs = 0
         using server = await serve(framework, idempotent(), async (response) => ++runs && reply(response))

@@ -1,4 +1,4 @@
-import { LockLostError } from '../errors.js'
+import { type ErrorCode, LockkeeperError, LockLostError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { runInLockContext } from '../lock-context.js'
@@ -8,6 +8,11 @@ import { callSafely, type Held, releaseQuietly } from '../primitives/held.js'
 import type { Jsonified } from '../primitives/jsonified.js'
 import type { Lock } from '../primitives/lock.js'
 import { ONCE_OPTIONS, type OnceOptions } from '../primitives/once.js'
+import { isOutage } from '../primitives/repeat.js'
+
+const DELAY_MS = 1_000
+/** Like an outage, these say nothing about the job. A keeper is closed when its process shuts down, and another worker takes over. */
+const TEMPORARY: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'SESSION_EXPIRED', 'CLOSED']
 
 export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'> {
   /** The same for all deliveries of a message, and unique in the cluster: `invoices/31`. */
@@ -21,20 +26,28 @@ export interface ConsumeOptions<Message> extends Omit<OnceOptions, 'fingerprint'
  * its result; if that fails, the duplicate is handled.
  *
  * Resolves whenever the message has been handled, so that it is acknowledged; with `undefined` if the result cannot be stored. Otherwise
- * it rejects as `keeper.once()` does: do not acknowledge the message then.
+ * it rejects as `keeper.once()` does: do not acknowledge the message then. A job of BullMQ that could not start because the
+ * cluster is unavailable is delayed instead.
  */
 export function consumeOnce<Message, T>(
   keeper: Pick<Keeper, 'once'>,
   options: ConsumeOptions<Message>,
   handler: (message: Message, claim: Held) => T | Promise<T>,
-): (message: Message) => Promise<Jsonified<T>> {
+): (message: Message, workerToken?: unknown) => Promise<Jsonified<T>> {
   assertKnown(options, { ...ONCE_OPTIONS, key: true, onError: true })
   assertFunction('key', options.key, "(message) => 'invoices/' + message.id")
   const { key, onError = console.error, ...rest } = { ...options, ttl: toKeptMs('ttl', options.ttl) }
-  return async (message) => {
+  return async (message, workerToken) => {
+    let hasStarted = false
+    const work = (claim: Held): T | Promise<T> => {
+      hasStarted = true
+      return handler(message, claim)
+    }
     try {
-      return await keeper.once(key(message), (claim) => handler(message, claim), rest)
+      return await keeper.once(key(message), work, rest)
     } catch (error) {
+      if (!hasStarted && isTemporary(error) && isJob(message) && typeof workerToken === 'string')
+        return await delayJob(message, workerToken, DELAY_MS, error)
       if (outcomeOf(error) !== 'done') throw error
       callSafely(() => onError(error))
       // Only a lost claim leaves a result that could have been stored.
@@ -51,13 +64,13 @@ export interface BullmqJob {
 export interface BullmqOptions<Job> {
   /** The name, or the names, that the job needs. */
   readonly name: (job: Job) => string | readonly string[]
-  /** A job whose lock is taken is tried again after half to all of this time, in ms; 1,000 by default. */
+  /** A job that was delayed is tried again after half to all of this time, in ms; 1,000 by default. */
   readonly delayMs?: number
 }
 
 /**
- * A processor for a `Worker` of BullMQ that runs each job under a lock. If the lock is taken, the job is delayed: it does not occupy the
- * worker or use up an attempt, and later jobs may pass it. Write through a guard.
+ * A processor for a `Worker` of BullMQ that runs each job under a lock. If the lock is taken or the cluster is unavailable, the job is
+ * delayed: it does not occupy the worker or use up an attempt, and later jobs may pass it. Write through a guard.
  *
  * BullMQ repeats a job that fails. So a job that completes is not failed because its lock was lost, or because its result is not JSON. And
  * if the handler throws an error that says that a step may have taken effect, the job fails for good.
@@ -69,16 +82,13 @@ export function bullmqProcessor<Job extends BullmqJob, T>(
 ): (job: Job, workerToken?: string, signal?: AbortSignal) => Promise<T> {
   assertKnown(options, { name: true, delayMs: true })
   assertFunction('name', options.name, "(job) => 'accounts/' + job.data.account")
-  const delayMs = toTimerMs('delayMs', options.delayMs ?? 1_000)
+  const delayMs = toTimerMs('delayMs', options.delayMs ?? DELAY_MS)
   return async (job, workerToken, signal) => {
-    const lock = await keeper.lock(options.name(job), { ifAvailable: true })
-    if (lock === null) {
-      await job.moveToDelayed(Date.now() + Math.ceil((delayMs * (1 + Math.random())) / 2), workerToken)
-      // BullMQ recognizes its DelayedError by name, and leaves the job where it is.
-      throw Object.assign(new Error('the job was delayed because its lock is taken'), {
-        name: 'DelayedError',
-      })
-    }
+    const delay = (reason: unknown): Promise<never> => delayJob(job, workerToken, delayMs, reason)
+    const lock = await keeper
+      .lock(options.name(job), { ifAvailable: true })
+      .catch((error: unknown) => (isTemporary(error) ? delay(error) : Promise.reject(error)))
+    if (lock === null) return await delay('its lock is taken')
     try {
       return storable(await runInLockContext(lock, () => handler(job, lock, signal)))
     } catch (error) {
@@ -87,6 +97,30 @@ export function bullmqProcessor<Job extends BullmqJob, T>(
       await releaseQuietly(lock)
     }
   }
+}
+
+function isJob(message: unknown): message is BullmqJob {
+  return typeof Object(message).moveToDelayed === 'function'
+}
+
+function isTemporary(error: unknown): boolean {
+  return isOutage(error) || (error instanceof LockkeeperError && TEMPORARY.includes(error.code))
+}
+
+/** BullMQ recognizes its DelayedError by name, and leaves the job where it is. */
+async function delayJob(
+  job: BullmqJob,
+  workerToken: string | undefined,
+  delayMs: number,
+  reason: unknown,
+): Promise<never> {
+  try {
+    await job.moveToDelayed(Date.now() + Math.ceil((delayMs * (1 + Math.random())) / 2), workerToken)
+  } catch (error) {
+    throw withOutcome(error, 'notDone')
+  }
+  const error = new Error(`the job was delayed: ${reason}`, { cause: reason })
+  throw withOutcome(Object.assign(error, { name: 'DelayedError' }), 'notDone')
 }
 
 /** BullMQ stores the result as JSON, and cannot complete the job if that throws. */

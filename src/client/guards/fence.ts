@@ -1,3 +1,4 @@
+import { shareClass } from '../copies.js'
 import { LockkeeperError, RefusedError } from '../errors.js'
 import type { Held } from '../primitives/held.js'
 import type { Permits } from '../primitives/semaphore.js'
@@ -22,6 +23,7 @@ export class StaleTokenError extends LockkeeperError {
     this.token = token
   }
 }
+shareClass(StaleTokenError, 'StaleTokenError')
 
 /** Stores the greatest token of each name. Every SQL guard and the Redis guard is one. */
 export interface FenceStore {

@@ -1,4 +1,5 @@
 import { AnySignal } from '../any-signal.js'
+import { shareClass } from '../copies.js'
 import { type ErrorCode, LockkeeperError, quote } from '../errors.js'
 import { toWholeMs } from '../options.js'
 import { pause } from '../pause.js'
@@ -46,6 +47,7 @@ export class RetriesExhaustedError extends LockkeeperError {
     this.holder = holder
   }
 }
+shareClass(RetriesExhaustedError, 'RetriesExhaustedError')
 
 /** Repeats `attempt` while the names are taken or the cluster is unavailable: see `WaitOptions.retries`. */
 export async function withRetries<H>(

@@ -1,4 +1,5 @@
 /** The text that the cluster stores for work that is done once: its result as JSON, or a marker in place of one. */
+import { shareClass } from '../copies.js'
 import { LockkeeperError, quote, RefusedError } from '../errors.js'
 import type { Outcome } from '../outcome.js'
 import type { Jsonified } from './jsonified.js'
@@ -22,6 +23,7 @@ export class NoResultError extends LockkeeperError {
     this.outcome = outcome
   }
 }
+shareClass(NoResultError, 'NoResultError')
 
 /** The cluster takes U+FFFD for broken text; JSON has another way to write it. `undefined` is not JSON, and becomes ''. */
 export function toJson(value: unknown): string {

@@ -1,3 +1,4 @@
+import { shareValue } from '../../copies.js'
 import { RefusedError } from '../../errors.js'
 import { assertFunction } from '../../options.js'
 import { type FencedClaim, type FenceStore, fencesOf } from '../fence.js'
@@ -14,7 +15,7 @@ export interface FencingOptions<Request> extends HandlerLimits {
 
 export const FENCING_OPTIONS = { store: true, name: true, waitMs: true, abandonMs: true } as const
 
-const claims = new WeakMap<object, FencedClaim>()
+const claims = shareValue('fencedClaims', new WeakMap<object, FencedClaim>())
 
 /**
  * The name and token with which an HTTP request or a gRPC message was admitted, for `guard.transaction()`.

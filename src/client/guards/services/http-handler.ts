@@ -5,8 +5,10 @@
  * The end is known if the handler's promise is: Fastify publishes it, `next` may return it, and `trackHandler()` reports it. Otherwise a
  * reply counts as the end, unless it may have come from a timeout.
  */
+
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { ServerResponse } from 'node:http'
+import { shareValue } from '../../copies.js'
 import { assertFunction } from '../../options.js'
 import { HandlerRun } from './handler-run.js'
 
@@ -14,7 +16,7 @@ const TIMEOUT_STATUSES = [408, 503, 504]
 
 /** The response whose handler has started the code that is running. */
 const handling = new AsyncLocalStorage<ServerResponse>()
-const handlers = new WeakMap<object, HttpHandler>()
+const handlers = shareValue('httpHandlers', new WeakMap<object, HttpHandler>())
 
 /** All middlewares of a request share one. */
 export class HttpHandler {

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { ServerResponse } from 'node:http'
+import { shareValue } from '../../copies.js'
 import type { Duration } from '../../durations.js'
 import { type LockkeeperError, RefusedError } from '../../errors.js'
 import type { Keeper } from '../../keeper.js'
@@ -10,6 +11,7 @@ import { NoResultError } from '../../primitives/stored-result.js'
 import { type HandlerLimits, toHandlerLimits } from './handler-run.js'
 import { HttpHandler, rawOf } from './http-handler.js'
 import { keyOf } from './idempotency-key.js'
+import { LateReply } from './late-reply.js'
 import { type Middleware, type MiddlewareRequest, sendProblem } from './middleware.js'
 import { type RecordedResponse, record, replay } from './recorded-response.js'
 
@@ -45,7 +47,7 @@ const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
 /** Thrown to release the key without a stored result. */
 const NOTHING_TO_STORE = Symbol()
 
-const retryable = new WeakSet<object>()
+const retryable = shareValue('retryableResponses', new WeakSet<object>())
 
 /**
  * Says that the handler has done nothing, so that a retry with the same `Idempotency-Key` runs it again. Call it before you reply.
@@ -89,6 +91,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       if (response.writableEnded) throw NOTHING_TO_STORE
       hasRun = true
       const run = handler.run(abandonMs)
+      LateReply.allow(response, run, abandonMs)
       const recording = record(response, run)
       handler.start(next)
       const recorded = await recording
