@@ -6,6 +6,7 @@ import type { LineLogger } from '../platform/logger.js'
 import type { CredentialFiles } from '../platform/tls/credential-files.js'
 import type { CoreLink } from './core-link.js'
 import { credentialReader } from './credentials.js'
+import { closeFilesIn } from './inherited-files.js'
 import { callsMaxWithin } from './limits.js'
 import { CallRelay } from './relay.js'
 
@@ -25,10 +26,11 @@ export interface GatewayParts {
 
 /** Rejects with a `CredentialsError`. */
 export async function gatewayParts(
-  { config, memoryBytesMax }: GatewaySetup,
+  { config, memoryBytesMax, inheritedDirectory }: GatewaySetup,
   link: CoreLink,
   { logger, load }: Pick<GatewayParts, 'logger' | 'load'>,
 ): Promise<GatewayParts> {
+  if (inheritedDirectory !== undefined) closeFilesIn(inheritedDirectory)
   const jwt = config.jwt && new (await import('../platform/jwt/verifier.js')).JwtVerifier(config.jwt, logger)
   return {
     config,

@@ -14,6 +14,8 @@ export interface GatewaySetup {
   readonly version: string
   /** The core restarts a gateway whose resident memory exceeds this. */
   readonly memoryBytesMax: number
+  /** A gateway in a process of its own closes the files of this directory, which it has inherited from the core. */
+  readonly inheritedDirectory?: string
 }
 
 /** The state that the core wants of the gateway. A gateway that was restarted needs only the newest one. */

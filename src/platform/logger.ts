@@ -7,6 +7,7 @@ import {
   stdTimeFunctions,
 } from 'pino'
 import type { LogLevel } from './debugging.js'
+import { nodeStderr } from './log-output.js'
 import { LogTail } from './log-tail.js'
 import { RepeatedWarnings } from './repeated-warnings.js'
 
@@ -16,28 +17,18 @@ export type { LogLevel }
 /** What code needs of a logger if it also runs in the gateway, whose lines the core writes. */
 export type LineLogger = Readonly<Record<'info' | 'warn' | 'error', (fields: object, text: string) => void>>
 
-const STDERR = 2
-/**
- * If the reader of stderr is stuck, this much is buffered. Newer lines are then dropped, so that the node doesn't
- * block.
- */
-const BUFFERED_BYTES_MAX = 1024 * 1024
 const { warn: WARN = 0, error: ERROR = 0 } = pino.levels.values
 const tails = new WeakMap<Logger, LogTail>()
 
 /**
- * Writes JSON lines to stderr, asynchronously, and flushes them when the process exits. Each line includes `context`.
+ * Writes JSON lines to stderr, as `LogOutput` does. Each line includes `context`.
  * Warnings and errors that have a `reason` or an `err` are limited to one a minute for each reason and peer, or for
  * each `kind` if they have one.
  */
 export function createLogger(
   level: LogLevel,
   context: Record<string, string | number>,
-  destination: DestinationStream = pino.destination({
-    dest: STDERR,
-    sync: false,
-    maxLength: BUFFERED_BYTES_MAX,
-  }),
+  destination: DestinationStream = nodeStderr,
   nowMs: () => number = () => performance.now(),
 ): Logger {
   const formatters = { level: (label: string) => ({ level: label }) }

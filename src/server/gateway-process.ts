@@ -13,6 +13,7 @@ import {
 } from '../platform/gateway-control.js'
 import { heapLimitBytes } from '../platform/heap.js'
 import { ListenError } from '../platform/listen.js'
+import { nodeStderr } from '../platform/log-output.js'
 import type { Logger } from '../platform/logger.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
 import { version } from '../platform/version.js'
@@ -28,6 +29,11 @@ const MEMORY_BYTES = { min: 192 * MIB, max: 1024 * MIB } as const
 const STARTING_REPORTS_MAX = 60
 /** A gateway that ends again within this time is restarted only after it. */
 const RESTART_MS = 1_000
+/**
+ * The node gives up when starts have failed this often in a row, and for this long. A gateway that has opened its ports has started,
+ * however soon it ends: otherwise clients could end the core.
+ */
+const FAILED_STARTS_MAX = { count: 3, ms: 10_000 } as const
 /** While the gateway has this much to read, streams get no further responses. */
 const UNREAD_BYTES_MAX = 1 * MIB
 const LOADING = new RefusalError('BUSY', 'this node loads its data, or is being repaired by its peers')
@@ -51,6 +57,7 @@ export class GatewayProcess {
   readonly #setup: GatewaySetup
   readonly #logger: Logger
   readonly #watch: NodeJS.Timeout
+  readonly #lost = new AbortController()
   #wanted: WantedState = { sequence: 0, isListening: false, isServing: false }
   #waiters: StateWaiter[] = []
   #child: ChildProcess | undefined
@@ -59,11 +66,14 @@ export class GatewayProcess {
   #restart: NodeJS.Timeout | undefined
   #reportsLeft = 0
   #hasStarted = false
+  /** Set from the end of a gateway until another has opened its ports. */
+  #outage: { readonly sinceMs: number; starts: number } | undefined
+  #killReason: string | undefined
   /** Set when no gateway will be started again. */
   #failure: Error | undefined
 
   constructor(config: NodeConfig, logger: Logger) {
-    this.#setup = { config, version, memoryBytesMax: memoryCeiling() }
+    this.#setup = { config, version, memoryBytesMax: memoryCeiling(), inheritedDirectory: config.data }
     this.#logger = logger
     this.started = this.#want({})
     // `startNode` reports it.
@@ -72,6 +82,11 @@ export class GatewayProcess {
       if (this.#reportsLeft-- === 0) this.#kill('it does not respond')
     }, REPORT_MS)
     this.#spawn()
+  }
+
+  /** Aborted with an error when a gateway has run, but no other can be started. The node must then exit. */
+  get lost(): AbortSignal {
+    return this.#lost.signal
   }
 
   /** Opens the ports for clients. Rejects with a `ListenError`. */
@@ -122,9 +137,10 @@ export class GatewayProcess {
     const flags = [`--max-old-space-size=${heapMib}`, `--max-semi-space-size=${youngMib}`]
     this.#spawnedAtMs = performance.now()
     this.#reportsLeft = STARTING_REPORTS_MAX
+    this.#killReason = undefined
     try {
       this.#child = spawn(process.execPath, [...flags, MAIN], {
-        stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
+        stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
       })
     } catch (error) {
       // Node.js emits only some errors, and throws the others, such as a lack of memory.
@@ -139,6 +155,7 @@ export class GatewayProcess {
     // Without descriptors, no process was started, and 'error' follows.
     const socket = child.stdio?.[3] as Socket | undefined
     if (socket === undefined) return
+    nodeStderr.forward(child.stderr!)
     const link = new GatewayLink({
       clock: systemClock,
       write: (bytes) => socket.write(bytes) || socket.writableLength < UNREAD_BYTES_MAX,
@@ -169,6 +186,7 @@ export class GatewayProcess {
 
   #onApplied({ sequence, failure }: Extract<GatewayMessage, { kind: 'applied' }>): void {
     this.#hasStarted = true
+    if (failure === undefined && this.#killReason === undefined) this.#outage = undefined
     const isAwaited = this.#waiters.some((waiter) => waiter.sequence <= sequence)
     this.#settle(sequence, failure && errorOf(failure))
     // The failure of a restarted one may be that of its setup, which only the next one repeats.
@@ -186,6 +204,7 @@ export class GatewayProcess {
   #kill(reason: string): void {
     if (this.#child?.killed !== false) return
     this.#logger.error({ reason }, 'ending the gateway')
+    this.#killReason = reason
     this.#child.kill('SIGKILL')
   }
 
@@ -200,6 +219,21 @@ export class GatewayProcess {
       return this.#giveUp(new Error(`the gateway could not start (${reason})`))
     // A node that stops does not wait for a new gateway.
     if (this.#hasStarted && !this.#wanted.isListening) this.#settle(Number.POSITIVE_INFINITY, undefined)
+    this.#outage ??= { sinceMs: performance.now(), starts: 0 }
+    const { count, ms } = FAILED_STARTS_MAX
+    if (this.#outage.starts++ >= count && performance.now() - this.#outage.sinceMs >= ms)
+      this.#lose(this.#killReason ?? reason)
+    else this.#restartSoon(reason)
+  }
+
+  #lose(reason: string): void {
+    const error = new Error(`its gateway cannot be started again (${reason})`)
+    this.#logger.fatal({ reason }, 'the gateway cannot be started again, so the node stops')
+    this.#giveUp(error)
+    this.#lost.abort(error)
+  }
+
+  #restartSoon(reason: string): void {
     this.restarts++
     this.#logger.error({ reason }, 'the gateway has ended, and is started again; its clients reconnect')
     const delayMs = this.#spawnedAtMs + RESTART_MS - performance.now()

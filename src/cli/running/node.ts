@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isIdentityLost, mustJoin, rejoin, repair, watchFencedOff } from '../../cluster/recovery/index.js'
 import type { NodeConfig } from '../../platform/config.js'
+import { nodeStderr, nodeStdout } from '../../platform/log-output.js'
 import { createLogger, type Logger, type LogLevel } from '../../platform/logger.js'
 import { incarnationOf } from '../../platform/member-id.js'
 import { GatewayProcess } from '../../server/gateway-process.js'
 import { type RunningNode, startNode } from '../../server/start-node.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
-import { print, printError } from '../printing/print.js'
 import { aborted, onEndSignal } from './signals.js'
 import { reportToSystemd } from './systemd.js'
 import { writesToTerminal } from './terminal.js'
@@ -22,15 +22,21 @@ const CLOSE_MS = 5_000
  */
 export async function runNode(config: NodeConfig, logLevel: LogLevel, foundAfterMs = 0): Promise<void> {
   const logger = createLogger(logLevel, { cluster: config.clusterId, node: config.id })
-  const stop = stopRequest(logger)
+  nodeStderr.onRecovered = (dropped) =>
+    logger.error({ dropped }, 'log lines could not be written, and were dropped')
+  const requested = stopRequest(logger)
   changeLevelOnSignal(logger, logLevel)
   const gateway = new GatewayProcess(config, logger)
+  const stop = AbortSignal.any([requested, gateway.lost])
   try {
     const onReady = reportToSystemd(logger)
     const joins = config.joins || (await mustJoin(config, foundAfterMs, logger, stop))
     if (!stop.aborted) await runRepeatedly(stop, { ...config, joins }, logger, gateway, onReady)
+    if (gateway.lost.aborted)
+      throw new CliError(EXIT.fatal, `node ${config.id} stopped itself: ${messageOf(gateway.lost.reason)}`)
   } finally {
     await gateway.close()
+    await Promise.all([nodeStdout.finish(), nodeStderr.finish()])
   }
 }
 
@@ -90,9 +96,9 @@ async function runUntil(
   const over = new AbortController()
   try {
     const node = await Promise.race([starting, fatal])
-    print(readyLine(config, node.clientAddress))
     // In a line of its own, because scripts take the rest of the ready line for the data directory.
-    if (config.redis !== undefined) print(`lockkeeper: Redis clients at ${config.redis}`)
+    const redisLine = config.redis === undefined ? '' : `lockkeeper: Redis clients at ${config.redis}\n`
+    nodeStdout.write(`${readyLine(config, node.clientAddress)}\n${redisLine}`)
     onReady()
     const stopped = aborted(stop)
     const ends = [stopped, fatal, watchFencedOff(config, node, logger, over.signal).then(() => stopped)]
@@ -133,7 +139,7 @@ function stopRequest(logger: Logger): AbortSignal {
         'SIGHUP has no effect: new connections use the newest certificates anyway, and other changes need a restart',
       )
     if (stop.signal.aborted) process.exit(exitCodeOfSignal(signal))
-    printError(`received ${signal}, stopping. Send it again to exit at once`)
+    nodeStderr.write(`lockkeeper: received ${signal}, stopping. Send it again to exit at once.\n`)
     stop.abort()
   })
   return stop.signal

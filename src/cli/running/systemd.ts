@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process'
+import { nodeStderr } from '../../platform/log-output.js'
 import type { Logger } from '../../platform/logger.js'
 
 /**
@@ -15,7 +16,8 @@ const HEARTBEATS_PER_TIMEOUT = 4
 export function reportToSystemd(logger: Logger): () => void {
   const { NOTIFY_SOCKET, WATCHDOG_USEC } = process.env
   if (NOTIFY_SOCKET === undefined) return () => {}
-  const shell = spawn('/bin/sh', ['-c', SCRIPT], { stdio: ['pipe', 'ignore', 'inherit'] })
+  const shell = spawn('/bin/sh', ['-c', SCRIPT], { stdio: ['pipe', 'ignore', 'pipe'] })
+  nodeStderr.forward(shell.stderr)
   const onError = (err: Error): void => logger.error({ err }, "systemd can't be notified")
   shell.on('error', onError).unref()
   shell.stdin.on('error', onError)

@@ -2,6 +2,7 @@ import { statSync } from 'node:fs'
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import { collectDefaultMetrics, type Registry } from 'prom-client'
 import type { PortFigures } from '../../platform/gateway-control.js'
+import { nodeStderr } from '../../platform/log-output.js'
 import { addMetric, type MetricSpec } from './metric.js'
 
 /** What the process of a node has open, apart from the node itself. */
@@ -115,6 +116,11 @@ function otherMetrics(figures: () => ProcessFigures): readonly MetricSpec[] {
       name: 'lockkeeper_gateway_restarts_total',
       help: 'Restarts of the gateway, because it ended, hung, or took too much memory.',
       read: () => figures().gateway.restarts,
+    },
+    {
+      name: 'lockkeeper_stderr_dropped_lines_total',
+      help: 'Log lines that were dropped, because stderr could not be written or its reader was stuck.',
+      read: () => nodeStderr.droppedLines,
     },
     {
       name: 'lockkeeper_descriptors_max',

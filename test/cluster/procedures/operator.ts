@@ -18,6 +18,8 @@ const VOTERS_MS_MAX = 60_000
 export class OperatorOfManual implements AsyncDisposable {
   readonly machines: Machines
   readonly service: UsingService
+  /** While this is true, no client writes to the log between the steps. */
+  isIdle = false
 
   static async start(): Promise<OperatorOfManual> {
     return new OperatorOfManual(await Machines.start())
@@ -52,7 +54,7 @@ export class OperatorOfManual implements AsyncDisposable {
     for (const block of steps.length > 0 ? steps : blocks)
       try {
         await this.#perform({ ...block, code: adapt(block.code) })
-        if (this.machines.runningNodes >= MAJORITY) await this.service.check()
+        if (!this.isIdle && this.machines.runningNodes >= MAJORITY) await this.service.check()
       } catch (cause) {
         throw new Error(`step ${block.step ?? 1} of "${heading}" in ${page} has failed`, { cause })
       }

@@ -24,10 +24,13 @@ test('the manual sets up a cluster, frees a lock, replaces all certificates and 
   await operator.follow('Replace certificates')
   await operator.follow('Replace the authorities')
   // Connections between nodes outlast their certificates, so only these restarts show that peers accept the new ones.
-  await operator.follow('Restart a node')
   await operator.follow('Upgrade')
 
   await operator.service.stop()
+  operator.isIdle = true
+  // The node is a follower by the second time, so no election writes an entry either.
+  for (let k = 0; k < 2; k++) await operator.follow('Restart a node')
+  operator.isIdle = false
   await operator.follow('Migrate from format 0')
   await operator.seesVoters('1', '2', '3')
 })

@@ -1,0 +1,120 @@
+import { fstatSync, write, writeSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+/** If the reader is stuck, this many characters wait for it. Newer lines are dropped. */
+const WAITING_LENGTH_MAX = 1024 * 1024
+const RETRY_MS = 20
+/** A process that ends waits this long for the reader. */
+const FLUSH_MS = 1_000
+const NEWLINE = 0x0a
+
+/**
+ * Writes lines to a descriptor, and drops those that can't be written. It never blocks and never throws, whereas `process.stderr` can
+ * block, and pino's destination retries a failed write for ever when the process exits.
+ */
+export class LogOutput {
+  droppedLines = 0
+  /** Called with the number of lines that were dropped, when the output works again. */
+  onRecovered: (dropped: number) => void = () => undefined
+  readonly #descriptor: number
+  #waiting = ''
+  #writing: Promise<void> | undefined
+  /** When the system call in progress began. */
+  #calledAtMs: number | undefined
+  #reportedLines = 0
+  #isInsideLine = false
+
+  constructor(descriptor: number) {
+    this.#descriptor = descriptor
+  }
+
+  /** `line` ends with a newline. */
+  write(line: string): void {
+    if (this.#waiting.length + line.length > WAITING_LENGTH_MAX) {
+      this.droppedLines++
+      return
+    }
+    this.#waiting += line
+    this.#writing ??= this.#writeWaiting()
+  }
+
+  /** Passes on the lines of a child process. A child must not inherit the descriptor, because that makes writes to a pipe block. */
+  forward(input: Readable): void {
+    createInterface(input)
+      .on('line', (line) => this.write(`${line}\n`))
+      .on('error', () => undefined)
+  }
+
+  /** To be called before the process ends. Resolves when all lines are written, or after a second. Exits if a write is blocked. */
+  async finish(): Promise<void> {
+    await Promise.race([this.#writing, sleep(FLUSH_MS, undefined, { ref: false })])
+    if (this.#isBlocked) process.exit()
+  }
+
+  /** A write to a file ends by itself, however slow the disk is. */
+  get #isBlocked(): boolean {
+    const isSlow = this.#calledAtMs !== undefined && performance.now() - this.#calledAtMs > FLUSH_MS / 2
+    return isSlow && !fstatSync(this.#descriptor).isFile()
+  }
+
+  async #writeWaiting(): Promise<void> {
+    process.on('exit', this.#onExit)
+    while (this.#waiting !== '') {
+      const bytes = Buffer.from(this.#waiting)
+      this.#waiting = ''
+      // A full disk may have taken only the beginning of the last line.
+      if (this.#isInsideLine) await this.#writeAll(Buffer.of(NEWLINE))
+      const rest = await this.#writeAll(bytes)
+      if (rest.length > 0) this.droppedLines += rest.filter((byte) => byte === NEWLINE).length
+      else if (this.#waiting.length < WAITING_LENGTH_MAX / 2) this.#reportDropped()
+    }
+    process.off('exit', this.#onExit)
+    this.#writing = undefined
+  }
+
+  #reportDropped(): void {
+    const dropped = this.droppedLines - this.#reportedLines
+    this.#reportedLines = this.droppedLines
+    if (dropped > 0) this.onRecovered(dropped)
+  }
+
+  /** Resolves with what could not be written. */
+  async #writeAll(bytes: Buffer): Promise<Buffer> {
+    let rest = bytes
+    while (rest.length > 0) {
+      const result = await this.#call(rest)
+      if (typeof result === 'number') {
+        this.#isInsideLine = rest[result - 1] !== NEWLINE
+        rest = rest.subarray(result)
+      } else if (result.code === 'EAGAIN') await sleep(RETRY_MS)
+      else break
+    }
+    return rest
+  }
+
+  #call(bytes: Buffer): Promise<number | NodeJS.ErrnoException> {
+    this.#calledAtMs = performance.now()
+    return new Promise((resolve) =>
+      write(this.#descriptor, bytes, (error, written) => {
+        this.#calledAtMs = undefined
+        resolve(error ?? written)
+      }),
+    )
+  }
+
+  readonly #onExit = (): void => {
+    // Node.js waits for its threads when it exits, and nothing else interrupts a write to a stopped terminal or a blocking pipe.
+    if (this.#isBlocked) process.kill(process.pid, 'SIGKILL')
+    try {
+      writeSync(this.#descriptor, this.#waiting)
+    } catch {
+      // There is nowhere to report it.
+    }
+  }
+}
+
+/** A node writes all its output through these. */
+export const nodeStdout: LogOutput = new LogOutput(1)
+export const nodeStderr: LogOutput = new LogOutput(2)
