@@ -34,7 +34,8 @@ const WRAPPERS = {
   once: { run: (keeper, work) => keeper.once('pay', work, HOUR) },
   consumeOnce: { run: consume, resolvesIfDone: true },
   bullmqProcessor: {
-    run: (keeper, work) => bullmqProcessor(keeper, { name: () => 'pay' }, (_, lock) => work(lock))({}),
+    run: (keeper, work) =>
+      bullmqProcessor(keeper, { name: () => 'pay' }, (_, lock) => work(lock))({ moveToDelayed() {} }),
     resolvesIfDone: true,
   },
 }
