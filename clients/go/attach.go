@@ -1,0 +1,214 @@
+package lockkeeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"lockkeeper/internal/wire"
+)
+
+// link is the Attach stream of a session at one node.
+type link struct {
+	*call
+	address string
+	node    uint32
+	since   time.Duration
+	// renewalAt is when the renewal in progress was sent, and silentSince when the first request after the
+	// node's last frame was. Each is 0 if there is none.
+	renewalAt, silentSince time.Duration
+	// isRefusing is true if the node could not serve the last request.
+	isRefusing bool
+}
+
+// stayAttached keeps the session attached to a node that works, by preference the leader.
+func (s *session) stayAttached() {
+	attempts, lastAt := 0, now()
+	for s.ctx.Err() == nil {
+		s.mu.Lock()
+		address, isForLeader := "", !s.needsNode()
+		if !isForLeader || s.route.untriedLeader(s.link.node) != "" {
+			address = s.route.next(s.link)
+		}
+		s.mu.Unlock()
+		if address == "" {
+			select {
+			case <-s.ctx.Done():
+			case <-s.checkLink:
+			}
+			continue
+		}
+		if now()-lastAt > time.Second {
+			attempts = 0
+		}
+		if err := s.attach(address, s.attemptTimeout(attempts), isForLeader); err != nil && s.ctx.Err() == nil {
+			s.failedAt(address, err)
+			s.config.Logger.Info("lockkeeper: can't use a node", "address", address, "error", err)
+		}
+		sleep(s.ctx, backoff(attempts))
+		attempts, lastAt = attempts+1, now()
+	}
+}
+
+// attemptTimeout leaves time for several nodes within the TTL, and grows in case all of them are slow.
+func (s *session) attemptTimeout(attempts int) time.Duration {
+	first := min(max(s.config.TTL/5, 200*time.Millisecond), 2*time.Second, s.config.ConnectTimeout/2)
+	return first << min(attempts/3, 2)
+}
+
+// attach opens or resumes the session at a node. The old link stays in use until then, so a move interrupts nothing.
+func (s *session) attach(address string, timeout time.Duration, isForLeader bool) (err error) {
+	ctx, cancel := context.WithTimeoutCause(s.ctx, timeout, fmt.Errorf("no reply within %v", timeout))
+	defer cancel()
+	c, err := s.keeper.dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			c.close(errEnded)
+		}
+	}()
+	hello, sentAt := s.hello(), now()
+	stream, err := c.open("Attach", &wire.AttachRequest{Hello: hello})
+	if err != nil {
+		return err
+	}
+	var first wire.AttachResponse
+	if err := stream.receive(ctx, &first); err != nil {
+		return err
+	}
+	if first.Welcome == nil {
+		return errors.New("the node has sent no welcome")
+	}
+	if hello.Session.Id == 0 {
+		if err := s.checkRivals(address, first.Welcome, timeout); err != nil {
+			return err
+		}
+	}
+	l := &link{call: stream, address: address, node: first.Welcome.NodeId, since: now()}
+	return s.welcomed(l, &first, sentAt, isForLeader)
+}
+
+func (s *session) hello() *wire.ClientHello {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hello := &wire.ClientHello{
+		Session:   &wire.SessionCredentials{Id: s.id, Key: s.key},
+		TtlMs:     milliseconds(s.config.TTL),
+		Label:     s.config.Label,
+		ClusterId: s.clusterID,
+	}
+	if s.id != 0 && len(s.route.topology.GetMembers()) > 1 {
+		hello.FoundingId = s.route.topology.FoundingId
+	}
+	return hello
+}
+
+func (s *session) welcomed(l *link, first *wire.AttachResponse, sentAt time.Duration, isForLeader bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	welcome := first.Welcome
+	if s.id == 0 {
+		s.lease = lease{time.Duration(welcome.TtlMs) * time.Millisecond, sentAt}
+		if s.lease.state() != Held {
+			return fmt.Errorf("the node took too long to open a session with a TTL of %v", s.lease.ttl)
+		}
+		s.id, s.clusterID = welcome.Session.GetId(), welcome.ClusterId
+	}
+	s.lease.renewed(sentAt)
+	// If the old node has replied after all, a move would only make a slow cluster slower.
+	if s.isOver() || (!isForLeader && !s.needsNode()) {
+		l.connection.close(errEnded)
+		return nil
+	}
+	s.setLink(l)
+	clear(s.route.problems)
+	s.route.learn(welcome.Topology, l)
+	s.resend(func(*request) bool { return true })
+	s.handle(first)
+	s.keeper.spawn(func() { s.listen(l) })
+	return nil
+}
+
+// listen handles the frames of a link until it breaks or is replaced.
+func (s *session) listen(l *link) {
+	for {
+		var response wire.AttachResponse
+		err := l.receive(s.ctx, &response)
+		s.mu.Lock()
+		if s.isOver() || s.link != l {
+			s.mu.Unlock()
+			return
+		}
+		if err == nil {
+			s.handle(&response)
+		} else {
+			s.route.problems[l.address] = err
+			s.setLink(nil)
+		}
+		s.mu.Unlock()
+	}
+}
+
+// failedAt notes a failed attempt. Once a session is open, only its end in the cluster is final.
+func (s *session) failedAt(address string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.route.problems[address] = err
+	switch code := codeOf(err); {
+	case code.endsSession():
+		s.lose("the cluster has ended the session")
+	case s.id != 0 || code == "" || code.isTransient():
+	case code == ErrUnauthenticated && !s.wasTokenRefused:
+		s.wasTokenRefused = true // The token may just have been replaced.
+	default:
+		s.finish(err)
+	}
+}
+
+// checkRivals refuses a node that is alone while another address leads to a second cluster of the same name.
+// It may have lost its disk and founded a cluster of its own, and both would grant the same locks.
+func (s *session) checkRivals(address string, node *wire.Welcome, timeout time.Duration) error {
+	members := node.Topology.GetMembers()
+	if len(members) != 1 {
+		return nil
+	}
+	s.mu.Lock()
+	others := slices.DeleteFunc(s.route.all(), func(a string) bool { return a == address || a == members[0].ClientAddress })
+	s.mu.Unlock()
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	defer cancel()
+	rivals := make(chan string, len(others))
+	for _, other := range others {
+		s.keeper.spawn(func() {
+			if !s.isRival(ctx, other, node) {
+				other = ""
+			}
+			rivals <- other
+		})
+	}
+	for range others {
+		if rival := <-rivals; rival != "" {
+			return fmt.Errorf(`this node is alone, and %s is in another cluster with the name %q; see "lockkeeper status"`, rival, node.ClusterId)
+		}
+	}
+	return nil
+}
+
+func (s *session) isRival(ctx context.Context, address string, node *wire.Welcome) bool {
+	c, err := s.keeper.dial(ctx, address)
+	if err != nil {
+		return false
+	}
+	defer c.close(errEnded)
+	var other wire.GetStatusResponse
+	if c.unary(ctx, "GetStatus", &wire.GetStatusRequest{}, &other) != nil || other.ClusterId != node.ClusterId {
+		return false
+	}
+	ours, theirs := node.Topology.GetFoundingId(), other.Topology.GetFoundingId()
+	leadsToo := other.NodeId != node.NodeId && other.Topology.GetLeaderId() == other.NodeId
+	return leadsToo || (ours != 0 && theirs != 0 && ours != theirs)
+}

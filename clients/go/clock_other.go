@@ -1,0 +1,28 @@
+//go:build !linux
+
+package lockkeeper
+
+import (
+	"sync"
+	"time"
+)
+
+var clock = struct {
+	sync.Mutex
+	read    time.Time
+	elapsed time.Duration
+}{read: time.Now(), elapsed: 1}
+
+// now is monotonic, and counts a leap of the wall clock as time in which the machine was suspended.
+// To set the wall clock forward can therefore end a lease early, which is safe.
+func now() time.Duration {
+	clock.Lock()
+	defer clock.Unlock()
+	t := time.Now()
+	step := t.Sub(clock.read)
+	if wall := t.Round(0).Sub(clock.read); wall > step+20*time.Millisecond {
+		step = wall
+	}
+	clock.read, clock.elapsed = t, clock.elapsed+step
+	return clock.elapsed
+}

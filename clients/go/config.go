@@ -1,0 +1,67 @@
+package lockkeeper
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// Config says how to reach a cluster. The zero value takes that from the environment.
+type Config struct {
+	// Addresses has host:port of some nodes, separated by commas; the others are learned.
+	// The default is LOCKKEEPER_ADDRESSES, or the nodes of "lockkeeper dev".
+	Addresses string
+	// TTL is how long the session and its locks survive without a renewal. The default is 10 s.
+	TTL time.Duration
+	// ConnectTimeout limits the opening of a session, and calls that wait in no queue. The default is 5 s.
+	ConnectTimeout time.Duration
+	// TLS is a directory with ca.crt, tls.crt and tls.key, which are read for each connection.
+	// With a token, ca.crt is enough. The default is LOCKKEEPER_TLS, or no TLS.
+	TLS string
+	// Token is asked for a bearer token for each connection, and must return when its context ends.
+	// The default reads the file LOCKKEEPER_AUTH_TOKEN_FILE, or takes LOCKKEEPER_AUTH_TOKEN.
+	Token func(context.Context) (string, error)
+	// Label shows operators which client this is. The default has the program, the host and the process id.
+	Label string
+	// Logger gets failures that the client handles by itself. By default nothing is logged.
+	Logger *slog.Logger
+}
+
+// complete fills in the defaults, and checks the result.
+func (c *Config) complete() error {
+	host, _ := os.Hostname()
+	c.Addresses = cmp.Or(c.Addresses, os.Getenv("LOCKKEEPER_ADDRESSES"), "127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103")
+	c.TTL = cmp.Or(c.TTL, 10*time.Second)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 5*time.Second)
+	c.TLS = cmp.Or(c.TLS, os.Getenv("LOCKKEEPER_TLS"))
+	c.Label = cmp.Or(c.Label, fmt.Sprintf("%.40s@%.64s:%d", filepath.Base(os.Args[0]), host, os.Getpid()))
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.NewTextHandler(io.Discard, nil)))
+	if c.Token == nil {
+		c.Token = environmentToken()
+	}
+	if _, err := c.loadTLS(); err != nil {
+		return invalid("%w", err)
+	}
+	return cmp.Or(
+		checkDuration("the TTL", c.TTL, 100*time.Millisecond, 24*time.Hour),
+		checkDuration("ConnectTimeout", c.ConnectTimeout, time.Millisecond, 24*time.Hour),
+	)
+}
+
+// keptMax is how long the cluster keeps a lock delay or a result.
+const keptMax = 31 * 24 * time.Hour
+
+func checkDuration(what string, d, least, most time.Duration) error {
+	if d < least || d > most {
+		return invalid("%s is %v; give from %v to %v", what, d, least, most)
+	}
+	return nil
+}
+
+// milliseconds rounds up.
+func milliseconds(d time.Duration) uint64 { return uint64((d + time.Millisecond - 1).Milliseconds()) }

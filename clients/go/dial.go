@@ -1,0 +1,90 @@
+package lockkeeper
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+)
+
+const preface = "LOCKKEEPER/1\r\n\r\n"
+
+var errNotNative = errors.New("it does not speak the native protocol, so it may be an HTTP/2 proxy, a node of " +
+	"release 0.1, or not the port for clients; connect directly or through a TCP proxy, to release 0.2 or later")
+
+// dial connects to a node. It sends no token to a server that has not replied in the native protocol.
+func (k *Keeper) dial(ctx context.Context, address string) (*connection, error) {
+	authorization, err := k.config.authorization(ctx)
+	if err != nil {
+		return nil, err
+	}
+	secure, err := k.config.loadTLS()
+	if err != nil {
+		return nil, err
+	}
+	name, endpoints, err := resolve(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	socket, err := dialFirst(ctx, endpoints)
+	if err != nil {
+		return nil, err
+	}
+	stream := socket
+	if secure != nil {
+		secure.ServerName = name
+		stream = tls.Client(socket, secure)
+	}
+	stop := context.AfterFunc(ctx, func() { socket.Close() })
+	err = handshake(stream)
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		socket.Close()
+		return nil, err
+	}
+	c := newConnection(socket, authorization)
+	k.spawn(func() { c.close(c.readFrom(stream)) })
+	k.spawn(func() { c.close(c.writeTo(stream)) })
+	return c, nil
+}
+
+func dialFirst(ctx context.Context, endpoints []string) (socket net.Conn, err error) {
+	err = errors.New("the name has no address")
+	for _, endpoint := range endpoints {
+		if socket, err = new(net.Dialer).DialContext(ctx, "tcp", endpoint); err == nil {
+			break
+		}
+	}
+	return socket, err
+}
+
+func handshake(stream net.Conn) error {
+	hint := "if the node uses TLS, set Config.TLS or LOCKKEEPER_TLS"
+	if secure, ok := stream.(*tls.Conn); ok {
+		if err := secure.Handshake(); err != nil {
+			return fmt.Errorf("TLS failed (%w); check that the port uses TLS, and that ca.crt has its authority", err)
+		}
+		if secure.ConnectionState().NegotiatedProtocol == "h2" {
+			return errNotNative
+		}
+		hint = "the node may have refused the certificate of this client"
+	}
+	if _, err := io.WriteString(stream, preface); err != nil {
+		return fmt.Errorf("%w; %s", err, hint)
+	}
+	const tlsAlert = "\x15\x03"
+	reply := make([]byte, len(preface))
+	n, _ := io.ReadFull(stream, reply)
+	switch {
+	case string(reply) == preface:
+		return nil
+	case n == 0 || strings.HasPrefix(string(reply), tlsAlert):
+		return fmt.Errorf("the new connection was closed; %s. Otherwise %w", hint, errNotNative)
+	}
+	return errNotNative
+}

@@ -1,0 +1,123 @@
+package lockkeeper
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"lockkeeper/internal/wire"
+)
+
+// The causes of errors, for [errors.Is].
+var (
+	// ErrLocked means that a call which does not wait could not be granted at once.
+	ErrLocked = errors.New("held by somebody else")
+	// ErrLost means that somebody else may hold the lock now, or soon. Stop the work.
+	ErrLost = errors.New("the lock is lost")
+	// ErrReleased means that this program has released the lock.
+	ErrReleased = errors.New("the lock is released")
+	// ErrUnavailable means that no node served the call in time, or that the session ended first.
+	ErrUnavailable = errors.New("the cluster is unavailable")
+	// ErrClosed means that [Keeper.Close] has been called.
+	ErrClosed = errors.New("the keeper is closed")
+	// ErrNoResult means that the work of [Once] has run, and that its result can't be returned.
+	ErrNoResult = errors.New("there is no result")
+)
+
+// Code is the reason for a refusal, as RefusalCode in the contract names it.
+type Code string
+
+// The most frequent refusals, for [errors.Is].
+const (
+	ErrInvalid          Code = "INVALID"
+	ErrConflict         Code = "CONFLICT"
+	ErrLimit            Code = "LIMIT"
+	ErrUnauthenticated  Code = "UNAUTHENTICATED"
+	ErrPermissionDenied Code = "PERMISSION_DENIED"
+)
+
+func (c Code) Error() string { return string(c) }
+
+// Outcome says what became of the work of a call.
+type Outcome string
+
+const (
+	// NotDone means that the call had no effect. It is safe to try again.
+	NotDone Outcome = "not done"
+	// Done means that the work has succeeded. Do not repeat it.
+	Done Outcome = "done"
+	// Unknown means that the work, or a part of it, may have taken effect. Check before you repeat it.
+	Unknown Outcome = "unknown"
+)
+
+// Error is a failure with its outcome.
+type Error struct {
+	Outcome Outcome
+	Err     error
+	// fromWork is true if Err came from the caller's function, so Outcome describes no single step.
+	fromWork bool
+}
+
+func (e *Error) Error() string {
+	return "lockkeeper: " + strings.TrimPrefix(e.Err.Error(), "lockkeeper: ")
+}
+
+func (e *Error) Unwrap() error { return e.Err }
+
+// OutcomeOf returns the outcome of the call that returned err. It is Unknown unless err says otherwise.
+func OutcomeOf(err error) Outcome {
+	var report *Error
+	switch {
+	case err == nil:
+		return Done
+	case !errors.As(err, &report), report.Outcome == NotDone && mayHaveTakenEffect(err):
+		return Unknown
+	}
+	return report.Outcome
+}
+
+// mayHaveTakenEffect reports whether err contains a step that is done, or whose outcome is unknown.
+func mayHaveTakenEffect(err error) bool {
+	switch err := err.(type) {
+	case *Error:
+		return (err.Outcome != NotDone && !err.fromWork) || mayHaveTakenEffect(err.Err)
+	case interface{ Unwrap() error }:
+		return mayHaveTakenEffect(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(err.Unwrap(), mayHaveTakenEffect)
+	}
+	return false
+}
+
+func failure(outcome Outcome, format string, args ...any) error {
+	return &Error{Outcome: outcome, Err: fmt.Errorf(format, args...)}
+}
+
+func notDone(cause error) error { return &Error{Outcome: NotDone, Err: cause} }
+
+func workFailure(cause error) error { return &Error{Outcome: Unknown, Err: cause, fromWork: true} }
+
+func invalid(format string, args ...any) error {
+	return failure(NotDone, "%w: %w", ErrInvalid, fmt.Errorf(format, args...))
+}
+
+func refused(refusal *wire.Refusal) error {
+	code := Code(strings.TrimPrefix(refusal.Code.String(), "REFUSAL_CODE_"))
+	return failure(NotDone, "%w: %s", code, refusal.Message)
+}
+
+// codeOf returns "" unless err is a refusal.
+func codeOf(err error) (code Code) {
+	errors.As(err, &code)
+	return code
+}
+
+// isTransient reports whether the same request is worth sending again, perhaps to another node.
+func (c Code) isTransient() bool {
+	return c == "NO_LEADER" || c == "STOPPING" || c == "BUSY" || c == "INTERNAL"
+}
+
+func (c Code) endsSession() bool {
+	return c == "SESSION_EXPIRED" || c == "SESSION_UNKNOWN" || c == "SESSION_FOREIGN"
+}

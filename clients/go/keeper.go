@@ -1,0 +1,103 @@
+// Package lockkeeper is the client of a Lockkeeper cluster: locks, semaphores, elections, groups, and
+// work that is done once.
+//
+// Everything that is granted is a [Lock]. Its context is cancelled before the cluster can grant it to
+// somebody else, and its fencing token lets a resource refuse a holder that was frozen meanwhile: see
+// package sqlguard. [OutcomeOf] says whether a call that failed had an effect.
+//
+// All types are safe for concurrent use.
+package lockkeeper
+
+import (
+	"context"
+	"sync"
+)
+
+// Keeper has a session with a cluster, renews it, and moves it to another node if one fails.
+// If the session is lost, so are its locks, and the next call opens a new one. A program needs one Keeper.
+type Keeper struct {
+	config     Config
+	ctx        context.Context // ends when Close is called
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup
+	closing    sync.Once
+
+	mu      sync.Mutex
+	route   route
+	current *session
+}
+
+// Connect opens a session. The context limits only the connecting.
+func Connect(ctx context.Context, config Config) (*Keeper, error) {
+	if err := config.complete(); err != nil {
+		return nil, err
+	}
+	seeds, err := parseAddresses(config.Addresses)
+	if err != nil {
+		return nil, err
+	}
+	k := &Keeper{config: config, route: route{seeds: seeds, triedAt: map[string]int{}, problems: map[string]error{}}}
+	k.ctx, k.cancel = context.WithCancel(context.Background())
+	if _, err := k.connection(ctx); err != nil {
+		k.Close()
+		return nil, err
+	}
+	return k, nil
+}
+
+// Close cancels the contexts of all locks, releases them, and ends the keeper's goroutines. Let the work
+// under those locks end first. If no node replies within two seconds, the locks expire after the TTL.
+// The error is always nil.
+func (k *Keeper) Close() error {
+	k.closing.Do(func() {
+		k.mu.Lock()
+		k.cancel()
+		k.mu.Unlock()
+		k.current.close()
+		k.goroutines.Wait()
+	})
+	return nil
+}
+
+// session needs k.mu.
+func (k *Keeper) session() (*session, error) {
+	if k.ctx.Err() != nil {
+		return nil, notDone(ErrClosed)
+	}
+	if k.current == nil || k.current.isOver() {
+		k.current = startSession(k)
+	}
+	return k.current, nil
+}
+
+// connection waits until the session is attached. Reads share its connection, and so follow it to a node that works.
+func (k *Keeper) connection(ctx context.Context) (*connection, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s, err := k.session()
+	for err == nil {
+		if s.link != nil {
+			return s.link.connection, nil
+		}
+		if ctx.Err() != nil {
+			return nil, s.gaveUp(ctx)
+		}
+		changed := s.linkChanged
+		k.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		k.mu.Lock()
+		err = context.Cause(s.ctx)
+	}
+	return nil, err
+}
+
+func (k *Keeper) spawn(task func()) {
+	k.goroutines.Add(1)
+	go func() {
+		defer k.goroutines.Done()
+		task()
+	}()
+}

@@ -1,0 +1,128 @@
+package lockkeeper
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"lockkeeper/internal/wire"
+)
+
+// State says whether a lock is still held.
+type State string
+
+const (
+	// Held means that the session was renewed on time.
+	Held State = "held"
+	// Unsure means that renewals are late. The lock is still held, but begin nothing long.
+	Unsure State = "unsure"
+	// Lost means that somebody else may hold the lock now, or soon. It is final.
+	Lost State = "lost"
+	// Released means that this program has released the lock, or closed the keeper.
+	Released State = "released"
+)
+
+// Lock is something that was granted: a lock, permits, a leadership or a membership.
+type Lock struct {
+	session *session
+	names   []string
+	token   uint64
+	permits []uint32
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+
+	// session.mu guards these.
+	final           State
+	cooldownOnClose time.Duration
+}
+
+// Names returns the names that are held, sorted.
+func (l *Lock) Names() []string { return slices.Clone(l.names) }
+
+// Token returns the fencing token, which is greater than every token granted before it. Send it with every write.
+func (l *Lock) Token() uint64 { return l.token }
+
+// PermitNumbers returns which permits of a semaphore these are, from 0. No other holder has the same.
+func (l *Lock) PermitNumbers() []uint32 { return slices.Clone(l.permits) }
+
+// Context is cancelled when the lock is lost or released; [context.Cause] says why. That is before anybody
+// else is granted the lock, unless this process was stopped or an operator took the lock by force.
+// It has the values of the context in which the lock was acquired, but not its deadline.
+func (l *Lock) Context() context.Context { return l.ctx }
+
+// State asks the clock, so it is right even if this process has just been frozen.
+func (l *Lock) State() State {
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	state := l.session.lease.state()
+	if l.session.isOver() || l.final != "" {
+		return l.final
+	}
+	return state
+}
+
+// Err returns nil while the lock is [Held] or [Unsure], and then the cause of its context.
+func (l *Lock) Err() error {
+	l.State()
+	return context.Cause(l.ctx)
+}
+
+// Release cancels the lock's context and releases it. It waits for the cluster for at most ConnectTimeout;
+// the keeper goes on trying after that. It may be called more than once.
+//
+// The only error is [ErrLost]: the lock was lost earlier, so it may not have covered all of the work.
+func (l *Lock) Release() error {
+	if r := l.releaseIfHeld(); r != nil {
+		select {
+		case got := <-r.done:
+			if errors.Is(got.err, Code("NOT_HELD")) {
+				return failure(Unknown, "%w: %w", got.err, ErrLost)
+			}
+		case <-time.After(l.session.config.ConnectTimeout):
+		}
+	} else if cause := context.Cause(l.ctx); errors.Is(cause, ErrLost) {
+		return &Error{Outcome: Unknown, Err: cause}
+	}
+	return nil
+}
+
+func (l *Lock) releaseIfHeld() *request {
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	if l.session.isOver() || l.final != "" {
+		return nil
+	}
+	return l.release(&wire.ReleaseRequest{})
+}
+
+// bind returns a context that ends with ctx, and with the lock.
+func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
+	bound, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(l.ctx, func() { cancel(context.Cause(l.ctx)) })
+	return bound, func() {
+		stop()
+		cancel(errReleased)
+	}
+}
+
+var errReleased = notDone(ErrReleased)
+
+// release, lose and end need session.mu.
+func (l *Lock) release(effects *wire.ReleaseRequest) *request {
+	l.end(Released, errReleased)
+	effects.Token = l.token
+	return l.session.submit(releaseOf(effects))
+}
+
+func (l *Lock) lose(reason string) {
+	l.end(Lost, failure(NotDone, "%w: %q with token %d: %s", ErrLost, l.names, l.token, reason))
+}
+
+func (l *Lock) end(state State, cause error) {
+	if l.final == "" {
+		l.final = state
+		l.cancel(cause)
+		delete(l.session.locks, l.token)
+	}
+}

@@ -1,0 +1,83 @@
+package lockkeeper
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"lockkeeper/internal/wire"
+)
+
+// Holder is a leader, or a member of a group, as others see it.
+type Holder struct {
+	Value string
+	Token uint64
+	Label string
+}
+
+func holderOf(claim *wire.ClaimState) *Holder {
+	return &Holder{claim.Data, claim.Token, cmp.Or(claim.Label, claim.SessionLabel)}
+}
+
+// read repeats attempt through outages, until it succeeds, is refused for good, or ctx ends.
+func (k *Keeper) read(ctx context.Context, attempt func(*connection) error) error {
+	for failures := 0; ; failures++ {
+		c, err := k.connection(ctx)
+		if err == nil {
+			err = attempt(c)
+			// An expired token also ends the session's stream, whose next connection has a new one.
+			if code := codeOf(err); err == nil || (code != "" && code != ErrUnauthenticated && !code.isTransient()) {
+				return err
+			}
+		} else if !errors.Is(err, ErrUnavailable) {
+			return err
+		}
+		if !sleep(ctx, backoff(failures)) {
+			return failure(NotDone, "%w (%v)", ended(ctx), err)
+		}
+	}
+}
+
+func (k *Keeper) holders(ctx context.Context, name string, role wire.ClaimRole) ([]Holder, error) {
+	ctx, cancel := k.limit(ctx)
+	defer cancel()
+	var holders []Holder
+	request := &wire.ListClaimsRequest{Name: name, Role: role, PageSize: 1000}
+	for {
+		var page wire.ListClaimsResponse
+		err := k.read(ctx, func(c *connection) error { return c.unary(ctx, "ListClaims", request, &page) })
+		if codeOf(err) == "NOT_HELD" { // The last claim of the page before has left.
+			holders, request.After = nil, 0
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, claim := range page.Claims {
+			holders, request.After = append(holders, *holderOf(claim)), claim.Id
+		}
+		if !page.HasMore {
+			return holders, nil
+		}
+	}
+}
+
+// watch passes on the state of a name and then its changes, from one node after another, until handle returns false.
+func (k *Keeper) watch(ctx context.Context, name string, handle func(*wire.WatchResponse) bool) error {
+	request := &wire.WatchRequest{Name: name}
+	return k.read(ctx, func(c *connection) error {
+		stream, err := c.open("Watch", request)
+		if err != nil {
+			return err
+		}
+		defer stream.end()
+		for {
+			var response wire.WatchResponse
+			if err := stream.receive(ctx, &response); err != nil || !handle(&response) {
+				return err
+			}
+			request.AfterRevision = &response.Revision
+			stream.send(frameResume, nil)
+		}
+	})
+}

@@ -1,0 +1,237 @@
+package lockkeeper
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"strings"
+	"sync"
+	"time"
+
+	"lockkeeper/internal/wire"
+)
+
+const (
+	closeTimeout = 2 * time.Second
+	// silenceMax is how long a node may leave a request unanswered before a renewal tests it.
+	silenceMax = 500 * time.Millisecond
+	lossesMax  = 1024
+)
+
+// session holds the locks, and renews itself until it is lost or closed. It takes requests before it is open.
+// Methods that do not lock mu themselves are called with it.
+type session struct {
+	keeper    *Keeper
+	config    *Config
+	ctx       context.Context // ends with the session
+	cancel    context.CancelCauseFunc
+	checkLink wakeup
+
+	mu              *sync.Mutex // the keeper's
+	route           *route
+	id, key         uint64 // id is 0 until the session is open
+	clusterID       string
+	lease           lease
+	link            *link
+	linkChanged     chan struct{}
+	slots           slots
+	ownSeq          uint64 // numbers the requests of slot 0: renewals and the closing
+	locks           map[uint64]*Lock
+	losses          []*wire.ClaimNotice // a repeated reply may grant what has been taken by force since
+	wasTokenRefused bool
+	isClosing       bool
+}
+
+func startSession(k *Keeper) *session {
+	var random [8]byte
+	if _, err := rand.Read(random[:]); err != nil {
+		panic(err)
+	}
+	s := &session{
+		keeper: k, config: &k.config, mu: &k.mu, route: &k.route,
+		key:         max(1, binary.BigEndian.Uint64(random[:])>>11),
+		checkLink:   newWakeup(),
+		linkChanged: make(chan struct{}),
+		slots:       slots{pending: map[uint32]*request{}},
+		locks:       map[uint64]*Lock{},
+	}
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	k.spawn(s.stayAttached)
+	k.spawn(s.keepTime)
+	return s
+}
+
+// keepTime does everything that depends on time. It ticks, because timers stop while the machine is suspended.
+func (s *session) keepTime() {
+	openBy := now() + s.config.ConnectTimeout
+	interval := min(s.config.TTL/20, 250*time.Millisecond)
+	for pause := interval; sleep(s.ctx, pause); {
+		s.mu.Lock()
+		if s.id != 0 {
+			s.tick()
+			pause = min(interval, s.lease.deadline()-now())
+		} else if now() >= openBy {
+			s.finish(s.outage())
+		}
+		s.mu.Unlock()
+	}
+}
+
+func (s *session) tick() {
+	if s.isOver() || s.link == nil {
+		return
+	}
+	isSilent := s.link.silentSince != 0 && now()-s.link.silentSince > silenceMax
+	if s.link.renewalAt == 0 && (isSilent || now() >= s.lease.renewAt()) {
+		s.sendOwn(&wire.NumberedRequest{Operation: &wire.NumberedRequest_KeepAlive{}})
+	}
+	s.resend(func(r *request) bool { return r.isPostponed })
+	if s.needsNode() {
+		s.checkLink.notify()
+	}
+}
+
+func (s *session) sendOwn(message *wire.NumberedRequest) {
+	s.ownSeq++
+	message.Seq = s.ownSeq
+	encoded, _ := encodeNumbered(message) // It has no text that could be invalid.
+	s.link.renewalAt = now()
+	s.link.send(frameMessage, encoded)
+}
+
+// needsNode stays with a refusing node for a while, because constant moves would burden a busy cluster.
+func (s *session) needsNode() bool {
+	l := s.link
+	timeout := min(max(s.lease.ttl/10, 50*time.Millisecond), silenceMax)
+	return l == nil || (l.isRefusing && now()-l.since > 4*timeout) || (l.renewalAt != 0 && now()-l.renewalAt > timeout)
+}
+
+func (s *session) setLink(l *link) {
+	if s.link != nil {
+		s.link.connection.close(errEnded)
+	}
+	s.link = l
+	close(s.linkChanged)
+	s.linkChanged = make(chan struct{})
+	s.checkLink.notify()
+}
+
+func (s *session) handle(response *wire.AttachResponse) {
+	s.link.silentSince = 0
+	if response.Topology != nil {
+		s.route.learn(response.Topology, s.link)
+		s.checkLink.notify()
+	}
+	for _, notice := range response.Notices {
+		if notice.Kind == wire.NoticeKind_NOTICE_KIND_LOST {
+			s.losses = append(s.losses[max(0, len(s.losses)-lossesMax):], notice)
+			s.applyLoss(notice)
+		}
+	}
+	for _, reply := range response.Replies {
+		if s.link != nil {
+			s.handleReply(reply)
+		}
+	}
+	if response.SessionEnded != nil {
+		s.lose("the cluster has ended the session")
+	}
+	s.closeIfDrained()
+}
+
+func (s *session) handleReply(reply *wire.NumberedReply) {
+	var err error
+	var code Code
+	if refusal := reply.GetRefusal(); refusal != nil {
+		err = refused(refusal)
+		code = codeOf(err)
+	}
+	if s.link.isRefusing = code.isTransient() || (reply.Slot == 0 && err != nil); s.link.isRefusing {
+		s.route.problems[s.link.address] = err
+	}
+	switch {
+	case code.endsSession() || reply.GetCloseSession() != nil:
+		s.lose("the cluster has ended the session")
+	case reply.Slot != 0:
+		s.settle(reply, err)
+	case reply.Seq == s.ownSeq:
+		if reply.GetKeepAlive() != nil {
+			s.lease.renewed(s.link.renewalAt)
+		}
+		s.link.renewalAt = 0
+	}
+}
+
+func (s *session) applyLoss(notice *wire.ClaimNotice) {
+	if lock := s.locks[notice.Token]; lock != nil {
+		lock.lose(strings.TrimSuffix("it was taken by force: "+notice.Note, ": "))
+	}
+}
+
+// isOver asks the clock, because a timer may be late.
+func (s *session) isOver() bool {
+	if s.ctx.Err() == nil && s.id != 0 && s.lease.state() == Lost {
+		s.lose("no renewal was acknowledged in time; " + s.route.describe())
+	}
+	return s.ctx.Err() != nil
+}
+
+func (s *session) outage() error {
+	return failure(NotDone, "%w: %s", ErrUnavailable, s.route.describe())
+}
+
+func (s *session) lose(reason string) {
+	for _, lock := range s.locks {
+		lock.lose(reason)
+	}
+	s.finish(failure(NotDone, "%w: the session is lost: %s", ErrUnavailable, reason))
+}
+
+func (s *session) finish(cause error) {
+	if s.ctx.Err() != nil {
+		return
+	}
+	if s.isClosing {
+		cause = notDone(ErrClosed)
+	}
+	s.cancel(cause)
+	s.setLink(nil)
+	for _, r := range s.slots.pending {
+		r.resolve(result{err: cause})
+	}
+}
+
+// close ends the session. If the cluster does not confirm that in time, the session expires there.
+func (s *session) close() {
+	closed := notDone(ErrClosed)
+	s.mu.Lock()
+	if s.isOver() || s.id == 0 {
+		s.finish(closed)
+	}
+	for _, lock := range s.locks {
+		lock.end(Released, closed)
+		if lock.cooldownOnClose > 0 {
+			s.submit(releaseOf(&wire.ReleaseRequest{Token: lock.token, CooldownMs: milliseconds(lock.cooldownOnClose)}))
+		}
+	}
+	for _, r := range s.slots.pending {
+		if r.message.GetAcquire() != nil {
+			s.withdraw(r, closed)
+		}
+	}
+	s.isClosing = true
+	s.closeIfDrained()
+	s.mu.Unlock()
+
+	sleep(s.ctx, closeTimeout)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.finish(closed)
+}
+
+// closeIfDrained lets releases finish first, because they may carry a result or a cooldown.
+func (s *session) closeIfDrained() {
+	if s.isClosing && len(s.slots.pending) == 0 && s.link != nil && !s.link.isRefusing && s.link.renewalAt == 0 {
+		s.sendOwn(&wire.NumberedRequest{Operation: &wire.NumberedRequest_CloseSession{}})
+	}
+}

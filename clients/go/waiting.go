@@ -1,0 +1,34 @@
+package lockkeeper
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// wakeup wakes one goroutine. Notifications that it has not yet seen count as one.
+type wakeup chan struct{}
+
+func newWakeup() wakeup { return make(wakeup, 1) }
+
+func (w wakeup) notify() {
+	select {
+	case w <- struct{}{}:
+	default:
+	}
+}
+
+// sleep returns false if ctx has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+// backoff has jitter, so that clients that failed together do not retry together.
+func backoff(failures int) time.Duration {
+	half := min(10*time.Millisecond<<min(failures, 5), 250*time.Millisecond)
+	return half + rand.N(half)
+}

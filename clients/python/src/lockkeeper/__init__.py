@@ -1,0 +1,44 @@
+"""The client of a Lockkeeper cluster. `lockkeeper.aio` has the same for asyncio.
+
+with lockkeeper.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock:
+    ship(42, fencing_token=lock.token)
+"""
+
+from ._blocking import Election, Group, Keeper, Lock, Semaphore, connect
+from ._errors import (
+    ClosedError,
+    InvalidError,
+    LockkeeperError,
+    LockLostError,
+    LockTimeoutError,
+    NoResultError,
+    Outcome,
+    RefusedError,
+    StaleTokenError,
+    UnavailableError,
+    outcome_of,
+)
+from ._lease import State
+from ._reads import Holder
+
+__all__ = [
+    "ClosedError",
+    "Election",
+    "Group",
+    "Holder",
+    "InvalidError",
+    "Keeper",
+    "Lock",
+    "LockLostError",
+    "LockTimeoutError",
+    "LockkeeperError",
+    "NoResultError",
+    "Outcome",
+    "RefusedError",
+    "Semaphore",
+    "StaleTokenError",
+    "State",
+    "UnavailableError",
+    "connect",
+    "outcome_of",
+]

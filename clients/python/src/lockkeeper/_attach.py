@@ -1,0 +1,65 @@
+"""Keeps a session attached to a node that works, by preference the leader."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from . import _wire_pb2 as wire
+from ._connection import dial
+from ._errors import SESSION_OVER, TRANSIENT, LockkeeperError, UnavailableError, log
+from ._lease import now
+from ._route import Link
+from ._waiting import backoff, within
+
+if TYPE_CHECKING:
+    from ._session import Session
+
+
+async def stay_attached(session: Session) -> None:
+    route, settings = session.route, session.settings
+    # Several nodes can be tried within the TTL. The timeout grows in case all of them are slow.
+    timeout = min(max(settings.ttl / 5, 0.2), 2, settings.connect_timeout / 2)
+    attempts, last_at, was_token_refused = 0, now(), False
+    while True:
+        while not session.needs_node() and not route.untried_leader(session.link):
+            session.check_link.clear()
+            await session.check_link.wait()
+        if now() - last_at > 1:
+            attempts = 0
+        address = route.next(session.link)
+        try:
+            await _attach(session, address, timeout * 2 ** min(attempts // 3, 2))
+        except LockkeeperError as error:
+            log.info("can't use %s: %s", address, error)
+            route.problems[address] = str(error)
+            if error.code in SESSION_OVER:
+                session.lose("the cluster has ended the session")
+            elif error.code == "UNAUTHENTICATED" and not was_token_refused:
+                was_token_refused = True  # The token may just have been replaced.
+            elif not session.is_open and error.code and error.code not in TRANSIENT:
+                session.finish(error)
+        await asyncio.sleep(backoff(attempts))
+        attempts, last_at = attempts + 1, now()
+
+
+async def _attach(session: Session, address: str, timeout: float) -> None:
+    """The old link stays in use until the new node has sent its welcome, so a move interrupts nothing."""
+    is_for_leader = not session.needs_node()
+    connection = await within(timeout, dial(session.settings, address))
+    try:
+        sent_at = now()
+        call = connection.open("Attach", wire.AttachRequest(hello=session.hello()))
+        first = await within(timeout, call.receive(wire.AttachResponse))
+        if not first.HasField("welcome"):
+            raise UnavailableError("the node has sent no welcome")
+        if not session.is_open:
+            await session.route.check_rivals(address, first.welcome, timeout)
+            session.open(first.welcome, sent_at)
+        session.lease.renewed(sent_at)
+        # If the old node has replied after all, a move would only make a slow cluster slower.
+        if not session.is_over() and (is_for_leader or session.needs_node()):
+            session.use(Link(call, address, first.welcome.node_id, now()), first)
+    finally:
+        if session.link is None or session.link.call.connection is not connection:
+            connection.close()

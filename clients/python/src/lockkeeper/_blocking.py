@@ -1,0 +1,245 @@
+from __future__ import annotations
+
+import concurrent.futures
+import inspect
+import os
+from collections.abc import Callable, Generator, Iterable
+from contextlib import closing, suppress
+from typing import Any, TypeVar
+
+from . import _wire_pb2 as wire
+from ._claim import BaseLock, Claim
+from ._core import Core, release
+from ._errors import InvalidError, LockLostError, LockTimeoutError, log
+from ._input import Duration, Names, checked_name, claim_request, permits_request, to_seconds
+from ._once import Turn
+from ._reads import Holder, LeaderWatch, holders
+from ._settings import Settings, Token
+
+T = TypeVar("T")
+
+
+def connect(
+    addresses: str | Iterable[str] | None = None,
+    *,
+    ttl: Duration = 10,
+    connect_timeout: Duration = 5,
+    tls: str | os.PathLike[str] | None = None,
+    token: Token | None = None,
+    label: str | None = None,
+) -> Keeper:
+    """Opens a session with a cluster. All durations are seconds or a `timedelta`.
+
+    Args:
+        addresses: host:port of some nodes. The default is LOCKKEEPER_ADDRESSES, or the nodes of `lockkeeper dev`.
+        ttl: How long the session and its locks survive without a renewal.
+        connect_timeout: Limits the opening of a session, and calls that wait in no queue.
+        tls: A directory with ca.crt, tls.crt and tls.key, which are read for each connection. With a token,
+            ca.crt is enough. The default is LOCKKEEPER_TLS, or no TLS.
+        token: A bearer token, or a function that another thread calls for each connection. The default reads the
+            file LOCKKEEPER_AUTH_TOKEN_FILE, or takes LOCKKEEPER_AUTH_TOKEN.
+        label: Shows operators which client this is. The default has the program, the host and the process id.
+    """
+    core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label))
+    try:
+        core.connect().block()
+    except BaseException:
+        core.close().block()
+        raise
+    return Keeper(core)
+
+
+class Lock(BaseLock):
+    """Something that was granted: a lock, permits, a leadership or a membership.
+
+    It becomes lost before anybody else is granted it, unless this process was stopped or an operator took it by
+    force. The end of a `with` block releases it, and raises `LockLostError` if it was lost during the block.
+    """
+
+    def wait_ended(self, timeout: Duration | None = None) -> bool:
+        """Returns True as soon as the lock is lost or released, or False after `timeout`."""
+        if not self._claim.is_inherited:
+            with suppress(concurrent.futures.TimeoutError):
+                self._claim.ended.result(to_seconds(timeout))
+        return self.state in ("lost", "released")
+
+    def on_lost(self, callback: Callable[[LockLostError], object]) -> None:
+        """Calls `callback` in a new thread when the lock is lost, or at once if it is."""
+        self._on_lost(callback)
+
+    def release(self) -> None:
+        """Never fails. It waits for at most `connect_timeout`, and the keeper goes on trying after that."""
+        release(self._claim).block()
+
+    def __enter__(self) -> Lock:
+        self.assert_held()
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self.release()
+        self._check_block(error)
+
+
+class Keeper:
+    """Has a session, renews it, and moves it to another node if one fails. All threads can share one keeper.
+
+    If the session is lost, so are its locks, and the next call opens a new one. So does a call in a forked child.
+    """
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+
+    def lock(
+        self,
+        names: Names,
+        *,
+        timeout: Duration | None = None,
+        shared: bool = False,
+        lock_delay: Duration = 0,
+        label: str = "",
+    ) -> Lock:
+        """Waits for one name, or for several at once. After an exception, nothing is held and nothing waits.
+
+        Args:
+            timeout: When to raise `LockTimeoutError`. Locks are not reentrant: a holder would wait for itself.
+            shared: Lets other shared holders have the lock at the same time, as readers do.
+            lock_delay: Keeps everybody out for this long if this holder is lost.
+            label: Shows operators what the lock is needed for.
+        """
+        mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
+        return Lock(self._core.hold(claim_request(names, mode, timeout, lock_delay, label)).block())
+
+    def try_lock(self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = "") -> Lock | None:
+        """Returns None instead of waiting."""
+        try:
+            return self.lock(names, timeout=0, shared=shared, lock_delay=lock_delay, label=label)
+        except LockTimeoutError:
+            return None
+
+    def semaphore(self, name: str, capacity: int) -> Semaphore:
+        """All users of a semaphore must give the same capacity."""
+        return Semaphore(self._core, checked_name(name), capacity)
+
+    def election(self, name: str) -> Election:
+        return Election(self._core, checked_name(name))
+
+    def group(self, name: str) -> Group:
+        return Group(self._core, checked_name(name))
+
+    def once(
+        self,
+        key: str,
+        work: Callable[[Lock], object],
+        *,
+        ttl: Duration,
+        fingerprint: str = "",
+        timeout: Duration | None = None,
+        lock_delay: Duration | None = None,
+        at_most_once: bool = False,
+    ) -> Any:
+        """Runs `work` unless it has been done for this key. All callers get its result, through JSON of at most 16 KiB.
+
+        Work that raises is run again by the next caller, unless its exception is or wraps a `LockkeeperError`
+        whose outcome is "done" or "unknown".
+
+        Args:
+            ttl: How long the result is stored, up to 31 days.
+            fingerprint: Identifies the work. While the key is in use with another one, the call is refused.
+            timeout: How long to wait for another caller that runs the work.
+            lock_delay: How long nobody takes over if this caller is lost. The default is the TTL of the session.
+            at_most_once: Nobody takes over if this caller is lost, closed or interrupted. Others get `NoResultError`.
+        """
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once)
+        claim = turn.take().block()
+        if not isinstance(claim, Claim):
+            return turn.decode(claim.data)
+        try:
+            claim.assert_held()
+            result = _run(work, Lock(claim))
+        except BaseException as error:
+            turn.fail(claim, error).block()
+            raise
+        return turn.succeed(claim, result).block()
+
+    def close(self) -> None:
+        """Releases everything, as a normal exit does. Without a reply in two seconds, the locks expire instead."""
+        self._core.close().block()
+
+    def __enter__(self) -> Keeper:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class Semaphore:
+    """Has as many holders as it has permits, in order of arrival."""
+
+    def __init__(self, core: Core, name: str, capacity: int) -> None:
+        self._core, self.name, self.capacity = core, name, capacity
+
+    def acquire(self, permits: int = 1, *, timeout: Duration | None = None) -> Lock:
+        """Waits for permits, as `Keeper.lock` waits for a lock."""
+        return Lock(self._core.hold(permits_request(self.name, self.capacity, permits, timeout)).block())
+
+
+class Election:
+    """A lock whose holder, the leader, has a value that everybody can read."""
+
+    def __init__(self, core: Core, name: str) -> None:
+        self._core, self.name = core, name
+
+    def campaign(self, value: str = "", *, timeout: Duration | None = None, lock_delay: Duration = 0) -> Lock:
+        """Waits until this program leads. Release the leadership to resign."""
+        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, timeout, lock_delay, value=value)
+        return Lock(self._core.hold(request).block())
+
+    def lead(self, work: Callable[[Lock], T], value: str = "", *, lock_delay: Duration = 0) -> T:
+        """Calls `work` each time this program becomes the leader. The work must end when its leadership does.
+
+        After a loss, this campaigns again, through outages of any length. If the work returns or raises while this
+        program leads, this resigns and does the same.
+        """
+        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value)
+        while True:
+            leadership = Lock(self._core.campaign(request).block())
+            try:
+                with leadership:
+                    return _run(work, leadership)
+            except Exception as error:
+                if leadership.state != "lost":
+                    raise
+                log.warning("campaigning again for %r: %r", self.name, error)
+
+    def leader(self) -> Holder | None:
+        return next(iter(holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).block()), None)
+
+    def observe(self) -> Generator[Holder | None, None, None]:
+        """Yields the leader and each later one; None while there is none. A long outage may hide some."""
+        with closing(LeaderWatch(self._core, self.name)) as watch:
+            while True:
+                yield from watch.next().block()
+
+
+class Group:
+    """Shows who has joined. A member whose session ends has left."""
+
+    def __init__(self, core: Core, name: str) -> None:
+        self._core, self.name = core, name
+
+    def join(self, value: str = "") -> Lock:
+        """Joins at once, with a value that others can read. Release the membership to leave."""
+        return Lock(self._core.hold(claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)).block())
+
+    def members(self) -> list[Holder]:
+        """Returns the members in the order in which they joined."""
+        return holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).block()
+
+
+def _run(work: Callable[[Lock], T], lock: Lock) -> T:
+    """A coroutine has not run yet, and must not count as work that is done."""
+    result = work(lock)
+    if inspect.iscoroutine(result):
+        result.close()
+        raise InvalidError("the work is a coroutine function; use lockkeeper.aio")
+    return result

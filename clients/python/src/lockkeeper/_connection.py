@@ -1,0 +1,186 @@
+"""The native protocol: see docs/reference/native-protocol.md."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import itertools
+import ssl
+import struct
+from contextlib import closing
+from typing import TypeVar, cast
+
+from google.protobuf.message import DecodeError, Message
+
+from . import _wire_pb2 as wire
+from ._addresses import resolve
+from ._errors import LockkeeperError, UnavailableError, refused
+from ._settings import Settings
+from ._waiting import in_thread
+
+M = TypeVar("M", bound=Message)
+
+OPEN, MESSAGE, END, RESUME = 1, 2, 3, 4
+_HEADER = struct.Struct(">IBI")
+_PAYLOAD_BYTES_MAX = 64 << 20
+_PREFACE = b"LOCKKEEPER/1\r\n\r\n"
+_TLS_ALERT = b"\x15\x03"
+_NOT_NATIVE = (
+    "it does not speak the native protocol, so it may be an HTTP/2 proxy, a node of release 0.1, or not the port "
+    "for clients; connect directly or through a TCP proxy, to release 0.2 or later"
+)
+
+
+async def dial(settings: Settings, address: str) -> Connection:
+    """Sends no token to a server that has not replied in the native protocol."""
+    try:
+        authorization, tls, (name, endpoints) = await in_thread(
+            lambda: (settings.authorization(), settings.load_tls(), resolve(address))
+        )
+    except Exception as error:
+        raise UnavailableError(str(error)) from error
+    problem = "the name has no address"
+    for host, port in endpoints:
+        try:
+            _, connection = await asyncio.get_running_loop().create_connection(
+                lambda: Connection(authorization), host, port, ssl=tls, server_hostname=name if tls else None
+            )
+        except ssl.SSLError as error:
+            problem = f"TLS failed ({error}); check that the port uses TLS, and that ca.crt has its authority"
+        except OSError as error:
+            problem = f"{type(error).__name__}: {error}"
+        else:
+            await connection.handshake()
+            return connection
+    raise UnavailableError(problem)
+
+
+class Connection(asyncio.Protocol):
+    """Carries calls to one node."""
+
+    def __init__(self, authorization: str) -> None:
+        self._authorization = authorization
+        self._input = bytearray()
+        self._output = bytearray()
+        self._preface: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
+        self._numbers = itertools.count(1)
+        self._end: LockkeeperError | None = None
+        self.calls: dict[int, Call] = {}
+
+    async def handshake(self) -> None:
+        try:
+            if self._tls and self._tls.selected_alpn_protocol() == "h2":
+                raise UnavailableError(_NOT_NATIVE)
+            self._write(_PREFACE)
+            reply = await self._preface
+            if not reply or reply.startswith(_TLS_ALERT):
+                hint = "if the node uses TLS, give the argument tls or set LOCKKEEPER_TLS"
+                if self._tls:
+                    hint = "the node may have refused the certificate of this client"
+                raise UnavailableError(f"the new connection was closed; {hint}. Otherwise {_NOT_NATIVE}")
+            if reply != _PREFACE:
+                raise UnavailableError(_NOT_NATIVE)
+        except BaseException:
+            self.close()
+            raise
+
+    def open(self, method: str, request: Message) -> Call:
+        if self._end:
+            raise copy.copy(self._end)
+        call = Call(self, next(self._numbers))
+        self.calls[call.number] = call
+        start = wire.CallStart(method=method, request=request.SerializeToString(), authorization=self._authorization)
+        call.send(OPEN, start.SerializeToString())
+        return call
+
+    async def unary(self, method: str, request: Message, response: type[M]) -> M:
+        with closing(self.open(method, request)) as call:
+            return await call.receive(response)
+
+    def send(self, kind: int, number: int, payload: bytes) -> None:
+        self._write(_HEADER.pack(len(payload), kind, number) + payload)
+
+    def close(self, cause: LockkeeperError | None = None) -> None:
+        if self._end:
+            return
+        self._end = cause or UnavailableError("the connection was closed")
+        if not self._transport.is_closing():
+            self._transport.abort()
+        if not self._preface.done():
+            self._preface.set_result(bytes(self._input))
+        for call in self.calls.values():
+            call.received.put_nowait(copy.copy(self._end))
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+        self._tls: ssl.SSLObject | None = transport.get_extra_info("ssl_object")
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        if hasattr(self, "_transport"):
+            self.close()
+
+    def data_received(self, data: bytes) -> None:
+        self._input += data
+        if not self._preface.done():
+            if len(self._input) < len(_PREFACE) and _PREFACE.startswith(self._input):
+                return
+            self._preface.set_result(self._take(len(_PREFACE)))
+        while len(self._input) >= _HEADER.size:
+            size, kind, number = _HEADER.unpack_from(self._input)
+            if size > _PAYLOAD_BYTES_MAX:
+                return self.close(UnavailableError(f"a frame has {size} bytes"))
+            if len(self._input) < _HEADER.size + size:
+                return
+            self._dispatch(kind, number, self._take(_HEADER.size + size)[_HEADER.size :])
+
+    def _take(self, size: int) -> bytes:
+        taken = bytes(self._input[:size])
+        del self._input[:size]
+        return taken
+
+    def _dispatch(self, kind: int, number: int, payload: bytes) -> None:
+        call = self.calls.get(number)
+        if kind == MESSAGE and call:
+            call.received.put_nowait(payload)
+        elif kind == END:
+            end = refused(wire.Refusal.FromString(payload)) if payload else UnavailableError("the node ended the call")
+            if call:
+                call.received.put_nowait(end)
+            elif number == 0:
+                self.close(end)
+
+    def _write(self, data: bytes) -> None:
+        """Only the running loop touches the socket. So nothing that a forked child finalizes can write to it."""
+        if not self._output and not self._end:
+            self._preface.get_loop().call_soon(self._flush)
+        self._output += data
+
+    def _flush(self) -> None:
+        if not self._end:
+            self._transport.write(bytes(self._output))
+        self._output.clear()
+
+
+class Call:
+    """One call of the contract."""
+
+    def __init__(self, connection: Connection, number: int) -> None:
+        self.connection = connection
+        self.number = number
+        self.received: asyncio.Queue[bytes | LockkeeperError] = asyncio.Queue()
+
+    def send(self, kind: int, payload: bytes = b"") -> None:
+        self.connection.send(kind, self.number, payload)
+
+    async def receive(self, response: type[M]) -> M:
+        item = await self.received.get()
+        if isinstance(item, LockkeeperError):
+            raise item
+        try:
+            return response.FromString(item)
+        except DecodeError as error:
+            raise UnavailableError("the node has sent a malformed message") from error
+
+    def close(self) -> None:
+        self.send(END)
+        self.connection.calls.pop(self.number, None)

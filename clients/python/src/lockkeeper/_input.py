@@ -1,0 +1,94 @@
+"""Checks arguments, and reads values as people write them: see docs/reference/input.md."""
+
+from __future__ import annotations
+
+import math
+import os
+import re
+from collections.abc import Iterable
+from datetime import timedelta
+from pathlib import Path
+
+from . import _wire_pb2 as wire
+from ._errors import InvalidError
+
+Duration = float | timedelta
+"""A number is in seconds."""
+
+Names = str | Iterable[str]
+
+DAY = 86_400
+KEPT_MAX = 31 * DAY
+
+
+def to_seconds(duration: Duration | None) -> float | None:
+    return duration.total_seconds() if isinstance(duration, timedelta) else duration
+
+
+def to_ms(what: str, duration: Duration, least: float, most: float) -> int:
+    seconds = to_seconds(duration)
+    if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not least <= seconds <= most:
+        raise InvalidError(f"{what} is {duration!r}; give from {least} to {most} seconds, as a number or a timedelta")
+    return math.ceil(seconds * 1000)
+
+
+def checked_text(what: str, text: str, bytes_max: int) -> str:
+    """A node would end the whole stream for a request that is much too large."""
+    if not isinstance(text, str) or re.search("[\ud800-\udfff]", text):
+        raise InvalidError(f"{what} is {text!r:.80}; give a str of valid Unicode")
+    if len(text.encode()) > bytes_max:
+        raise InvalidError(f"{what} has {len(text.encode())} bytes; give at most {bytes_max}")
+    return text
+
+
+def checked_name(name: str) -> str:
+    return checked_text("the name", name, 512)
+
+
+def claim_request(
+    names: Names,
+    mode: wire.ClaimMode,
+    timeout: Duration | None = None,
+    lock_delay: Duration = 0,
+    label: str = "",
+    value: str = "",
+) -> wire.AcquireRequest:
+    listed = [names] if isinstance(names, str | bytes) or not isinstance(names, Iterable) else names
+    unique = list(dict.fromkeys(map(checked_name, listed)))
+    if not 1 <= len(unique) <= 64:
+        raise InvalidError(f"the lock has {len(unique)} names; give from 1 to 64")
+    wait_ms = None if timeout is None else to_ms("timeout", timeout, 0, DAY)
+    return wire.AcquireRequest(
+        names=unique,
+        mode=mode,
+        wait_ms=wait_ms,
+        if_available=wait_ms == 0,
+        lock_delay_ms=to_ms("lock_delay", lock_delay, 0, KEPT_MAX),
+        label=checked_text("the label", label, 256),
+        data=checked_text("the value", value, 16_384),
+    )
+
+
+def permits_request(name: str, capacity: int, permits: int, timeout: Duration | None) -> wire.AcquireRequest:
+    if not (type(permits) is type(capacity) is int and 1 <= permits <= capacity <= 65_536):
+        raise InvalidError(f"can't take {permits!r} of {capacity!r} permits; give 1 <= permits <= capacity <= 65536")
+    request = claim_request([name], wire.CLAIM_MODE_PERMITS, timeout)
+    request.permits, request.capacity = permits, capacity
+    return request
+
+
+def unquote(text: str) -> str:
+    """Removes the white space and the quotes that `docker --env-file` passes on."""
+    return text.strip(" \t\r\n\"'“”‘’")
+
+
+def expand_path(written: str | os.PathLike[str]) -> Path:
+    """Does what a shell would have done. The result stays right if the program changes its directory."""
+    if not os.path.exists(written):
+        written = os.path.expanduser(os.path.expandvars(unquote(os.fspath(written))))
+    return Path(written).absolute()
+
+
+def read_ascii(path: Path) -> str:
+    """Also reads a byte order mark, and UTF-16 as PowerShell writes it."""
+    return path.read_bytes().replace(b"\0", b"").decode("ascii", "ignore")

@@ -1,0 +1,50 @@
+from __future__ import annotations
+
+import sys
+import threading
+import time
+from typing import Literal
+
+State = Literal["held", "unsure", "lost", "released"]
+
+
+def now() -> float:
+    """Reads a monotonic clock that continues while the machine is suspended, as the TTL does."""
+    if sys.platform == "win32":
+        return time.monotonic()
+    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
+
+
+class Lease:
+    """What a client knows of its session's TTL. Any thread may read it.
+
+    The cluster starts the TTL again when it commits a renewal, which can't be before the renewal was sent. So a
+    deadline that counts from the sending is never later than the cluster's, however long the messages took.
+    """
+
+    def __init__(self, ttl: float, sent_at: float) -> None:
+        self._ttl = ttl
+        self._sent_at = sent_at
+        self._mutex = threading.RLock()
+
+    @property
+    def deadline(self) -> float:
+        """Leaves a margin for late timers, and for clocks that run at different rates."""
+        return self._sent_at + self._ttl - min(max(0.05, self._ttl / 20), self._ttl / 3)
+
+    @property
+    def renew_at(self) -> float:
+        """Is never far away, because renewals also show that the node is alive."""
+        return self._sent_at + min(self._ttl / 3, 5)
+
+    def state(self) -> State:
+        with self._mutex:
+            if now() >= self.deadline:
+                return "lost"
+            return "held" if now() < self._sent_at + self._ttl * 2 / 3 else "unsure"
+
+    def renewed(self, sent_at: float) -> None:
+        """Has no effect after the deadline: a lost lock never becomes held again."""
+        with self._mutex:
+            if self.state() != "lost":
+                self._sent_at = max(self._sent_at, sent_at)

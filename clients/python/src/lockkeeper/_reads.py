@@ -1,0 +1,112 @@
+from __future__ import annotations
+
+import asyncio
+import itertools
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import dataclass
+from typing import TypeVar
+
+from . import _wire_pb2 as wire
+from ._background import Job, call_soon
+from ._connection import RESUME, Call, Connection
+from ._core import Core
+from ._errors import TRANSIENT, RefusedError, UnavailableError
+from ._waiting import backoff, within
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class Holder:
+    """A leader, or a member of a group, as others see it."""
+
+    value: str
+    token: int
+    label: str
+
+
+def _holder_of(claim: wire.ClaimState) -> Holder:
+    return Holder(claim.data, claim.token, claim.label or claim.session_label)
+
+
+async def _read(core: Core, attempt: Callable[[Connection], Awaitable[T]]) -> T:
+    """Repeats `attempt` through outages, until it succeeds or is refused for good."""
+    failures = itertools.count()
+    while True:
+        connection = None
+        try:
+            connection = await core.session().connection()
+            return await attempt(connection)
+        except UnavailableError:
+            pass
+        except RefusedError as error:
+            # An expired token also ends the session's stream, whose next connection has a new one.
+            # NOT_HELD means that the last claim of the page before has left.
+            if connection is None or error.code not in {*TRANSIENT, "UNAUTHENTICATED", "NOT_HELD"}:
+                raise
+        await asyncio.sleep(backoff(next(failures)))
+
+
+def holders(core: Core, name: str, role: wire.ClaimRole) -> Job[list[Holder]]:
+    async def all_pages(connection: Connection) -> list[Holder]:
+        claims: list[wire.ClaimState] = []
+        while True:
+            request = wire.ListClaimsRequest(name=name, role=role, after=claims[-1].id if claims else 0, page_size=1000)
+            page = await connection.unary("ListClaims", request, wire.ListClaimsResponse)
+            claims += page.claims
+            if not page.has_more:
+                return [_holder_of(claim) for claim in claims]
+
+    async def read() -> list[Holder]:
+        try:
+            return await within(core.settings.connect_timeout, _read(core, all_pages))
+        except UnavailableError:
+            raise core.route.outage() from None
+
+    return Job(read)
+
+
+class LeaderWatch:
+    """Follows the holder of a name, at one node after another."""
+
+    def __init__(self, core: Core, name: str) -> None:
+        self._core = core
+        self._request = wire.WatchRequest(name=name)
+        self._call: Call | None = None
+        self._leader: Holder | None = None
+
+    def next(self) -> Job[list[Holder | None]]:
+        return Job(lambda: _read(self._core, self._receive))
+
+    def close(self) -> None:
+        call_soon(self._end_call)
+
+    def _end_call(self) -> None:
+        if self._call:
+            self._call.close()
+        self._call = None
+
+    async def _receive(self, connection: Connection) -> list[Holder | None]:
+        if self._call is None or self._call.connection is not connection:
+            self._call = connection.open("Watch", self._request)
+        call = self._call
+        try:
+            response = await call.receive(wire.WatchResponse)
+        except BaseException:
+            self._end_call()
+            raise
+        call.send(RESUME)
+        self._request.after_revision = response.revision
+        return list(self._leaders_in(response))
+
+    def _leaders_in(self, response: wire.WatchResponse) -> Iterator[Holder | None]:
+        if response.HasField("state"):
+            self._leader = next(map(_holder_of, response.state.holders), None)
+            yield self._leader
+        for change in response.changes:
+            claim, has_left = change.claim, change.kind == wire.CHANGE_KIND_LEFT
+            if not claim.token or claim.mode == wire.CLAIM_MODE_MEMBER:
+                continue
+            if not has_left or (self._leader and self._leader.token == claim.token):
+                self._leader = None if has_left else _holder_of(claim)
+                yield self._leader

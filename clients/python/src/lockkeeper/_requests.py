@@ -1,0 +1,85 @@
+from __future__ import annotations
+
+import asyncio
+import copy
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from . import _wire_pb2 as wire
+from ._errors import TRANSIENT, LockkeeperError, RefusedError
+
+# This leaves some of a session's 65,536 slots for releases.
+_ACQUIRES_MAX = 64_512
+
+
+@dataclass
+class Request:
+    message: wire.NumberedRequest
+    outcome: asyncio.Future[wire.NumberedReply | LockkeeperError]
+    is_postponed: bool = False
+
+    def resolve(self, outcome: wire.NumberedReply | LockkeeperError) -> None:
+        if not self.outcome.done():
+            self.outcome.set_result(outcome)
+
+    async def reply(self) -> wire.NumberedReply:
+        """The request goes on if the caller is cancelled."""
+        outcome = await asyncio.shield(self.outcome)
+        if isinstance(outcome, LockkeeperError):
+            raise copy.copy(outcome)
+        return outcome
+
+
+class Requests:
+    """Sends each request again with the same slot and seq until it is answered. The cluster performs it once."""
+
+    def __init__(self, send: Callable[[wire.NumberedRequest], None]) -> None:
+        self._send = send
+        self._free: list[tuple[int, int]] = []
+        self._end: LockkeeperError | None = None
+        self.pending: dict[int, Request] = {}
+        """By slot, in the order of sending, which is the order in the queues."""
+
+    def submit(self, message: wire.NumberedRequest) -> Request:
+        request = Request(message, asyncio.get_running_loop().create_future())
+        if self._end:
+            request.resolve(self._end)
+        elif len(self.pending) >= _ACQUIRES_MAX and message.HasField("acquire"):
+            request.resolve(RefusedError(f"{_ACQUIRES_MAX} requests are in progress; try again later", code="LIMIT"))
+        else:
+            message.slot, message.seq = self._free.pop() if self._free else (len(self.pending) + 1, 1)
+            self.pending[message.slot] = request
+            self._send(message)
+        return request
+
+    def withdraw(self, request: Request, cause: LockkeeperError) -> None:
+        """Undoes an acquire, whether it waits, was granted, or has yet to arrive."""
+        if not request.outcome.done():
+            request.resolve(cause)
+            request.message.cancel.SetInParent()
+            self._send(request.message)
+        elif isinstance(reply := request.outcome.result(), wire.NumberedReply) and reply.acquire.token:
+            self.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=reply.acquire.token)))
+
+    def settle(self, reply: wire.NumberedReply, refusal: RefusedError | None) -> None:
+        request = self.pending.get(reply.slot)
+        if request is None or request.message.seq != reply.seq:
+            return
+        if refusal and refusal.code in TRANSIENT:
+            request.is_postponed = True
+        elif request.message.HasField("cancel") == reply.HasField("cancel"):  # Ignore replies to a withdrawn acquire.
+            del self.pending[reply.slot]
+            self._free.append((reply.slot, reply.seq + 1))
+            request.resolve(refusal or reply)
+
+    def resend(self, *, only_postponed: bool = False) -> None:
+        for request in self.pending.values():
+            if request.is_postponed or not only_postponed:
+                request.is_postponed = False
+                self._send(request.message)
+
+    def finish(self, cause: LockkeeperError) -> None:
+        self._end = cause
+        for request in self.pending.values():
+            request.resolve(cause)
+        self.pending.clear()

@@ -1,0 +1,102 @@
+from __future__ import annotations
+
+import asyncio
+from contextlib import closing
+from dataclasses import dataclass
+
+from . import _wire_pb2 as wire
+from ._connection import Call, dial
+from ._errors import LockkeeperError, UnavailableError
+from ._settings import Settings
+from ._waiting import within
+
+
+@dataclass
+class Link:
+    """The Attach stream of a session at one node."""
+
+    call: Call
+    address: str
+    node: int
+    since: float
+    renewal_at: float | None = None
+    """When the renewal in progress was sent."""
+    silent_since: float | None = None
+    """When the first request after the node's last frame was sent."""
+    is_refusing: bool = False
+
+
+class Route:
+    """Chooses the node to try next. It outlives sessions."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._is_proxied = False
+        # A leader gets no second preference, because this client may be unable to reach it.
+        self._tried_leader = 0
+        self._attempts = 0
+        self._tried_at: dict[str, int] = {}
+        self._members: dict[int, str] = {}
+        self.topology = wire.Topology()
+        self.problems: dict[str, str] = {}
+
+    def learn(self, topology: wire.Topology, link: Link) -> None:
+        self.topology = topology
+        self._members = {member.id: member.client_address for member in topology.members if member.client_address}
+        self._is_proxied = link.address not in self._members.values()
+        if topology.leader_id in (0, link.node):
+            self._tried_leader = 0
+
+    def untried_leader(self, link: Link | None) -> str | None:
+        """Returns the address of the leader if a session with this link should move there."""
+        leader = self.topology.leader_id
+        return self._members.get(leader) if link and leader not in (link.node, self._tried_leader) else None
+
+    def next(self, link: Link | None) -> str:
+        """Returns the leader, or the address that was tried longest ago."""
+        self._attempts += 1
+        candidates = [*self._settings.seeds, *self._members.values()]
+        if leader := self.untried_leader(link):
+            candidates, self._tried_leader = [leader], self.topology.leader_id
+        elif self._is_proxied and self._attempts % 2 == 0:
+            candidates = self._settings.seeds  # Behind a load balancer or a tunnel, only these may work.
+        if link:
+            self._tried_at[link.address] = self._attempts
+        address = min(candidates, key=lambda each: self._tried_at.get(each, 0))
+        self._tried_at[address] = self._attempts
+        return address
+
+    def describe(self) -> str:
+        """Says what has failed since a node was last reached."""
+        tried = ", ".join(f"{address} ({problem})" for address, problem in self.problems.items())
+        return f"tried {tried}" if tried else "no node has replied"
+
+    def outage(self) -> UnavailableError:
+        return UnavailableError(f"the cluster is unavailable: {self.describe()}")
+
+    async def check_rivals(self, address: str, node: wire.Welcome, timeout: float) -> None:
+        """Refuses a node that is alone while another address leads to a second cluster of the same name.
+
+        The node may have lost its disk and founded a cluster of its own, and both would grant the same locks.
+        """
+        if len(node.topology.members) != 1:
+            return
+        others = {*self._settings.seeds, *self._members.values()} - {address, node.topology.members[0].client_address}
+        are_rivals = await asyncio.gather(*(self._is_rival(other, node, timeout) for other in others))
+        for other, is_rival in zip(others, are_rivals, strict=True):
+            if is_rival:
+                problem = f"this node is alone, and {other} is in another cluster with the name {node.cluster_id!r}"
+                raise UnavailableError(f'{problem}; see "lockkeeper status"')
+
+    async def _is_rival(self, address: str, node: wire.Welcome, timeout: float) -> bool:
+        try:
+            other = await within(timeout, self._status(address))
+        except LockkeeperError:
+            return False
+        foundings = {node.topology.founding_id, other.topology.founding_id} - {0}
+        leads_too = node.node_id != other.node_id == other.topology.leader_id
+        return other.cluster_id == node.cluster_id and (len(foundings) == 2 or leads_too)
+
+    async def _status(self, address: str) -> wire.GetStatusResponse:
+        with closing(await dial(self._settings, address)) as connection:
+            return await connection.unary("GetStatus", wire.GetStatusRequest(), wire.GetStatusResponse)

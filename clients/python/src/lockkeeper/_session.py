@@ -1,0 +1,261 @@
+from __future__ import annotations
+
+import asyncio
+import copy
+import secrets
+
+from . import _wire_pb2 as wire
+from ._attach import stay_attached
+from ._claim import Claim
+from ._connection import MESSAGE, Connection
+from ._errors import (
+    SESSION_OVER,
+    TRANSIENT,
+    ClosedError,
+    LockkeeperError,
+    LockTimeoutError,
+    UnavailableError,
+    log,
+    refused,
+)
+from ._lease import Lease, now
+from ._requests import Requests
+from ._route import Link, Route
+from ._settings import Settings
+from ._waiting import spawn
+
+_CLOSE_TIMEOUT = 2
+# A renewal tests a node that leaves a request unanswered for this long.
+_SILENCE_MAX = 0.5
+# The cluster enforces a timeout. The client gives up by itself this much later.
+_TIMEOUT_GRACE = 1
+_LOSSES_MAX = 1024
+
+
+class Session:
+    """Holds the claims, and renews itself until it is lost or closed. It takes requests before it is open."""
+
+    def __init__(self, settings: Settings, route: Route) -> None:
+        self.settings = settings
+        self.route = route
+        self.lease = Lease(0, 0)
+        self.link: Link | None = None
+        self.check_link = asyncio.Event()
+        self.requests = Requests(self._send)
+        self.claims: dict[int, Claim] = {}
+        self._credentials = wire.SessionCredentials(key=1 + secrets.randbelow(2**53 - 1))
+        self._cluster_id = ""
+        self._own_seq = 0  # Slot 0 has the renewals and the closing.
+        self._losses: dict[int, str] = {}  # A repeated reply may grant what has been taken by force since.
+        self._link_changed = asyncio.Event()
+        self._closing: ClosedError | None = None
+        self._end: asyncio.Future[LockkeeperError] = asyncio.get_running_loop().create_future()
+        self._tasks = [spawn(stay_attached(self)), spawn(self._keep_time())]
+
+    # Calls
+
+    async def acquire(self, wanted: wire.AcquireRequest) -> Claim | wire.StoredResult:
+        """After an error or a cancellation, nothing is held and nothing waits."""
+        limit = wanted.wait_ms / 1000 + _TIMEOUT_GRACE if wanted.wait_ms else None
+        request = self.requests.submit(wire.NumberedRequest(acquire=wanted))
+        try:
+            await asyncio.wait(
+                [request.outcome], timeout=self.settings.connect_timeout if wanted.if_available else limit
+            )
+            if not request.outcome.done():
+                raise self.route.outage()
+        except (asyncio.CancelledError, UnavailableError):
+            self.requests.withdraw(request, self.route.outage())
+            raise
+        try:
+            grant = (await request.reply()).acquire
+        except LockkeeperError as error:
+            if error.code != "TIMEOUT":
+                raise
+            late = f"{', '.join(map(repr, wanted.names))} was not granted within {wanted.wait_ms / 1000:g} s"
+            raise LockTimeoutError(late, code=error.code) from None
+        return grant.stored_result if grant.HasField("stored_result") else self._granted(wanted, grant)
+
+    def _granted(self, wanted: wire.AcquireRequest, grant: wire.AcquireResponse) -> Claim:
+        self._assert_usable()
+        claim = self.claims[grant.token] = Claim(self, wanted.names, grant)
+        if grant.token in self._losses:
+            claim.end("lost", self._losses[grant.token])
+            raise claim.loss()
+        return claim
+
+    async def connection(self) -> Connection:
+        """Reads share the session's connection, and so follow it to a node that works."""
+        while self.link is None:
+            self._assert_usable()
+            self._link_changed.clear()
+            await self._link_changed.wait()
+        return self.link.call.connection
+
+    def _assert_usable(self) -> None:
+        if self._closing or self.is_over():
+            raise copy.copy(self._closing or self._end.result())
+
+    # The link
+
+    @property
+    def is_open(self) -> bool:
+        return self._credentials.id != 0
+
+    def hello(self) -> wire.ClientHello:
+        hello = wire.ClientHello(
+            session=self._credentials,
+            ttl_ms=round(self.settings.ttl * 1000),
+            label=self.settings.label,
+            cluster_id=self._cluster_id,
+        )
+        topology = self.route.topology
+        if self.is_open and len(topology.members) > 1 and topology.HasField("founding_id"):
+            hello.founding_id = topology.founding_id
+        return hello
+
+    def open(self, welcome: wire.Welcome, sent_at: float) -> None:
+        self.lease = Lease(welcome.ttl_ms / 1000, sent_at)
+        if self.lease.state() != "held":
+            raise UnavailableError(f"the node took too long to open a session with a TTL of {self.settings.ttl:g} s")
+        self._credentials.id, self._cluster_id = welcome.session.id, welcome.cluster_id
+
+    def needs_node(self) -> bool:
+        """Stays with a refusing node for a while, because constant moves would burden a busy cluster."""
+        link, timeout = self.link, min(max(self.settings.ttl / 10, 0.05), _SILENCE_MAX)
+        if link is None or (link.is_refusing and now() - link.since > 4 * timeout):
+            return True
+        return link.renewal_at is not None and now() - link.renewal_at > timeout
+
+    def use(self, link: Link, first: wire.AttachResponse) -> None:
+        self._set_link(link)
+        self.route.problems.clear()
+        self.route.learn(first.welcome.topology, link)
+        self.requests.resend()
+        spawn(self._listen(link, first))
+
+    def _set_link(self, link: Link | None) -> None:
+        if self.link:
+            self.link.call.connection.close()
+        self.link = link
+        self._link_changed.set()
+        self.check_link.set()
+
+    def _send(self, message: wire.NumberedRequest) -> None:
+        if link := self.link:
+            link.silent_since = link.silent_since or now()
+            link.call.send(MESSAGE, wire.AttachRequest(requests=[message]).SerializeToString())
+
+    def _send_own(self, link: Link, message: wire.NumberedRequest) -> None:
+        message.seq = self._own_seq = self._own_seq + 1
+        link.renewal_at = now()
+        self._send(message)
+
+    async def _listen(self, link: Link, response: wire.AttachResponse) -> None:
+        try:
+            while not self.is_over() and self.link is link:
+                self._handle(link, response)
+                response = await link.call.receive(wire.AttachResponse)
+        except LockkeeperError as error:
+            if self.link is link:
+                self.route.problems[link.address] = str(error)
+                self._set_link(None)
+
+    def _handle(self, link: Link, response: wire.AttachResponse) -> None:
+        link.silent_since = None
+        if response.HasField("topology"):
+            self.route.learn(response.topology, link)
+            self.check_link.set()
+        for notice in response.notices:
+            if notice.kind == wire.NOTICE_KIND_LOST:
+                self._handle_loss(notice.token, f"it was taken by force: {notice.note}".removesuffix(": "))
+        for reply in response.replies:
+            self._handle_reply(link, reply)
+        if response.HasField("session_ended"):
+            self.lose("the cluster has ended the session")
+        self._close_if_drained()
+
+    def _handle_loss(self, token: int, reason: str) -> None:
+        self._losses[token] = reason
+        if len(self._losses) > _LOSSES_MAX:
+            del self._losses[next(iter(self._losses))]
+        if claim := self.claims.get(token):
+            claim.end("lost", reason)
+
+    def _handle_reply(self, link: Link, reply: wire.NumberedReply) -> None:
+        refusal = refused(reply.refusal) if reply.HasField("refusal") else None
+        link.is_refusing = refusal is not None and (refusal.code in TRANSIENT or reply.slot == 0)
+        if link.is_refusing:
+            self.route.problems[link.address] = str(refusal)
+        if (refusal and refusal.code in SESSION_OVER) or reply.HasField("close_session"):
+            self.lose("the cluster has ended the session")
+        elif reply.slot != 0:
+            self.requests.settle(reply, refusal)
+        elif reply.seq == self._own_seq and link.renewal_at is not None:
+            if reply.HasField("keep_alive"):
+                self.lease.renewed(link.renewal_at)
+            link.renewal_at = None
+
+    # Time, and the end
+
+    async def _keep_time(self) -> None:
+        """Ticks, because timers stop while the machine is suspended."""
+        open_by = now() + self.settings.connect_timeout
+        while not self.is_over():
+            if self.link:
+                self._tick(self.link)
+            elif not self.is_open and now() >= open_by:
+                self.finish(self.route.outage())
+            deadline = self.lease.deadline if self.is_open else open_by
+            await asyncio.sleep(min(self.settings.ttl / 20, 0.25, deadline - now()))
+
+    def _tick(self, link: Link) -> None:
+        is_silent = link.silent_since is not None and now() - link.silent_since > _SILENCE_MAX
+        if link.renewal_at is None and (is_silent or now() >= self.lease.renew_at):
+            self._send_own(link, wire.NumberedRequest(keep_alive=wire.KeepAliveRequest()))
+        self.requests.resend(only_postponed=True)
+        if self.needs_node():
+            self.check_link.set()
+
+    def is_over(self) -> bool:
+        """Asks the clock, because a timer may be late."""
+        if not self._end.done() and self.is_open and self.lease.state() == "lost":
+            self.lose(f"no renewal was acknowledged in time; {self.route.describe()}")
+        return self._end.done()
+
+    def lose(self, reason: str) -> None:
+        claims = list(self.claims.values())
+        for claim in claims:
+            claim.end("lost", reason)
+        self.finish(self._closing or UnavailableError(f"the session is lost: {reason}"))
+        if claims:
+            log.warning("the session and its locks are lost: %s", reason)
+
+    def finish(self, cause: LockkeeperError) -> None:
+        if not self._end.done():
+            self._end.set_result(cause)
+            self._set_link(None)
+            self.requests.finish(cause)
+            for task in self._tasks:
+                task.cancel()
+
+    async def close(self) -> None:
+        """If the cluster does not confirm the end in time, the session expires there."""
+        self._closing = closed = ClosedError("the keeper is closed")
+        if self.is_open and not self.is_over():
+            for claim in list(self.claims.values()):
+                claim.end("released", str(closed))
+                if claim.cooldown_on_close_ms:
+                    claim.release_with(wire.ReleaseRequest(cooldown_ms=claim.cooldown_on_close_ms))
+            for request in list(self.requests.pending.values()):
+                if request.message.HasField("acquire"):
+                    self.requests.withdraw(request, closed)
+            self._close_if_drained()
+            await asyncio.wait([self._end], timeout=_CLOSE_TIMEOUT)
+        self.finish(closed)
+
+    def _close_if_drained(self) -> None:
+        """Lets releases finish first, because they may carry a result or a cooldown."""
+        link = self.link
+        if self._closing and not self.requests.pending and link and link.renewal_at is None and not link.is_refusing:
+            self._send_own(link, wire.NumberedRequest(close_session=wire.CloseSessionRequest()))

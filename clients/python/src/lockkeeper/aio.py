@@ -1,0 +1,244 @@
+"""The client for asyncio. Its calls mean the same as the blocking ones in `lockkeeper`, which document them.
+
+async with aio.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock:
+    await ship(42, fencing_token=lock.token)
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import os
+import sys
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
+from contextlib import closing
+from functools import cached_property
+from typing import Any, TypeVar
+
+from . import _wire_pb2 as wire
+from ._claim import BaseLock, Claim
+from ._core import Core, release
+from ._entering import Entering
+from ._errors import LockLostError, LockTimeoutError, log
+from ._input import Duration, Names, checked_name, claim_request, permits_request, to_seconds
+from ._once import Turn
+from ._reads import Holder, LeaderWatch, holders
+from ._settings import Settings, Token
+
+__all__ = ["Election", "Group", "Keeper", "Lock", "Semaphore", "connect"]
+
+T = TypeVar("T")
+
+
+def connect(
+    addresses: str | Iterable[str] | None = None,
+    *,
+    ttl: Duration = 10,
+    connect_timeout: Duration = 5,
+    tls: str | os.PathLike[str] | None = None,
+    token: Token | None = None,
+    label: str | None = None,
+) -> Entering[Keeper]:
+    """Opens a session, with `await` or `async with`. See `lockkeeper.connect`."""
+
+    async def connected() -> Keeper:
+        core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label))
+        try:
+            await core.connect().wait()
+        except BaseException:
+            await core.close().wait()
+            raise
+        return Keeper(core)
+
+    return Entering(connected())
+
+
+class Lock(BaseLock):
+    """Something that was granted: a lock, permits, a leadership or a membership.
+
+    If it is lost or its keeper is closed during an `async with` block, the block is cancelled and raises
+    `LockLostError`, as `asyncio.timeout` raises `TimeoutError`.
+    """
+
+    _block: asyncio.Task[Any] | None = None
+    _has_cancelled = False
+
+    async def wait_ended(self, timeout: Duration | None = None) -> bool:
+        """Returns True as soon as the lock is lost or released, or False after `timeout`."""
+        if not self._claim.is_inherited:
+            await asyncio.wait([self._ended], timeout=to_seconds(timeout))
+        return self.state in ("lost", "released")
+
+    def on_lost(self, callback: Callable[[LockLostError], object]) -> None:
+        """Calls a plain function in the running loop when the lock is lost, or soon if it is."""
+        self._on_lost(callback, asyncio.get_running_loop().call_soon_threadsafe)
+
+    async def release(self) -> None:
+        """Never fails, and goes on if the task is cancelled."""
+        self._block = None
+        await release(self._claim).wait()
+
+    async def __aenter__(self) -> Lock:
+        self.assert_held()
+        self._block = asyncio.current_task()
+        self._ended.add_done_callback(self._cancel_block)
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        is_only_ours = self._has_cancelled
+        if sys.version_info >= (3, 11) and self._has_cancelled and (task := asyncio.current_task()):
+            is_only_ours = task.uncancel() == 0
+        await self.release()
+        if is_only_ours and isinstance(error, asyncio.CancelledError):
+            raise self._claim.loss("unknown") from error
+        self._check_block(error)
+
+    @cached_property
+    def _ended(self) -> asyncio.Future[None]:
+        loop = asyncio.get_running_loop()
+        ended = loop.create_future()
+        self._claim.ended.add_done_callback(
+            lambda _: loop.is_closed() or loop.call_soon_threadsafe(ended.set_result, None)
+        )
+        return ended
+
+    def _cancel_block(self, _: object) -> None:
+        if self._block:
+            self._has_cancelled = self._block.cancel()
+
+
+def _hold(core: Core, request: wire.AcquireRequest) -> Entering[Lock]:
+    async def granted() -> Lock:
+        lock = Lock(await core.hold(request).wait())
+        lock.assert_held()  # The loop may have been blocked since the grant.
+        return lock
+
+    return Entering(granted())
+
+
+class Keeper:
+    """Has a session, which another thread renews even while the event loop is blocked. See `lockkeeper.Keeper`."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+
+    def lock(
+        self,
+        names: Names,
+        *,
+        timeout: Duration | None = None,
+        shared: bool = False,
+        lock_delay: Duration = 0,
+        label: str = "",
+    ) -> Entering[Lock]:
+        """Waits for the lock. After an exception or a cancellation, nothing is held and nothing waits."""
+        mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
+        return _hold(self._core, claim_request(names, mode, timeout, lock_delay, label))
+
+    async def try_lock(
+        self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = ""
+    ) -> Lock | None:
+        """Returns None instead of waiting."""
+        try:
+            return await self.lock(names, timeout=0, shared=shared, lock_delay=lock_delay, label=label)
+        except LockTimeoutError:
+            return None
+
+    def semaphore(self, name: str, capacity: int) -> Semaphore:
+        return Semaphore(self._core, checked_name(name), capacity)
+
+    def election(self, name: str) -> Election:
+        return Election(self._core, checked_name(name))
+
+    def group(self, name: str) -> Group:
+        return Group(self._core, checked_name(name))
+
+    async def once(
+        self,
+        key: str,
+        work: Callable[[Lock], Awaitable[object]],
+        *,
+        ttl: Duration,
+        fingerprint: str = "",
+        timeout: Duration | None = None,
+        lock_delay: Duration | None = None,
+        at_most_once: bool = False,
+    ) -> Any:
+        """See `lockkeeper.Keeper.once`. A loss does not cancel the work, so that its result can still be stored."""
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once)
+        claim = await turn.take().wait()
+        if not isinstance(claim, Claim):
+            return turn.decode(claim.data)
+        try:
+            claim.assert_held()
+            started = work(Lock(claim))
+            # A plain function has done its work by now, which a TypeError would let the next caller repeat.
+            result = await started if inspect.isawaitable(started) else started
+        except BaseException as error:
+            await turn.fail(claim, error).wait()
+            raise
+        return await turn.succeed(claim, result).wait()
+
+    async def close(self) -> None:
+        await self._core.close().wait()
+
+    async def __aenter__(self) -> Keeper:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class Semaphore:
+    """See `lockkeeper.Semaphore`."""
+
+    def __init__(self, core: Core, name: str, capacity: int) -> None:
+        self._core, self.name, self.capacity = core, name, capacity
+
+    def acquire(self, permits: int = 1, *, timeout: Duration | None = None) -> Entering[Lock]:
+        return _hold(self._core, permits_request(self.name, self.capacity, permits, timeout))
+
+
+class Election:
+    """See `lockkeeper.Election`."""
+
+    def __init__(self, core: Core, name: str) -> None:
+        self._core, self.name = core, name
+
+    def campaign(self, value: str = "", *, timeout: Duration | None = None, lock_delay: Duration = 0) -> Entering[Lock]:
+        return _hold(self._core, claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, timeout, lock_delay, value=value))
+
+    async def lead(self, work: Callable[[Lock], Awaitable[T]], value: str = "", *, lock_delay: Duration = 0) -> T:
+        """Calls `work` each time this program becomes the leader, and cancels it when the leadership is lost."""
+        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value)
+        while True:
+            leadership = Lock(await self._core.campaign(request).wait())
+            try:
+                async with leadership:
+                    return await work(leadership)
+            except Exception as error:
+                if leadership.state != "lost":
+                    raise
+                log.warning("campaigning again for %r: %r", self.name, error)
+
+    async def leader(self) -> Holder | None:
+        return next(iter(await holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).wait()), None)
+
+    async def observe(self) -> AsyncGenerator[Holder | None, None]:
+        with closing(LeaderWatch(self._core, self.name)) as watch:
+            while True:
+                for leader in await watch.next().wait():
+                    yield leader
+
+
+class Group:
+    """See `lockkeeper.Group`."""
+
+    def __init__(self, core: Core, name: str) -> None:
+        self._core, self.name = core, name
+
+    def join(self, value: str = "") -> Entering[Lock]:
+        return _hold(self._core, claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value))
+
+    async def members(self) -> list[Holder]:
+        return await holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).wait()

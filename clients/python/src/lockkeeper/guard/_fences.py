@@ -1,0 +1,122 @@
+"""The statements of the guard. A `Script` yields each one and is sent its rows, so it suits every library."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Generator, Iterable, Sequence
+from typing import Any, NamedTuple, Protocol
+
+from .._errors import InvalidError, RefusedError, StaleTokenError
+from .._input import DAY, Duration, to_ms
+
+Rows = Sequence[Sequence[Any]]
+Script = Generator[str, Rows, None]
+
+
+class Fenced(Protocol):
+    """A `Lock`, or a description of one that another process holds."""
+
+    @property
+    def names(self) -> Sequence[str]: ...
+    @property
+    def token(self) -> int: ...
+    @property
+    def permit_numbers(self) -> Sequence[int]: ...
+    def assert_held(self) -> None: ...
+
+
+class Fence(NamedTuple):
+    """The keys of one name or permit in lockkeeper_fences.
+
+    Permit 0 of "ticket" and the lock "ticket#0" have the same name. So each kind also has a key of its own, and
+    ignores a token that the other kind has stored under the name. A token that neither has stored comes from a
+    client of release 0.1, and counts for both. For all other names, the three keys are the same.
+    """
+
+    name: str
+    own: str
+    other: str
+
+
+def create_table() -> Script:
+    if (yield "select 1 where to_regclass('lockkeeper_fences') is null"):
+        # "if not exists" fails when two processes create the table at the same time.
+        yield "select 1 from pg_advisory_xact_lock(hashtext('lockkeeper_fences'))"
+        yield "create table if not exists lockkeeper_fences (name text primary key, token bigint not null)"
+
+
+class Fences:
+    """The rows of one lock. The scripts leave them locked until the transaction ends."""
+
+    def __init__(self, lock: Fenced, idle_timeout: Duration) -> None:
+        token = getattr(lock, "token", None)
+        if type(token) is not int or token < 1 or not lock.names or isinstance(lock.names, str):
+            raise InvalidError(f"a guard needs a lock, not {lock!r}; pass the result of keeper.lock()")
+        lock.assert_held()
+        permits = [f"{name}#{number}" for name in lock.names for number in lock.permit_numbers]
+        own, other = ("\tpermit", "\tlock") if permits else ("\tlock", "\tpermit")
+        self._fences = [
+            Fence(name, name + own, name + other) if re.search(r"#[0-9]+\Z", name) else Fence(name, name, name)
+            for name in permits or lock.names
+        ]
+        self._keys = {key for fence in self._fences for key in fence}
+        self._token = token
+        idle_ms = to_ms("idle_timeout", idle_timeout, 0.001, DAY)
+        self._limit_idle = f"set local idle_in_transaction_session_timeout = {idle_ms}"
+
+    def raise_token(self) -> Script:
+        """Stores the token unless a greater one is stored, and checks it."""
+        yield "set transaction isolation level read committed"
+        yield self._limit_idle
+        if len(self._keys) > len(self._fences):
+            yield _store(self._keys, 0)
+            stored = yield from self._read()
+            for name, own, other in self._fences:
+                if stored[name] > max(stored[own], stored[other]):
+                    yield _store([own, other], stored[name])
+        yield _store({key for name, own, _ in self._fences for key in (name, own)}, self._token)
+        yield from self._check()
+
+    def before_work(self) -> Script:
+        yield self._limit_idle
+        # PostgreSQL runs the query of a held cursor at the commit, and this query fails.
+        # So nothing can commit the transaction until the guard has closed the cursor.
+        failing = "select current_setting('lockkeeper.only_the_guard_may_commit')"
+        yield f"declare lockkeeper_guard cursor with hold for {failing}"
+
+    def after_work(self) -> Script:
+        yield "close lockkeeper_guard"
+        yield from self._check()
+
+    def _check(self) -> Script:
+        """Passes only if each fence has exactly this token."""
+        stored = yield from self._read()
+        for fence in self._fences:
+            shared, own, other = (stored.get(key, -1) for key in fence)
+            newest = shared if shared > other else own
+            if newest > self._token:
+                raise StaleTokenError(
+                    f"token {self._token} of {fence.name!r} is refused: a later holder has used this database"
+                )
+            if newest != self._token or not (0 <= own <= shared and 0 <= other <= shared):
+                gone = f"the token of {fence.name!r} is gone from lockkeeper_fences"
+                raise RefusedError(f"{gone}; do not delete rows that are in use", code="CONFLICT")
+
+    def _read(self) -> Generator[str, Rows, dict[str, int]]:
+        keys = ", ".join(map(_literal, self._keys))
+        rows = yield f"select name, token from lockkeeper_fences where name in ({keys}) order by name for share"
+        return {name: int(token) for name, token in rows}
+
+
+def _store(keys: Iterable[str], token: int) -> str:
+    """Sorts the keys, so that transactions on several of them can't deadlock."""
+    rows = ", ".join(f"({_literal(key)}, {token})" for key in sorted(keys))
+    return (
+        f"insert into lockkeeper_fences (name, token) values {rows} "
+        f"on conflict (name) do update set token = {token} where lockkeeper_fences.token < {token}"
+    )
+
+
+def _literal(text: str) -> str:
+    """Each library has its own placeholders. Hex works with all, and needs no escaping."""
+    return f"convert_from(decode('{text.encode().hex()}', 'hex'), 'UTF8')"

@@ -1,0 +1,86 @@
+import asyncio
+import threading
+import time
+
+import pytest
+
+import lockkeeper
+from lockkeeper import aio
+
+
+def run(test, ttl=60):
+    async def connected():
+        async with aio.connect(ttl=ttl, connect_timeout=30) as keeper:
+            await asyncio.wait_for(test(keeper), 120)
+
+    asyncio.run(connected())
+
+
+def test_a_task_that_is_cancelled_after_the_grant_and_before_it_resumes_leaves_no_lock(keeper, name):
+    async def test(own):
+        for turns in range(3):
+            task = asyncio.create_task(own.lock(name))
+            await asyncio.sleep(0)
+            while keeper.election(name).leader() is None:  # This blocks the loop.
+                time.sleep(0.01)
+            for _ in range(turns):
+                await asyncio.sleep(0)
+            if not task.cancel():
+                await task.result().release()
+            await asyncio.wait([task])
+            keeper.lock(name, timeout=30).release()
+
+    run(test)
+
+
+def test_a_release_goes_on_when_its_task_is_cancelled(name):
+    async def test(own):
+        task = asyncio.create_task((await own.lock(name)).release())
+        await asyncio.sleep(0)
+        task.cancel()
+        await own.lock(name, timeout=30)
+
+    run(test)
+
+
+def test_a_blocked_loop_and_a_busy_thread_do_not_stop_renewals(keeper, name):
+    def spin(end):
+        while time.monotonic() < end:
+            pass
+
+    async def test(own):
+        async with own.lock(name):
+            busy = threading.Thread(target=spin, args=[time.monotonic() + 7])
+            busy.start()
+            busy.join()
+            assert keeper.try_lock(name) is None
+
+    run(test, ttl=6)
+
+
+def test_a_loss_cancels_the_block_but_not_the_task(name, force_release):
+    async def test(own):
+        with pytest.raises(lockkeeper.LockLostError, match="by force") as caught:
+            async with own.lock(name) as lock:
+                assert not await lock.wait_ended(0.01)
+                force_release()
+                await asyncio.Future()
+        assert caught.value.outcome == "unknown"
+        async with own.lock(name) as lock:
+            await lock.release()
+            assert await lock.wait_ended()
+
+    run(test)
+
+
+def test_cancelled_work_that_runs_at_most_once_is_not_repeated(name):
+    async def work(_):
+        asyncio.current_task().cancel()
+        await asyncio.Future()
+
+    async def test(own):
+        await asyncio.wait([asyncio.create_task(own.once(name, work, ttl=600, at_most_once=True))])
+        with pytest.raises(lockkeeper.NoResultError, match="was started"):
+            await own.once(name, work, ttl=600)
+
+    run(test)

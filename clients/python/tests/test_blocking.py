@@ -1,0 +1,102 @@
+import os
+import queue
+import socket
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+
+import dns.message
+import dns.resolver
+import dns.rrset
+import pytest
+
+import lockkeeper
+
+
+def test_threads_of_one_keeper_exclude_each_other(keeper, name):
+    tokens = []
+
+    def work(_):
+        with keeper.lock(name, timeout=timedelta(minutes=1)) as lock:
+            tokens.append(lock.token)
+            time.sleep(0.001)
+            assert tokens[-1] == lock.token
+
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(work, range(40)))
+    assert tokens == sorted(set(tokens))
+
+
+def test_a_block_reports_that_its_lock_was_lost(keeper, name, force_release):
+    states = queue.Queue()
+    with pytest.raises(lockkeeper.LockLostError) as caught, keeper.lock(name) as lock:
+        lock.on_lost(lambda _: states.put(keeper.lock(name).state))
+        force_release()
+        assert lock.wait_ended(60)
+    assert caught.value.outcome == "done"
+    assert states.get(timeout=60) == "held"
+
+
+def test_leads_again_after_a_loss_and_resigns_when_the_work_returns(keeper, name, force_release):
+    election, terms = keeper.election(name), []
+    leaders = election.observe()
+    assert next(leaders) is None
+
+    def work(leadership):
+        terms.append(leadership.token)
+        if len(terms) == 1:
+            force_release()
+            leadership.wait_ended(60)
+        return len(terms)
+
+    assert election.lead(work) == 2
+    assert [getattr(next(leaders), "token", None) for _ in range(4)] == [terms[0], None, terms[1], None]
+
+
+def test_once_repeats_only_work_that_has_not_taken_effect(keeper, name):
+    async def never_runs(_):
+        pass
+
+    with pytest.raises(lockkeeper.InvalidError, match="aio"):
+        keeper.once(name, never_runs, ttl=600)
+    with pytest.raises(lockkeeper.InvalidError) as caught:
+        keeper.once(name, lambda _: keeper.lock(""), ttl=600)
+    assert caught.value.outcome == "unknown"
+    with pytest.raises(lockkeeper.NoResultError) as caught:
+        keeper.once(name, lambda _: {"not JSON"}, ttl=600)
+    assert (caught.value.outcome, caught.value.result) == ("done", {"not JSON"})
+    with pytest.raises(lockkeeper.NoResultError, match="do not repeat"):
+        keeper.once(name, lambda _: "again", ttl=600)
+
+
+@pytest.mark.parametrize("names", [42, None, b"orders", "\udc80", [], ["a", 1]])
+def test_refuses_names_that_are_not_text(keeper, names):
+    with pytest.raises(ValueError, match="name"):
+        keeper.lock(names)
+
+
+@pytest.mark.parametrize("timeout", [-1, "5s", True, float("nan"), float("inf")])
+def test_refuses_an_invalid_timeout(keeper, name, timeout):
+    with pytest.raises(ValueError, match="timeout is"):
+        keeper.lock(name, timeout=timeout)
+
+
+def test_finds_nodes_in_srv_records(name, monkeypatch):
+    port = os.environ["LOCKKEEPER_ADDRESSES"].rpartition(":")[2]
+    server = socket.socket(type=socket.SOCK_DGRAM)
+    server.bind(("127.0.0.1", 0))
+
+    def serve():
+        while True:
+            query, client = server.recvfrom(512)
+            reply = dns.message.make_response(dns.message.from_wire(query))
+            reply.answer.append(dns.rrset.from_text("_locks._tcp.test.", 1, "IN", "SRV", f"0 0 {port} localhost."))
+            server.sendto(reply.to_wire(), client)
+
+    threading.Thread(target=serve, daemon=True).start()
+    resolver = dns.resolver.Resolver(configure=False)
+    resolver.port, resolver.nameservers = server.getsockname()[1], ["127.0.0.1"]
+    monkeypatch.setattr(dns.resolver, "default_resolver", resolver)
+    with lockkeeper.connect("srv:_locks._tcp.test", connect_timeout=30) as keeper:
+        assert keeper.lock(name).token > 0

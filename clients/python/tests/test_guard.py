@@ -1,0 +1,117 @@
+import asyncio
+import os
+from types import SimpleNamespace
+
+import psycopg
+import psycopg.rows
+import pytest
+import sqlalchemy
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
+
+import lockkeeper
+from lockkeeper import guard
+
+URL = os.environ["DATABASE_URL"]
+ENGINE = sqlalchemy.create_engine(URL.replace("postgres:", "postgresql+psycopg:"), poolclass=sqlalchemy.NullPool)
+CONNECTIONS = {
+    "psycopg": lambda: psycopg.connect(URL, row_factory=psycopg.rows.dict_row),
+    "psycopg with autocommit": lambda: psycopg.connect(URL, autocommit=True),
+    "SQLAlchemy Connection": ENGINE.connect,
+    "SQLAlchemy Session": lambda: Session(ENGINE),
+}
+
+
+class Base(DeclarativeBase):
+    pass
+
+
+class Counter(Base):
+    __tablename__ = "counters"
+    name: Mapped[str] = mapped_column(primary_key=True)
+    n: Mapped[int]
+
+
+class Row:
+    def __init__(self, db, lock):
+        self.db, self.lock = db, lock
+
+    def increment(self, connection):
+        sql = f"update counters set n = n + 1 where name = '{self.lock.names[0]}'"
+        return connection.execute(sql if isinstance(connection, psycopg.Connection) else sqlalchemy.text(sql))
+
+    def read(self):
+        return self.db.execute("select n from counters where name = %s", self.lock.names).fetchone()[0]
+
+    def overtake(self):
+        later = SimpleNamespace(names=self.lock.names, token=self.lock.token + 1, permit_numbers=(), assert_held=int)
+        with guard.transaction(self.db, later):
+            pass
+
+
+@pytest.fixture
+def row(keeper, name):
+    with psycopg.connect(URL, autocommit=True) as db:
+        guard.install(db)
+        db.execute("insert into counters values (%s, 0)", [name])
+        yield Row(db, keeper.lock(name))
+
+
+@pytest.fixture(params=CONNECTIONS)
+def connection(request):
+    with CONNECTIONS[request.param]() as connection:
+        yield connection
+
+
+def test_commits_only_while_no_later_holder_has_used_the_database(connection, row):
+    with guard.transaction(connection, row.lock):
+        row.increment(connection)
+    with pytest.raises(lockkeeper.StaleTokenError), guard.transaction(connection, row.lock):
+        row.increment(connection)
+        row.overtake()
+    with pytest.raises(lockkeeper.StaleTokenError), guard.transaction(connection, row.lock):
+        pytest.fail("the block must not begin")
+    assert row.read() == 1
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_the_block_cannot_commit_by_itself(connection, row, end):
+    with pytest.raises((psycopg.Error, sqlalchemy.exc.SQLAlchemyError)), guard.transaction(connection, row.lock):
+        row.increment(connection)
+        getattr(connection, end)()
+        row.increment(connection)
+        connection.commit()
+    assert row.read() == 0
+
+
+def test_refuses_a_connection_that_it_cannot_fence(row):
+    with psycopg.connect(URL) as busy, ENGINE.connect().execution_options(isolation_level="AUTOCOMMIT") as loose:
+        busy.execute("select 1")
+        for connection, cause in [(busy, "in a transaction"), (ENGINE, "Engine"), (loose, "only_the_guard_may_commit")]:
+            with pytest.raises(Exception, match=cause), guard.transaction(connection, row.lock):
+                pytest.fail("the block must not begin")
+
+
+def test_a_session_reads_its_objects_again(row, name):
+    with Session(ENGINE, expire_on_commit=False) as session:
+        counter = session.get(Counter, name)
+        session.commit()
+        row.increment(row.db)
+        with guard.transaction(session, row.lock):
+            counter.n += 1
+    assert row.read() == 2
+
+
+@pytest.mark.parametrize("open_connection", [AsyncSession, lambda engine: engine.connect()])
+def test_fences_sqlalchemy_with_asyncio(row, open_connection):
+    async def test():
+        async with open_connection(create_async_engine(ENGINE.url, poolclass=sqlalchemy.NullPool)) as connection:
+            async with guard.async_transaction(connection, row.lock):
+                await row.increment(connection)
+            with pytest.raises(lockkeeper.StaleTokenError):
+                async with guard.async_transaction(connection, row.lock):
+                    await row.increment(connection)
+                    row.overtake()
+
+    asyncio.run(test())
+    assert row.read() == 1
