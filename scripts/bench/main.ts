@@ -140,7 +140,8 @@ async function bench(options: BenchOptions): Promise<void> {
 
 async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly string[]) {
   const { workloads = Object.keys(WORKLOADS), chart } = options
-  const services = [...new Set(['lockkeeper', ...peers])]
+  // The ratios are those of the first service.
+  const services = [...new Set([peers.includes('lockkeeper-go') ? 'lockkeeper-go' : 'lockkeeper', ...peers])]
   const rows = await compare({ ...options, services, workloads, onProgress: console.error })
   // The library for charts is large, and in other benchmarks this process is the client.
   const { comparisonChart } = await import('./peers/chart.js')
@@ -173,6 +174,7 @@ function tracedWorkloads({ workloads = TRACED_BY_DEFAULT, sessions, held }: Benc
       const title = `${count.toLocaleString('en-US')} locks held`
       return { ...WORKLOADS['256']!, title, clients: sessionsFor(held), held: count }
     })
+  if (workloads.includes('handover')) throw new Error('--stages traces only TypeScript; leave out "handover"')
   const failover = workloads.find((name) => WORKLOADS[name]!.killsLeader)
   if (failover !== undefined) throw new Error(`--stages needs a leader that stays; leave out "${failover}"`)
   return workloads.flatMap((name) => stepsOf(WORKLOADS[name]!, sessions))

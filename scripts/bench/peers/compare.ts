@@ -1,6 +1,7 @@
 import { isSustained, type Measurement } from './figures.js'
 import { type BenchTimes, measure } from './measure.js'
 import type { Deployment, LockService } from './system.js'
+import { lockkeeperGo, lockkeeperPython, redisPy, redisPyEveryMs } from './systems/client-libraries.js'
 import { etcd, lockkeeperEtcd } from './systems/etcd.js'
 import { grpcJs } from './systems/grpc-js.js'
 import { lockkeeper, lockkeeperRedis, lockkeeperTls } from './systems/lockkeeper.js'
@@ -14,10 +15,14 @@ export const SERVICES: Readonly<Record<string, LockService>> = {
   lockkeeper,
   'lockkeeper-tls': lockkeeperTls,
   'lockkeeper-redis': lockkeeperRedis,
+  'lockkeeper-go': lockkeeperGo,
+  'lockkeeper-python': lockkeeperPython,
   etcd,
   'lockkeeper-etcd': lockkeeperEtcd,
   zookeeper,
   redis,
+  'redis-py': redisPy,
+  'redis-py-1ms': redisPyEveryMs,
   postgres,
   'grpc-js': grpcJs,
 }
@@ -83,9 +88,11 @@ async function addRound(
   const { warmUps = 1 } = SERVICES[service]!
   try {
     if (!running.has(service)) {
-      running.set(service, await start(service))
+      const deployment = await start(service)
+      running.set(service, deployment)
+      const driver = deployment.warmUpDriver ?? deployment.driver
       const busy = WORKLOADS[workload.cycle === 'unary' ? 'unary-64' : '256']!
-      await measure(running.get(service)!, busy, { warmUpMs: warmUps * warmUpMs, measuredMs: 0 })
+      await measure({ ...deployment, driver }, busy, { warmUpMs: warmUps * warmUpMs, measuredMs: 0 })
     }
     row.rounds.push(await measure(running.get(service)!, workload, { warmUpMs, measuredMs }))
   } catch (error) {

@@ -19,7 +19,7 @@ const TIMES = { p50: medianOf('p50Ms'), p99: medianOf('p99Ms'), max: medianOf('m
 
 const TABLES: readonly ReportTable[] = [
   {
-    shows: ({ rate }) => rate === undefined,
+    shows: ({ rate, cycle }) => rate === undefined && cycle !== 'handover',
     columns: {
       'cycles/s': medianOf('cyclesPerSecond'),
       range,
@@ -37,6 +37,11 @@ const TABLES: readonly ReportTable[] = [
     shows: ({ cycle }) => cycle === 'hot',
     columns: { p50: medianOf('handoverP50Ms'), p99: medianOf('handoverP99Ms') },
     legend: 'From the call of a release until the next holder has its grant, in ms.',
+  },
+  {
+    shows: ({ cycle }) => cycle === 'handover',
+    columns: TIMES,
+    legend: 'From the call of a release until the waiter has its grant, in ms.',
   },
   {
     shows: ({ idleSessions }) => idleSessions !== undefined,

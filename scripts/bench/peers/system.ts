@@ -39,4 +39,6 @@ export interface Deployment extends AsyncDisposable {
    *    then. GRANTED is `NaN` if the cycle failed.
    */
   readonly driver: readonly [program: string, ...args: string[]]
+  /** Warms up the servers after their start. By default, `driver` does. */
+  readonly warmUpDriver?: Deployment['driver']
 }

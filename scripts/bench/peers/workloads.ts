@@ -3,13 +3,22 @@
  *
  * - `own`: acquires and releases a lock of its own.
  * - `hot`: the same with one lock for all workers.
+ * - `handover`: one client releases a lock for which another waits. The cycle lasts from that call until the grant.
  * - `read-write`: one lock, which every eighth worker takes exclusively, and the others shared.
  * - `semaphore`: one of four permits.
  * - `churn`: opens a session, acquires a lock, and closes the session.
  * - `bare-churn`: the same without a client library, to show the limit of the servers.
  * - `unary`: like `own`, with unary calls of a stock gRPC client.
  */
-export type CycleKind = 'own' | 'hot' | 'read-write' | 'semaphore' | 'churn' | 'bare-churn' | 'unary'
+export type CycleKind =
+  | 'own'
+  | 'hot'
+  | 'handover'
+  | 'read-write'
+  | 'semaphore'
+  | 'churn'
+  | 'bare-churn'
+  | 'unary'
 
 export interface Workload {
   readonly title: string
@@ -38,6 +47,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   '256x64': { title: '256 workers, 64 clients', cycle: 'own', workers: 256, clients: 64 },
   '256x256': { title: '256 workers, 256 clients', cycle: 'own', workers: 256, clients: 256 },
   hot: { title: 'one lock, 16 clients', cycle: 'hot', workers: 16, clients: 16 },
+  handover: { title: 'handover to one waiter', cycle: 'handover', workers: 2, clients: 2 },
   'read-write': { title: '14 readers, 2 writers', cycle: 'read-write', workers: 16, clients: 16 },
   semaphore: { title: '4 permits, 16 clients', cycle: 'semaphore', workers: 16, clients: 16 },
   churn: { title: 'a session per cycle, 64 workers', cycle: 'churn', workers: 64, clients: 1 },

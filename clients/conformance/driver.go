@@ -1,0 +1,231 @@
+// The Go driver of the conformance suite. test/clients/driver.ts describes the commands.
+package main
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	_ "github.com/lib/pq"
+
+	"lockkeeper"
+	"lockkeeper/sqlguard"
+)
+
+type command struct {
+	ID, Call, Permits, Capacity                       int
+	Op, Addresses, Name, Value, Fingerprint, URL, SQL string
+	Also                                              []string
+	TTLMs, ConnectTimeoutMs, WaitMs                   int
+	Token                                             uint64
+	Shared, Try, Pauses, Fails, AtMostOnce            bool
+	Result                                            any
+}
+
+var (
+	keeper                *lockkeeper.Keeper
+	locks, cancels, pools sync.Map
+	proceed               = make(chan struct{})
+	output                = make(chan map[string]any)
+)
+
+func main() {
+	go func() {
+		for message := range output {
+			json.NewEncoder(os.Stdout).Encode(message)
+		}
+	}()
+	for input := json.NewDecoder(os.Stdin); ; {
+		var c command
+		if input.Decode(&c) != nil {
+			return
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		cancels.Store(c.ID, cancel)
+		go func() {
+			if value, err := c.perform(ctx); err == nil {
+				output <- map[string]any{"id": c.ID, "value": value}
+			} else {
+				failure := map[string]any{"kind": kindOf(err), "outcome": lockkeeper.OutcomeOf(err), "message": err.Error()}
+				output <- map[string]any{"id": c.ID, "error": failure}
+			}
+		}()
+	}
+}
+
+func kindOf(err error) string {
+	var code lockkeeper.Code
+	switch {
+	case errors.Is(err, context.Canceled):
+		return "cancelled"
+	case errors.Is(err, lockkeeper.ErrLost):
+		return "lost"
+	case errors.Is(err, lockkeeper.ErrUnavailable):
+		return "unavailable"
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, lockkeeper.ErrLocked):
+		return "timeout"
+	case errors.Is(err, lockkeeper.ErrClosed):
+		return "closed"
+	case errors.Is(err, lockkeeper.ErrNoResult):
+		return "no result"
+	case errors.As(err, &code):
+		return string(code)
+	}
+	return "other"
+}
+
+func emit(event string) { output <- map[string]any{"event": event} }
+
+func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
+
+func (c command) perform(ctx context.Context) (_ any, err error) {
+	switch c.Op {
+	case "connect":
+		keeper, err = lockkeeper.Connect(ctx, lockkeeper.Config{Addresses: c.Addresses, TTL: ms(c.TTLMs), ConnectTimeout: ms(c.ConnectTimeoutMs)})
+	case "close":
+		err = keeper.Close()
+	case "cancel":
+		cancel, _ := cancels.Load(c.Call)
+		cancel.(context.CancelFunc)()
+	case "proceed":
+		close(proceed)
+	case "lock":
+		return keep(c.acquire(ctx))
+	case "permits":
+		return keep(keeper.Semaphore(c.Name, c.Capacity).Acquire(ctx, c.Permits))
+	case "campaign":
+		return keep(keeper.Election(c.Name).Campaign(ctx, c.Value))
+	case "join":
+		return keep(keeper.Group(c.Name).Join(ctx, c.Value))
+	case "release":
+		c.lock().Release()
+		return c.lock().State(), nil
+	case "state":
+		return c.lock().State(), nil
+	case "permitNumbers":
+		return c.lock().PermitNumbers(), nil
+	case "members":
+		members, err := keeper.Group(c.Name).Members(ctx)
+		values := []string{}
+		for _, member := range members {
+			values = append(values, member.Value)
+		}
+		return values, err
+	case "leader":
+		leader, err := keeper.Election(c.Name).Leader(ctx)
+		return valueOf(leader), err
+	case "observe":
+		for leader, err := range keeper.Election(c.Name).Observe(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			emit("leader " + valueOf(leader))
+		}
+	case "lead":
+		err = keeper.Election(c.Name).Lead(ctx, c.Value, func(term context.Context, _ *lockkeeper.Lock) error {
+			emit("term begins")
+			<-term.Done()
+			emit("term ends")
+			return term.Err()
+		})
+	case "once":
+		options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, AtMostOnce: c.AtMostOnce}
+		return lockkeeper.Once(ctx, keeper, c.Name, options, func(ctx context.Context, lock *lockkeeper.Lock) (any, error) {
+			keep(lock, nil)
+			if c.URL != "" {
+				return nil, c.increment(ctx, lock)
+			}
+			return c.Result, c.work()
+		})
+	case "increment":
+		err = c.increment(ctx, c.lock())
+	default:
+		panic(c.Op)
+	}
+	return nil, err
+}
+
+func (c command) acquire(ctx context.Context) (*lockkeeper.Lock, error) {
+	options := []lockkeeper.Option{lockkeeper.Also(c.Also...)}
+	if c.Shared {
+		options = append(options, lockkeeper.Shared())
+	}
+	if c.Try {
+		return keeper.TryLock(ctx, c.Name, options...)
+	}
+	if c.WaitMs > 0 {
+		limited, cancel := context.WithTimeout(ctx, ms(c.WaitMs))
+		defer cancel()
+		ctx = limited
+	}
+	return keeper.Lock(ctx, c.Name, options...)
+}
+
+func keep(lock *lockkeeper.Lock, err error) (any, error) {
+	if err != nil {
+		return nil, err
+	}
+	locks.Store(lock.Token(), lock)
+	context.AfterFunc(lock.Context(), func() {
+		if cause := context.Cause(lock.Context()); errors.Is(cause, lockkeeper.ErrLost) {
+			emit("lost " + cause.Error())
+		}
+	})
+	return lock.Token(), nil
+}
+
+func (c command) lock() *lockkeeper.Lock {
+	lock, _ := locks.Load(c.Token)
+	return lock.(*lockkeeper.Lock)
+}
+
+func valueOf(leader *lockkeeper.Holder) string {
+	if leader == nil {
+		return "none"
+	}
+	return leader.Value
+}
+
+func (c command) work() error {
+	emit("working")
+	if c.Pauses {
+		<-proceed
+	}
+	if c.Fails {
+		return errors.New("the work has failed")
+	}
+	return nil
+}
+
+func (c command) increment(ctx context.Context, lock *lockkeeper.Lock) error {
+	pool, isOpen := pools.Load(c.URL)
+	if !isOpen {
+		db, err := sql.Open("postgres", c.URL)
+		if err != nil {
+			return err
+		}
+		pool, _ = pools.LoadOrStore(c.URL, db)
+	}
+	guard := sqlguard.Guard{DB: pool.(*sql.DB), IdleTimeout: time.Minute}
+	if err := guard.Install(ctx); err != nil {
+		return err
+	}
+	return guard.Transaction(ctx, lock, func(tx *sql.Tx) error {
+		var n int
+		if err := tx.QueryRow("select n from counters where name = $1", c.Name).Scan(&n); err != nil {
+			return err
+		}
+		if err := c.work(); err != nil {
+			return err
+		}
+		_, err := tx.Exec("update counters set n = $1 where name = $2", n+1, c.Name)
+		if err == nil && c.SQL != "" {
+			_, err = tx.Exec(c.SQL)
+		}
+		return err
+	})
+}

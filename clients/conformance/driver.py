@@ -1,0 +1,126 @@
+"""The Python driver of the conformance suite. test/clients/driver.ts describes the commands."""
+
+import asyncio
+import json
+import sys
+
+import lockkeeper
+from lockkeeper import aio, guard
+
+KINDS = {
+    asyncio.CancelledError: "cancelled",
+    lockkeeper.LockLostError: "lost",
+    lockkeeper.UnavailableError: "unavailable",
+    lockkeeper.LockTimeoutError: "timeout",
+    lockkeeper.ClosedError: "closed",
+    lockkeeper.NoResultError: "no result",
+}
+
+
+def send(**message):
+    print(json.dumps(message), flush=True)
+
+
+def value_of(leader):
+    return leader.value if leader else "none"
+
+
+class Driver:
+    def __init__(self):
+        self.locks, self.tasks, self.proceed = {}, {}, asyncio.Event()
+
+    async def run(self):
+        while line := await asyncio.to_thread(sys.stdin.buffer.readline):
+            command = json.loads(line)
+            self.tasks[command["id"]] = asyncio.create_task(self.reply(command))
+
+    async def reply(self, command):
+        try:
+            send(id=command["id"], value=await self.perform(command))
+        except (Exception, asyncio.CancelledError) as error:
+            kind = next((KINDS[each] for each in KINDS if isinstance(error, each)), getattr(error, "code", "other"))
+            send(id=command["id"], error={"kind": kind, "outcome": lockkeeper.outcome_of(error), "message": str(error)})
+
+    async def perform(self, c):
+        name, lock = c.get("name"), self.locks.get(c.get("token"))
+        match c["op"]:
+            case "connect":
+                times = {"ttl": c["ttlMs"] / 1000, "connect_timeout": c["connectTimeoutMs"] / 1000}
+                self.keeper = await aio.connect(c["addresses"], **times)
+            case "close":
+                await self.keeper.close()
+            case "cancel":
+                self.tasks[c["call"]].cancel()
+            case "proceed":
+                self.proceed.set()
+            case "lock":
+                names, timeout = [name, *c.get("also", [])], 0 if c.get("try") else c.get("waitMs", 0) / 1000 or None
+                return self.keep(await self.keeper.lock(names, timeout=timeout, shared=c.get("shared")))
+            case "permits":
+                return self.keep(await self.keeper.semaphore(name, c["capacity"]).acquire(c["permits"]))
+            case "campaign":
+                return self.keep(await self.keeper.election(name).campaign(c["value"]))
+            case "join":
+                return self.keep(await self.keeper.group(name).join(c["value"]))
+            case "release":
+                await lock.release()
+                return lock.state
+            case "state":
+                return lock.state
+            case "permitNumbers":
+                return lock.permit_numbers
+            case "members":
+                return [member.value for member in await self.keeper.group(name).members()]
+            case "leader":
+                return value_of(await self.keeper.election(name).leader())
+            case "observe":
+                async for leader in self.keeper.election(name).observe():
+                    send(event=f"leader {value_of(leader)}")
+            case "lead":
+                await self.keeper.election(name).lead(self.serve, c["value"])
+            case "once":
+                options = {"fingerprint": c.get("fingerprint", ""), "at_most_once": c.get("atMostOnce")}
+                return await self.keeper.once(name, lambda lock: self.work_once(c, lock), ttl=3600, **options)
+            case "increment":
+                await self.increment(c, lock)
+            case op:
+                raise ValueError(op)
+
+    def keep(self, lock):
+        self.locks[lock.token] = lock
+        lock.on_lost(lambda error: send(event=f"lost {error}"))
+        return lock.token
+
+    async def serve(self, _):
+        send(event="term begins")
+        try:
+            await asyncio.Future()
+        finally:
+            send(event="term ends")
+
+    async def work(self, c):
+        send(event="working")
+        if c.get("pauses"):
+            await self.proceed.wait()
+        if c.get("fails"):
+            raise RuntimeError("the work has failed")
+
+    async def work_once(self, c, lock):
+        self.keep(lock)
+        await (self.increment(c, lock) if "url" in c else self.work(c))
+        return c.get("result")
+
+    async def increment(self, c, lock):
+        import psycopg
+
+        async with await psycopg.AsyncConnection.connect(c["url"]) as db:
+            await guard.async_install(db)
+            async with guard.async_transaction(db, lock, idle_timeout=60):
+                [n] = await (await db.execute("select n from counters where name = %s", [c["name"]])).fetchone()
+                await self.work(c)
+                await db.execute("update counters set n = %s where name = %s", [n + 1, c["name"]])
+                if "sql" in c:
+                    await db.execute(c["sql"])
+
+
+asyncio.run(Driver().run())

@@ -1,0 +1,12 @@
+module conformance
+
+go 1.23
+
+require (
+	github.com/lib/pq v1.12.3
+	lockkeeper v0.0.0
+)
+
+require google.golang.org/protobuf v1.36.12 // indirect
+
+replace lockkeeper => ../go
