@@ -31,6 +31,7 @@ export function jobsOf(tier: Tier): Job[] {
     case 'cluster':
       return [...tests, seeds(1 + SEEDS.default, SEEDS.cluster)]
     case 'faults':
+    case 'clients':
       return tests
     case 'integrations':
       return [check('scripts', 'tsc', '-p', 'scripts'), ...tests]

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 
-const TIERS = ['default', 'cluster', 'faults', 'integrations', 'soak'] as const
+const TIERS = ['default', 'cluster', 'faults', 'integrations', 'clients', 'soak'] as const
 export type Tier = (typeof TIERS)[number]
 
 /** Test files that are reported in one line. */
@@ -57,6 +57,10 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     monitoring: 'monitoring/',
     browser: 'cluster/page',
     shells: 'cli/shells',
+  },
+  clients: {
+    conformance: 'clients/',
+    libraries: 'clients/libraries clients/checks clients/pages',
   },
   soak: {
     'large state': `

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict'
+import { generateKeyPairSync } from 'node:crypto'
+import { appendFileSync, copyFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, describe } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SignJWT } from 'jose'
+import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import { ClientDriver, connectOnce, scenario } from './driver.js'
+import { emptyFolder, NO_TOOLS } from './tools.js'
+
+/** A node accepts a token for this long after it has expired. */
+const TOLERANCE_MS = 10_000
+
+describe('with TLS, every client', { skip: NO_TOOLS }, () => {
+  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const onlyAuthority = emptyFolder()
+  let cluster: LocalCluster
+  let foreign: LocalCluster
+  before(async () => {
+    cluster = await LocalCluster.create({ nodes: 1, isSecure: true })
+    foreign = await LocalCluster.create({ nodes: 1, isSecure: true })
+    const jwt = { issuer: 'login', audience: 'lockkeeper', keys: join(cluster.directory, 'issuer.pem') }
+    writeFileSync(jwt.keys, publicKey.export({ type: 'spki', format: 'pem' }))
+    appendFileSync(join(cluster.directory, 'node-1.yaml'), `auth: ${JSON.stringify({ jwt })}\n`)
+    copyFileSync(join(cluster.tls, 'ca.crt'), join(onlyAuthority, 'ca.crt'))
+    await cluster.node(1).start()
+  })
+  after(() => Promise.all([cluster.stop(), foreign.stop()]))
+
+  const tokenUntil = (endMs: number): Promise<string> =>
+    new SignJWT({
+      iss: 'login',
+      aud: 'lockkeeper',
+      sub: 'worker',
+      exp: Math.floor((endMs - TOLERANCE_MS) / 1_000),
+    })
+      .setProtectedHeader({ alg: 'ES256' })
+      .sign(privateKey)
+
+  scenario('connects with a certificate, and is refused with an expired token', async (language, name) => {
+    const env = { LOCKKEEPER_TLS: cluster.tls }
+    await using client = await ClientDriver.connect(language, cluster.addresses, { env })
+    assert.ok((await client.call('lock', { name })) > 0)
+    const expired = { ...env, LOCKKEEPER_AUTH_TOKEN: await tokenUntil(Date.now() - 60_000) }
+    await assert.rejects(connectOnce(language, cluster.addresses, { env: expired }), {
+      kind: 'UNAUTHENTICATED',
+      message: /expired/,
+    })
+  })
+
+  scenario('keeps its lock, its place and its watch when its token expires', async (language, name) => {
+    const file = join(emptyFolder(), 'token')
+    const env = { LOCKKEEPER_TLS: onlyAuthority, LOCKKEEPER_AUTH_TOKEN_FILE: file }
+    writeFileSync(file, await tokenUntil(Date.now() + 3_600_000))
+    await using client = await ClientDriver.connect(language, cluster.addresses, { env })
+    // The short token is issued only now, because a process can take long to start.
+    await client.call('close', {})
+    const endMs = Date.now() + 7_000
+    writeFileSync(file, await tokenUntil(endMs))
+    await client.call('connect', { addresses: cluster.addresses, ttlMs: 60_000, connectTimeoutMs: 30_000 })
+    writeFileSync(file, `\ufeffBearer ${await tokenUntil(endMs + 3_600_000)}\r\n`, 'utf16le')
+    void client.call('observe', { name })
+    const token = await client.call('campaign', { name, value: 'a' })
+    const next = client.call('campaign', { name, value: 'b' })
+    await sleep(endMs + 200 - Date.now())
+    assert.equal(await client.call('release', { token }), 'released')
+    assert.ok((await next) > token)
+    await client.event(/leader b/)
+  })
+
+  scenario('says what is wrong with its certificates', async (language) => {
+    const withTls = (directory: string) =>
+      connectOnce(language, cluster.addresses, {
+        env: { LOCKKEEPER_TLS: directory },
+        connectTimeoutMs: 5_000,
+      })
+    await Promise.all([
+      assert.rejects(withTls(''), /LOCKKEEPER_TLS/),
+      assert.rejects(withTls(foreign.tls), /authority/),
+      assert.rejects(withTls(emptyFolder()), /ca\.crt/),
+    ])
+  })
+})

@@ -1,0 +1,196 @@
+/**
+ * The conformance suite runs each scenario with every client library. A driver is a small program around one library. It reads
+ * commands as lines of JSON, `{id, op, …}`, and performs them concurrently. It prints `{id, value}` or `{id, error}` for each, and
+ * `{event}` for what happens meanwhile. An error has a `kind`, an `outcome` and a `message`.
+ */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { describe, it } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
+import { reaper } from '../../src/cli/local-cluster/reaper.js'
+import { eventually, within } from '../cluster/eventually.js'
+import { emptyFolder, shell } from './tools.js'
+
+export const LANGUAGES = ['TypeScript', 'Python', 'Go'] as const
+export type ClientLanguage = (typeof LANGUAGES)[number]
+
+/** Only a failing test waits this long. */
+export const STEP_MS_MAX = 60_000
+
+/** Work prints the event `working`. Then it waits for `proceed` if it `pauses`, and throws if it `fails`. */
+export interface DriverWork {
+  name: string
+  pauses?: boolean
+  fails?: boolean
+  /** The database in which the work increments the row `name` of `counters` through the guard, and then runs `sql`. */
+  url?: string
+  sql?: string
+}
+
+/** A command that acquires returns the token, and prints the event `lost CAUSE` when the library signals a loss. */
+export interface DriverCommands {
+  connect(c: { addresses: string; ttlMs: number; connectTimeoutMs: number }): unknown
+  close(c: object): unknown
+  cancel(c: { call: number }): unknown
+  proceed(c: object): unknown
+  lock(c: { name: string; also?: string[]; shared?: boolean; try?: boolean; waitMs?: number }): number
+  permits(c: { name: string; permits: number; capacity: number }): number
+  campaign(c: { name: string; value: string }): number
+  join(c: { name: string; value: string }): number
+  /** Returns the state afterwards. */
+  release(c: { token: number }): string
+  state(c: { token: number }): string
+  permitNumbers(c: { token: number }): readonly number[]
+  members(c: { name: string }): string[]
+  leader(c: { name: string }): string
+  /** Prints `leader VALUE` or `leader none` for each change. */
+  observe(c: { name: string }): unknown
+  /** Prints `term begins` and `term ends`. */
+  lead(c: { name: string; value: string }): unknown
+  once(c: DriverWork & { result?: unknown; fingerprint?: string; atMostOnce?: boolean }): unknown
+  increment(c: DriverWork & { token: number }): unknown
+}
+
+export interface DriverOptions {
+  readonly ttlMs?: number
+  readonly connectTimeoutMs?: number
+  readonly env?: NodeJS.ProcessEnv
+  /** Replaces the usual driver of the language. */
+  readonly command?: readonly string[]
+}
+
+let goDriver: Promise<string[]> | undefined
+
+export async function buildGoDriver(overlay = ''): Promise<string[]> {
+  const program = join(emptyFolder(), 'driver')
+  await shell('go -C conformance build -race -ldflags=-w -overlay="$overlay" -o "$program" .', {
+    program,
+    overlay,
+  })
+  return [program]
+}
+
+async function commandOf(language: ClientLanguage): Promise<string[]> {
+  if (language === 'Python') return ['python', join(CLIENTS, 'conformance/driver.py')]
+  if (language === 'TypeScript')
+    return [process.execPath, fileURLToPath(new URL('typescript-driver.js', import.meta.url))]
+  goDriver ??= buildGoDriver()
+  return await goDriver
+}
+
+/** The process of one driver. */
+export class ClientDriver implements AsyncDisposable {
+  readonly events: string[] = []
+  readonly #language: ClientLanguage
+  readonly #child: ChildProcessWithoutNullStreams
+  readonly #ended: Promise<unknown>
+  readonly #calls: { resolve(value: unknown): void; reject(error: Error): void }[] = []
+  #stderr = ''
+
+  private constructor(
+    language: ClientLanguage,
+    [program, ...args]: readonly string[],
+    env: NodeJS.ProcessEnv = {},
+  ) {
+    this.#language = language
+    this.#child = spawn(program!, args, { env: { ...process.env, ...CLIENTS_ENVIRONMENT, ...env } })
+    reaper.watch(this.#child)
+    this.#child.stdin.on('error', () => undefined)
+    this.#child.stderr.on('data', (text) => {
+      this.#stderr += text
+    })
+    createInterface(this.#child.stdout).on('line', (line) => {
+      const { id, value, error, event } = JSON.parse(line)
+      if (event !== undefined) this.events.push(event)
+      else if (error === undefined) this.#calls[id]!.resolve(value)
+      else this.#calls[id]!.reject(Object.assign(new Error(error.message), error, { language }))
+    })
+    this.#ended = once(this.#child, 'close').then(() => {
+      for (const call of this.#calls)
+        call.reject(new Error(`the ${language} driver has ended: ${this.#stderr}`))
+    })
+  }
+
+  /** By default, the session outlives any stall of a busy machine. */
+  static async connect(
+    language: ClientLanguage,
+    addresses: string,
+    options: DriverOptions = {},
+  ): Promise<ClientDriver> {
+    const { ttlMs = 60_000, connectTimeoutMs = 30_000, env, command = await commandOf(language) } = options
+    const driver = new ClientDriver(language, command, env)
+    try {
+      await driver.call('connect', { addresses, ttlMs, connectTimeoutMs })
+      return driver
+    } catch (error) {
+      await driver[Symbol.asyncDispose]()
+      throw error
+    }
+  }
+
+  /** The result may be awaited later, or never. */
+  call<Op extends keyof DriverCommands>(op: Op, command: Parameters<DriverCommands[Op]>[0]) {
+    const id = this.#calls.length
+    const reply = new Promise((resolve, reject) => this.#calls.push({ resolve, reject }))
+    this.#child.stdin.write(`${JSON.stringify({ id, op, ...command })}\n`)
+    const result = within(`${this.#language} replies to ${op}`, 2 * STEP_MS_MAX, reply) as Promise<
+      ReturnType<DriverCommands[Op]>
+    >
+    result.catch(() => undefined)
+    return Object.assign(result, { cancel: (): Promise<unknown> => this.call('cancel', { call: id }) })
+  }
+
+  /** Waits until this many events match. */
+  event(pattern: RegExp, count = 1): Promise<string> {
+    const matching = () => this.events.filter((event) => pattern.test(event))[count - 1]
+    return eventually(`${this.#language} reports ${pattern} ${count} times`, STEP_MS_MAX, matching)
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child.kill(signal)
+  }
+
+  /** Also fails for what no reply would show. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.signal('SIGKILL')
+    await this.#ended
+    if (/DATA RACE|^panic|Traceback/m.test(this.#stderr)) throw new Error(this.#stderr)
+  }
+}
+
+/** For a connection that is expected to fail: it leaves no process if it succeeds. */
+export async function connectOnce(...args: Parameters<typeof ClientDriver.connect>): Promise<void> {
+  await (await ClientDriver.connect(...args))[Symbol.asyncDispose]()
+}
+
+/** One connected driver of each language. */
+export async function connectAll(
+  addresses: string,
+  options?: DriverOptions,
+): Promise<ClientDriver[] & AsyncDisposable> {
+  const results = await Promise.allSettled(
+    LANGUAGES.map((language) => ClientDriver.connect(language, addresses, options)),
+  )
+  const drivers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
+  const dispose = async () => void (await Promise.all(drivers.map((driver) => driver[Symbol.asyncDispose]())))
+  const failure = results.find((result) => result.status === 'rejected')
+  if (failure === undefined) return Object.assign(drivers, { [Symbol.asyncDispose]: dispose })
+  await dispose()
+  throw failure.reason
+}
+
+let names = 0
+
+/** A test for each language. They run at the same time, each with a name of its own. */
+export function scenario(
+  title: string,
+  run: (language: ClientLanguage, name: string) => Promise<void>,
+  languages: readonly ClientLanguage[] = LANGUAGES,
+): void {
+  describe(title, { concurrency: true }, () => {
+    for (const language of languages) it(language, () => run(language, `${language}/${++names}/'ü%s:x`))
+  })
+}

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it } from 'node:test'
+import { CLIENTS } from '../../scripts/cluster/client-tools.js'
+import { NO_POSTGRES } from '../guards/database-server.js'
+import { blocksOf, commandsIn, outputPattern } from '../pages.js'
+import { CounterDatabase } from './counters.js'
+import { ProxiedNode } from './proxied-node.js'
+import { emptyFolder, NO_TOOLS, shell } from './tools.js'
+
+describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRES }, () => {
+  const node = new ProxiedNode()
+  const database = new CounterDatabase()
+
+  /** Writes the files of the page, runs its commands, and compares their output. Returns a shell in that folder. */
+  async function follow(page: string) {
+    const folder = join(emptyFolder(), 'shop')
+    mkdirSync(folder)
+    cpSync(CLIENTS, join(folder, '../lockkeeper/clients'), { recursive: true })
+    const env = {
+      LOCKKEEPER_ADDRESSES: node.address,
+      DATABASE_URL: database.url,
+      PYTHONPATH: '',
+      PIP_NO_COMPILE: '0',
+    }
+    const run = (script: string, more = {}) =>
+      shell(`if [[ -d .venv ]]; then source .venv/bin/activate; fi\n${script}`, { ...env, ...more }, folder)
+    for (const block of blocksOf(page)) {
+      if (block.language === 'sh') await run(block.code)
+      else if (block.language !== 'console') writeFileSync(join(folder, block.file!), block.code)
+      else
+        for (const { command, lines } of commandsIn(block))
+          assert.match((await run(command)).trimEnd(), outputPattern(lines))
+    }
+    return run
+  }
+
+  it('the page on Python works word for word, and pip also installs from a wheel and from git', async () => {
+    const run = await follow('docs/use/python.md')
+    await run(`
+      pip wheel --no-deps ../lockkeeper/clients/python
+      (cd ../lockkeeper; git init; git add .; git -c user.name=test -c user.email= commit --no-gpg-sign -m test)`)
+    for (const source of [
+      'lockkeeper-*.whl',
+      '"git+file://$(dirname "$PWD")/lockkeeper#subdirectory=clients/python"',
+    ])
+      assert.match(
+        await run(`pip install --force-reinstall --no-deps ${source}; python lock.py`),
+        /with token \d+/,
+      )
+  })
+
+  it('the README quotes those pages', () => {
+    for (const language of ['python', 'go']) {
+      const [quote, whole] = ['README.md', `docs/use/${language}.md`].map((page) =>
+        blocksOf(page, { language })[0]!.code.replaceAll('\t', ''),
+      )
+      assert.ok(whole!.includes(quote!), quote)
+    }
+  })
+
+  it('the page on Go works word for word', async () => void (await follow('docs/use/go.md')))
+})

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
+import { Program } from '../cluster/program.js'
+
+export const NO_TOOLS = !existsSync(join(CLIENT_TOOLS, 'installed')) && 'needs Go and Python'
+
+const scratch = mkdtempSync(join(tmpdir(), 'lockkeeper-clients-'))
+process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
+
+export function emptyFolder(): string {
+  return mkdtempSync(join(scratch, 'folder-'))
+}
+
+/** Runs a script, which must succeed, and returns its output. */
+export async function shell(script: string, env: NodeJS.ProcessEnv = {}, cwd = CLIENTS): Promise<string> {
+  await using program = new Program('bash', ['-ec', script], { cwd, env: { ...CLIENTS_ENVIRONMENT, ...env } })
+  const { code, stdout, stderr } = await program.ended(600_000)
+  assert.equal(code, 0, `${script}\n${stdout}${stderr}`)
+  return stdout
+}

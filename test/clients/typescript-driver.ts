@@ -1,0 +1,116 @@
+/** The TypeScript driver of the conformance suite. `driver.ts` describes the commands. */
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import type { Pool } from 'pg'
+import { postgresGuard } from '../../src/client/guards/sql/drivers.js'
+import {
+  connect,
+  type Held,
+  type Keeper,
+  LockTimeoutError,
+  outcomeOf,
+  type Permits,
+} from '../../src/client/index.js'
+import type { DriverCommands, DriverWork } from './driver.js'
+
+const KINDS: Record<string, string> = {
+  AbortError: 'cancelled',
+  LOCK_LOST: 'lost',
+  NOT_CONNECTED: 'unavailable',
+  NO_LEADER: 'unavailable',
+  SESSION_LOST: 'unavailable',
+  TIMEOUT: 'timeout',
+  CLOSED: 'closed',
+  NO_RESULT: 'no result',
+}
+
+let keeper: Keeper
+let pool: Pool | undefined
+const locks = new Map<number, Held>()
+const calls = new Map<number, AbortController>()
+const proceed = new AbortController()
+
+const send = (message: object): void => console.log(JSON.stringify(message))
+
+function keep(held: Held | null): number {
+  if (held === null) throw new LockTimeoutError([], 0)
+  locks.set(held.token, held)
+  held.signal.onabort = () => held.state === 'lost' && send({ event: `lost ${held.signal.reason}` })
+  return held.token
+}
+
+async function work({ pauses, fails }: DriverWork): Promise<void> {
+  send({ event: 'working' })
+  if (pauses) await once(proceed.signal, 'abort')
+  if (fails) throw new Error('the work has failed')
+}
+
+async function increment(c: DriverWork, held: Held): Promise<void> {
+  pool ??= new (await import('pg')).Pool({ connectionString: c.url }).on('error', () => undefined)
+  const guard = postgresGuard(pool, { idleMsMax: 60_000 })
+  await guard.install()
+  await guard.transaction(held, async (tx) => {
+    const { rows } = await tx.query('select n from counters where name = $1', [c.name])
+    await work(c)
+    await tx.query('update counters set n = $1 where name = $2', [rows[0].n + 1, c.name])
+    if (c.sql !== undefined) await tx.query(c.sql)
+  })
+}
+
+async function serve({ signal }: Held): Promise<void> {
+  send({ event: 'term begins' })
+  await once(signal, 'abort')
+  send({ event: 'term ends' })
+}
+
+const commands: {
+  [Op in keyof DriverCommands]: (c: Parameters<DriverCommands[Op]>[0], signal: AbortSignal) => unknown
+} = {
+  async connect({ addresses, ...options }) {
+    keeper = await connect(addresses, options)
+  },
+  close: () => keeper.close(),
+  cancel: ({ call }) => calls.get(call)!.abort(),
+  proceed: () => proceed.abort(),
+  lock: ({ name, also = [], shared, try: ifAvailable = false, ...wait }, signal) =>
+    keeper
+      .lock([name, ...also], { mode: shared ? 'shared' : 'exclusive', ifAvailable, signal, ...wait })
+      .then(keep),
+  permits: ({ name, capacity, permits }) =>
+    keeper.semaphore(name, { capacity }).acquire({ permits }).then(keep),
+  campaign: ({ name, value }) => keeper.election(name).campaign(value).then(keep),
+  join: ({ name, value }) => keeper.group(name).join(value).then(keep),
+  release: ({ token }) => locks.get(token)!.release(),
+  state: ({ token }) => locks.get(token)!.state,
+  permitNumbers: ({ token }) => (locks.get(token) as Permits).permitNumbers,
+  members: async ({ name }) => (await keeper.group(name).members()).map(({ data }) => data),
+  leader: async ({ name }) => (await keeper.election(name).leader())?.value ?? 'none',
+  async observe({ name }) {
+    for await (const { leader } of keeper.election(name).observe())
+      send({ event: `leader ${leader?.value ?? 'none'}` })
+  },
+  lead: ({ name, value }, signal) => keeper.election(name).lead(serve, { value, signal }),
+  once({ result, fingerprint = '', atMostOnce = false, ...c }) {
+    const run = async (held: Held) => {
+      keep(held)
+      await (c.url === undefined ? work(c) : increment(c, held))
+      return result
+    }
+    return keeper.once(c.name, run, { ttl: '1h', fingerprint, atMostOnce })
+  },
+  increment: (c) => increment(c, locks.get(c.token)!),
+}
+
+async function reply(line: string): Promise<void> {
+  const { id, op, ...command } = JSON.parse(line)
+  calls.set(id, new AbortController())
+  try {
+    send({ id, value: (await commands[op as keyof DriverCommands](command, calls.get(id)!.signal)) ?? null })
+  } catch (error) {
+    const { name, code = 'other', message } = error as NodeJS.ErrnoException
+    const outcome = outcomeOf(error).replace('notDone', 'not done')
+    send({ id, error: { kind: KINDS[name] ?? KINDS[code] ?? code, outcome, message } })
+  }
+}
+
+for await (const line of createInterface(process.stdin)) void reply(line)
