@@ -1,11 +1,12 @@
 import asyncio
+import queue
 import threading
 import time
 
 import pytest
 
 import lockkeeper
-from lockkeeper import aio
+from lockkeeper import _background, aio
 
 
 def run(test, ttl=60):
@@ -56,6 +57,16 @@ def test_a_blocked_loop_and_a_busy_thread_do_not_stop_renewals(keeper, name):
             assert keeper.try_lock(name) is None
 
     run(test, ttl=6)
+
+
+def test_thousands_of_calls_at_once_do_not_hold_up_the_timer_of_a_renewal():
+    calls, seen, all_queued = [], queue.Queue(), threading.Event()
+    _background.call_soon(all_queued.wait)
+    _background.call_soon(lambda: asyncio.get_running_loop().call_later(0, lambda: seen.put(len(calls))))
+    for _ in range(5000):
+        _background.call_soon(lambda: calls.append(None))
+    all_queued.set()
+    assert seen.get(timeout=60) < 200
 
 
 def test_a_loss_cancels_the_block_but_not_the_task(name, force_release):

@@ -8,6 +8,7 @@ import contextvars
 import os
 import selectors
 import threading
+from collections import deque
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
@@ -15,18 +16,41 @@ from ._waiting import spawn
 
 T = TypeVar("T")
 
-_loop: asyncio.AbstractEventLoop | None = None
+# A renewal takes several turns of the loop. They must stay short when a program makes thousands of calls at once.
+_CALLS_PER_TURN = 32
+
+
+class _Worker:
+    def __init__(self) -> None:
+        # A forked child would share epoll with its parent. With poll, the kernel has no state to share.
+        self.loop = asyncio.SelectorEventLoop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
+        self._waiting: deque[Callable[[], object]] = deque()
+        threading.Thread(target=self.loop.run_forever, name="lockkeeper", daemon=True).start()
+
+    def enqueue(self, callback: Callable[[], object]) -> None:
+        if not self._waiting:
+            self.loop.call_soon(self._run_some)
+        self._waiting.append(callback)
+
+    def _run_some(self) -> None:
+        for _ in range(min(len(self._waiting), _CALLS_PER_TURN)):
+            self.loop.call_soon(self._waiting.popleft())
+        if self._waiting:
+            self.loop.call_soon(self._run_some)
+
+
+_worker: _Worker | None = None
 _starting = threading.RLock()
 # A forked child never runs these, and must not finalize them.
-_inherited: list[asyncio.AbstractEventLoop | None] = []
+_inherited: list[_Worker] = []
 
 
 def _forget_parent() -> None:
-    global _loop, _starting
-    _inherited.append(_loop)
-    if _loop:
-        _loop.set_exception_handler(lambda *_: None)
-    _loop, _starting = None, threading.RLock()
+    global _worker, _starting
+    if _worker:
+        _inherited.append(_worker)
+        _worker.loop.set_exception_handler(lambda *_: None)
+    _worker, _starting = None, threading.RLock()
 
 
 if hasattr(os, "register_at_fork"):
@@ -34,14 +58,11 @@ if hasattr(os, "register_at_fork"):
 
 
 def call_soon(callback: Callable[[], object]) -> None:
-    global _loop
+    """Runs callbacks in the background thread, in order."""
+    global _worker
     with _starting:
-        if _loop is None:
-            # A forked child would share epoll with its parent. With poll, the kernel has no state to share.
-            loop = asyncio.SelectorEventLoop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
-            threading.Thread(target=loop.run_forever, name="lockkeeper", daemon=True).start()
-            _loop = loop
-    _loop.call_soon_threadsafe(callback, context=contextvars.Context())
+        _worker = _worker or _Worker()
+    _worker.loop.call_soon_threadsafe(_worker.enqueue, callback, context=contextvars.Context())
 
 
 class Job(Generic[T]):
