@@ -13,9 +13,9 @@ import { datedPages, missingPages } from './tidy/manual.js'
  * them, and has biome and knip check the rest: import cycles, long files and functions, and what nothing uses.
  */
 
-/** Style sheets; and what has to name the files, fields and types of format 0. */
+/** Style sheets, recordings, and what has to name the files, fields and types of format 0. */
 const HAS_OTHER_WORDS =
-  /\.css$|^(src\/cluster|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
+  /\.css$|^test\/releases\/recorded\/|^(src\/cluster|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
 
 function none(breaches: readonly string[]): void {
   assert.ok(breaches.length === 0, `\n${breaches.join('\n')}`)

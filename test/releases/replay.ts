@@ -29,14 +29,17 @@ export function stateOf(machine: Machine): object {
     counters: { level, at, digest, revision, foundingId: machine.founding.id },
     next: { session: sessions.nextId, claim: claims.nextId, token: claims.nextToken },
     sessions: byId(sessions.values()).map((session) => ({
-      ...pick(session, 'id key ttlMs label openedAt losses ended principal'),
+      ...pick(session, 'id key ttlMs label openedAt losses ended principal use'),
       expiresAt: session.expiry.at,
       slots: [...session.slots.values()]
         .sort((a, b) => a.number - b.number)
         .map((slot) => pick(slot, 'number seq hash reply refusedSeq')),
     })),
     claims: byId(claims.values()).map((claim) => ({
-      ...pick(claim, 'id session slot seq names label holdCount since data rank permitNumbers mode options'),
+      ...pick(
+        claim,
+        'id session slot seq names label holdCount since data rank permitNumbers mode options keyed',
+      ),
       token: claim.token ?? 0,
       waitsUntil: claim.waitLimit?.at ?? 0,
     })),

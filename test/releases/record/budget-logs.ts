@@ -5,6 +5,7 @@
 import type { Command, PolicyRole } from '../../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
 import { SHARED } from '../../machine/commands.js'
+import { put, remove } from '../../machine/key-commands.js'
 import { DAY_MS, type LogWriter, type RequestWriter, times } from './log-writer.js'
 
 const TTL_MS = 1_000
@@ -153,6 +154,47 @@ function shareResult(log: LogWriter): void {
   log.finishWork()
 }
 
+/** The sweeps of one entry share a budget: when it is spent, leftovers behind many live holders are no longer found. */
+function sweep(log: LogWriter): void {
+  const [live, ended, other] = [log.open(), log.open(TTL_MS), log.open()]
+  const mode = { kind: 'permits', permits: 1, capacity: 201 } as const
+  log.append(times(2_000, (k) => ended.acquire(`first/${k}`)))
+  for (const name of ['early', 'late'])
+    log.append([...times(200, () => live.acquire(name, {}, { mode })), ended.acquire(name, {}, { mode })])
+  const tries = times(130, (k) => other.acquire(k < 120 ? 'early' : 'late', {}, { mode, waitMs: 0 }))
+  log.append(tries, TTL_MS)
+  log.finishWork(5)
+}
+
+function expireKeys(log: LogWriter): void {
+  const [adapter, waiter] = [log.openAdapter(), log.open()]
+  const lifetime = (k: number) => (k % 2 ? { ttlMs: TTL_MS } : { lease: '1' })
+  log.append([adapter.grantLease('1', TTL_MS)])
+  log.append(times(900, (k) => adapter.swap(put(0, { name: nearLong(`${k}`, k), ...lifetime(k) }))))
+  log.append(times(300, (k) => waiter.acquire(nearLong(`${3 * k}`, 3 * k))))
+  const again = (k: number) => adapter.swap(put(0, { name: nearLong(`${k}`, k), ttlMs: DAY_MS }))
+  log.append(
+    times(100, (k) => again(899 - k)),
+    TTL_MS,
+  )
+  log.finishWork()
+}
+
+function demoteHolder(log: LogWriter): void {
+  const worker = { name: 'worker', roles: ['all'] }
+  log.setPolicy({ roles: [roleFor('all', '')] })
+  const adapter = log.openAdapter(worker)
+  log.append([adapter.swap(put(0, { name: 'held', ttlMs: DAY_MS }))])
+  const seen = log.machine.revision
+  log.setPolicy({ roles: [roleFor('all', 'other/')] })
+  log.append(
+    [put(seen, { name: 'held', ttlMs: TTL_MS }), remove(seen, { name: 'held' })].map((step) =>
+      adapter.swap(step),
+    ),
+  )
+  log.openAdapter({ ...worker, roles: [] })
+}
+
 export const BUDGET_LOGS: Readonly<Record<string, (log: LogWriter) => void>> = {
   'a session with many locks expires': (log) => takeOver(log, 600, (by, k) => by.acquire(`${k}`)),
   'names and owners are long': (log) =>
@@ -174,4 +216,7 @@ export const BUDGET_LOGS: Readonly<Record<string, (log: LogWriter) => void>> = {
   'acquires remove expired holders beyond the budget': overdraw,
   'many upgrades are granted or stolen from': upgrade,
   'searches for deadlocks exhaust their budget': search,
+  'searches for leftovers exhaust their budget': sweep,
+  'many keys expire together': expireKeys,
+  'the holder of a key loses its permission': demoteHolder,
 }

@@ -1,5 +1,6 @@
 import type { Command } from '../../../src/machine/commands/command.js'
 import { SHARED } from '../../machine/commands.js'
+import { put } from '../../machine/key-commands.js'
 import { ADMIN, DAY_MS, type LogWriter, times } from './log-writer.js'
 
 /**
@@ -25,6 +26,8 @@ export function appendEveryCommand(log: LogWriter): void {
     { op: 'unknown' },
     { op: 'unknownRequest', ...one.next() },
     { op: 'keepAlive', session: one.session, key: one.key },
+    { op: 'keepAliveSessions', sessions: [one, other].map(({ session, key }) => ({ session, key })) },
+    { op: 'setResultQuota', quotaBytes: 32 * 1024 * 1024, by: ADMIN },
     { op: 'closeSession', session: closed.session, key: closed.key },
     { op: 'endSession', id: ended.session, by: ADMIN },
     { op: 'downgrade', ...one.next(), token: written! },
@@ -40,15 +43,28 @@ export function appendEveryCommand(log: LogWriter): void {
     { op: 'resume', ...other.next(), name: 'reopened', note },
   ])
   log.setPolicy({ isEnabled: false, users: [{ name: 'operator', roles: ['admin'] }] })
+  appendKeys(log)
   leaveWork(log)
 }
 
-/** The eviction takes the whole budget of its entry, so the waiters of the released names stay in the grant queue. */
+function appendKeys(log: LogWriter): void {
+  const adapter = log.openAdapter()
+  log.append([
+    adapter.grantLease('7'),
+    adapter.grantLease('8'),
+    adapter.swap(put(0, { name: 'key/expiring', ttlMs: DAY_MS })),
+    adapter.swap(put(0, { name: 'key/lasting', ttlMs: 0, value: '/wA=', isBinary: true })),
+    adapter.swap(put(0, { name: 'key/leased', lease: '7' })),
+    ...['7', '8'].map((lease) => adapter.swap(put(0, { name: 'key/queued', key: lease, lease }))),
+  ])
+}
+
+/** The entry has more work than budget, so most waiters of the released names stay in the grant queue. */
 function leaveWork(log: LogWriter): void {
   const [holder, waiter] = [log.open(), log.open()]
-  const tokens = log.hold(times(10, (k) => holder.acquire(times(52, (n) => `many/${52 * k + n}`))))
-  log.append(times(520, (k) => waiter.acquire(`many/${k}`)))
-  log.append(times(120, () => holder.acquire('evicted', { owner: '.'.repeat(256) }, { mode: SHARED })))
+  const tokens = log.hold(times(30, (k) => holder.acquire(times(52, (n) => `many/${52 * k + n}`))))
+  log.append(times(30 * 52, (k) => waiter.acquire(`many/${k}`)))
+  log.append(times(400, () => holder.acquire('evicted', { owner: '.'.repeat(256) }, { mode: SHARED })))
   log.append([
     { op: 'forceRelease', ...waiter.next(), name: 'evicted', token: 0, note: 'stuck' },
     ...tokens.map((token) => holder.release(token)),

@@ -3,6 +3,7 @@ import type {
   AcquireOptions,
   Command,
   CommandReply,
+  KeyStep,
   Policy,
   Principal,
   Release,
@@ -38,6 +39,14 @@ export class RequestWriter {
   release(token: number): Release {
     return { op: 'release', ...this.next(), token, successor: 0, cooldownMs: 0, result: undefined }
   }
+
+  swap(...steps: KeyStep[]): Command {
+    return { op: 'swap', ...this.next(), steps, label: 'adapter' }
+  }
+
+  grantLease(lease: string, ttlMs = DAY_MS): Command {
+    return { op: 'grantLease', ...this.next(), lease, ttlMs, label: '' }
+  }
 }
 
 /** Writes a log and applies it, so that later commands can use the ids and tokens of earlier ones. */
@@ -69,6 +78,12 @@ export class LogWriter {
   open(ttlMs = DAY_MS, principal = ADMIN): RequestWriter {
     const session = this.machine.sessions.nextId
     this.append([{ op: 'openSession', key: session, ttlMs, label: `session ${session}`, principal }])
+    return new RequestWriter(session, session)
+  }
+
+  openAdapter(principal = ADMIN): RequestWriter {
+    const session = this.machine.sessions.nextId
+    this.append([{ op: 'openAdapter', key: session, label: '', principal }])
     return new RequestWriter(session, session)
   }
 

@@ -1,19 +1,26 @@
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../fast-check.js'
+import { keyEntriesWith } from '../../machine/key-stories.js'
 import { entries } from '../../machine/stories.js'
 import { type RecordedLogs, stateOf } from '../replay.js'
 import { BUDGET_LOGS } from './budget-logs.js'
 import { LogWriter } from './log-writer.js'
 
 const RANDOM_LOGS = 60
+const RANDOM_STORIES = {
+  'random commands meet on few names': entries,
+  'keys and claims meet on few names': keyEntriesWith(LIMITS.workMax),
+}
 
 /** Logs on the newest feature level of this build, with what applying them gives. */
 export function recordLogs(): RecordedLogs {
-  const random = fc.sample(entries, { seed: 1, numRuns: RANDOM_LOGS, unbiased: true }).map((story) =>
-    recordLog('random commands meet on few names', (log) => {
-      for (const { at, commands } of story) log.append(commands, at - log.machine.at)
-    }),
+  const random = Object.entries(RANDOM_STORIES).flatMap(([title, stories]) =>
+    fc.sample(stories, { seed: 1, numRuns: RANDOM_LOGS, unbiased: true }).map((story) =>
+      recordLog(title, (log) => {
+        for (const { at, commands } of story) log.append(commands, at - log.machine.at)
+      }),
+    ),
   )
   const budgets = Object.entries(BUDGET_LOGS).map(([title, write]) => recordLog(title, write))
   // Each node makes its own views, so their limits may change.

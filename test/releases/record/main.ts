@@ -8,6 +8,7 @@ import { brotliCompressSync } from 'node:zlib'
 import { version } from '../../../src/platform/version.js'
 import { asRecorded, RECORDED, ROOT } from '../recordings.js'
 import { surfaceOfBuild } from '../surface/surface.js'
+import { recordConversation } from './conversation.js'
 import { recordFiles } from './files.js'
 import { recordLogs } from './logs.js'
 
@@ -17,6 +18,7 @@ const FILES: Readonly<Record<string, () => Promise<Buffer | string>>> = {
   'logs.json.br': async () => compressed(recordLogs()),
   'contract.binpb': async () => readFileSync(join(ROOT, 'src/protocol/lockkeeper.binpb')),
   'surface.txt': async () => `${[...(await surfaceOfBuild()).lines].join('\n')}\n`,
+  'conversation.json.br': async () => compressed(await recordConversation()),
   'files.json.br': async () => compressed(await recordFiles()),
 }
 
