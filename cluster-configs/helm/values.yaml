@@ -10,7 +10,7 @@ nodes: 3
 
 image:
   repository: lockkeeper
-  tag: 0.2.0
+  tag: 0.3.0
   pullPolicy: IfNotPresent
 
 # All sections of docs/reference/configuration.md but `cluster` and `nodes`. A change restarts the pods one by one.
