@@ -12,7 +12,7 @@ const PREFACE_BYTES = 16
 const HEADER_BYTES = 9
 const [OPEN, MESSAGE, END] = [1, 2, 3]
 /** These depend on the clock, on the addresses or on the build, or are meant for people. */
-const VARYING = /^(topology|message|.*(Ms|At|Index|[aA]ddress))$/
+const VARYING = /^(topology|message|.*(Ms|MsMax|At|Index))$/
 
 function framesOf(text: string): { type: number; call: number; payload: Buffer }[] {
   const bytes = Buffer.from(text, 'latin1')
