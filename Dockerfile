@@ -22,7 +22,8 @@ RUN npm ci --ignore-scripts --no-audit --no-fund --omit=dev
 
 FROM $BASE AS build
 WORKDIR /app
-COPY package.json tsconfig.base.json tsconfig.json ./
+COPY package.json tsconfig.base.json tsconfig.json LICENSE ./
+COPY scripts/package ./scripts/package
 COPY raft ./raft
 COPY src ./src
 RUN --mount=type=bind,from=all-modules,source=/node_modules,target=/app/node_modules npm run build

@@ -4,14 +4,16 @@ import { createProgram } from '../../src/cli/program.js'
 import { bundle } from './bundle.js'
 import { manualPage } from './man.js'
 import { clientManifest, entryPoints, own } from './manifest.js'
+import { bundlePrograms } from './programs.js'
 import { copyTypes } from './types.js'
 
 /**
- * Makes the manual page, and the package `lockkeeper-client` in dist/packages/client: the `exports` of package.json, with their
- * libraries inside, for ES modules and for CommonJS. Run it after `npm run build`.
+ * The last step of `npm run build`. Makes the bundles of the programs, the manual page, and the package `lockkeeper-client`: the
+ * `exports` of package.json, with their libraries inside, for ES modules and for CommonJS.
  */
 
 const TARGET = 'dist/packages/client'
+const PROGRAMS = 'dist/programs'
 
 function writeTypes(directory: string): void {
   for (const { name, file } of entryPoints) {
@@ -38,8 +40,9 @@ function writeManifest(directory: string, manifest: object): void {
   writeFileSync(`${directory}/package.json`, `${JSON.stringify(manifest, undefined, 2)}\n`)
 }
 
-rmSync(TARGET, { recursive: true, force: true })
-const inputs = await bundle(TARGET)
+for (const directory of [TARGET, PROGRAMS]) rmSync(directory, { recursive: true, force: true })
+const [inputs, programInputs] = await Promise.all([bundle(TARGET), bundlePrograms(PROGRAMS)])
+writeFileSync(`${PROGRAMS}/THIRD-PARTY-LICENSES`, licensesOf(programInputs))
 writeTypes(`${TARGET}/esm`)
 writeTypes(`${TARGET}/cjs`)
 writeManifest(TARGET, clientManifest)

@@ -1,33 +1,7 @@
 #!/usr/bin/env node
-import { CliError, EXIT, exitCodeOfSignal } from './exit-codes.js'
 import { ignoreStraySignals } from './running/signals.js'
 
 // Before the rest is loaded, which takes long enough for a signal to arrive.
 ignoreStraySignals()
-const { complete } = await import('./commands/completion.js')
-const { reportError } = await import('./errors.js')
-const { createProgram } = await import('./program.js')
-const { completeVersion } = await import('./version.js')
-
-function exitWithoutOutput(error: NodeJS.ErrnoException): never {
-  // The reader has seen enough, as in `lockkeeper locks | head`. Not 0: the work may be unfinished.
-  if (error.code === 'EPIPE') process.exit(exitCodeOfSignal('SIGPIPE'))
-  process.exit(reportError(new CliError(EXIT.fatal, `the output can't be written: ${error.message}`)))
-}
-
-process.stdout.on('error', exitWithoutOutput)
-// There is nowhere to report it, and a lock still has to be released.
-process.stderr.on('error', () => {})
-
-try {
-  const args = process.argv.slice(2)
-  const program = createProgram(args)
-  if (args[0] === 'complete') await complete(program, args.slice(1))
-  else await program.parseAsync(args, { from: 'user' })
-} catch (error) {
-  process.exitCode = reportError(error)
-  await completeVersion(error)
-}
-// What a slow reader has not taken yet would be lost, and a write that has failed is reported only in the next turn.
-if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve))
-setImmediate(() => process.exit())
+// This is the bundle of run.ts: see `imports` in package.json.
+await import('#cli')

@@ -10,5 +10,6 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGHUP', 'SIGUSR1'])
 const link = new Socket({ fd: LINK_DESCRIPTOR })
 for (const event of ['end', 'error']) link.on(event, () => process.exit())
 
-const { Gateway } = await import('./gateway.js')
+// This is the bundle of gateway.ts: see `imports` in package.json.
+const { Gateway } = await import('#gateway')
 new Gateway(link)

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { isLoopback, isWildcard, parseAddress } from './address.js'
 import { addressProblem } from './input/addresses.js'
 import { NUMBERS } from './member-id.js'

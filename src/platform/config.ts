@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { z } from 'zod'
+import * as z from 'zod'
 import { ConfigError, type ConfigProblem } from './config-error.js'
 import {
   type AuditConfig,

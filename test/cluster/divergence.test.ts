@@ -16,7 +16,7 @@ test('a node whose machine diverges from its peers stops, and they continue (fau
   const leader = await cluster.leader()
   const wrong = cluster.node((leader.id % 3) + 1)
   await wrong.stop()
-  await wrong.start({ NODE_OPTIONS: `--import ${REFUSE}`, REFUSED_NAME })
+  await wrong.start({ NODE_OPTIONS: `--conditions lockkeeper-modules --import ${REFUSE}`, REFUSED_NAME })
 
   await using keeper = await connect(cluster.addresses)
   const tokenOf = (name: string): Promise<number> => keeper.withLock(name, async ({ token }) => token)

@@ -1,67 +1,24 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { EXIT } from '../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import type { Keeper } from '../../src/client/index.js'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { version } from '../../src/platform/version.js'
 import { MAIN } from './cli.js'
 import { eventually, within } from './eventually.js'
+import { MixedVersionLoad } from './mixed-version-load.js'
 import { Program } from './program.js'
 import { needsCommit, ReleasedBuild } from './released-build.js'
 
-const PREVIOUS = { version: '0.1.0', commit: '766bee0b', level: 1 }
+const PREVIOUS = { version: '0.2.0', commit: '974b39de', level: 3 }
 const WITHIN_MS = 60_000
-
-/** Workers that take turns on one lock, and do work once. Each failure and each broken promise ends it. */
-class MixedVersionLoad {
-  #cycles = 0
-  #lastToken = 0
-  #isHeld = false
-  #isStopped = false
-  readonly #ended: Promise<unknown>
-
-  constructor(keepers: readonly Keeper[]) {
-    this.#ended = Promise.all(keepers.map((keeper) => this.#work(keeper)))
-    // It is reported by `continues`, or at the end.
-    this.#ended.catch(() => undefined)
-  }
-
-  async continues(): Promise<void> {
-    const wanted = this.#cycles + 4
-    const hasAdvanced = () => this.#cycles >= wanted || undefined
-    await Promise.race([this.#ended, eventually('the load continues', WITHIN_MS, hasAdvanced)])
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#isStopped = true
-    await this.#ended
-  }
-
-  async #work(keeper: Keeper): Promise<void> {
-    while (!this.#isStopped) {
-      const token = await keeper.withLock('contended', async ({ token }) => {
-        assert.ok(!this.#isHeld && token > this.#lastToken, `token ${token} after ${this.#lastToken}`)
-        this.#isHeld = true
-        this.#lastToken = token
-        await sleep(100)
-        this.#isHeld = false
-        return token
-      })
-      for (const result of ['first', 'second'])
-        assert.equal(await keeper.once(`job/${token}`, () => result, { ttl: '1h' }), 'first')
-      this.#cycles++
-    }
-  }
-}
 
 test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`, {
   skip: needsCommit(PREVIOUS.commit),
   timeout: 600_000,
 }, async () => {
   await using old = await ReleasedBuild.of(PREVIOUS.commit)
-  await using cluster = await LocalCluster.create()
+  await using cluster = await LocalCluster.create({ hasRedis: true })
   await Promise.all(cluster.nodes.map((node) => node.start({}, old.main)))
   await cluster.leader()
 
@@ -83,9 +40,10 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   const untilStopped = 'trap "exit 0" TERM; echo "$LOCKKEEPER_TOKEN"; while :; do sleep 1; done'
   await using holder = oldCli('lock', 'held-by-cli', '--ttl', '30s', '--', 'sh', '-c', untilStopped)
   const cliToken = Number((await holder.line(/^\d+$/)).text)
-  await using load = new MixedVersionLoad([first, second])
+  await using load = new MixedVersionLoad(cluster, [first, second])
 
   const restart = async (id: number, main: string): Promise<void> => {
+    await load.avoid(id)
     assert.deepEqual(await cluster.node(id).stop(), { code: 0, signal: null }, cluster.node(id).output())
     await cluster.node(id).start({}, main)
   }
@@ -111,6 +69,7 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   // Now it is too late to go back, and the attempt does no harm.
   await load.continues()
   const late = cluster.node(2)
+  await load.avoid(late.id)
   await late.stop()
   // It stops before it is ready if its checkpoint has the new level, and afterwards if only its log has it.
   await late.start({}, old.main).catch(() => undefined)

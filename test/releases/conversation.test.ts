@@ -27,5 +27,5 @@ for (const release of releases().filter((version) => version !== '0.1.0'))
       await until(() => statementsOf({ ...recorded, received }).length >= expected.length)
       assert.deepEqual(statementsOf({ ...recorded, received }), expected)
     }
-    assert.match(statementsOf(recorded).join(), /granted/)
+    assert.match(statementsOf(recorded).join(), /"storedResult"/)
   })

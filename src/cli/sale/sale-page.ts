@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { z } from 'zod'
+import * as z from 'zod'
 import { pageFile, securityPolicy } from '../../gateway/admin/page-files.js'
 import type { LocalCluster } from '../local-cluster/local-cluster.js'
 import type { SaleReport } from '../printing/sale.js'

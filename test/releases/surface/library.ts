@@ -5,7 +5,6 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import {
   API,
   type Checker,
@@ -30,7 +29,7 @@ export async function librarySurface(
 ): Promise<{ lines: string[]; required: Member[] }> {
   const { name, exports, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const entries = Object.keys(exports).map((path) => join(name, path))
-  const files = entries.map((entry) => fileURLToPath(import.meta.resolve(entry)).replace(/js$/, 'd.ts'))
+  const files = Object.values<{ types: string }>(exports).map(({ types }) => join(ROOT, types))
   const modules = await Promise.all(entries.map((entry) => import(entry)))
   const project = join(directory, 'tsconfig.json')
   const compilerOptions = { module: 'NodeNext', lib: ['ESNext'], strict: true, types: ['node'] }

@@ -1,0 +1,51 @@
+import { readFile } from 'node:fs/promises'
+import { posix, relative, sep } from 'node:path'
+import { build, type Plugin } from 'esbuild'
+import { own } from './manifest.js'
+
+/** With `node --conditions lockkeeper-modules`, the programs run from their compiled modules instead of the bundles. */
+const MODULES = 'lockkeeper-modules'
+/** These libraries load an add-on or a `.proto` file from their own folder. */
+const NOT_BUNDLED = ['classic-level', 'msgpackr/*', 'msgpackr', '@grpc/*', 'grpc-health-check']
+
+/**
+ * Bundles the command line with the node, and the gateway: the `imports` of package.json. Each `import()` stays a file
+ * of its own, so a process loads only what it uses. Nothing is minified, so stack traces keep their names. Resolves
+ * with the paths of the files that went in.
+ */
+export async function bundlePrograms(target: string): Promise<string[]> {
+  const programs = Object.entries<Record<string, string>>(own.imports)
+  const { metafile } = await build({
+    entryPoints: programs.map(([name, files]) => ({ in: files[MODULES]!, out: name.slice('#'.length) })),
+    outdir: target,
+    platform: 'node',
+    target: 'node20.19',
+    format: 'esm',
+    bundle: true,
+    splitting: true,
+    sourcemap: true,
+    sourcesContent: false,
+    metafile: true,
+    legalComments: 'none',
+    logLevel: 'error',
+    external: NOT_BUNDLED,
+    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+    plugins: [originalLocations(target)],
+  })
+  return Object.keys(metafile.inputs)
+}
+
+/** Our modules find other files relative to themselves, so `import.meta.url` stays that of the compiled module. */
+function originalLocations(target: string): Plugin {
+  return {
+    name: 'original-locations',
+    setup: ({ onLoad }) =>
+      onLoad({ filter: /dist.src..*\.js$/ }, async ({ path }) => {
+        const location = JSON.stringify(relative(target, path).replaceAll(sep, posix.sep))
+        const source = await readFile(path, 'utf8')
+        return {
+          contents: source.replaceAll('import.meta.url', `new URL(${location}, import.meta.url).href`),
+        }
+      }),
+  }
+}
