@@ -27,6 +27,7 @@ import type {
   MachineEvent,
   OpenAdapter,
   OpenSession,
+  Principal,
   Refused,
   Request,
   SessionId,
@@ -37,6 +38,7 @@ import { checkRequestIdFields } from './commands/generated.js'
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import { validateCommand } from './commands/validate.js'
+import { checkTtlsAt } from './commands/validate-swap.js'
 import { Deadlines } from './deadlines.js'
 import { Digest } from './digest.js'
 import { EntryEvents } from './entry-events.js'
@@ -297,6 +299,12 @@ export class Machine {
     return views.viewSessions(this.#lifecycle, after, limit)
   }
 
+  /** Refuses a user without a role, unless it still has a session, and so may have keys to release. */
+  checkRoleOrSession(principal: Principal): Refused | undefined {
+    const hasSession = this.level >= 4 && (this.sessions.usages.get(principal.name)?.sessions ?? 0) > 0
+    return hasSession ? undefined : this.access.rules.checkRole(principal)
+  }
+
   *#restore(records: RecordReader): Steps<void> {
     const { summary, sessions, slots, claims, nameAttributes, members, disks, interventions, access } =
       records
@@ -344,7 +352,8 @@ export class Machine {
   }
 
   #perform(command: Command): CommandReply {
-    const refusal = validateCommand(command)
+    const refusal =
+      validateCommand(command) ?? (command.op === 'swap' ? checkTtlsAt(this.level, command.steps) : undefined)
     if (refusal !== undefined && !remembersRefusal(command)) return refusal
     this.#backlog.beforeCommand()
     const reply = this.#dispatch(command, refusal)
@@ -434,7 +443,7 @@ export class Machine {
   #openAdapter(command: OpenAdapter): CommandReply {
     if (this.level < 3) return refusals.UNSUPPORTED
     if (this.founding.isAwaited) return refusals.NOT_FOUNDED
-    return this.access.rules.checkRole(command.principal) ?? this.sessions.openAdapter(command, this.at)
+    return this.checkRoleOrSession(command.principal) ?? this.sessions.openAdapter(command, this.at)
   }
 
   #keepAliveSessions({ sessions }: KeepAliveSessions): CommandReply {

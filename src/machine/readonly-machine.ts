@@ -12,6 +12,7 @@ export interface ReadonlyMachine
   extends Pick<
     Machine,
     | 'at'
+    | 'checkRoleOrSession'
     | 'digest'
     | 'hashSeed'
     | 'hasWorkLeft'

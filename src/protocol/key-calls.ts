@@ -30,7 +30,9 @@ export const KEY_LIMITS = {
   writtenBytesMax: 64 * 1024,
   /** The size of all values in one response. A read of more is refused with `LIMIT`. */
   readBytesMax: 1024 * 1024,
-  /** The longest TTL of a key or a lease. */
+  /** The longest TTL of a key is 100,000 years. Below feature level 4, it is that of a lease. */
+  keyTtlMsMax: 100_000 * 365.25 * 24 * 60 * 60 * 1000,
+  /** The longest TTL of a lease. */
   ttlMsMax: 31 * 24 * 60 * 60 * 1000,
   leaseTtlMsMin: 100,
 } as const
@@ -104,7 +106,7 @@ export interface QueueState {
 
 /**
  * A key needs the permission `read` or `acquire` for its name; with `acquire` alone, the values of other users are
- * hidden. A queue needs `read`.
+ * hidden. A user's own key needs no permission. A queue needs `read`.
  */
 export interface KeysQuery {
   readonly keys: readonly KeyId[]
@@ -130,7 +132,7 @@ export interface KeysSnapshot {
 export type KeyLifetime =
   /** With this lease of the same user. `SESSION_EXPIRED` if `renewLease` would not renew it. */
   | { readonly kind: 'lease'; readonly lease: LeaseId }
-  /** This long after the swap: from 1 to `ttlMsMax`. */
+  /** This long after the swap: from 1 to `keyTtlMsMax`. */
   | { readonly kind: 'ttl'; readonly ttlMs: number }
   | { readonly kind: 'forever' }
   /** Only for a key that exists. */
@@ -158,7 +160,7 @@ export type KeyWrite =
 export interface SwappedKey extends KeyId {
   /** The `modRevision` that the key must have. A queue key expects nothing of the other claims on its name. */
   readonly seen: number
-  /** Undefined: it is only compared. A write needs the permission `acquire`. */
+  /** Undefined: it is only compared. A write needs the permission `acquire`, unless it removes the user's own key. */
   readonly write: KeyWrite | undefined
 }
 

@@ -4,8 +4,8 @@ import { RefusalError } from '../protocol/refusal.js'
 import type { Replica } from '../replica/replica.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
 
-/** A permission for a name, '' for what concerns none; or any role at all. */
-type Need = readonly [verb: PolicyVerb, name: string] | 'a role'
+/** A permission for a name, '' for what concerns none; or any role at all. A holder may have lost its last role. */
+type Need = readonly [verb: PolicyVerb, name: string] | 'a role' | 'a role or a session'
 
 /**
  * What each call needs. `in the log`: the state machine decides when it applies the command. The others are checked
@@ -49,9 +49,9 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   setLogLevel: () => ['admin', ''],
   checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),
   // The names in these are checked one by one: see `KeysQuery`.
-  readKeys: () => 'a role',
+  readKeys: () => 'a role or a session',
   watchKeys: () => 'a role',
-  getLease: () => 'a role',
+  getLease: () => 'a role or a session',
   swap: 'in the log',
   grantLease: 'in the log',
   // They need nothing but a lease of the same user.
@@ -97,7 +97,9 @@ export class Permission {
     const refused =
       this.#need === 'a role'
         ? rules.checkRole(this.#principal)
-        : rules.check(this.#principal, this.#need[0], [this.#need[1]])
+        : this.#need === 'a role or a session'
+          ? machine.checkRoleOrSession(this.#principal)
+          : rules.check(this.#principal, this.#need[0], [this.#need[1]])
     if (refused !== undefined) throw RefusalError.of(refused)
   }
 

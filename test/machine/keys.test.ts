@@ -80,7 +80,7 @@ describe('a swap', () => {
     'removes a key that is absent': [remove(SEEN.absent)],
     'creates a key without a lifetime': [put(SEEN.absent)],
     'creates a queue key without a lease': [put(SEEN.absent, { key: 'k', ttlMs: 1 })],
-    'has a TTL of more than 31 days': [put(SEEN.absent, { ttlMs: 31 * DAY_MS + 1 })],
+    'has a TTL of more than 100,000 years': [put(SEEN.absent, { ttlMs: 36_525_000 * DAY_MS + 1 })],
     'names a key twice': [compare(SEEN.absent), put(SEEN.absent, { ttlMs: 1 })],
     'puts two keys on one name': [put(SEEN.absent, { ttlMs: 1 }), put(SEEN.absent, { key: 'k', lease: '1' })],
   }))
@@ -233,6 +233,18 @@ describe('tokens (P2)', () => {
       assert.ok(tokenOf(reply!) > firstTokenAt(wallMs + 1))
       assert.equal(tokenOf(reply!), restored.revision)
     })
+})
+
+it('a key outlasts 31 days from level 4 on, and expires on time', () => {
+  const { machine, swap } = withAdapter()
+  const long = put(SEEN.absent, { ttlMs: 60 * DAY_MS })
+  assert.equal(outcome(swap(long)), 'INVALID')
+  machine.do(RAISE)
+  assert.equal(outcome(swap(long)), 'swapped')
+  machine.pass(machine.at + 60 * DAY_MS - 1)
+  assert.notEqual(machine.name('door'), undefined)
+  machine.pass(machine.at + 1)
+  assert.equal(machine.name('door'), undefined)
 })
 
 it('the commands of level 3 are refused below it', () => {

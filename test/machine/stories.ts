@@ -385,6 +385,8 @@ export const step = fc.record({
   wishes: fc.array(wish, { maxLength: 8 }),
 })
 
+const FIRST_LEVELS = [FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL, 3, 2, 2, 1, 1]
+
 /**
  * Random logs, with time passing between entries. Some begin at level 1, and may rise. `workMax`: how much one entry
  * does of what nobody asked for in it.
@@ -393,7 +395,7 @@ export const entriesWith = (
   workMax: number,
   steps = fc.array(step, { maxLength: 40 }),
 ): fc.Arbitrary<EntryCommands[]> =>
-  fc.tuple(steps, fc.constantFrom(FEATURE_LEVEL, FEATURE_LEVEL, 2, 1)).map(([all, level]) => {
+  fc.tuple(steps, fc.constantFrom(...FIRST_LEVELS)).map(([all, level]) => {
     const twin = new Twin(workMax)
     const story: EntryCommands[] = [{ at: 10, commands: [{ op: 'raiseFeatureLevel', level }, ...FIRST] }]
     twin.apply(story[0]!)

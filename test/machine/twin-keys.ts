@@ -34,7 +34,10 @@ export class TwinKeys extends TwinInterventions {
 
   openAdapter({ key, principal }: OpenAdapter): string {
     if (this.level < 3) return 'UNSUPPORTED'
-    if (this.hasNoRole(principal)) return 'PERMISSION_DENIED'
+    const hasSession = this.sessions.some(
+      (each) => each.use !== 'adapter' && each.principal.name === principal.name,
+    )
+    if (this.hasNoRole(principal) && !(this.level >= 4 && hasSession)) return 'PERMISSION_DENIED'
     const session =
       this.sessions.find((each) => each.use === 'adapter' && each.key === key && !this.isPast(each)) ??
       this.addSession({ use: 'adapter', key, ttlMs: LIMITS.adapterTtlMs, principal })
@@ -87,11 +90,25 @@ export class TwinKeys extends TwinInterventions {
     return this.live(claims).length > 0 || claims.length > 64 || hasAttribute ? 1 : 0
   }
 
+  isOfHolder({ principal }: TwinSession, { name, key, action }: KeyStep): boolean {
+    const claim = this.keyAt(name, key)
+    if (this.level < 4 || claim === undefined || this.hasEnded(claim)) return false
+    return (
+      ['compare', 'remove'].includes(action) &&
+      this.sessionWith(claim.session).principal.name === principal.name
+    )
+  }
+
   swap(adapter: TwinSession, { steps, label }: Swap): string {
     const may = (verb: 'acquire' | 'read', name: string): boolean =>
       isAllowed(this.policy, adapter.principal, verb, name)
     if (
-      !steps.every(({ name, action }) => may('acquire', name) || (action === 'compare' && may('read', name)))
+      !steps.every(
+        (step) =>
+          may('acquire', step.name) ||
+          (step.action === 'compare' && may('read', step.name)) ||
+          this.isOfHolder(adapter, step),
+      )
     )
       return 'PERMISSION_DENIED'
     for (const { name, key } of steps) {
@@ -125,6 +142,9 @@ export class TwinKeys extends TwinInterventions {
     const { old, isForced, leaseId, isUpdate } = this.partsOf(adapter, step)
     if (isForced && !isAllowed(this.policy, adapter.principal, 'force', step.name)) return 'PERMISSION_DENIED'
     if (step.action === 'remove') return undefined
+    const learnsValue = this.level >= 4 && isForced && step.value === undefined
+    if (learnsValue && !isAllowed(this.policy, adapter.principal, 'read', step.name))
+      return 'PERMISSION_DENIED'
     const lease = this.leaseWith(leaseId)
     if (leaseId !== '' && (lease === undefined || !this.mayRenew(lease))) return 'SESSION_EXPIRED'
     if (lease !== undefined && lease.principal.name !== adapter.principal.name) return 'PERMISSION_DENIED'

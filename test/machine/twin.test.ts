@@ -145,7 +145,7 @@ describe('the machine', () => {
         fc.property(entriesWith(workMax), (story) => play(story, workMax)),
         { numRuns: 300 },
       )
-      for (const level of [2, 3])
+      for (const level of [2, 4])
         assert.ok(
           tally.get(`left to the next entry at level ${level}`)! > 50,
           'entries leave something to the next',

@@ -214,6 +214,46 @@ describe('the calls for keys', () => {
     assert.deepEqual([client, call, names, result], ['rob', 'forceRelease', ['door'], 'OK'])
   })
 
+  it('let a holder without a role find and release its keys, and do nothing else', async () => {
+    const served = await ServedNode.start({ tickMs: 50 })
+    const acquires = [allow('acquire', '')]
+    await served.setRules({ ann: acquires, ben: acquires })
+    const write = put('v', { kind: 'forever' })
+    const { revision: seen } = await swap(served, { write })
+    const theirs = await swap(served, { name: 'theirs', write }, 'ben')
+    await served.setRules({ ben: acquires })
+    await served.node.clock.pass(LIMITS.adapterTtlMs + 300)
+    assert.deepEqual((await read(served)).value, Buffer.from('v'))
+    for (const key of [
+      { seen },
+      { name: 'free' },
+      { name: 'free', write: undefined },
+      { name: 'theirs', seen: theirs.revision, write: REMOVE },
+    ])
+      assert.equal(await endOf(swap(served, key)), 'PERMISSION_DENIED')
+    assert.equal((await swap(served, { seen, write: REMOVE })).outcome, 'applied')
+    assert.equal(await endOf(read(served)), 'PERMISSION_DENIED')
+  })
+
+  it('hand over the value of a key only to a user who may read it', async () => {
+    const served = await ServedNode.start()
+    const forces = [allow('acquire', ''), allow('force', '')]
+    await served.setRules({ ann: forces, rob: forces, ben: [...forces, allow('read', '')] })
+    const takeOver = { seen: (await swap(served, {})).revision, write: put(undefined) }
+    await assert.rejects(swap(served, takeOver, 'rob'), { code: 'PERMISSION_DENIED', message: /read/ })
+    const { revision: seen } = await swap(served, takeOver, 'ben')
+    assert.equal((await swap(served, { seen, write: put('his') }, 'rob')).outcome, 'applied')
+  })
+
+  it('keep the longest TTL, and show it to operators', async () => {
+    const served = await ServedNode.start()
+    assert.equal(KEY_LIMITS.keyTtlMsMax, LIMITS.longKeyTtlMsMax)
+    await swap(served, { write: put('v', { kind: 'ttl', ttlMs: KEY_LIMITS.keyTtlMsMax }) })
+    assert.ok((await read(served)).ttlLeftMs! > KEY_LIMITS.keyTtlMsMax - 1_000)
+    const { name } = await served.call('getName', { name: 'door' })
+    assert.ok(name!.holders[0]!.ttlLeftMs > KEY_LIMITS.keyTtlMsMax - 1_000)
+  })
+
   it('have a gate as long as the oldest queue key does not hold its name', async () => {
     const served = await ServedNode.start()
     const queue = async () => {

@@ -5,8 +5,16 @@
  * `src/replica/payload.ts`.
  */
 
-/** The highest level that this version knows. The numbers of each level are in `LIMITS_BY_LEVEL`. */
-export const FEATURE_LEVEL = 3
+/**
+ * The highest level that this version knows. The numbers of each level are in `LIMITS_BY_LEVEL`.
+ *
+ * 1. The first release.
+ * 2. A claim that has ended is ignored before it is removed. Stored results have a quota of their own.
+ * 3. Keys, leases and adapter sessions exist. One command renews many sessions. Tokens are revisions.
+ * 4. A user needs no permission and no role to compare and remove its own keys. Taking over another user's key with its
+ *    value needs `read`. A key may have a TTL of more than 31 days.
+ */
+export const FEATURE_LEVEL = 4
 
 /** The cluster is on a level that this version does not know: this node would apply the log differently. */
 export class FeatureLevelError extends Error {

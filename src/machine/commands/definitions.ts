@@ -181,7 +181,7 @@ const KEY_STEP = struct('KeyStep', {
     isBinary: [flag, 'The value is base64.'],
     lease: [text(LIMITS.leaseIdBytesMax), "The id of the lease that the key ends with; '': none."],
     ttlMs: [
-      optional(integer(0, LIMITS.keyTtlMsMax)),
+      optional(integer(0, LIMITS.longKeyTtlMsMax)),
       'The key ends this long from now; 0: never. Undefined without a lease: its lease or its expiry stays.',
     ],
   },

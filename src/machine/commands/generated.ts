@@ -1521,7 +1521,7 @@ export function checkKeyStepFields(value: KeyStep): Refused | undefined {
     checkInteger('seen', value.seen, 0, Number.MAX_SAFE_INTEGER) ??
     (value.value === undefined ? undefined : checkData('value', value.value, 16_384)) ??
     checkText('lease', value.lease, 0, 20) ??
-    (value.ttlMs === undefined ? undefined : checkInteger('ttl_ms', value.ttlMs, 0, 2_678_400_000))
+    (value.ttlMs === undefined ? undefined : checkInteger('ttl_ms', value.ttlMs, 0, 3_155_760_000_000_000))
   )
 }
 

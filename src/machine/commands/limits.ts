@@ -133,7 +133,7 @@ const LEVEL_3 = {
   queueKeyBytesMax: 64,
   /** A 64-bit integer in decimal. */
   leaseIdBytesMax: 20,
-  /** The longest TTL of a key or a lease. */
+  /** The longest TTL of a lease, and below level 4 of a key. */
   keyTtlMsMax: 31 * 24 * 60 * 60 * 1000,
   /** An adapter session ends this long after its last request. */
   adapterTtlMs: 10_000,
@@ -143,7 +143,12 @@ const LEVEL_3 = {
   leftoversOfFreeNameMax: 64,
 } as const
 
-export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3 } as const
+const LEVEL_4 = {
+  /** The longest TTL of a key without a lease is 100,000 years. Its deadline is still a safe integer. */
+  longKeyTtlMsMax: 100_000 * 365.25 * 24 * 60 * 60 * 1000,
+} as const
+
+export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3, 4: LEVEL_4 } as const
 
 /** Each node makes its own views, so their limits may change at any time. */
 const OF_VIEWS = {
@@ -157,4 +162,4 @@ const OF_VIEWS = {
   claimsShownMax: 100,
 } as const
 
-export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...LEVEL_3, ...OF_VIEWS } as const
+export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...LEVEL_3, ...LEVEL_4, ...OF_VIEWS } as const

@@ -1,6 +1,6 @@
 /** Steps of a swap that make no sense, alone or together. */
 import { isPut, SEEN } from '../keys/steps.js'
-import { utf8Bytes } from './fields.js'
+import { checkInteger, utf8Bytes } from './fields.js'
 import type { KeyStep, Swap } from './generated.js'
 import { LIMITS } from './limits.js'
 import { limitReached, type Refused, refuse } from './refusals.js'
@@ -16,6 +16,13 @@ export function validateSwap({ steps }: Swap): Refused | undefined {
     return limitReached('bytes of values in one request', LIMITS.swapValueBytesMax, 'use shorter values')
   const broken = steps.length > 1 ? ofSteps(steps) : undefined
   return broken === undefined ? undefined : refuse('INVALID', broken)
+}
+
+/** Below level 4, a long TTL gets the same refusal as on the nodes that don't know that level. */
+export function checkTtlsAt(level: number, steps: readonly KeyStep[]): Refused | undefined {
+  if (level >= 4) return undefined
+  const long = steps.find(({ ttlMs = 0 }) => ttlMs > LIMITS.keyTtlMsMax)
+  return long && checkInteger('ttl_ms', long.ttlMs!, 0, LIMITS.keyTtlMsMax)
 }
 
 function ofStep(step: KeyStep): string | undefined {

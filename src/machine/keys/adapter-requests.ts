@@ -11,8 +11,9 @@ import { clearNames } from '../leftovers.js'
 import type { Claim } from '../queues.js'
 import type { KeyFields } from '../records/generated.js'
 import { isOver, NEVER, type Session } from '../sessions.js'
+import { denialOfSteps } from './key-permissions.js'
 import type { KeyViews } from './key-views.js'
-import { denialOfSteps, SEEN } from './steps.js'
+import { SEEN } from './steps.js'
 import { type PlannedWrite, planSwap } from './swap-plan.js'
 
 const CHANGED: CommandReply = { kind: 'changed' }
@@ -48,7 +49,8 @@ export class AdapterRequests {
 
   #swap(adapter: Session, { steps, label }: Swap): CommandReply {
     const lifecycle = this.#lifecycle
-    const denied = denialOfSteps(lifecycle.access.rules, adapter.principal, steps)
+    const { level, access } = lifecycle
+    const denied = denialOfSteps({ level, access, keys: this.#keys }, adapter.principal, steps)
     if (denied !== undefined) return denied
     this.#clear(steps)
     if (steps.some(({ name, key, seen }) => this.#keys.modRevisionOf(name, key) !== seen)) return CHANGED

@@ -1,6 +1,6 @@
 /** The checks of a swap whose keys are as it expects them. They change nothing, and no write fails after them. */
 import type { ClaimLifecycle } from '../claim-lifecycle.js'
-import type { KeyStep, Refused } from '../commands/command.js'
+import type { KeyStep, Principal, Refused } from '../commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_MODE } from '../commands/generated.js'
 import { LIMITS } from '../commands/limits.js'
 import * as refusals from '../commands/refusals.js'
@@ -50,16 +50,17 @@ export function planSwap(
 }
 
 function planWrite(
-  { sessions, access, at }: ClaimLifecycle,
+  lifecycle: ClaimLifecycle,
   { principal }: Session,
   step: KeyStep,
   old: Claim | undefined,
 ): PlannedWrite | Refused {
+  const { sessions, at } = lifecycle
   const { action } = step
   if (action === 'compare') return { kind: action, step, old, isForced: false, lease: undefined }
   const owner = old && sessions.get(old.session)
   const isForced = owner !== undefined && owner.principal.name !== principal.name
-  const denied = isForced ? access.rules.check(principal, 'force', [step.name]) : undefined
+  const denied = isForced ? denialOfForce(lifecycle, principal, step) : undefined
   if (denied !== undefined) return denied
   if (action === 'remove') return { kind: action, step, old, isForced, lease: undefined }
   const leaseId = step.lease === '' && step.ttlMs === undefined ? owner!.lease : step.lease
@@ -69,6 +70,19 @@ function planWrite(
   if (owner === undefined) return { kind: 'create', step, old, isForced, lease }
   const isSameHolder = action === 'put' && !isForced && owner.lease === leaseId
   return { kind: isSameHolder ? 'update' : 'succeed', step, old, isForced, lease }
+}
+
+/** A user sees the values of its own keys. So it needs `read` to take over a key and keep the value. */
+function denialOfForce(
+  { access: { rules }, level }: ClaimLifecycle,
+  principal: Principal,
+  { action, name, value }: KeyStep,
+): Refused | undefined {
+  const needsRead = level >= 4 && action !== 'remove' && value === undefined
+  return (
+    rules.check(principal, 'force', [name]) ??
+    (needsRead ? rules.check(principal, 'read', [name]) : undefined)
+  )
 }
 
 /** Whether the name can have the new claim. */

@@ -3,8 +3,8 @@ import type { KeyStep, Principal } from '../../machine/commands/command.js'
 import { checkCount, checkInteger, checkText } from '../../machine/commands/fields.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { limitReached } from '../../machine/commands/refusals.js'
+import { denialOfKey } from '../../machine/keys/key-permissions.js'
 import type { KeyView } from '../../machine/keys/key-views.js'
-import { denialOfKey } from '../../machine/keys/steps.js'
 import { NEVER } from '../../machine/sessions.js'
 import {
   ABSENT,
@@ -41,7 +41,7 @@ export function toStep({ name, key, seen, write }: SwappedKey): KeyStep {
   // To the machine, a TTL of 0 is none at all, and a put without a lease keeps the present one.
   const problem =
     lifetime.kind === 'ttl'
-      ? checkInteger('the TTL in ms', lifetime.ttlMs, 1, KEY_LIMITS.ttlMsMax)
+      ? checkInteger('the TTL in ms', lifetime.ttlMs, 1, KEY_LIMITS.keyTtlMsMax)
       : lifetime.kind === 'lease'
         ? checkText('lease', lifetime.lease, 1, LIMITS.leaseIdBytesMax)
         : undefined
@@ -103,7 +103,7 @@ class KeyReader {
 
   key({ name, key }: KeyId): KeyState {
     const { access, keys } = this.#machine
-    const denied = denialOfKey(access.rules, this.#principal, name)
+    const denied = denialOfKey(this.#machine, this.#principal, { name, key })
     if (denied !== undefined) throw RefusalError.of(denied)
     const view = keys.get(name, key)
     if (view === undefined) return { key, ...NO_KEY, modRevision: keys.modRevisionOf(name, key) }

@@ -1,6 +1,8 @@
-import type { KeyStep, Swap } from '../../machine/commands/command.js'
+import type { KeyStep, Refused, Swap } from '../../machine/commands/command.js'
 import { validateCommand } from '../../machine/commands/validate.js'
-import { createsKey, denialOfSteps, SEEN } from '../../machine/keys/steps.js'
+import { checkTtlsAt } from '../../machine/commands/validate-swap.js'
+import { denialOfSteps } from '../../machine/keys/key-permissions.js'
+import { createsKey, SEEN } from '../../machine/keys/steps.js'
 import { KEY_CALLS, type SwapRequest, type SwapResponse } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { EndAudit } from '../audit.js'
@@ -59,10 +61,15 @@ export class Swaps {
   }
 
   /** Whether it writes something, and this node's state, which may be old, gives no reason against it. */
-  #mayApply(steps: readonly KeyStep[], { principal }: Caller): boolean {
+  #mayApply(steps: readonly KeyStep[], caller: Caller): boolean {
     const { machine } = this.#frontEnd.context.replica
-    if (machine.level < 3 || denialOfSteps(machine.access.rules, principal, steps) !== undefined) return false
+    if (machine.level < 3 || this.#refusalOf(steps, caller) !== undefined) return false
     return steps.some(isWrite) && steps.every((step) => this.#isAsSeen(step) || this.#mayBeFreeSoon(step))
+  }
+
+  #refusalOf(steps: readonly KeyStep[], { principal }: Caller): Refused | undefined {
+    const { machine } = this.#frontEnd.context.replica
+    return checkTtlsAt(machine.level, steps) ?? denialOfSteps(machine, principal, steps)
   }
 
   #isAsSeen({ name, key, seen }: KeyStep): boolean {
@@ -80,7 +87,7 @@ export class Swaps {
   #withoutLog(steps: readonly KeyStep[], caller: Caller): Buffer {
     const { machine } = this.#frontEnd.context.replica
     checkLevel(this.#frontEnd)
-    const denied = denialOfSteps(machine.access.rules, caller.principal, steps)
+    const denied = this.#refusalOf(steps, caller)
     if (denied !== undefined) throw RefusalError.of(denied)
     if (!steps.every((step) => this.#isAsSeen(step))) return encoded(this.#changed(steps, caller))
     if (steps.some(isWrite)) return NOTHING

@@ -119,7 +119,7 @@ describe('a command of a Redis client', () => {
       ]
       await expectReplies(
         client,
-        [...refused, 'SET a 1 NX EX 9999999', 'GET \xff'].map((line) => [line, /^-ERR .*This is Lockkeeper/]),
+        [...refused, 'GET \xff'].map((line) => [line, /^-ERR .*This is Lockkeeper/]),
       )
       assert.deepEqual(port.calls, [])
       for (const call of ["'set', 'b', 1", "'incr', 'b'"])

@@ -25,11 +25,9 @@ export function databaseOf(word: string): number {
   return database
 }
 
-/** A TTL is refused and never shortened: its holder would rely on the whole of it. */
+/** Only a TTL of more than 100,000 years is shortened. */
 export function ttlMsOf(word: string, unitMs: number): number {
-  const ttlMs = integerOf(word) * unitMs
-  if (ttlMs > KEY_LIMITS.ttlMsMax) throw notForLocks('the expire time is more than 31 days')
-  return ttlMs
+  return Math.min(integerOf(word) * unitMs, KEY_LIMITS.keyTtlMsMax)
 }
 
 /** The name that a key locks. The core checks the other rules for names. */

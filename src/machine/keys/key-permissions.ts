@@ -1,0 +1,42 @@
+/** Who may see and write a key. A holder that has lost its permissions can still find its key and release it. */
+import type { AccessRules } from '../access/access-rules.js'
+import type { KeyStep, Principal, Refused } from '../commands/command.js'
+import type { KeyViews } from './key-views.js'
+import { isPut } from './steps.js'
+
+interface GuardedKeys {
+  readonly level: number
+  readonly access: { readonly rules: AccessRules }
+  readonly keys: Pick<KeyViews, 'get'>
+}
+type NamedKey = Pick<KeyStep, 'name' | 'key'>
+
+/** A client that may acquire a name finds out anyway whether it is free. */
+export function denialOfKey(state: GuardedKeys, principal: Principal, id: NamedKey): Refused | undefined {
+  const { rules } = state.access
+  if (rules.authorize(principal, 'acquire', id.name).isAllowed || mayRelease(state, principal, id))
+    return undefined
+  return rules.check(principal, 'read', [id.name])
+}
+
+/** The permission `force` is checked later, when it is known that the keys are as the swap has seen them. */
+export function denialOfSteps(
+  state: GuardedKeys,
+  principal: Principal,
+  steps: readonly KeyStep[],
+): Refused | undefined {
+  const { rules } = state.access
+  if (!rules.policy.isEnabled) return undefined
+  for (const step of steps) {
+    const denied =
+      step.action === 'compare'
+        ? denialOfKey(state, principal, step)
+        : rules.check(principal, 'acquire', [step.name])
+    if (denied !== undefined && (isPut(step) || !mayRelease(state, principal, step))) return denied
+  }
+  return undefined
+}
+
+function mayRelease({ level, keys }: GuardedKeys, principal: Principal, { name, key }: NamedKey): boolean {
+  return level >= 4 && keys.get(name, key)?.user === principal.name
+}
