@@ -111,6 +111,13 @@ export interface QueueState {
 export interface KeysQuery {
   readonly keys: readonly KeyId[]
   readonly queues: readonly QueueQuery[]
+  /** Keys that the caller may not see, or whose name is too long, are left out. The call is refused only if all are. */
+  readonly omitsRefused?: boolean
+}
+
+export interface WatchKeysRequest extends KeysQuery {
+  /** The watch ends with `NO_LEADER` when this node gives up waiting for a leader. */
+  readonly needsLeader?: boolean
 }
 
 export interface ReadKeysRequest extends KeysQuery {
@@ -126,6 +133,8 @@ export interface KeysSnapshot {
   readonly revision: number
   readonly keys: readonly KeyState[]
   readonly queues: readonly QueueState[]
+  /** The positions in the query of the keys that `omitsRefused` has left out. */
+  readonly omitted?: readonly number[]
 }
 
 /** When a key ends. A queue key must have a lease, and keeps it. */
@@ -291,7 +300,7 @@ export const KEY_CALLS = {
    *
    * It needs the permission `watch` too, and counts in the quota of watches. After `NO_LEADER`, watch again.
    */
-  watchKeys: keyCall<KeysQuery, KeysSnapshot, true>('WatchKeys', true),
+  watchKeys: keyCall<WatchKeysRequest, KeysSnapshot, true>('WatchKeys', true),
   grantLease: keyCall<GrantLeaseRequest, LeaseResponse, false>('GrantLease', false),
   /**
    * Never revives a lease. One that has lost a key by force, or a waiting key for want of a permission, is not renewed

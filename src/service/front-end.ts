@@ -20,6 +20,8 @@ export interface OpenCall {
   readonly needsLeader: boolean
   /** It goes on under a permission that was checked when it began. */
   readonly isWatch?: boolean
+  /** A watch that has this checks its permission again by itself, and goes on. */
+  readonly onPolicyChanged?: () => void
   refuse(refusal: RefusalError): void
 }
 
@@ -149,7 +151,7 @@ export class FrontEnd {
   }
 
   /**
-   * If the access policy has changed, those who watch begin again, with a new check of their permission, and clients
+   * If the access policy has changed, the permission of each watch is checked again, and clients
    * whose token was revoked are refused.
    */
   onApplied(): void {
@@ -157,9 +159,10 @@ export class FrontEnd {
     if (machine.access.revision === this.#policyRevision) return
     this.#policyRevision = machine.access.revision
     const changed = new RefusalError('NO_LEADER', 'the access policy has changed; repeat the request')
-    this.#calls.refuse(
-      ({ principal, isWatch = false }) => revocationOf(principal, machine) ?? (isWatch ? changed : undefined),
-    )
+    this.#calls.refuse(({ principal, isWatch = false, onPolicyChanged }) => {
+      onPolicyChanged?.()
+      return revocationOf(principal, machine) ?? (isWatch && !onPolicyChanged ? changed : undefined)
+    })
     this.#refuseStreams(({ principal }) => revocationOf(principal, machine))
   }
 

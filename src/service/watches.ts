@@ -5,7 +5,7 @@ import type { WatchRequest } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { CALLER_LEFT, RefusalError } from '../protocol/refusal.js'
 import type { Caller } from './caller.js'
 import { principalOf } from './client-identity.js'
-import type { FrontEnd } from './front-end.js'
+import type { FrontEnd, OpenCall } from './front-end.js'
 import type { StateReads } from './state-reads.js'
 import { Watch } from './watch.js'
 import { WatchedName } from './watched-name.js'
@@ -55,7 +55,11 @@ export class Watches {
    * Counts a watch of any kind in the quota of its user until it ends, and then rejects. `start` begins it, and returns how to
    * stop it. It must not call `end` before it has returned.
    */
-  run(caller: Caller, start: (end: (error: unknown) => void) => () => void): Promise<never> {
+  run(
+    caller: Caller,
+    start: (end: (error: unknown) => void) => () => void,
+    terms: Pick<OpenCall, 'needsLeader' | 'onPolicyChanged'> = { needsLeader: false },
+  ): Promise<never> {
     return new Promise<never>((_, reject) => {
       this.#checkQuota(caller)
       let isOver = false
@@ -69,7 +73,7 @@ export class Watches {
       }
       const leave = this.#frontEnd.enter({
         principal: caller.principal,
-        needsLeader: false,
+        ...terms,
         isWatch: true,
         refuse: end,
       })

@@ -7,6 +7,7 @@ import { CALLER_LEFT, type CodeName, RefusalError } from '../../src/protocol/ref
 import type { CallerParts } from './caller.js'
 
 const CALL_MS_MAX = 2_000
+const RETRY_MS = 200
 const UNEXPECTED: ReadonlySet<string> = new Set(['INVALID', 'INTERNAL', 'STALE_REQUEST', 'SESSION_FOREIGN'])
 
 /** What the etcd adapter reaches in place of its own node: any node, for each call. That is harder than in a gateway. */
@@ -33,6 +34,11 @@ export class SimulatedKeyCore implements KeyCore {
     } catch (error) {
       throw this.#refusalOf(error, request)
     }
+  }
+
+  async keepTrying(attempt: () => Promise<boolean>, attemptsLeft = 3): Promise<void> {
+    if ((await attempt()) || attemptsLeft === 1) return
+    this.#parts.process.clock.after(RETRY_MS, () => void this.keepTrying(attempt, attemptsLeft - 1))
   }
 
   async *watch(query: KeysQuery, signal: AbortSignal): AsyncGenerator<KeysSnapshot, void> {

@@ -1,5 +1,5 @@
 /** What clients ask about the cluster and about themselves before they lock. */
-import { AccessVerb, NodeRole } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { AccessVerb, type GetStatusResponse, NodeRole } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { ConnectedCore } from './connected-core.js'
 import { ETCD_ERRORS, isRefusedAs, notServed } from './etcd-error.js'
 import { headerAt } from './view.js'
@@ -7,6 +7,7 @@ import type {
   EtcdAlarmRequest,
   EtcdAuthenticateRequest,
   EtcdAuthenticateResponse,
+  EtcdHeader,
   EtcdHeaderResponse,
   EtcdMemberListResponse,
   EtcdStatusResponse,
@@ -45,29 +46,43 @@ async function isAccessControlled(core: ConnectedCore): Promise<boolean> {
   }
 }
 
-/** Clients that sync move to these addresses. */
+/** Clients that sync move to the addresses of the voters. Without a leader, a node marks only itself as a learner. */
 export async function memberList(core: ConnectedCore): Promise<EtcdMemberListResponse> {
-  const { nodeId, topology } = await core.call('getStatus', {})
-  const members = (topology?.members ?? []).map(({ id, clientAddress }) => ({
+  const node = await core.call('getStatus', {})
+  const listed = await fromLeader(node, () => core.call('listMembers', {}))
+  const known = (node.topology?.members ?? []).map((member) => ({
+    ...member,
+    voter: member.id !== node.nodeId || node.role !== NodeRole.LEARNER,
+  }))
+  const scheme = core.isEncrypted ? 'https' : 'http'
+  const members = (listed?.members ?? known).map(({ id, peerAddress, clientAddress, voter }) => ({
     id,
     name: `node-${id}`,
-    clientUrls: [`${core.isEncrypted ? 'https' : 'http'}://${clientAddress}`],
+    peerUrls: [`${scheme}://${peerAddress}`],
+    clientUrls: [`${scheme}://${clientAddress}`],
+    isLearner: !voter,
   }))
-  return { header: { memberId: nodeId, revision: 0 }, members }
+  return { header: headerOf(node, 0), members }
 }
 
-/** As in etcd, it shows what this node knows, with or without a leader. */
+/** As in etcd, a node replies without a leader too. It names one only if a majority has just confirmed it. */
 export async function status(core: ConnectedCore): Promise<EtcdStatusResponse> {
-  const { nodeId, topology, term, commitIndex, appliedIndex, role, shortage } = await core.call(
-    'getStatus',
-    {},
+  const node = await core.call('getStatus', {})
+  const { topology, term, commitIndex, appliedIndex, role, shortage, results } = node
+  const read = await fromLeader(node, () =>
+    core.call('readKeys', { keys: [], queues: [], isConfirmed: true }),
   )
-  const leader = topology?.leaderId ?? 0
-  const read =
-    leader === 0 ? undefined : await core.call('readKeys', { keys: [], queues: [], isConfirmed: true })
+  const leader = read === undefined ? 0 : topology!.leaderId
+  // Stored results are the only data with a quota in bytes. etcdctl divides by the size.
+  const dbSize = Math.max(1, results?.usedBytes ?? 0)
   return {
-    header: { memberId: nodeId, revision: read?.revision ?? 0 },
+    header: headerOf(node, read?.revision ?? 0),
     version: ETCD_VERSION,
+    storageVersion: ETCD_VERSION,
+    dbSize,
+    dbSizeInUse: dbSize,
+    dbSizeQuota: Math.max(1, results?.quotaBytes ?? 0),
+    downgradeInfo: {},
     leader,
     raftIndex: commitIndex,
     raftTerm: term,
@@ -80,6 +95,19 @@ export async function status(core: ConnectedCore): Promise<EtcdStatusResponse> {
 /** Health checks list the alarms. There are none. */
 export async function alarms(core: ConnectedCore, { action }: EtcdAlarmRequest): Promise<EtcdHeaderResponse> {
   if (action !== 0) throw notServed('changing an alarm')
-  const { nodeId } = await core.call('getStatus', {})
-  return { header: { memberId: nodeId, revision: 0 } }
+  return { header: headerOf(await core.call('getStatus', {}), 0) }
+}
+
+function headerOf({ topology, nodeId, term }: GetStatusResponse, revision: number): EtcdHeader {
+  return { clusterId: String(topology?.foundingId ?? 0), memberId: String(nodeId), revision, raftTerm: term }
+}
+
+/** Resolves with undefined if no leader replies. */
+async function fromLeader<T>({ topology }: GetStatusResponse, ask: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return topology?.leaderId ? await ask() : undefined
+  } catch (error) {
+    if (isRefusedAs(error, 'NO_LEADER') || isRefusedAs(error, 'TIMEOUT')) return undefined
+    throw error
+  }
 }

@@ -1,9 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Fifo } from '../../collections/fifo.js'
-import { KEY_CALLS, type KeysQuery, type KeysSnapshot } from '../../protocol/key-calls.js'
+import { KEY_CALLS, type KeysSnapshot, type WatchKeysRequest } from '../../protocol/key-calls.js'
 import type { RequestTo, ResponseOf, UnaryMethod } from '../../protocol/methods.js'
 import { CALLER_LEFT, RefusalError } from '../../protocol/refusal.js'
 import type { GrpcConnection } from '../grpc/grpc-connection.js'
 import { GATEWAY_LIMITS } from '../limits.js'
+import { ETCD_ERRORS, isRefusedAs } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
 
 /** The watches of one connection leave room for the calls that release what the watches wait for. */
@@ -12,6 +14,19 @@ const TOO_MANY_WATCHES = new RefusalError(
   'LIMIT',
   `${WATCHES_MAX} watches and waiting locks on one connection; end some, or use another client`,
 )
+
+/** The mean pause of `keepTrying`. It varies, because thousands of waiters may have failed together. */
+const RETRY_MS = 1_000
+
+interface EtcdCallTerms {
+  /** It is empty if the client has none. */
+  readonly token: string
+  /** Says how long a call may take now: see `CallOpening`. */
+  readonly timeoutMs: () => number
+  /** The client wants its watches to end when the node has no leader. */
+  readonly needsLeader: boolean
+  readonly outlastsClient?: boolean
+}
 
 /**
  * The calls of one connection. Those beyond its limit wait for their turn, because clients of etcd don't repeat a write that
@@ -39,15 +54,12 @@ const turnsByConnection = new WeakMap<GrpcConnection, CallTurns>()
 /** The core, as one call of a client reaches it: within the limits of its connection, and with its identity. */
 export class ConnectedCore implements KeyCore {
   readonly #connection: GrpcConnection
-  readonly #token: string
-  readonly #timeoutMs: () => number
+  readonly #terms: EtcdCallTerms
   readonly #turns: CallTurns
 
-  /** `token` is empty if the client has none. `timeoutMs` says how long a call may take now: see `CallOpening`. */
-  constructor(connection: GrpcConnection, token: string, timeoutMs: () => number) {
+  constructor(connection: GrpcConnection, terms: EtcdCallTerms) {
     this.#connection = connection
-    this.#token = token
-    this.#timeoutMs = timeoutMs
+    this.#terms = terms
     this.#turns = turnsByConnection.get(connection) ?? new CallTurns()
     turnsByConnection.set(connection, this.#turns)
   }
@@ -61,42 +73,68 @@ export class ConnectedCore implements KeyCore {
   }
 
   get #authorization(): string {
-    return this.#token === '' ? '' : `Bearer ${this.#token}`
+    return this.#terms.token === '' ? '' : `Bearer ${this.#terms.token}`
   }
 
   withToken(token: string): ConnectedCore {
-    return new ConnectedCore(this.#connection, token, this.#timeoutMs)
+    return new ConnectedCore(this.#connection, { ...this.#terms, token })
   }
 
-  /** Never settles if the connection closes meanwhile. */
+  /**
+   * Runs work that must learn what it has written, and undo it, after its client has left. Neither the deadline of the
+   * client nor the end of its connection cancels the calls of that work.
+   */
+  outlastClient<T>(work: (core: KeyCore) => Promise<T>): Promise<T> {
+    const terms = { ...this.#terms, timeoutMs: () => 0, outlastsClient: true }
+    return this.#connection.outlast(() => work(new ConnectedCore(this.#connection, terms)))
+  }
+
+  /** To be called within `outlastClient`. */
+  async keepTrying(attempt: () => Promise<boolean>): Promise<void> {
+    if (await attempt()) return
+    void this.#connection.outlast(async () => {
+      do await sleep(RETRY_MS * (0.5 + Math.random()), undefined, { ref: false })
+      while (!(await attempt()))
+    })
+  }
+
+  /** Outside `outlastClient`, it may never settle if the connection closes meanwhile. */
   async call<M extends UnaryMethod>(method: M, request: RequestTo<M>): Promise<ResponseOf<M>> {
     const { client, accepted } = this.#connection
     const turn = this.#turns.begin()
     try {
       if (turn !== undefined) await turn
-      if (accepted.socket.destroyed) throw CALLER_LEFT
-      return await client.call(method, request, this.#authorization, this.#timeoutMs())
+      if (accepted.socket.destroyed && !this.#terms.outlastsClient) throw CALLER_LEFT
+      return await client.call(method, request, this.#authorization, this.#terms.timeoutMs())
     } finally {
       this.#turns.end()
     }
   }
 
-  async *watch(query: KeysQuery, signal: AbortSignal): AsyncGenerator<KeysSnapshot, never> {
+  async *watch(query: WatchKeysRequest, signal: AbortSignal): AsyncGenerator<KeysSnapshot, never> {
     const turns = this.#turns
     if (turns.watches >= WATCHES_MAX) throw TOO_MANY_WATCHES
     turns.watches++
     try {
       await turns.begin()
-      if (signal.aborted || this.#connection.accepted.socket.destroyed) throw CALLER_LEFT
-      return yield* this.#snapshots(query, signal)
+      const request = this.#terms.needsLeader ? { ...query, needsLeader: true } : query
+      for (;;) {
+        if (signal.aborted || this.#connection.accepted.socket.destroyed) throw CALLER_LEFT
+        yield* this.#snapshots(request, signal)
+      }
+    } catch (error) {
+      throw this.#terms.needsLeader && isRefusedAs(error, 'NO_LEADER') ? ETCD_ERRORS.noLeader : error
     } finally {
       turns.watches--
       turns.end()
     }
   }
 
-  /** The core sends a response only when the one before has been taken, so there is one at most. */
-  async *#snapshots(query: KeysQuery, signal: AbortSignal): AsyncGenerator<KeysSnapshot, never> {
+  /**
+   * Returns if the core interrupts the watch, as it does after installing a snapshot. A node without a leader refuses the
+   * next one. The core sends a response only when the one before has been taken, so there is one at most.
+   */
+  async *#snapshots(query: WatchKeysRequest, signal: AbortSignal): AsyncGenerator<KeysSnapshot, void> {
     const { requestSerialize, responseDeserialize } = KEY_CALLS.watchKeys
     let response: Buffer | undefined
     let refusal: RefusalError | undefined
@@ -121,11 +159,12 @@ export class ConnectedCore implements KeyCore {
     )
     signal.addEventListener('abort', onAbort)
     try {
-      for (;;) {
+      for (let hasBegun = false; ; hasBegun = true) {
         if (response === undefined && refusal === undefined)
           await new Promise<void>((resolve) => {
             wake = resolve
           })
+        if (hasBegun && isRefusedAs(refusal, 'NO_LEADER')) return
         if (refusal !== undefined) throw refusal
         const snapshot = responseDeserialize(response!)
         response = undefined

@@ -40,7 +40,9 @@ const SERVED: Readonly<Record<string, EtcdMethod>> = {
   'etcdserverpb.KV/Range': unary(wire.EtcdRangeRequest, wire.EtcdRangeResponse, range),
   'etcdserverpb.KV/Put': unary(wire.EtcdPutRequest, wire.EtcdPutResponse, put),
   'etcdserverpb.KV/DeleteRange': unary(wire.EtcdDeleteRequest, wire.EtcdDeleteResponse, deleteRange),
-  'etcdserverpb.KV/Txn': unary(wire.EtcdTxnRequest, wire.EtcdTxnResponse, txn),
+  'etcdserverpb.KV/Txn': unary(wire.EtcdTxnRequest, wire.EtcdTxnResponse, (core, request) =>
+    txn(core, request),
+  ),
   'etcdserverpb.Watch/Watch': {
     kind: 'bidi',
     decode: decoder(wire.EtcdWatchRequest, STREAMED_BYTES_MAX),
@@ -63,13 +65,13 @@ const SERVED: Readonly<Record<string, EtcdMethod>> = {
   'etcdserverpb.Maintenance/Status': unary(wire.EtcdEmpty, wire.EtcdStatusResponse, status),
   'etcdserverpb.Maintenance/Alarm': unary(wire.EtcdAlarmRequest, wire.EtcdHeaderResponse, alarms),
   'v3lockpb.Lock/Lock': unary(wire.EtcdContendRequest, wire.EtcdLockResponse, (core, request, call) =>
-    lock(core, request, call.signal),
+    core.outlastClient((lasting) => lock(lasting, request, call.signal)),
   ),
   'v3lockpb.Lock/Unlock': unary(wire.EtcdUnlockRequest, wire.EtcdHeaderResponse, unlock),
   'v3electionpb.Election/Campaign': unary(
     wire.EtcdContendRequest,
     wire.EtcdCampaignResponse,
-    (core, request, call) => campaign(core, request, call.signal),
+    (core, request, call) => core.outlastClient((lasting) => campaign(lasting, request, call.signal)),
   ),
   'v3electionpb.Election/Proclaim': unary(wire.EtcdProclaimRequest, wire.EtcdHeaderResponse, proclaim),
   'v3electionpb.Election/Resign': unary(wire.EtcdProclaimRequest, wire.EtcdHeaderResponse, resign),
@@ -132,19 +134,20 @@ function refusing(name: string): EtcdMethod {
   return unary(wire.EtcdEmpty, wire.EtcdEmpty, () => Promise.reject(notServed(name)))
 }
 
-/** As in etcd, the watches go on after the client has sent its last request. */
+/** As in etcd, the watches go on after the client has sent its last request. The stream then ends with its last watch. */
 function serveWatches(call: ServedCall): void {
   const responses = call.responses(encoder(wire.EtcdWatchResponse))
   const watches = new WatchStream(call.core, responses)
   call.signal.addEventListener('abort', () => watches.close())
-  call.read(1, (request: wire.EtcdWatchRequest) => watches.handle(request), responses, false)
+  const handle = (request: wire.EtcdWatchRequest): Promise<void> => watches.handle(request)
+  call.read({ concurrency: 1, areRenewals: false, handle, untilDone: () => watches.untilEmpty() }, responses)
 }
 
 function serveRenewals(call: ServedCall): void {
   const responses = call.responses(encoder(wire.EtcdLeaseResponse))
   const renew = async (request: wire.EtcdLeaseRequest): Promise<void> =>
     responses.send(await renewLease(call.core, request))
-  call.read(RENEWALS_MAX, renew, responses, true)
+  call.read({ concurrency: RENEWALS_MAX, areRenewals: true, handle: renew }, responses)
 }
 
 function serveObserver(call: ServedCall, request: wire.EtcdLeaderRequest | EtcdError): void {

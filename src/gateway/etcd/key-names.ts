@@ -3,25 +3,16 @@
  * gate of `name`. Any other key is the raw key of the name with the same text.
  */
 import { isUtf8 } from 'node:buffer'
-import { ABSENT, type KeyId, type KeyState, type LeaseId, TAKEN } from '../../protocol/key-calls.js'
+import { type KeyId, type LeaseId } from '../../protocol/key-calls.js'
 import { STATUS } from '../../protocol/refusal.js'
-import { ETCD_ERRORS, isRefusedAs, lockkeeperError, notServed } from './etcd-error.js'
-import type { KeyCore } from './key-core.js'
+import { ETCD_ERRORS, lockkeeperError, notServed } from './etcd-error.js'
 
 export const GATE = '!'
 /** The lease of a request or a key that has none. */
 export const NO_LEASE = '0'
 
-const LIKE_A_LEASE = /^-?[1-9a-f][0-9a-f]{0,18}$/
-/** The leases that a server chooses are longer than this, and most numbers in names are not. */
-const SHORT_NUMBER_LENGTH = 9
+const LIKE_A_LEASE = /^-?0{0,40}[1-9a-f][0-9a-f]{0,19}$/i
 const NOT_IN_A_NAME = /^\ufeff|[\p{Cc}\ufffd]/u
-
-/** `guess` may be out of date. */
-export interface FoundKey {
-  readonly id: KeyId
-  readonly guess: KeyState
-}
 
 /** Undefined if no claim can have this key. @throws EtcdError */
 export function textOf(key: Buffer): string | undefined {
@@ -65,40 +56,20 @@ export function nameOfPrefix(key: Buffer, rangeEnd: Buffer): string {
   return name
 }
 
-/** What the key stands for, given the lease with which it is put. Undefined if only `findKey` can tell. */
-export function knownKey(text: string, lease: string = NO_LEASE): KeyId | undefined {
+/**
+ * The **readings** of a key are the claims that it can stand for. `orders/42` has two: the queue key of the lease 42, which
+ * comes first, and a raw key. The key is absent only if both are.
+ */
+export function readingsOf(text: string): KeyId[] {
   const split = splitKey(text)
   const raw = { name: text, key: '' }
-  if (split?.key === GATE) return split
-  if (split === undefined || !LIKE_A_LEASE.test(split.key)) return raw
-  if (lease === NO_LEASE) return undefined
-  return split.key === lease || split.key === queueKeyOf(split.name, lease).key ? split : raw
+  if (split?.key === GATE) return [split]
+  return split !== undefined && LIKE_A_LEASE.test(split.key) ? [split, raw] : [raw]
 }
 
-/**
- * For a key such as `orders/42`, which may be a raw key, or the queue key of the lease 42. It is the one that exists, or
- * else the likelier one. A role need not allow both names.
- */
-export async function findKey(core: KeyCore, text: string): Promise<FoundKey> {
-  const [queued, raw] = [splitKey(text)!, { name: text, key: '' }]
-  const ids = queued.key.length > SHORT_NUMBER_LENGTH ? [queued, raw] : [raw, queued]
-  const guess = await stateIfAllowed(core, ids[0]!, false)
-  if (guess !== undefined && guess.modRevision > TAKEN) return { id: ids[0]!, guess }
-  const states = await Promise.all(ids.map((id) => stateIfAllowed(core, id, true)))
-  const allowed = states.flatMap((state, k) => (state === undefined ? [] : { id: ids[k]!, guess: state }))
-  const found =
-    allowed.find(({ guess }) => guess.modRevision > TAKEN) ??
-    allowed.find(({ guess }) => guess.modRevision !== ABSENT) ??
-    allowed[0]
-  if (found === undefined) throw ETCD_ERRORS.permissionDenied
-  return found
-}
-
-async function stateIfAllowed(core: KeyCore, id: KeyId, isConfirmed: boolean): Promise<KeyState | undefined> {
-  try {
-    return (await core.call('readKeys', { keys: [id], queues: [], isConfirmed })).keys[0]
-  } catch (error) {
-    if (isRefusedAs(error, 'PERMISSION_DENIED')) return undefined
-    throw error
-  }
+/** Programs print an id in hex or decimal, signed or unsigned, in either case, and with or without leading zeros. */
+export function endsWithLease({ key }: KeyId, lease: LeaseId): boolean {
+  const digits = key.toLowerCase().replace(/^(-?)0+/, '$1')
+  const ids = [BigInt(lease), BigInt.asUintN(64, BigInt(lease))]
+  return ids.some((id) => digits === id.toString(16) || digits === id.toString())
 }

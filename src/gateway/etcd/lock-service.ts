@@ -5,7 +5,7 @@ import { asEtcdError, ETCD_ERRORS, WAITER_GONE } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
 import { bytesOf, NO_LEASE, nameOf, queueKeyOf } from './key-names.js'
 import { grantLease } from './leases.js'
-import { deleteRange } from './txn.js'
+import { txn } from './txn.js'
 import { EMPTY, headerAt } from './view.js'
 import type {
   EtcdContendRequest,
@@ -36,14 +36,15 @@ export async function lock(
 }
 
 export async function unlock(core: KeyCore, { key }: EtcdUnlockRequest): Promise<EtcdHeaderResponse> {
-  const { header } = await deleteRange(core, { key, rangeEnd: EMPTY, prevKv: false })
+  const request = { $case: 'delete', value: { key, rangeEnd: EMPTY, prevKv: false } } as const
+  const { header } = await txn(core, { compares: [], success: [{ request }], failure: [] }, true)
   return { header }
 }
 
 /**
  * Resolves when the queue key of the lease is granted. An undefined value keeps that of a key that exists.
  *
- * A call that is cancelled removes its key. But clients repeat a call, at another node too, and the first one may learn of
+ * A call that fails removes its key. But clients repeat a call, at another node too, and the first one may learn of
  * its cancellation after the second has succeeded. So a call succeeds only after a put of its own, and removes the key only
  * if nobody has put it since.
  */
@@ -89,11 +90,20 @@ export async function contend(
     }
     throw ETCD_ERRORS.tooManyRequests
   } catch (error) {
-    // After UNAVAILABLE the client repeats the call, and keeps its place.
-    const isLeaving = signal.aborted || asEtcdError(error)?.status !== STATUS.UNAVAILABLE
-    if (own !== undefined && isLeaving)
-      await swapKey(core, id, own, { kind: 'remove' }).catch(() => undefined)
+    const seen = own
+    if (seen !== undefined) await core.keepTrying(() => withdraw(core, id, seen))
     throw error
+  }
+}
+
+/** Resolves with false if it has failed for a reason that may pass. */
+async function withdraw(core: KeyCore, id: KeyId, seen: number): Promise<boolean> {
+  try {
+    await swapKey(core, id, seen, { kind: 'remove' })
+    return true
+  } catch (cause) {
+    const error = asEtcdError(cause)
+    return error?.status !== STATUS.UNAVAILABLE && error !== ETCD_ERRORS.tooManyRequests
   }
 }
 
@@ -107,7 +117,7 @@ async function grantOf(
   createRevision: number,
   signal: AbortSignal,
 ): Promise<{ readonly modRevision: number; readonly token: number }> {
-  for await (const { keys } of core.watch({ keys: [id], queues: [] }, signal)) {
+  for await (const { keys } of core.watch({ keys: [id], queues: [], needsLeader: true }, signal)) {
     if (keys[0]!.createRevision !== createRevision) break
     if (keys[0]!.isGranted) return keys[0]!
   }

@@ -3,9 +3,9 @@ import type { ServerDuplexStream, ServerUnaryCall, ServerWritableStream, StatusO
 import type { LineLogger } from '../../platform/logger.js'
 import { CALLER_LEFT, internalRefusal } from '../../protocol/refusal.js'
 import type { GrpcConnection } from '../grpc/grpc-connection.js'
-import { GATEWAY_LIMITS } from '../limits.js'
 import { ConnectedCore } from './connected-core.js'
 import { asEtcdError, ETCD_ERRORS, EtcdError } from './etcd-error.js'
+import { admitStream } from './stream-room.js'
 import type { ResponseStream } from './watch-stream.js'
 
 export type EtcdGrpcCall = EventEmitter &
@@ -15,6 +15,15 @@ export type EtcdGrpcCall = EventEmitter &
 const STREAM_TIMEOUT_MS = 2_500
 /** What a request of a stream costs while it is in progress. */
 const REQUEST_BYTES = 1024
+
+interface StreamedRequests<Request> {
+  /** The client is not read while this many requests are in progress. */
+  readonly concurrency: number
+  readonly areRenewals: boolean
+  readonly handle: (request: Request) => Promise<void>
+  /** It is called after the last request has been handled. The call ends when it resolves. */
+  readonly untilDone?: () => Promise<void>
+}
 
 /** One call of gRPC, from its beginning until gRPC emits 'cancelled', which it does for whatever reason a call is over. */
 export class ServedCall {
@@ -34,11 +43,13 @@ export class ServedCall {
     this.#logger = logger
     const [shown = ''] = [...call.metadata.get('token'), ...call.metadata.get('authorization')]
     const deadlineMs = Number(call.getDeadline())
-    // A call that is cancelled may still have to remove its key.
-    const timeoutMs = (): number =>
-      this.#isOver || !Number.isFinite(deadlineMs) ? 0 : Math.max(1, deadlineMs - Date.now())
+    const timeoutMs = (): number => (Number.isFinite(deadlineMs) ? Math.max(1, deadlineMs - Date.now()) : 0)
     const token = shown.toString().replace(/^Bearer +/i, '')
-    this.core = new ConnectedCore(connection, token, isStream ? () => STREAM_TIMEOUT_MS : timeoutMs)
+    this.core = new ConnectedCore(connection, {
+      token,
+      timeoutMs: isStream ? () => STREAM_TIMEOUT_MS : timeoutMs,
+      needsLeader: call.metadata.get('hasleader').includes('true'),
+    })
     connection.accepted.retain()
     call.once('cancelled', () => this.#onOver())
   }
@@ -96,27 +107,26 @@ export class ServedCall {
     return { send, fail }
   }
 
-  /**
-   * For a call with a stream of requests. The client is not read while `concurrency` requests are in progress, or its
-   * connection is paused. The stream counts among the calls of the gateway, because it takes memory while it is idle too.
-   */
+  /** For a call with a stream of requests. The client is not read while its connection is paused. */
   read<Request>(
-    concurrency: number,
-    handle: (request: Request) => Promise<void>,
+    { concurrency, areRenewals, handle, untilDone }: StreamedRequests<Request>,
     { fail }: Pick<ResponseStream<never>, 'fail'>,
-    endsWithRequests: boolean,
   ): void {
     const call = this.#call as ServerDuplexStream<Request | EtcdError, Buffer>
-    const { relay, callCount } = this.#connection.client
-    const isCrowded =
-      relay.refusalOf('renewLease', callCount, GATEWAY_LIMITS.grpcCallsMax, true) !== undefined
-    if (isCrowded) return fail(ETCD_ERRORS.timedOut)
-    relay.calls++
-    let [inProgress, isPaced] = [0, false]
+    const sendAway = (): void => fail(ETCD_ERRORS.timedOut)
+    const admitted = admitStream(this.#connection.client, areRenewals, sendAway)
+    if (admitted === undefined) return sendAway()
+    let [inProgress, isPaced, isEnding] = [0, false, false]
+    const end = async (): Promise<void> => {
+      await untilDone?.()
+      if (this.#hasEnded || this.#isOver) return
+      this.onEnd()
+      call.end()
+    }
     const update = (): void => {
-      if (call.readableEnded && inProgress === 0 && endsWithRequests && !this.#hasEnded) {
-        this.onEnd()
-        call.end()
+      if (call.readableEnded && inProgress === 0 && !isEnding) {
+        isEnding = true
+        void end()
       } else if (isPaced || inProgress >= concurrency) call.pause()
       else call.resume()
     }
@@ -128,6 +138,7 @@ export class ServedCall {
     call.on('data', (request: Request | EtcdError) => {
       if (this.#hasEnded || this.#isOver) return
       if (request instanceof EtcdError) return fail(request)
+      admitted.onRequest()
       count(1)
       handle(request).then(() => count(-1), fail)
     })
@@ -139,7 +150,7 @@ export class ServedCall {
     const stopPacing = this.#connection.pace({ pause: setPaced(true), resume: setPaced(false) })
     this.signal.addEventListener('abort', () => {
       stopPacing()
-      relay.calls--
+      admitted.leave()
     })
   }
 

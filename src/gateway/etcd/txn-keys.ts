@@ -1,30 +1,12 @@
-import { KEY_LIMITS, type KeyId, type QueueQuery } from '../../protocol/key-calls.js'
+import { KEY_LIMITS, type KeyState, type QueueQuery } from '../../protocol/key-calls.js'
 import { checkCompare, isTrueOf } from './compare.js'
 import { ETCD_ERRORS, notServed } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
-import { findKey, GATE, knownKey, NO_LEASE, nameOf, textOf } from './key-names.js'
+import { GATE, NO_LEASE, nameOf, textOf } from './key-names.js'
 import { checkRange, prefixQuery } from './range.js'
-import { keyValueOf, oldestKeys } from './view.js'
-import type {
-  EtcdKeyValue,
-  EtcdOperation,
-  EtcdPutRequest,
-  EtcdRangeRequest,
-  EtcdTxnRequest,
-} from './wire/etcd.js'
-
-/** A key that a Txn names, once or several times. */
-export interface TxnKey {
-  /** Undefined if no claim can have this key, and until `find` has run. */
-  id: KeyId | undefined
-  /** As it was read or is assumed; undefined if it is absent. */
-  found: EtcdKeyValue | undefined
-  isCompared: boolean
-  /** It has been read, or the Txn expects it to be absent. */
-  hasGuess: boolean
-  /** With which the Txn puts it. */
-  lease: string
-}
+import { type KeyReading, TxnKey } from './txn-key.js'
+import { oldestKeys } from './view.js'
+import type { EtcdOperation, EtcdPutRequest, EtcdRangeRequest, EtcdTxnRequest } from './wire/etcd.js'
 
 /** Checks a Txn, and collects what it reads and writes in either branch. The constructor throws an `EtcdError`. */
 export class TxnKeys {
@@ -32,8 +14,8 @@ export class TxnKeys {
   hasWrites = false
   readonly #byText = new Map<string | undefined, TxnKey>()
   /** Raw keys and queue keys. */
-  claims: readonly TxnKey[] = []
-  gates: readonly TxnKey[] = []
+  readonly claims: readonly TxnKey[]
+  readonly gates: readonly TxnKey[]
 
   constructor({ compares, success, failure }: EtcdTxnRequest) {
     if (Math.max(compares.length, success.length, failure.length) > KEY_LIMITS.keysMax)
@@ -46,7 +28,14 @@ export class TxnKeys {
     }
     this.#addBranch(success)
     this.#addBranch(failure)
-    if (this.#byText.size > KEY_LIMITS.keysMax) throw ETCD_ERRORS.tooManyOperations
+    const keys = [...this.#byText.values()].filter(({ id }) => id !== undefined)
+    this.claims = keys.filter(({ id }) => id!.key !== GATE)
+    this.gates = keys.filter(({ id }) => id!.key === GATE)
+    if (this.readings.length > KEY_LIMITS.keysMax) throw ETCD_ERRORS.tooManyOperations
+  }
+
+  get readings(): KeyReading[] {
+    return this.claims.flatMap(({ readings }) => readings)
   }
 
   /** The queries for the prefixes, and then for the gates. */
@@ -58,24 +47,32 @@ export class TxnKeys {
     const text = textOf(bytes)
     let key = this.#byText.get(text)
     if (key === undefined) {
-      key = { id: undefined, found: undefined, isCompared: false, hasGuess: false, lease: NO_LEASE }
+      key = new TxnKey(text)
       this.#byText.set(text, key)
     }
     return key
   }
 
-  /** Finds out which claims the keys stand for. */
-  async find(core: KeyCore): Promise<void> {
-    for (const [text, key] of this.#byText) {
-      if (text === undefined) continue
-      key.id = knownKey(text, key.lease)
-      if (key.id !== undefined) continue
-      const { id, guess } = await findKey(core, text)
-      Object.assign(key, { id, found: keyValueOf(id.name, guess), hasGuess: true })
+  /** A role need not cover both readings of a key. Drops those that the client may not see, and guesses the others. */
+  async dropHiddenReadings(core: KeyCore): Promise<void> {
+    const { readings, claims } = this
+    if (readings.length === claims.length) return
+    const query = { keys: readings.map(({ id }) => id), queues: [], omitsRefused: true }
+    const { keys, omitted = [] } = await core.call('readKeys', { ...query, isConfirmed: false })
+    this.assume(
+      keys,
+      readings.filter((_, k) => !omitted.includes(k)),
+    )
+    for (const key of claims) {
+      const kept = key.readings.filter(({ id, state }) => state !== undefined || id === key.putId)
+      // Otherwise the core refuses the next call, and says why.
+      if (kept.length > 0) key.readings = kept
     }
-    const keys = [...this.#byText.values()].filter(({ id }) => id !== undefined)
-    this.claims = keys.filter(({ id }) => id!.key !== GATE)
-    this.gates = keys.filter(({ id }) => id!.key === GATE)
+  }
+
+  assume(states: readonly KeyState[], readings: readonly KeyReading[] = this.readings): void {
+    for (const [k, reading] of readings.entries()) reading.state = states[k]
+    for (const key of this.claims) key.onRead()
   }
 
   #addBranch(operations: readonly EtcdOperation[]): void {
@@ -110,6 +107,6 @@ export class TxnKeys {
     if (put.lease === NO_LEASE) throw notServed('a key without a lease')
     if (key.lease !== NO_LEASE && key.lease !== put.lease)
       throw notServed('a Txn that puts one key with two leases')
-    key.lease = put.lease
+    key.putWith(put.lease)
   }
 }

@@ -4,22 +4,16 @@
  * A Txn is evaluated against a guess. If it writes, one swap carries the writes together with all that the guess has
  * assumed. If the guess was wrong, it is evaluated again. Anything else that a client gets comes from a confirmed state.
  */
-import {
-  ABSENT,
-  type KeyState,
-  type KeysSnapshot,
-  type KeyWrite,
-  type QueueQuery,
-  type WrittenKey,
-} from '../../protocol/key-calls.js'
+import type { KeysSnapshot, KeyWrite, QueueQuery, WrittenKey } from '../../protocol/key-calls.js'
 import { STATUS } from '../../protocol/refusal.js'
 import { isTrueOf } from './compare.js'
 import { ETCD_ERRORS, EtcdError, lockkeeperError, notServed } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
 import { GATE } from './key-names.js'
 import { asksForHolder, keyRange, prefixRange } from './range.js'
-import { type TxnKey, TxnKeys } from './txn-keys.js'
-import { EMPTY, gateOf, headerAt, isMadeUp, keyValueOf } from './view.js'
+import { seenOf, type TxnKey } from './txn-key.js'
+import { TxnKeys } from './txn-keys.js'
+import { EMPTY, gateOf, headerAt, isMadeUp } from './view.js'
 import type {
   EtcdDeleteRequest,
   EtcdDeleteResponse,
@@ -41,6 +35,11 @@ const IN_USE = lockkeeperError(
   STATUS.FAILED_PRECONDITION,
   'the name is in use by another kind of client, and its key can’t be put; wait until it is free',
 )
+const TWO_LOCKS = lockkeeperError(
+  STATUS.FAILED_PRECONDITION,
+  'the key stands both for a lock of its own and for a contender with the lease at its end; nothing was done; use another lease',
+)
+const OTHER_READING = notServed('moving a key to or from the lease with whose id it ends')
 const NOT_CHECKED = notServed('a put that creates a key without comparing it in a Txn')
 const NOT_ATOMIC = notServed('a Txn that writes, and also reads a prefix or its gate')
 
@@ -51,10 +50,15 @@ interface TxnPlan {
   readonly writes: ReadonlyMap<TxnKey, KeyWrite>
 }
 
-export async function txn(core: KeyCore, request: EtcdTxnRequest): Promise<EtcdTxnResponse> {
+/** `meansQueueKeys` decides between the readings of a key if both exist. Without it, the Txn is refused then. */
+export async function txn(
+  core: KeyCore,
+  request: EtcdTxnRequest,
+  meansQueueKeys = false,
+): Promise<EtcdTxnResponse> {
   const keys = new TxnKeys(request)
-  await keys.find(core)
-  return await new TxnEvaluation(core, request, keys).run()
+  await keys.dropHiddenReadings(core)
+  return await new TxnEvaluation(core, request, keys).run(meansQueueKeys)
 }
 
 export async function range(core: KeyCore, value: EtcdRangeRequest): Promise<EtcdRangeResponse> {
@@ -87,12 +91,12 @@ class TxnEvaluation {
     this.#keys = keys
   }
 
-  async run(): Promise<EtcdTxnResponse> {
+  async run(meansQueueKeys: boolean): Promise<EtcdTxnResponse> {
     const { hasWrites, claims } = this.#keys
     if (!hasWrites) await this.#read(true)
     else if (claims.some(({ hasGuess }) => !hasGuess)) await this.#read(false)
     for (let swaps = 0; swaps < SWAPS_MAX; ) {
-      const plan = this.#plan()
+      const plan = !meansQueueKeys && this.#isAmbiguous() ? TWO_LOCKS : this.#plan()
       if (!(plan instanceof EtcdError) && plan.writes.size > 0) {
         const response = await this.#swap(plan)
         if (response !== undefined) return response
@@ -105,17 +109,21 @@ class TxnEvaluation {
   }
 
   async #read(isConfirmed: boolean): Promise<void> {
-    const { claims, gates, prefixes, queues } = this.#keys
-    const keys = claims.map(({ id }) => id!)
+    const { readings, gates, prefixes, queues } = this.#keys
+    const keys = readings.map(({ id }) => id)
     const snapshot = await this.#core.call('readKeys', { keys, queues, isConfirmed })
-    this.#assume(snapshot.keys)
+    this.#keys.assume(snapshot.keys)
     for (const [k, gate] of gates.entries())
       gate.found = gateOf(gate.id!.name, snapshot.queues[prefixes.size + k]!)
     this.#confirmed = isConfirmed ? snapshot : undefined
   }
 
-  #assume(states: readonly KeyState[]): void {
-    for (const [k, key] of this.#keys.claims.entries()) key.found = keyValueOf(key.id!.name, states[k]!)
+  /** A recipe that finds its key takes it for its place in the queue, so it must not be shown another lock instead. */
+  #isAmbiguous(): boolean {
+    const { claims, prefixes } = this.#keys
+    return claims.some(
+      (key) => key.existsTwice || (key.isShadowed && (prefixes.size > 0 || isMadeUp(key.found!))),
+    )
   }
 
   /** Returns an error if the branch can't be performed in the assumed state. */
@@ -141,15 +149,18 @@ class TxnEvaluation {
 
   /** Undefined if a key was not as assumed. */
   async #swap(plan: TxnPlan): Promise<EtcdTxnResponse | undefined> {
-    const { claims, prefixes } = this.#keys
-    const keys = claims.map((key) => {
-      const { name, key: queueKey } = key.id!
-      return { name, key: queueKey, seen: key.found?.modRevision ?? ABSENT, write: plan.writes.get(key) }
+    const { readings, prefixes } = this.#keys
+    const keys = readings.map((reading) => {
+      const { key, id } = reading
+      return { ...id, seen: seenOf(reading), write: id === key.id ? plan.writes.get(key) : undefined }
     })
     const reply = await this.#core.call('swap', { keys, label: this.#core.label })
-    if (reply.outcome === 'applied')
-      return this.#respond(plan, reply.revision, new Map(claims.map((key, k) => [key, reply.keys[k]!])))
-    this.#assume(reply.keys)
+    if (reply.outcome === 'applied') {
+      const written = new Map<TxnKey, WrittenKey>()
+      for (const [k, { key, id }] of readings.entries()) if (id === key.id) written.set(key, reply.keys[k]!)
+      return this.#respond(plan, reply.revision, written)
+    }
+    this.#keys.assume(reply.keys)
     this.#confirmed = prefixes.size === 0 ? { ...reply, queues: [] } : undefined
     return undefined
   }
@@ -200,12 +211,13 @@ function contenderOf({ name }: QueueQuery, writes: ReadonlyMap<TxnKey, KeyWrite>
   return [...writes].find(([{ id }, { kind }]) => kind === 'put' && id!.name === name && id!.key !== '')?.[0]
 }
 
-function putOf(request: EtcdPutRequest, { id, found, isCompared }: TxnKey): KeyWrite | EtcdError {
+function putOf(request: EtcdPutRequest, { id, putId, found, isCompared }: TxnKey): KeyWrite | EtcdError {
   const { value, lease, ignoreValue, ignoreLease } = request
   if (id!.key === GATE) return notServed(`a key that ends in "/${GATE}"`)
   if (found === undefined && (ignoreValue || ignoreLease)) return ETCD_ERRORS.keyNotFound
   if (found === undefined && !isCompared) return NOT_CHECKED
   if (found !== undefined && isMadeUp(found)) return IN_USE
+  if (!ignoreLease && id !== putId && found?.lease !== lease) return OTHER_READING
   return {
     kind: 'put',
     value: ignoreValue ? undefined : value,

@@ -15,7 +15,7 @@ export const EMPTY = Buffer.alloc(0)
 const HIDDEN_VALUE = Buffer.from('(in use by another client of Lockkeeper)')
 
 export function headerAt(revision: number): EtcdHeader {
-  return { memberId: 0, revision }
+  return { clusterId: '0', memberId: '0', revision, raftTerm: 0 }
 }
 
 /** Undefined if the key is absent. */

@@ -38,6 +38,7 @@ export class WatchStream {
   readonly #responses: ResponseStream<EtcdWatchResponse>
   readonly #watches = new Map<string, OpenWatch>()
   #nextId = 0
+  #onEmpty = (): void => undefined
 
   constructor(core: KeyCore, responses: ResponseStream<EtcdWatchResponse>) {
     this.#core = core
@@ -52,6 +53,14 @@ export class WatchStream {
       const revisions = [...this.#watches.values()].map(({ revision }) => revision ?? 0)
       await this.#send(NO_WATCH, Math.min(...revisions), {})
     }
+  }
+
+  /** Resolves when the stream has no watch. To be called once, after its last request has been handled. */
+  async untilEmpty(): Promise<void> {
+    if (this.#watches.size === 0) return
+    await new Promise<void>((resolve) => {
+      this.#onEmpty = resolve
+    })
   }
 
   close(): void {
@@ -80,7 +89,7 @@ export class WatchStream {
     if (filters.some((filter) => EtcdFilter[filter] === undefined)) throw notServed('this filter')
     const hidesPuts = filters.includes(EtcdFilter.NO_PUT)
     const hidesDeletes = filters.includes(EtcdFilter.NO_DELETE)
-    const watched = await watchedKeyOf(this.#core, creation)
+    const watched = watchedKeyOf(creation)
     let before: EtcdKeyValue | undefined
     for await (const snapshot of this.#core.watch(watched.query, watch.stop.signal)) {
       const { revision } = snapshot
@@ -105,8 +114,8 @@ export class WatchStream {
   async #onFailed(watch: OpenWatch, cause: unknown): Promise<void> {
     if (watch.stop.signal.aborted) return
     const error = asEtcdError(cause)
-    if (error === undefined) return this.#responses.fail(cause)
-    // After "no leader", the Go client would give up.
+    if (error === undefined || cause === ETCD_ERRORS.noLeader) return this.#responses.fail(cause)
+    // After "no leader", the Go client gives up. Only a client that has asked for a leader wants that.
     if (error.status === STATUS.UNAVAILABLE || error === ETCD_ERRORS.tooManyRequests)
       return this.#responses.fail(ETCD_ERRORS.timedOut)
     if (watch.revision !== undefined) return await this.#cancel(watch.id, error.message)
@@ -120,6 +129,7 @@ export class WatchStream {
     this.#watches.delete(id)
     watch.stop.abort(CALLER_LEFT)
     await this.#send(id, watch.revision ?? 0, { canceled: true, cancelReason })
+    if (this.#watches.size === 0) this.#onEmpty()
   }
 
   #refuse(cancelReason: string): Promise<void> {

@@ -4,8 +4,7 @@
  * again after each event.
  */
 import type { KeysQuery, KeysSnapshot } from '../../protocol/key-calls.js'
-import type { KeyCore } from './key-core.js'
-import { bytesOf, findKey, GATE, knownKey, NO_LEASE, nameOf, nameOfPrefix } from './key-names.js'
+import { bytesOf, GATE, NO_LEASE, nameOf, nameOfPrefix, readingsOf } from './key-names.js'
 import { EMPTY, gateOf, holderOf, isMadeUp, isSameKeyValue, keyValueOf, oldestKeys } from './view.js'
 import { type EtcdEvent, EtcdEventType, type EtcdKeyValue, type EtcdWatchCreation } from './wire/etcd.js'
 
@@ -33,17 +32,20 @@ export function watchedHolder(name: string): WatchedKey {
   }
 }
 
-export async function watchedKeyOf(core: KeyCore, { key, rangeEnd }: EtcdWatchCreation): Promise<WatchedKey> {
+export function watchedKeyOf({ key, rangeEnd }: EtcdWatchCreation): WatchedKey {
   if (rangeEnd.length > 0) return watchedHolder(nameOfPrefix(key, rangeEnd))
   const text = nameOf(key)
-  const id = knownKey(text) ?? (await findKey(core, text)).id
+  const readings = readingsOf(text)
+  const id = readings[0]!
   if (id.key === GATE)
     return { ...watchedHolder(id.name), shown: ({ queues }) => gateOf(id.name, queues[0]!) }
+  const shown = ({ keys }: KeysSnapshot): EtcdKeyValue | undefined =>
+    keys.flatMap((state) => keyValueOf(state.key === '' ? text : id.name, state) ?? [])[0]
   return {
-    query: { keys: [id], queues: [] },
+    query: { keys: readings, queues: [], omitsRefused: readings.length > 1 },
     key: bytesOf(id),
-    shown: ({ keys }) => keyValueOf(id.name, keys[0]!),
-    since: ({ keys }) => keys[0]!.createRevision,
+    shown,
+    since: (snapshot) => shown(snapshot)?.createRevision ?? 0,
   }
 }
 

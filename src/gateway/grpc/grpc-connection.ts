@@ -1,6 +1,7 @@
 import type { ConnectionInjector } from '@grpc/grpc-js'
 import type { AcceptedConnection } from '../../platform/accepted-connection.js'
 import type { LineLogger } from '../../platform/logger.js'
+import { CALLER_LEFT } from '../../protocol/refusal.js'
 import { ClientConnection } from '../client-connection.js'
 import { GATEWAY_LIMITS } from '../limits.js'
 import type { CallRelay } from '../relay.js'
@@ -24,6 +25,8 @@ export class GrpcConnection {
   readonly #streams = new Set<Pausable>()
   /** Undefined once the client was asked to leave. */
   #injector: ConnectionInjector | undefined
+  /** Counts the socket, and the work that outlasts it. */
+  #clientUsers = 1
   #isPaused = false
   #cancellations = 0
   #cancelledAtMs = 0
@@ -44,13 +47,28 @@ export class GrpcConnection {
     this.#logger = logger
     accepted.onDrain = () => this.#drain()
     accepted.socket.once('close', () => {
-      this.client.close()
+      this.#releaseClient()
       this.#drain()
     })
     // Clients of gRPC connect before they have a call to make.
     accepted.retain()
     accepted.release()
     injector.injectConnection(accepted.socket)
+  }
+
+  /** Keeps `client` open until `work` has settled, even if the socket closes. */
+  async outlast<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#clientUsers === 0) throw CALLER_LEFT
+    this.#clientUsers++
+    try {
+      return await work()
+    } finally {
+      this.#releaseClient()
+    }
+  }
+
+  #releaseClient(): void {
+    if (--this.#clientUsers === 0) this.client.close()
   }
 
   /** Pauses the requests of a stream whenever the connection is paused. Returns how to end that. */

@@ -1,6 +1,13 @@
 import { pathOf } from '../../machine/keys/queue-keys.js'
 import type { QueuedWork } from '../../platform/work-queue.js'
-import { KEY_CALLS, type KeysQuery, type ReadKeysRequest } from '../../protocol/key-calls.js'
+import {
+  ABSENT,
+  KEY_CALLS,
+  type KeyId,
+  type KeysQuery,
+  type ReadKeysRequest,
+  type WatchKeysRequest,
+} from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { charged, inCallStep } from '../call-step.js'
 import type { Caller } from '../caller.js'
@@ -30,60 +37,105 @@ export class KeyReads {
   }
 
   readonly readKeys = async (request: ReadKeysRequest, caller: Caller): Promise<Buffer> => {
-    checkQuery(request)
+    checkKept(request)
     const { workQueue } = this.#frontEnd.context
     const guess = request.isConfirmed
       ? undefined
       : await inCallStep(workQueue, caller, () => this.#guess(request, caller))
-    return guess ?? (await this.#reads.read(caller, () => this.#encoded(request, caller)))
+    return guess ?? (await this.#reads.read(caller, () => this.#encoded(request, caller, 'read')))
   }
 
   /** Each response is made when `put` has written the one before. Never resolves; rejects when the watch ends. */
   readonly watchKeys = async (
-    query: KeysQuery,
+    query: WatchKeysRequest,
     caller: Caller,
     put: (response: Buffer) => Promise<void>,
   ): Promise<never> => {
-    checkQuery(query)
+    checkKept(query)
     await this.#reads.confirm(caller)
-    const { attachments, replica, watchQueue } = this.#frontEnd.context
-    const names = [...query.keys, ...query.queues].map(({ name }) => name)
+    const { attachments, watchQueue } = this.#frontEnd.context
     const paths = [
       ...query.keys.map(({ name, key }) => pathOf(name, key)),
       ...query.queues.map(({ name }) => name),
     ]
     const respond = async (): Promise<void> => {
       caller.permission.check()
-      const denied = replica.machine.access.rules.check(caller.principal, 'watch', names)
-      if (denied !== undefined) throw RefusalError.of(denied)
-      await put(charged(watchQueue, this.#encoded(query, caller)))
+      await put(charged(watchQueue, this.#encoded(query, caller, 'watch')))
     }
-    return await this.#watches.run(caller, (end) => {
+    let wake = (): void => undefined
+    const start = (end: (error: unknown) => void): (() => void) => {
       const sender = new PacedSender((step) => watchQueue.add(caller.connection, step), respond, end)
       const stops = paths.map((path) => attachments.onKeyChanged(path, sender.wake))
-      sender.wake()
+      wake = sender.wake
+      wake()
       return () => {
         sender.stop()
         for (const stop of stops) stop()
       }
-    })
+    }
+    const needsLeader = query.needsLeader ?? false
+    return await this.#watches.run(caller, start, { needsLeader, onPolicyChanged: () => wake() })
   }
 
   /** Undefined if this node would refuse: its level or its access policy may be out of date. */
   #guess(query: KeysQuery, caller: Caller): Buffer | undefined {
     try {
       caller.permission.check()
-      return charged(this.#frontEnd.context.workQueue, this.#encoded(query, caller))
+      return charged(this.#frontEnd.context.workQueue, this.#encoded(query, caller, 'guess'))
     } catch (error) {
       if (error instanceof RefusalError) return undefined
       throw error
     }
   }
 
-  #encoded(query: KeysQuery, { principal }: Caller): Buffer {
+  /** A guess omits no key for want of a permission, because its policy may be out of date. */
+  #encoded(query: KeysQuery, { principal }: Caller, use: 'guess' | 'read' | 'watch'): Buffer {
     checkLevel(this.#frontEnd)
-    return KEY_CALLS.readKeys.responseSerialize(snapshotOf(this.#frontEnd.context.replica, principal, query))
+    const { replica } = this.#frontEnd.context
+    const checkWatched = (watched: readonly { readonly name: string }[]): void => {
+      if (use !== 'watch') return
+      const denied = replica.machine.access.rules.check(
+        principal,
+        'watch',
+        watched.map(({ name }) => name),
+      )
+      if (denied !== undefined) throw RefusalError.of(denied)
+    }
+    const kept = keptOf(query, (id) => {
+      const single = { keys: [id], queues: [] }
+      checkQuery(single)
+      if (use === 'guess' || !replica.machine.access.policy.isEnabled) return
+      if (snapshotOf(replica, principal, single).keys[0]!.modRevision === ABSENT) checkWatched([id])
+    })
+    checkWatched([...kept.keys, ...kept.queues])
+    const snapshot = snapshotOf(replica, principal, kept)
+    if (kept === query) return KEY_CALLS.readKeys.responseSerialize(snapshot)
+    const omitted = query.keys.flatMap((id, k) => (kept.keys.includes(id) ? [] : k))
+    return KEY_CALLS.readKeys.responseSerialize({ ...snapshot, omitted })
   }
+}
+
+/** Applies `omitsRefused` to the keys for which `check` throws a refusal. */
+function keptOf(query: KeysQuery, check: (id: KeyId) => void): KeysQuery {
+  if (!query.omitsRefused) return query
+  let refusal: RefusalError | undefined
+  const keys = query.keys.filter((id) => {
+    try {
+      check(id)
+      return true
+    } catch (error) {
+      if (!(error instanceof RefusalError)) throw error
+      refusal = error
+      return false
+    }
+  })
+  if (refusal === undefined) return query
+  if (keys.length === 0) throw refusal
+  return { keys, queues: query.queues }
+}
+
+function checkKept(query: KeysQuery): void {
+  checkQuery(keptOf(query, (id) => checkQuery({ keys: [id], queues: [] })))
 }
 
 /** Sends one response at a time, and one more after any number of wakeups meanwhile. */

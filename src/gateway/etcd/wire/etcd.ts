@@ -52,9 +52,11 @@ export enum EtcdEventType {
 }
 
 export interface EtcdHeader {
-  /** Only in the response of Status. */
-  memberId: number;
+  /** Only Status, MemberList and Alarm set more than the revision. */
+  clusterId: string;
+  memberId: string;
   revision: number;
+  raftTerm: number;
 }
 
 /** The request of Status and MemberList. */
@@ -292,7 +294,9 @@ export interface EtcdAuthenticateResponse {
 export interface EtcdMember {
   id: number;
   name: string;
+  peerUrls: string[];
   clientUrls: string[];
+  isLearner: boolean;
 }
 
 export interface EtcdMemberListResponse {
@@ -303,12 +307,18 @@ export interface EtcdMemberListResponse {
 export interface EtcdStatusResponse {
   header: EtcdHeader | undefined;
   version: string;
+  dbSize: number;
   leader: number;
   raftIndex: number;
   raftTerm: number;
   raftAppliedIndex: number;
   errors: string[];
+  dbSizeInUse: number;
   isLearner: boolean;
+  storageVersion: string;
+  dbSizeQuota: number;
+  /** It is present and empty: no downgrade is in progress. */
+  downgradeInfo: EtcdEmpty | undefined;
 }
 
 export interface EtcdAlarmRequest {
@@ -317,16 +327,22 @@ export interface EtcdAlarmRequest {
 }
 
 function createBaseEtcdHeader(): EtcdHeader {
-  return { memberId: 0, revision: 0 };
+  return { clusterId: "0", memberId: "0", revision: 0, raftTerm: 0 };
 }
 
 export const EtcdHeader: MessageFns<EtcdHeader> = {
   encode(message: EtcdHeader, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.memberId !== 0) {
+    if (message.clusterId !== "0") {
+      writer.uint32(8).uint64(message.clusterId);
+    }
+    if (message.memberId !== "0") {
       writer.uint32(16).uint64(message.memberId);
     }
     if (message.revision !== 0) {
       writer.uint32(24).int64(message.revision);
+    }
+    if (message.raftTerm !== 0) {
+      writer.uint32(32).uint64(message.raftTerm);
     }
     return writer;
   },
@@ -344,12 +360,20 @@ export const EtcdHeader: MessageFns<EtcdHeader> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.clusterId = reader.uint64().toString();
+            continue;
+          }
           case 2: {
             if (tag !== 16) {
               break;
             }
 
-            message.memberId = longToNumber(reader.uint64());
+            message.memberId = reader.uint64().toString();
             continue;
           }
           case 3: {
@@ -358,6 +382,14 @@ export const EtcdHeader: MessageFns<EtcdHeader> = {
             }
 
             message.revision = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.raftTerm = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -2785,7 +2817,7 @@ export const EtcdAuthenticateResponse: MessageFns<EtcdAuthenticateResponse> = {
 };
 
 function createBaseEtcdMember(): EtcdMember {
-  return { id: 0, name: "", clientUrls: [] };
+  return { id: 0, name: "", peerUrls: [], clientUrls: [], isLearner: false };
 }
 
 export const EtcdMember: MessageFns<EtcdMember> = {
@@ -2796,8 +2828,14 @@ export const EtcdMember: MessageFns<EtcdMember> = {
     if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
+    for (const v of message.peerUrls) {
+      writer.uint32(26).string(v!);
+    }
     for (const v of message.clientUrls) {
       writer.uint32(34).string(v!);
+    }
+    if (message.isLearner !== false) {
+      writer.uint32(40).bool(message.isLearner);
     }
     return writer;
   },
@@ -2831,12 +2869,28 @@ export const EtcdMember: MessageFns<EtcdMember> = {
             message.name = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.peerUrls.push(reader.string());
+            continue;
+          }
           case 4: {
             if (tag !== 34) {
               break;
             }
 
             message.clientUrls.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isLearner = reader.bool();
             continue;
           }
         }
@@ -2913,12 +2967,17 @@ function createBaseEtcdStatusResponse(): EtcdStatusResponse {
   return {
     header: undefined,
     version: "",
+    dbSize: 0,
     leader: 0,
     raftIndex: 0,
     raftTerm: 0,
     raftAppliedIndex: 0,
     errors: [],
+    dbSizeInUse: 0,
     isLearner: false,
+    storageVersion: "",
+    dbSizeQuota: 0,
+    downgradeInfo: undefined,
   };
 }
 
@@ -2929,6 +2988,9 @@ export const EtcdStatusResponse: MessageFns<EtcdStatusResponse> = {
     }
     if (message.version !== "") {
       writer.uint32(18).string(message.version);
+    }
+    if (message.dbSize !== 0) {
+      writer.uint32(24).int64(message.dbSize);
     }
     if (message.leader !== 0) {
       writer.uint32(32).uint64(message.leader);
@@ -2945,8 +3007,20 @@ export const EtcdStatusResponse: MessageFns<EtcdStatusResponse> = {
     for (const v of message.errors) {
       writer.uint32(66).string(v!);
     }
+    if (message.dbSizeInUse !== 0) {
+      writer.uint32(72).int64(message.dbSizeInUse);
+    }
     if (message.isLearner !== false) {
       writer.uint32(80).bool(message.isLearner);
+    }
+    if (message.storageVersion !== "") {
+      writer.uint32(90).string(message.storageVersion);
+    }
+    if (message.dbSizeQuota !== 0) {
+      writer.uint32(96).int64(message.dbSizeQuota);
+    }
+    if (message.downgradeInfo !== undefined) {
+      EtcdEmpty.encode(message.downgradeInfo, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -2978,6 +3052,14 @@ export const EtcdStatusResponse: MessageFns<EtcdStatusResponse> = {
             }
 
             message.version = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dbSize = longToNumber(reader.int64());
             continue;
           }
           case 4: {
@@ -3020,12 +3102,44 @@ export const EtcdStatusResponse: MessageFns<EtcdStatusResponse> = {
             message.errors.push(reader.string());
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.dbSizeInUse = longToNumber(reader.int64());
+            continue;
+          }
           case 10: {
             if (tag !== 80) {
               break;
             }
 
             message.isLearner = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.storageVersion = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.dbSizeQuota = longToNumber(reader.int64());
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.downgradeInfo = EtcdEmpty.decode(reader, reader.uint32());
             continue;
           }
         }

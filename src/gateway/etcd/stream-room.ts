@@ -1,0 +1,52 @@
+import type { ClientConnection } from '../client-connection.js'
+import { GATEWAY_LIMITS } from '../limits.js'
+import type { CallRelay } from '../relay.js'
+
+/** A full gateway has this many spare streams for each call that it allows. */
+const SPARE_PART = 1 / 8
+
+export interface AdmittedStream {
+  onRequest(): void
+  leave(): void
+}
+
+const streamCounts = new WeakMap<ClientConnection, number>()
+/** The functions that end the spare streams, beginning with the stream that has been idle longest. */
+const spareStreams = new WeakMap<CallRelay, Set<() => void>>()
+
+/**
+ * A stream takes memory while it is idle too, so it counts as an ordinary call, and never uses the room that is kept for
+ * renewals. If the gateway is full, a stream of renewals becomes a spare stream, which a newer one may `evict`.
+ * Returns undefined if the stream is refused.
+ */
+export function admitStream(
+  connection: ClientConnection,
+  isForRenewals: boolean,
+  evict: () => void,
+): AdmittedStream | undefined {
+  const { relay, callCount } = connection
+  const { grpcCallsMax, spareCalls } = GATEWAY_LIMITS
+  const streams = streamCounts.get(connection) ?? 0
+  const hasRoom = relay.refusalOf('watchKeys', Math.max(streams, callCount), grpcCallsMax, true) === undefined
+  if (!hasRoom && (!isForRenewals || streams >= grpcCallsMax + spareCalls)) return undefined
+  const spares = spareStreams.get(relay) ?? new Set()
+  spareStreams.set(relay, spares)
+  streamCounts.set(connection, streams + 1)
+  if (hasRoom) relay.calls++
+  else spares.add(evict)
+  if (spares.size > Math.ceil(relay.callsMax * SPARE_PART)) {
+    const [idlest] = spares
+    spares.delete(idlest!)
+    idlest!()
+  }
+  return {
+    onRequest: () => {
+      if (spares.delete(evict)) spares.add(evict)
+    },
+    leave: () => {
+      streamCounts.set(connection, streamCounts.get(connection)! - 1)
+      if (hasRoom) relay.calls--
+      else spares.delete(evict)
+    },
+  }
+}
