@@ -1,10 +1,13 @@
 import { Fifo } from '../collections/fifo.js'
 import type { AcceptedConnection } from '../platform/accepted-connection.js'
+import { type CallPurpose, purposeOf } from '../protocol/call-purpose.js'
 import { FRAME, NO_PAYLOAD } from '../protocol/frames.js'
+import type { ReadKeysRequest } from '../protocol/key-calls.js'
 import { costOf, encodeStart, type LinkedMethod, type ShownCredential } from '../protocol/link.js'
 import { METHODS, type RequestTo, type ResponseOf, type UnaryMethod } from '../protocol/methods.js'
 import type { RefusalError } from '../protocol/refusal.js'
 import type { FrameSource, QueuedFrame, ResponseSink } from './core-link.js'
+import { readSparingHolders } from './holder-reads.js'
 import { GATEWAY_LIMITS } from './limits.js'
 import { busy, type CallRelay, sizeRefusal } from './relay.js'
 
@@ -25,6 +28,8 @@ export interface CallOpening {
   readonly authorization: string
   /** How long the client waits; 0 if as long as it takes. The core refuses the call shortly before that, if it has no leader. */
   readonly timeoutMs: number
+  /** By default, it follows from the method. */
+  readonly purpose?: CallPurpose
 }
 
 /** Neither is called from within `open`, or after `cancel`. */
@@ -86,10 +91,10 @@ export class ClientConnection implements FrameSource {
 
   /** A call that exceeds a limit ends with `BUSY` or `LIMIT`, and has had no effect. */
   open(opening: CallOpening, listener: CallListener): RelayedCall {
-    const { method, request, authorization } = opening
+    const { method, authorization } = opening
     this.relay.onProgress()
     const isCounted = method !== 'attach' || this.#terms.hasLightStreams !== true
-    const refusal = this.#refusalOf(method, request, isCounted)
+    const refusal = this.#refusalOf(opening, isCounted)
     if (refusal !== undefined) {
       this.relay.callsRefused++
       return refusedCall(refusal, listener)
@@ -113,15 +118,29 @@ export class ClientConnection implements FrameSource {
   }
 
   /** As `exchange`, with messages that are not encoded. */
-  async call<M extends UnaryMethod>(
+  call<M extends UnaryMethod>(
     method: M,
     request: RequestTo<M>,
     authorization: string,
     timeoutMs = 0,
   ): Promise<ResponseOf<M>> {
+    if (method !== 'readKeys') return this.#callOnce(method, request, authorization, timeoutMs)
+    return readSparingHolders(
+      (each) => this.#callOnce('readKeys', each, authorization, timeoutMs),
+      request as ReadKeysRequest,
+    ) as Promise<ResponseOf<M>>
+  }
+
+  async #callOnce<M extends UnaryMethod>(
+    method: M,
+    request: RequestTo<M>,
+    authorization: string,
+    timeoutMs: number,
+  ): Promise<ResponseOf<M>> {
+    const purpose = purposeOf(method, request)
     const { requestSerialize, responseDeserialize } = METHODS[method]
     const encoded = requestSerialize(request as never)
-    const response = await this.exchange({ method, request: encoded, authorization, timeoutMs })
+    const response = await this.exchange({ method, request: encoded, authorization, timeoutMs, purpose })
     return responseDeserialize(response) as ResponseOf<M>
   }
 
@@ -168,18 +187,14 @@ export class ClientConnection implements FrameSource {
     this.relay.onProgress()
   }
 
-  #refusalOf(
-    method: LinkedMethod,
-    request: Uint8Array | undefined,
-    isCounted: boolean,
-  ): RefusalError | undefined {
+  #refusalOf({ method, request, purpose }: CallOpening, isCounted: boolean): RefusalError | undefined {
     const { relay } = this
     if (relay.link.refusal !== undefined) return relay.link.refusal
     if (this.#waitingCost > GATEWAY_LIMITS.refusedAtCost)
       return busy('this connection sends faster than the node can serve it; repeat the request later')
     return (
       (request && sizeRefusal(method, request)) ??
-      relay.refusalOf(method, this.#calls.size, this.#terms.callsMax, isCounted)
+      relay.refusalOf(method, this.#calls.size, this.#terms.callsMax, isCounted, purpose)
     )
   }
 

@@ -15,6 +15,7 @@ import { ClientPort } from './client-port.js'
 import { CoreLink } from './core-link.js'
 import { gatewayParts } from './gateway-parts.js'
 import { GATEWAY_LIMITS } from './limits.js'
+import { NodeHealth } from './node-health.js'
 
 /** In one interval between reports. Further lines are dropped: clients can cause some of them. */
 const LOG_LINES_MAX = 100
@@ -27,6 +28,7 @@ const CORE_IS_HUNG = new RefusalError(
 export class Gateway {
   readonly #link: CoreLink
   readonly #logger: LineLogger
+  readonly #health = new NodeHealth(systemClock)
   #clientPort: ClientPort | undefined
   /** The ports that are open only while the core serves clients. */
   readonly #ports: { readonly listener: Listener; readonly address: string }[] = []
@@ -59,6 +61,7 @@ export class Gateway {
   #onState(state: WantedState): void {
     const { sequence, isServing } = state
     this.#clientPort?.setServing(isServing)
+    this.#health.setServing(isServing)
     if (sequence === this.#sequence) return
     this.#sequence = sequence
     this.#applying = this.#applying
@@ -90,7 +93,7 @@ export class Gateway {
     this.#ports.push({ listener: this.#clientPort.listener, address: listen?.client ?? client })
     if (redis !== undefined) {
       const { redisListener } = await import('./redis/redis-port.js')
-      const listener = redisListener(parts, redis)
+      const listener = redisListener(parts, redis, this.#health)
       listener.shareLimitsWith(this.#clientPort.listener)
       this.#ports.push({ listener, address: listen?.redis ?? redis })
     }
@@ -122,6 +125,7 @@ export class Gateway {
     this.#logLines = 0
     if (++this.#silentReports <= SILENT_REPORTS_MAX) return this.#report()
     this.#clientPort?.setServing(false)
+    this.#health.setServing(false)
     this.#link.refuseAll(CORE_IS_HUNG)
   }
 

@@ -1,6 +1,7 @@
+import { type CallPurpose, purposeOf } from '../protocol/call-purpose.js'
 import type { LinkedMethod } from '../protocol/link.js'
 import { RefusalError } from '../protocol/refusal.js'
-import { ESSENTIAL_CALLS, MESSAGE_BYTES_MAX } from '../protocol/request-limits.js'
+import { MESSAGE_BYTES_MAX } from '../protocol/request-limits.js'
 import type { CoreLink } from './core-link.js'
 import type { ReadCredential } from './credentials.js'
 import { GATEWAY_LIMITS } from './limits.js'
@@ -24,12 +25,20 @@ export class CallRelay {
   }
 
   /** Why a connection that has `own` calls, and may have `ownMax`, gets no further one. Undefined if it does. */
-  refusalOf(method: LinkedMethod, own: number, ownMax: number, isCounted: boolean): RefusalError | undefined {
+  refusalOf(
+    method: LinkedMethod,
+    own: number,
+    ownMax: number,
+    isCounted: boolean,
+    purpose: CallPurpose = purposeOf(method),
+  ): RefusalError | undefined {
     const { spareCalls, fewCalls } = GATEWAY_LIMITS
-    const isEssential = ESSENTIAL_CALLS.has(method) || method === 'readiness' || method === 'metrics'
+    const isEssential = purpose === 'keeps' || method === 'readiness' || method === 'metrics'
     if (own >= ownMax + (isEssential ? spareCalls : 0))
       return busy(`${ownMax} calls are in progress on this connection; repeat this one later, or on another`)
-    const part = isEssential ? 5 / 4 : own < fewCalls ? 1 : 3 / 4
+    // The last part of each kind of room is for connections with few calls, so that no pipeline can use it up.
+    const [withFew, withMany] = isEssential ? [5 / 4, 9 / 8] : [1, 3 / 4]
+    const part = own < fewCalls ? withFew : withMany
     if (!isCounted || this.calls < this.callsMax * part) return undefined
     return busy(`${this.calls} calls are in progress here; repeat this one later, or at another node`)
   }

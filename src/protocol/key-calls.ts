@@ -126,6 +126,8 @@ export interface ReadKeysRequest extends KeysQuery {
    * not count toward the user's rate. That is only good as the guess for a swap: never show it to a client.
    */
   readonly isConfirmed: boolean
+  /** The gateway has found that the caller owns one of the keys: see `purposeOf`. */
+  readonly isOfHolder?: boolean
 }
 
 /** The state at one revision, in the order of the query. */

@@ -21,14 +21,3 @@ export const MESSAGE_BYTES_MAX = {
 
 /** The value of `authorization`. */
 export const AUTHORIZATION_LENGTH_MAX = 8 * 1024 + 'Bearer '.length
-
-/** A session expires without renewals, and what is released or cancelled makes room. So limits on calls spare these. */
-export const ESSENTIAL_CALLS: ReadonlySet<string> = new Set([
-  'keepAlive',
-  'keepAliveSessions',
-  'renewLease',
-  'revokeLease',
-  'closeSession',
-  'release',
-  'cancel',
-])

@@ -1,8 +1,9 @@
+import { purposeOf } from '../protocol/call-purpose.js'
+import { KEY_CALLS } from '../protocol/key-calls.js'
 import type { LinkedStart, ShownCredential } from '../protocol/link.js'
 import { type AnyMethod, METHODS, type StreamingMethod, type UnaryMethod } from '../protocol/methods.js'
 import type { Check } from '../protocol/readiness.js'
 import { CALLER_LEFT, internalRefusal, RefusalError } from '../protocol/refusal.js'
-import { ESSENTIAL_CALLS } from '../protocol/request-limits.js'
 import type { Audit } from './audit.js'
 import { atExpiry, type CredentialRules, identityOf } from './authentication.js'
 import type { ConnectedClient } from './caller.js'
@@ -101,7 +102,7 @@ export class ClientCalls {
     shown: ShownCredential,
   ): Promise<void> {
     const bytes = request.length < COUNTED_BYTES_MIN ? 0 : request.length
-    if (bytes > 0 && this.#requestBytes + bytes > API_LIMITS.requestBytesMax && !ESSENTIAL_CALLS.has(method))
+    if (bytes > 0 && this.#requestBytes + bytes > API_LIMITS.requestBytesMax && takes(method, request))
       throw new RefusalError('BUSY', 'too many large requests are in progress here; repeat this one later')
     const decode = decodedLater(method, request)
     this.#requestBytes += bytes
@@ -197,6 +198,11 @@ class AttachCall implements ClientStream {
     this.cancelExpiry?.()
     this.call.end(refusal)
   }
+}
+
+/** A request of a client is not decoded for this. */
+function takes(method: AnyMethod, request: Buffer): boolean {
+  return purposeOf(method, method in KEY_CALLS ? decodedLater(method, request)() : undefined) === 'takes'
 }
 
 function respond(call: LinkedCall, response: Uint8Array): void {

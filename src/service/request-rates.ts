@@ -1,6 +1,7 @@
 import type { Clock } from '../platform/clock.js'
+import { purposeOf } from '../protocol/call-purpose.js'
+import type { SwapRequest } from '../protocol/key-calls.js'
 import { RefusalError } from '../protocol/refusal.js'
-import { ESSENTIAL_CALLS } from '../protocol/request-limits.js'
 import type { ClientIdentity } from './client-identity.js'
 import type { ServiceContext } from './service-context.js'
 
@@ -21,9 +22,9 @@ export class RequestRates {
    * `BUSY` if the quota of the user does not allow this request now. `name`: of a call, or of an operation. A call that stands for
    * several `requests` is not counted if it is refused: they then come one by one.
    */
-  refusalOf(name: string, principal: ClientIdentity, requests = 1): RefusalError | undefined {
+  refusalOf(name: string, principal: ClientIdentity, request?: object): RefusalError | undefined {
     const { policy, rules } = this.#context.replica.machine.access
-    if (!policy.isEnabled || ESSENTIAL_CALLS.has(name)) return undefined
+    if (!policy.isEnabled || purposeOf(name, request) === 'keeps') return undefined
     const { requestsPerSecond: max } = rules.quotaOf(principal)
     if (max === 0) return undefined
     const nowMs = this.#context.clock.nowMs()
@@ -31,6 +32,7 @@ export class RequestRates {
       this.#sinceMs = nowMs
       this.#countByUser.clear()
     }
+    const { requests = 1 } = name === 'swap' ? (request as SwapRequest) : {}
     const count = (this.#countByUser.get(principal.name) ?? 0) + requests
     if (count <= max) {
       this.#countByUser.set(principal.name, count)

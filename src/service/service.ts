@@ -1,6 +1,5 @@
 import { checkText } from '../machine/commands/fields.js'
 import { LIMITS } from '../machine/commands/limits.js'
-import type { SwapRequest } from '../protocol/key-calls.js'
 import {
   type AnyMethod,
   METHODS,
@@ -19,7 +18,7 @@ import { Calls } from './calls.js'
 import { DebugCalls, type Diagnose } from './debug-calls.js'
 import type { FrontEnd } from './front-end.js'
 import { Inspection, type PortsStatus } from './inspection.js'
-import { keyCalls, maintainsKeys } from './keys/key-calls.js'
+import { keyCalls } from './keys/key-calls.js'
 import type { Undecoded } from './malformed.js'
 import { MemberCalls } from './member-calls.js'
 import { Permission } from './permissions.js'
@@ -123,9 +122,8 @@ export class Service {
   #callerOf<M extends AnyMethod>(method: M, request: RequestTo<M>, client: ConnectedClient): Caller {
     const { connection, principal, audit, remainingMs, onGone } = client
     // `PolicyRequests` has checked the rate already, before it decoded the request.
-    const isExempt = method === 'setAccessPolicy' || maintainsKeys(method, request)
-    const requests = method === 'swap' ? (request as SwapRequest).requests : 1
-    const tooMany = isExempt ? undefined : this.#frontEnd.rates.refusalOf(method, principal, requests)
+    const tooMany =
+      method === 'setAccessPolicy' ? undefined : this.#frontEnd.rates.refusalOf(method, principal, request)
     if (tooMany !== undefined) throw tooMany
     const { replica } = this.#frontEnd.context
     const permission = Permission.for(method, request, principal, replica)

@@ -3,12 +3,12 @@ import type { Socket } from 'node:net'
 import type { AcceptedConnection } from '../../platform/accepted-connection.js'
 import { systemClock } from '../../platform/clock.js'
 import { Listener } from '../../platform/listener.js'
+import { purposeOf } from '../../protocol/call-purpose.js'
 import { NO_PAYLOAD } from '../../protocol/frames.js'
 import type { LinkedMethod } from '../../protocol/link.js'
 import { contractMethod, METHODS } from '../../protocol/methods.js'
 import type { Check } from '../../protocol/readiness.js'
 import { CALLER_LEFT, internalRefusal, RefusalError } from '../../protocol/refusal.js'
-import { ESSENTIAL_CALLS } from '../../protocol/request-limits.js'
 import { ClientConnection } from '../client-connection.js'
 import type { GatewayParts } from '../gateway-parts.js'
 import { adminLimits } from '../limits.js'
@@ -152,7 +152,7 @@ export class AdminServer {
 
   /** The calls that wait must not keep out those that would end their wait. */
   async #wait(exchange: HttpExchange, method: LinkedMethod, request: Uint8Array): Promise<Buffer> {
-    if (this.#waiting >= this.#parts.connectionsMax.operators * WAITING_PART && !ESSENTIAL_CALLS.has(method))
+    if (this.#waiting >= this.#parts.connectionsMax.operators * WAITING_PART && purposeOf(method) === 'takes')
       throw new RefusalError(
         'BUSY',
         'too many calls are in progress on this port; try again later, or use gRPC',

@@ -27,7 +27,8 @@ export async function authenticate(
   const token = password.trim().replace(/^Bearer +/i, '')
   if (TOKEN.test(token))
     try {
-      await core.withToken(token).call('checkAccess', OWN_ACCESS)
+      // A holder may make this call beyond its rate, and without a role.
+      await core.withToken(token).call('readKeys', { keys: [], queues: [], isConfirmed: true })
       return { header: headerAt(0), token }
     } catch (error) {
       if (!isRefusedAs(error, 'UNAUTHENTICATED')) throw error

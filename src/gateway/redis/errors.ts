@@ -5,6 +5,7 @@ import { bytesOfText, quoted, RespError, UnsupportedError } from './resp/reply.j
 /** Clients recognize the errors of Redis by their beginnings, so those are kept exactly. */
 export const SYNTAX_ERROR = new RespError('ERR syntax error')
 export const NOT_AN_INTEGER = new RespError('ERR value is not an integer or out of range')
+export const EXEC_ABORTED = new RespError('EXECABORT Transaction discarded because of previous errors.')
 
 /** This node can't serve for now. The connection ends after the reply, so that its client looks for another node. */
 export class NodeDownError extends RespError {}

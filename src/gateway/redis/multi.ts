@@ -1,10 +1,11 @@
 import { KEY_LIMITS } from '../../protocol/key-calls.js'
-import { notForLocks } from './errors.js'
+import { EXEC_ABORTED, notForLocks } from './errors.js'
 import { nameOfKey } from './keys/arguments.js'
 import { transactionOf } from './keys/compound-operations.js'
 import type { KeyAccess } from './keys/key-access.js'
 import type { KeyOperation } from './keys/key-commands.js'
 import { REDIS_LIMITS } from './limits.js'
+import { PipelinedJob } from './pipeline.js'
 import type { CommandWords } from './resp/command-reader.js'
 import { OK, RespError, type RespReply, RespStatus } from './resp/reply.js'
 
@@ -14,8 +15,8 @@ const ENTRY_BYTES = 128
 
 /** The transaction of one connection: WATCH, MULTI, EXEC. */
 export class Multi {
-  /** The revision of each name. */
-  #watched = new Map<string, number>()
+  /** The revision of each name; undefined until it has been read. */
+  #watched = new Map<string, number | undefined>()
   /** Undefined outside of MULTI. */
   #queued: KeyOperation[] | undefined
   #queuedBytes = 0
@@ -25,7 +26,13 @@ export class Multi {
     return this.#queued !== undefined
   }
 
-  async watch(keys: readonly string[], database: number, access: KeyAccess): Promise<RespReply> {
+  /** Whatever follows a WATCH runs after it, also on other keys: the watched key may guard those. */
+  withWatched(names: readonly string[]): readonly string[] {
+    return this.#watched.size === 0 ? names : [...this.#watched.keys(), ...names]
+  }
+
+  /** The job waits only for commands on the same keys, so the transactions of a pipeline overlap. */
+  watch(keys: readonly string[], database: number, access: KeyAccess): PipelinedJob {
     // Clients send the transaction without waiting for this reply. It must not run unguarded.
     const hadFailed = this.#hasFailed
     this.#hasFailed = true
@@ -34,9 +41,13 @@ export class Multi {
     )
     if (this.#watched.size + added.length > KEY_LIMITS.keysMax)
       throw notForLocks(`more than ${KEY_LIMITS.keysMax} keys are watched`)
-    for (const [name, { modRevision }] of await access.read(added)) this.#watched.set(name, modRevision)
     this.#hasFailed = hadFailed
-    return OK
+    const watched = this.#watched
+    for (const name of added) watched.set(name, undefined)
+    return new PipelinedJob([...watched.keys()], async () => {
+      for (const [name, { modRevision }] of await access.watch(added)) watched.set(name, modRevision)
+      return OK
+    })
   }
 
   open(): RespReply {
@@ -63,8 +74,7 @@ export class Multi {
     if (this.#queued === undefined) throw new RespError('ERR EXEC without MULTI')
     const transaction = this.#hasFailed ? undefined : transactionOf(this.#queued, this.#watched)
     this.reset()
-    if (transaction === undefined)
-      throw new RespError('EXECABORT Transaction discarded because of previous errors.')
+    if (transaction === undefined) throw EXEC_ABORTED
     return transaction
   }
 

@@ -86,6 +86,15 @@ export class Pipeline {
     this.#advanceSoon()
   }
 
+  /** Sends a message that no command has asked for, after the replies that are due. */
+  push(message: RespReply): void {
+    if (this.#isEnding || !this.#socket.writable) return
+    const place: ReplyPlace = { encoded: undefined, commandBytes: 0 }
+    this.#places.push(place)
+    this.#fill(place, message)
+    this.#advanceSoon()
+  }
+
   /** The replies of one batch from the core leave in one write. */
   #advanceSoon(): void {
     if (this.#isDue) return

@@ -1,11 +1,13 @@
 import type { Duplex } from 'node:stream'
 import type { LineLogger } from '../../platform/logger.js'
-import { notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
+import type { NodeHealth } from '../node-health.js'
+import { NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
 import { scriptOperationOf } from './keys/compound-operations.js'
 import { KeyAccess, type KeyAccessOptions, type RedisCalls } from './keys/key-access.js'
 import { type KeyOperation, keyOperationOf } from './keys/key-commands.js'
 import { Multi } from './multi.js'
+import type { NodeMonitor } from './node-monitor.js'
 import { type CommandHandler, Pipeline, PipelinedJob } from './pipeline.js'
 import type { CommandWords } from './resp/command-reader.js'
 import { OK, quoted, RespError, type RespReply, type RespVersion } from './resp/reply.js'
@@ -18,6 +20,7 @@ import { TimeSlice } from './time-slice.js'
 const NAME_BYTES_MAX = 128
 /** These act at once in a transaction. All others are queued. */
 const NOT_QUEUED = new Set(['MULTI', 'EXEC', 'DISCARD', 'WATCH', 'QUIT'])
+const NO_LEADER = new NodeDownError('TRYAGAIN this node has no leader; use another one')
 
 export interface RedisConnectionOptions {
   readonly id: number
@@ -28,6 +31,8 @@ export interface RedisConnectionOptions {
   readonly buffers: { heldBytes: number }
   readonly scripts: ScriptCache
   readonly addresses: RedisAddresses
+  readonly health: Pick<NodeHealth, 'isHealthy'>
+  readonly monitor: Pick<NodeMonitor, 'subscribe' | 'unsubscribe'>
   readonly logger: LineLogger
 }
 
@@ -48,8 +53,8 @@ export class RedisConnection implements CommandHandler {
       SELECT: [[1, 1], (it, [, database]) => it.#select(database!)],
       CLIENT: [[1], (it, words) => it.#client(words)],
       QUIT: [[0], (it) => it.#quit()],
-      INFO: [[0], (_, [, ...sections]) => infoReply(sections)],
-      ROLE: [[0, 0], () => ROLE_REPLY],
+      INFO: [[0], (it, [, ...sections]) => it.#ifHealthy(() => infoReply(sections))],
+      ROLE: [[0, 0], (it) => it.#ifHealthy(() => ROLE_REPLY)],
       CONFIG: [[2], (_, [, verb]) => (verb!.toUpperCase() === 'GET' ? new Map() : unknownSubcommand(verb!))],
       CLUSTER: [[1], () => new RespError('ERR This instance has cluster support disabled')],
       SCRIPT: [[1], (it, words) => it.#script(words)],
@@ -59,10 +64,10 @@ export class RedisConnection implements CommandHandler {
       EXEC: [[0, 0], (it) => it.#jobOf(it.#multi.close())],
       DISCARD: [[0, 0], (it) => it.#multi.discard()],
       SENTINEL: [[1, 2], (it, words) => alone(() => sentinelReply(words, it.#options.addresses, it.#access))],
-      SUBSCRIBE: [[1], (it, words) => it.#subscriptions.change(words)],
-      PSUBSCRIBE: [[1], (it, words) => it.#subscriptions.change(words)],
-      UNSUBSCRIBE: [[0], (it, words) => it.#subscriptions.change(words)],
-      PUNSUBSCRIBE: [[0], (it, words) => it.#subscriptions.change(words)],
+      SUBSCRIBE: [[1], (it, words) => it.#changeSubscriptions(words)],
+      PSUBSCRIBE: [[1], (it, words) => it.#changeSubscriptions(words)],
+      UNSUBSCRIBE: [[0], (it, words) => it.#changeSubscriptions(words)],
+      PUNSUBSCRIBE: [[0], (it, words) => it.#changeSubscriptions(words)],
     }),
   )
 
@@ -85,6 +90,7 @@ export class RedisConnection implements CommandHandler {
     this.#pipeline = new Pipeline(socket, this, slice, (err) =>
       logger.error({ err }, 'a Redis command failed unexpectedly'),
     )
+    socket.once('close', () => options.monitor.unsubscribe(this.#onNodeLost))
   }
 
   /** Closes the connection after the replies to the commands that have begun. */
@@ -104,8 +110,7 @@ export class RedisConnection implements CommandHandler {
         if (command !== undefined) throw notForLocks(`${quoted(name)} is not supported in a transaction`)
         return this.#operationOf(name, words)
       })
-    if (name === 'PING' && this.version === 2 && this.#subscriptions.count > 0)
-      return ['pong', words[1] ?? '']
+    if (name === 'PING') return this.#ping(words)
     if (command === undefined) return this.#jobOf(this.#operationOf(name, words))
     checkArity(words, command[0])
     return command[1](this, words)
@@ -119,7 +124,38 @@ export class RedisConnection implements CommandHandler {
 
   #jobOf(operation: KeyOperation): PipelinedJob {
     const run = (): Promise<RespReply> => this.#access.perform(operation)
-    return operation.mayUseAnyName ? alone(run) : new PipelinedJob(operation.names, run)
+    return operation.mayUseAnyName
+      ? alone(run)
+      : new PipelinedJob(this.#multi.withWatched(operation.names), run)
+  }
+
+  #ping(words: CommandWords): PipelinedJob {
+    const operation = keyOperationOf(words, this.#database)
+    const isSubscriber = this.version === 2 && this.#subscriptions.count > 0
+    return this.#ifHealthy(() => (isSubscriber ? ['pong', words[1] ?? ''] : this.#access.perform(operation)))
+  }
+
+  /** Load balancers and pools check a node with these commands, and without a credential. */
+  #ifHealthy(run: PipelinedJob['run']): PipelinedJob {
+    return new PipelinedJob([], async () => {
+      if (!(await this.#options.health.isHealthy)) throw NO_LEADER
+      return await run()
+    })
+  }
+
+  #changeSubscriptions(words: CommandWords): RespReply {
+    const reply = this.#subscriptions.change(words)
+    if (this.#subscriptions.wantsSwitches) this.#options.monitor.subscribe(this.#onNodeLost)
+    else this.#options.monitor.unsubscribe(this.#onNodeLost)
+    return reply
+  }
+
+  /** As in a reply to SENTINEL, this node names itself only if it has a majority, and the client has a credential. */
+  readonly #onNodeLost = (address: string): void => {
+    this.#access.read([]).then(
+      () => this.#pipeline.push(this.#subscriptions.switchMessages(address, this.#options.addresses.own)),
+      () => undefined,
+    )
   }
 
   async #hello([, version = `${this.version}`, ...options]: CommandWords): Promise<RespReply> {
@@ -196,6 +232,6 @@ export class RedisConnection implements CommandHandler {
 
   #watch(keys: readonly string[]): PipelinedJob {
     if (this.#multi.isOpen) throw new RespError('ERR WATCH inside MULTI is not allowed')
-    return alone(() => this.#multi.watch(keys, this.#database, this.#access))
+    return this.#multi.watch(keys, this.#database, this.#access)
   }
 }

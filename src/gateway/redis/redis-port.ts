@@ -8,15 +8,18 @@ import { Listener } from '../../platform/listener.js'
 import { ClientConnection } from '../client-connection.js'
 import type { GatewayParts } from '../gateway-parts.js'
 import { clientLimits } from '../limits.js'
+import type { NodeHealth } from '../node-health.js'
 import { REDIS_LIMITS } from './limits.js'
+import { NodeMonitor } from './node-monitor.js'
 import { RedisConnection } from './redis-connection.js'
 import { ScriptCache } from './script-cache.js'
 
 /** @param own the address at which clients reach this port */
-export function redisListener(parts: GatewayParts, own: string): Listener {
+export function redisListener(parts: GatewayParts, own: string, health: NodeHealth): Listener {
   const { config, relay, credentials: files, connectionsMax, logger } = parts
   const others = config.nodes.flatMap(({ id, redis }) => (id === config.id ? [] : (redis ?? [])))
-  const shared = { scripts: new ScriptCache(), addresses: { own, others }, logger }
+  const monitor = new NodeMonitor(others, files)
+  const shared = { health, monitor, scripts: new ScriptCache(), addresses: { own, others }, logger }
 
   function onConnection(accepted: AcceptedConnection): void {
     // The pipeline bounds the calls and their bytes, so the connection never has to be paused for the core.

@@ -65,9 +65,11 @@ function hostAndPort(address: string): readonly [string, string] {
 /** The events of Sentinel, and the channel on which clients of StackExchange.Redis announce a new master. */
 const FAILOVER_CHANNEL =
   /^(\*|(\[-\+\]|[-+])?(switch-master|[so]down|slave|replica|sentinel)[\w-]{0,32}|__Booksleeve_MasterChanged)$/
+const SWITCH_MASTER = '+switch-master'
+const SWITCH_MASTER_PATTERNS = ['*', SWITCH_MASTER, '[-+]switch-master']
 
 /**
- * Clients subscribe to news of a failover. They get none, and notice the end of their connection instead. Other channels
+ * Clients subscribe to news of a failover. They get `+switch-master` when another node is lost. Other channels
  * are refused: a client that waited for a message about a lock would wait forever.
  */
 export class FailoverSubscriptions {
@@ -76,6 +78,26 @@ export class FailoverSubscriptions {
 
   get count(): number {
     return this.#channels.size + this.#patterns.size
+  }
+
+  get wantsSwitches(): boolean {
+    return this.#switchHeads.length > 0
+  }
+
+  /** The messages that say that the master has moved. */
+  switchMessages(from: string, to: string): RespPushes {
+    const texts = MASTER_NAMES.map((name) => [name, ...hostAndPort(from), ...hostAndPort(to)].join(' '))
+    return new RespPushes(
+      this.#switchHeads.flatMap((head) => texts.map((text) => [...head, SWITCH_MASTER, text])),
+    )
+  }
+
+  get #switchHeads(): string[][] {
+    const heads = SWITCH_MASTER_PATTERNS.filter((each) => this.#patterns.has(each)).map((each) => [
+      'pmessage',
+      each,
+    ])
+    return this.#channels.has(SWITCH_MASTER) ? [['message'], ...heads] : heads
   }
 
   /** SUBSCRIBE, UNSUBSCRIBE, and the same with P in front. */

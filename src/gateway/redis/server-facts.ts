@@ -2,8 +2,8 @@
 import { version } from '../../platform/version.js'
 import type { RespReply, RespVersion } from './resp/reply.js'
 
-/** Clients choose their commands by it. */
-const REDIS_VERSION = '7.0.0'
+/** Clients choose their commands by it. From 8.4 on, they extend and release with `SET IFEQ` and `DELEX`. */
+const REDIS_VERSION = '8.4.0'
 
 const INFO_SECTIONS = {
   Server: [`redis_version:${REDIS_VERSION}`, 'redis_mode:standalone', `lockkeeper_version:${version}`],

@@ -1,4 +1,3 @@
-import { ABSENT, type ReadKeysRequest, type SwapRequest } from '../../protocol/key-calls.js'
 import type { FrontEnd } from '../front-end.js'
 import type { StateReads } from '../state-reads.js'
 import type { Watches } from '../watches.js'
@@ -15,12 +14,4 @@ export function keyCalls(frontEnd: FrontEnd, reads: StateReads, watches: Watches
     ...new Swaps(frontEnd, reads, sessions),
     ...new Leases(frontEnd, reads, sessions, randomKey),
   }
-}
-
-/** Whether the call renews or releases keys, or is the guess for a swap that may. No rate limit applies to those. */
-export function maintainsKeys(method: string, request: object): boolean {
-  if (method === 'readKeys') return !(request as ReadKeysRequest).isConfirmed
-  if (method !== 'swap') return false
-  const written = (request as SwapRequest).keys.filter(({ write }) => write !== undefined)
-  return written.length > 0 && written.every(({ seen }) => seen !== ABSENT)
 }

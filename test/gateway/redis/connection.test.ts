@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { purposeOf } from '../../../src/protocol/call-purpose.js'
 import { RefusalError } from '../../../src/protocol/refusal.js'
 import { eventually } from '../../cluster/eventually.js'
 import { MemoryPort } from './memory-port.js'
@@ -38,7 +39,7 @@ describe('the handshake of a Redis client', () => {
       ['HELLO 4', /^-NOPROTO/],
       [
         'hello 3 auth default token setname billing',
-        /^%7 .*version \$5 7.0.0 \$5 proto :3 \$2 id :1 \$4 mode \$10 standalone \$4 role \$6 master/,
+        /^%7 .*version \$5 8.4.0 \$5 proto :3 \$2 id :1 \$4 mode \$10 standalone \$4 role \$6 master/,
       ],
       ['GET a', '_'],
       ['CLIENT SETINFO LIB-NAME Lettuce', '+OK'],
@@ -54,7 +55,7 @@ describe('the handshake of a Redis client', () => {
       ['CONFIG GET databases', '*0'],
       ['SENTINEL MASTERS', /^\*2 /],
       ['INFO replication', /^\$\d+ # Replication role:master/],
-      ['INFO server', /redis_version:7.0.0 redis_mode:standalone lockkeeper_version:/],
+      ['INFO server', /redis_version:8.4.0 redis_mode:standalone lockkeeper_version:/],
       ['CLUSTER NODES', /^-ERR This instance has cluster support disabled/],
       ['GET __Booksleeve_TieBreak', '$-1'],
       ['ECHO \0\xff\r\x80', '$4 \0\xff\r\x80'],
@@ -165,16 +166,27 @@ describe('a command of a Redis client', () => {
   )
 
   itWithClient(
-    'extends and releases beyond the rate, from any connection, but reads nothing',
+    'extends and releases beyond the rate, from any connection, but takes nothing',
     async (client, port) => {
       await (await port.connect()).line('SET a mine NX PX 500')
-      port.before = (method, { isConfirmed }) => isConfirmed && refuse('BUSY')(method)
+      port.before = (method, request) =>
+        purposeOf(method === 'read' ? 'readKeys' : method, request) === 'takes' && refuse('BUSY')(method)
       const extend = "return redis.call('pexpire', KEYS[1], redis.call('pttl', KEYS[1]) + 400)"
       assert.equal(await client.call('EVAL', extend, 1, 'a'), ':1')
       assert.equal(port.keys.get('a').ttlLeftMs, 900)
-      await expectReplies(client, [
-        ['GET a', /^-TRYAGAIN/],
-        ['DELEX a IFEQ theirs', /^-TRYAGAIN/],
+      const takeOrExtend =
+        "return redis.call('set', KEYS[1], 'mine', 'nx') or redis.call('pexpire', KEYS[1], 700)"
+      assert.equal(await (await port.connect()).call('EVAL', takeOrExtend, 1, 'a'), ':1')
+      assert.match(await client.call('EVAL', takeOrExtend, 1, 'b'), /^-TRYAGAIN/)
+      await expectReplies(await port.connect(), [
+        ['AUTH token', '+OK'],
+        ['GET b', /^-TRYAGAIN/],
+        ['SET a theirs NX', /^-TRYAGAIN/],
+        ['WATCH a', '+OK'],
+        ['GET a', '$4 mine'],
+        ['MULTI', '+OK'],
+        ['PEXPIRE a 800', '+QUEUED'],
+        ['EXEC', '*1 :1'],
       ])
       assert.equal(await (await port.connect()).call('EVAL', RELEASE, 1, 'a', 'mine'), ':1')
       assert.equal(port.keys.size, 0)
@@ -257,6 +269,38 @@ describe('a pipeline', () => {
       assert.equal(port.buffers.heldBytes, 0)
     },
   )
+
+  itWithClient('overlaps transactions on different keys', async (client, port) => {
+    const keys = Array.from({ length: 50 }, (_, k) => `key-${k}`)
+    await expectReplies(
+      await port.connect(),
+      keys.map((key) => [`SETNX ${key} v`, ':1']),
+    )
+    port.calls.length = 0
+    const reads = () => port.calls.filter((call) => call === 'read').length
+    port.before = () => eventually('each WATCH has begun', 30_000, () => reads() >= keys.length || undefined)
+    await expectReplies(
+      client,
+      keys.flatMap((key) => [
+        [`WATCH ${key}`, '+OK'],
+        [`GET ${key}`, '$1 v'],
+        ['MULTI', '+OK'],
+        [`DEL ${key}`, '+QUEUED'],
+        ['EXEC', '*1 :1'],
+      ]),
+    )
+    assert.deepEqual([port.keys.size, reads()], [0, 2 * keys.length])
+  })
+
+  itWithClient('reads no other key before an earlier WATCH has taken effect', async (client, port) => {
+    const order: string[] = []
+    port.before = async (_, { keys: [{ name }] }) => {
+      if (name === 'guard') await sleep(50)
+      order.push(name)
+    }
+    await Promise.all([client.line('WATCH guard'), client.line('GET other')])
+    assert.deepEqual(order, ['guard', 'other'])
+  })
 
   itWithClient('has at most 512 commands in progress', async (client, port) => {
     let [running, most] = [0, 0]

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { readSparingHolders } from '../../../src/gateway/holder-reads.js'
 import { RedisConnection } from '../../../src/gateway/redis/redis-connection.js'
 import { ScriptCache } from '../../../src/gateway/redis/script-cache.js'
 import { ABSENT } from '../../../src/protocol/key-calls.js'
@@ -17,6 +18,9 @@ export class MemoryPort implements Disposable {
   readonly buffers = { heldBytes: 0 }
   /** Runs before each call. It may wait or throw. */
   before = (_method: string, _request): unknown => undefined
+  readonly health: { isHealthy: boolean | Promise<boolean> } = { isHealthy: true }
+  /** A test calls these to report a lost node. */
+  readonly lossListeners = new Set<(address: string) => void>()
   #revision = 1
   readonly #server = createServer({ noDelay: true }).listen(0, '127.0.0.1')
   readonly #listening = once(this.#server, 'listening')
@@ -25,7 +29,10 @@ export class MemoryPort implements Disposable {
     const scripts = new ScriptCache()
     const logger = { warn: (_, text) => this.warnings.push(text), error: console.error }
     const addresses = { own: 'node-1.example:7401', others: ['[::1]:7402'] }
-    const calls = { readKeys: (request) => this.#read(request), swap: (request) => this.#swap(request) }
+    const calls = {
+      readKeys: (request) => readSparingHolders((each) => this.#read(each), request),
+      swap: (request) => this.#swap(request),
+    }
     this.#server.on('connection', (socket) => {
       const id = this.sockets.push(socket)
       new RedisConnection(socket, {
@@ -35,14 +42,23 @@ export class MemoryPort implements Disposable {
         buffers: this.buffers,
         scripts,
         addresses,
+        health: this.health,
+        monitor: {
+          subscribe: (listener) => this.lossListeners.add(listener),
+          unsubscribe: (listener) => this.lossListeners.delete(listener),
+        },
         logger,
       })
     })
   }
 
   async connect(): Promise<RawRedisClient> {
+    return RawRedisClient.connect(await this.address())
+  }
+
+  async address(): Promise<string> {
     await this.#listening
-    return RawRedisClient.connect(`127.0.0.1:${(this.#server.address() as AddressInfo).port}`)
+    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`
   }
 
   [Symbol.dispose](): void {

@@ -1,4 +1,5 @@
 /** Scripts and transactions: several commands on one overlay, which commit in one swap. */
+import { EXEC_ABORTED } from '../errors.js'
 import type { CommandWords } from '../resp/command-reader.js'
 import { NULL_ARRAY, OK, RespError, type RespReply, UnsupportedError } from '../resp/reply.js'
 import type { ScriptCache } from '../script-cache.js'
@@ -21,6 +22,7 @@ export function scriptOperationOf(words: CommandWords, database: number, scripts
     return {
       names: keys.map((key) => nameOfKey(key, database)),
       mayUseAnyName: count === 0,
+      isCompound: true,
       run: (overlay) => script(keys, args, commandsOfScript(overlay, database), overlay),
     }
   } catch (error) {
@@ -44,16 +46,18 @@ function commandsOfScript(overlay: Overlay, firstDatabase: number): (words: Comm
 /**
  * As in Redis, a command that fails does not stop the others. One that is not supported does, and nothing is written.
  *
- * @param watched the revision of each name at the time of WATCH
+ * @param watched the revision of each name at the time of WATCH; undefined if that has failed
  */
 export function transactionOf(
   queued: readonly KeyOperation[],
-  watched: ReadonlyMap<string, number>,
+  watched: ReadonlyMap<string, number | undefined>,
 ): KeyOperation {
   return {
     names: [...watched.keys(), ...queued.flatMap(({ names }) => names)],
     mayUseAnyName: queued.some(({ mayUseAnyName }) => mayUseAnyName),
+    isCompound: true,
     run(overlay) {
+      if ([...watched.values()].includes(undefined)) return EXEC_ABORTED
       for (const name of watched.keys()) overlay.examine(name)
       if ([...watched].some(([name, revision]) => overlay.revisionOf(name) !== revision)) return NULL_ARRAY
       return queued.map(({ run }) => {

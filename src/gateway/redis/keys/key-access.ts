@@ -66,9 +66,20 @@ export class KeyAccess {
   }
 
   /** Rejects with a `RespError` if the core refuses. */
-  async perform(operation: KeyOperation): Promise<RespReply> {
+  perform(operation: KeyOperation): Promise<RespReply> {
+    const reply = this.#perform(operation, NONE_KNOWN)
+    return operation.isCompound ? reply.catch((error) => this.#repeatAsHolder(operation, error)) : reply
+  }
+
+  /** Some scripts extend a key, or take it if it is absent. By a wrong guess, such a script is refused as one that takes. */
+  async #repeatAsHolder(operation: KeyOperation, error: unknown): Promise<RespReply> {
+    if (!(error instanceof NodeBusyError)) throw error
+    return await this.#perform(operation, await this.read(namesToRead([], operation)))
+  }
+
+  async #perform(operation: KeyOperation, read: KnownKeys): Promise<RespReply> {
     const { slice } = this.#options
-    let confirmed = NONE_KNOWN
+    let confirmed = read
     let swapped: Overlay | undefined
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
       while (slice.pause !== undefined) await slice.pause
@@ -84,49 +95,26 @@ export class KeyAccess {
       } else if (isConfirmed) {
         if (swapped !== undefined) this.#noticeOwnValue(swapped, confirmed)
         return reply
-      } else {
-        const wanted = namesToRead(names, operation)
-        try {
-          confirmed = await this.read(wanted)
-        } catch (error) {
-          if (!(error instanceof NodeBusyError)) throw error
-          return await this.#writeWhileBusy(operation, wanted, error)
-        }
-      }
+      } else confirmed = await this.read(namesToRead(names, operation))
     }
     return new RespError('TRYAGAIN the command was not done: its keys have changed too often meanwhile')
   }
 
   /** A linearizable read. Without names, it checks the credential, and that this node has a leader. */
-  read(names: readonly string[]): Promise<KnownKeys> {
-    return this.#read(names, true)
-  }
-
-  /**
-   * A user beyond its rate may still extend and release its keys. The core lets those swaps pass, and unconfirmed reads.
-   * Such a read is only a guess, so the reply is `busy` unless a swap bears it out.
-   */
-  async #writeWhileBusy(
-    operation: KeyOperation,
-    names: readonly string[],
-    busy: RespError,
-  ): Promise<RespReply> {
-    const { slice } = this.#options
-    const guessed = await this.#read(names, false)
-    while (slice.pause !== undefined) await slice.pause
-    const overlay = new Overlay((name) => guessed.get(name) ?? NO_KEY)
-    const reply = slice.spend(() => evaluate(operation, overlay))
-    if (overlay.writes.size === 0) return busy
-    return (await this.#swap(overlay, [...overlay.reads.keys()])) === undefined ? reply : busy
-  }
-
-  async #read(names: readonly string[], isConfirmed: boolean): Promise<KnownKeys> {
-    const request = { keys: names.map((name) => ({ name, key: '' })), queues: [], isConfirmed }
+  async read(names: readonly string[]): Promise<KnownKeys> {
+    const request = { keys: names.map((name) => ({ name, key: '' })), queues: [], isConfirmed: true }
     try {
       return this.#learn(names, (await this.#options.calls.readKeys(request, this.#authorization)).keys)
     } catch (error) {
       throw this.#errorOf(error, false)
     }
+  }
+
+  /** As `read`. The user's own keys become the guess for the transaction that follows. */
+  async watch(names: readonly string[]): Promise<KnownKeys> {
+    const keys = await this.read(names)
+    for (const [name, key] of keys) if (key.isOwn) this.#remember(name, key)
+    return keys
   }
 
   /** Resolves with the present keys if they are not as the overlay has read them. */
@@ -155,10 +143,14 @@ export class KeyAccess {
     if (put === null) return
     if (put.holder !== undefined) put.holder.value = token
     const value = put.value ?? overlay.reads.get(name)!.value
-    if (value === undefined || value.length > rememberedValueBytesMax) return
+    this.#remember(name, { modRevision: revision, value, token, ttlLeftMs: undefined, isOwn: true })
+  }
+
+  #remember(name: string, key: KnownKey): void {
+    if (key.value === undefined || key.value.length > rememberedValueBytesMax) return
     if (this.#remembered.size >= rememberedKeysMax)
       this.#remembered.delete(this.#remembered.keys().next().value!)
-    this.#remembered.set(name, { modRevision: revision, value, token, ttlLeftMs: undefined, isOwn: true })
+    this.#remembered.set(name, key)
   }
 
   #learn(names: readonly string[], states: readonly KeyState[]): KnownKeys {

@@ -62,6 +62,8 @@ export interface KeyOperation {
   readonly names: readonly string[]
   /** It has a script that declares no keys, and may take them from its arguments. */
   readonly mayUseAnyName?: boolean
+  /** It is a script or a transaction. */
+  readonly isCompound?: boolean
   readonly run: (overlay: Overlay) => RespReply
 }
 
