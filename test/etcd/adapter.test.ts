@@ -6,6 +6,7 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { createConnector } from '../../src/client/connector.js'
 import { connect, type Keeper } from '../../src/client/index.js'
 import * as wire from '../../src/gateway/etcd/wire/etcd.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
 import { AccessEffect, AccessVerb } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { eventually } from '../cluster/eventually.js'
 import { failureOf, message, operation, WireClient } from './wire-client.js'
@@ -123,6 +124,47 @@ describe('the etcd adapter', () => {
       [await client.delete('orders/1234567890123456'), await client.delete('short/42')],
       [1, 1],
     )
+  })
+
+  it('lets only one of two Txns that exclude each other succeed, whatever their keys end with', async () => {
+    const lease = await client.grant('77')
+    for (const ending of ['77', '004d', '78', '1234567890', '1234567890123456789']) {
+      const keys = [`import/${ending}`, `export/${ending}`]
+      const compares = keys.map((key) => message(wire.EtcdCompare, { key }))
+      const replies = await Promise.all(
+        keys.map((key) => client.txn({ compares, success: [operation('put', { key, lease })] })),
+      )
+      assert.equal(replies.filter(({ succeeded }) => succeeded).length, 1, ending)
+    }
+  })
+
+  it('refuses a key that stands for two locks, but unlocks its contender', async () => {
+    const lease = await client.grant('5')
+    await using _ = await keeper.lock('shadowed/5')
+    assert.match(await failureOf(client.create('shadowed/5', lease)), /^FAILED_PRECONDITION .*both/)
+    const other = await client.grant()
+    await client.create('twice/5', other)
+    const { key } = await client.lock('twice', lease)
+    assert.match(await failureOf(client.delete('twice/5')), /^FAILED_PRECONDITION .*both/)
+    await client.call('v3lockpb.Lock/Unlock', [wire.EtcdUnlockRequest, wire.EtcdEmpty], { key })
+    assert.equal((await client.range({ key })).kvs[0]!.lease, other)
+  })
+
+  it('unlocks a name that leaves no room for a lease behind it', async () => {
+    const { key } = await client.lock('n'.repeat(LIMITS.nameBytesMax), await client.grant())
+    assert.equal(await client.delete(key.toString()), 1)
+  })
+
+  it('ends a half-closed stream only if it has no watch', async () => {
+    using empty = client.watches()
+    using watching = client.watches()
+    for (const watches of [empty, watching]) watches.create({ key: 'half' })
+    empty.cancel('0')
+    for (const watches of [empty, watching]) watches.halfClose()
+    for (const expected of ['0 created', '0 canceled', 'OK']) assert.equal(await empty.next(), expected)
+    assert.equal(await watching.next(), '0 created')
+    await client.create('half', await client.grant())
+    assert.equal(await watching.next(), '0 PUT half')
   })
 
   it('wakes a watch for a key that was deleted before it began, or deleted and created again', async () => {
@@ -328,6 +370,14 @@ it('the etcd adapter applies roles and quotas, and keeps each lease for its user
   assert.equal(await failureOf(ben.lock('orders/1', his)), DENIED)
   assert.deepEqual(keysOf(await ann.range(byCreation('orders/1'))), [key.toString()])
   // The role does not cover the name "orders", whose queue key this could be.
+  using watches = ann.watches()
+  watches.create({ key: 'orders/42' })
+  assert.equal(await watches.next(), '0 created')
   assert.equal((await ben.create('orders/42', his)).succeeded, true)
+  assert.equal(await watches.next(), '0 PUT orders/42')
+  watches.create({ key: 'payroll/42' })
+  assert.match(await watches.next(), /^-1 created canceled .*permission denied/)
+  const reads = ['orders/42', 'payroll/42'].map((key) => operation('range', { key }))
+  assert.equal(await failureOf(ann.txn({ success: reads })), DENIED)
   assert.deepEqual([await ben.delete('orders/42'), await ben.delete('orders/42')], [1, 0])
 })

@@ -4,6 +4,7 @@ import { after, before, describe, it } from 'node:test'
 import { Etcd3, EtcdLockFailedError } from 'etcd3'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import { createConnector } from '../../src/client/connector.js'
 import { connect, type Keeper } from '../../src/client/index.js'
 import { Cli } from '../cluster/cli.js'
 import { eventually } from '../cluster/eventually.js'
@@ -11,7 +12,16 @@ import type { Program } from '../cluster/program.js'
 import { etcd, untilReady } from '../migrating/old-systems.js'
 import { needs } from '../needs.js'
 import { PageProject } from '../page-project.js'
-import { buildGo, NO_GO, needsModules, PYTHON, programPath } from './programs.js'
+import {
+  buildGo,
+  CURRENT_ETCDCTL,
+  GRPCIO_PATH,
+  NO_CURRENT_CLIENTS,
+  NO_GO,
+  needsModules,
+  PYTHON,
+  programPath,
+} from './programs.js'
 
 const WAIT_MS = 30_000
 const NO_ETCDCTL = needs('etcdctl')
@@ -101,6 +111,55 @@ describe('the clients of etcd', () => {
       leaders.map((line) => Number(line.split(', ')[1])),
       [(await cluster.leader()).id],
     )
+  })
+
+  it('the current etcdctl locks, prints the status in each format, and marks learners', {
+    skip: NO_CURRENT_CLIENTS,
+  }, async (t) => {
+    const etcdctl = (...args: string[]) =>
+      outputOf(
+        project.start([CURRENT_ETCDCTL, '--dial-timeout=30s', ...args], {
+          ETCDCTL_ENDPOINTS: `http://${cluster.clientAddress(1)}`,
+        }),
+      )
+    assert.equal(await etcdctl('lock', 'current', 'echo', 'held'), 'held\n')
+    await etcdctl('endpoint', 'health', '--cluster')
+    for (const format of ['simple', 'table', 'fields', 'json'])
+      assert.match(await etcdctl('endpoint', 'status', '--cluster', '-w', format), /3\.5\.0/)
+    const connector = createConnector()
+    t.after(() => connector.close())
+    const [peerAddress, clientAddress] = (await freeAddresses(2)) as [string, string]
+    await connector.call(
+      cluster.clientAddress(1),
+      'addMember',
+      { id: 4, peerAddress, clientAddress },
+      WAIT_MS,
+    )
+    const members = await etcdctl('member', 'list')
+    await connector.call(cluster.clientAddress(1), 'removeMember', { id: 4 }, WAIT_MS)
+    assert.deepEqual(members.match(/\w+$/gm), ['false', 'false', 'false', 'true'])
+    assert.ok(members.includes(`node-4, http://${peerAddress}, http://${clientAddress}`), members)
+  })
+
+  it('grpcio reconnects to a restarted node without waiting for its connect timeout of 20 s', {
+    skip: NO_CURRENT_CLIENTS,
+  }, async () => {
+    await using single = await LocalCluster.start({ nodes: 1 })
+    await using client = project.start(['python3', programPath('reconnect.py'), single.addresses], {
+      PYTHONPATH: GRPCIO_PATH,
+    })
+    await client.line(/^up$/)
+    for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
+      const from = client.lines.length
+      await single.node(1).kill(signal)
+      await client.line(/^down$/, from)
+      await single.node(1).start()
+      await eventually(
+        `grpcio is back after ${signal}`,
+        10_000,
+        () => client.lines.at(-1)!.text === 'up' || undefined,
+      )
+    }
   })
 
   it('etcdctl locks over TLS, with a certificate or with a token as its password', {

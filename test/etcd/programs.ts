@@ -2,19 +2,25 @@ import { execFile, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { GO_ENVIRONMENT } from '../../scripts/bench/peers/systems/etcd.js'
 import { needs } from '../needs.js'
 
 /** Only Debian's own Python sees the modules that Debian installs. */
 export const PYTHON = '/usr/bin/python3'
-/** Debian's Go matches Debian's libraries. */
-const GO = existsSync('/usr/bin/go') ? '/usr/bin/go' : 'go'
-const GO_LIBRARIES = ['go.etcd.io/etcd/clientv3', 'github.com/lib/pq']
+/** `test/etcd/install` fills this folder. */
+const TOOLS = resolve('node_modules/.cache/etcd-clients')
+const GO_ENVIRONMENT = {
+  GOMODCACHE: `${TOOLS}/modules`,
+  GOCACHE: `${TOOLS}/build`,
+  CGO_ENABLED: '0',
+  GOFLAGS: '-modcacherw -buildvcs=false -gcflags=all=-l',
+  GOPROXY: 'off',
+}
 
-export const NO_GO =
-  needs(GO) ||
-  (!GO_LIBRARIES.every((path) => existsSync(`${GO_ENVIRONMENT.GOPATH}/src/${path}`)) &&
-    'needs the Go libraries for etcd and PostgreSQL')
+export const CURRENT_ETCDCTL = `${TOOLS}/etcdctl`
+export const GRPCIO_PATH = `${TOOLS}/python`
+export const NO_CURRENT_CLIENTS =
+  !existsSync(`${TOOLS}/installed`) && 'needs the clients of test/etcd/install'
+export const NO_GO = needs('go') || NO_CURRENT_CLIENTS
 
 export function needsModules(...modules: readonly string[]): string | false {
   return (
@@ -29,7 +35,8 @@ export function programPath(file: string): string {
 /** Resolves with the path of the program, which is in `directory`. */
 export async function buildGo(source: string, directory: string): Promise<string> {
   const program = resolve(directory, source.replace(/.*\/|\.go$/g, ''))
-  await promisify(execFile)(GO, ['build', '-ldflags=-s -w', '-o', program, source], {
+  await promisify(execFile)('go', ['build', '-ldflags=-s -w', '-o', program, source], {
+    cwd: programPath('.'),
     env: { ...process.env, ...GO_ENVIRONMENT },
   })
   return program

@@ -54,6 +54,20 @@ export class WireClient implements Disposable {
     if (token !== undefined) this.#metadata.set('token', token)
   }
 
+  requireLeader(): this {
+    this.#metadata.set('hasleader', 'true')
+    return this
+  }
+
+  observe(name: string): AsyncIterator<wire.EtcdLeaderResponse> {
+    const stream = this.#stream(
+      'v3electionpb.Election/Observe',
+      wire.EtcdLeaderRequest,
+      wire.EtcdLeaderResponse,
+    )
+    return stream.end({ name: Buffer.from(name) })[Symbol.asyncIterator]()
+  }
+
   raw<Response>(
     path: string,
     request: Uint8Array,
@@ -82,9 +96,10 @@ export class WireClient implements Disposable {
     return this.raw(path, requestType.encode(message(requestType, fields)).finish(), responseType, signal)
   }
 
-  async grant(): Promise<string> {
+  async grant(id = '0'): Promise<string> {
     return (
       await this.call('etcdserverpb.Lease/LeaseGrant', [wire.EtcdGrantRequest, wire.EtcdLeaseResponse], {
+        id,
         ttl: '300',
       })
     ).id
@@ -153,7 +168,9 @@ export class WireClient implements Disposable {
       )
     })
     stream.on('error', ({ code }: ServiceError) => heard.push(status[code]))
+    stream.on('status', ({ code }) => code === status.OK && heard.push('OK'))
     return {
+      halfClose: () => stream.end(),
       create: (fields: object) =>
         stream.write({ request: { $case: 'create', value: message(wire.EtcdWatchCreation, fields) } }),
       cancel: (watchId: string) => stream.write({ request: { $case: 'cancel', value: { watchId } } }),

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	_ "github.com/lib/pq"
-	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/clientv3/concurrency"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
 const name = "counter"
