@@ -3,7 +3,7 @@
  * gate of `name`. Any other key is the raw key of the name with the same text.
  */
 import { isUtf8 } from 'node:buffer'
-import { type KeyId, type LeaseId } from '../../protocol/key-calls.js'
+import type { KeyId, LeaseId } from '../../protocol/key-calls.js'
 import { STATUS } from '../../protocol/refusal.js'
 import { ETCD_ERRORS, lockkeeperError, notServed } from './etcd-error.js'
 
