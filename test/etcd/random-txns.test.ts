@@ -24,7 +24,8 @@ const ENDINGS: Readonly<Record<string, string | undefined>> = {
   plain: undefined,
 }
 const LEASES = ['42', '1234567890123', '-7']
-const REFUSED = /^UNIMPLEMENTED (moving a key|a Txn that puts one key|a put that creates)|^INVALID_ARGUMENT lockkeeper: /
+const REFUSED =
+  /^UNIMPLEMENTED (moving a key|a Txn that puts one key|a put that creates)|^INVALID_ARGUMENT lockkeeper: /
 
 /** One of the two servers. Their revisions differ, so each is compared with those that it has shown. */
 class ComparedServer {
