@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import type { Endpoint } from './clients/endpoint.js'
 import { CallFailure, type LockClient } from './clients/lock-client.js'
 import type { AttackProtocol } from './clients/protocols.js'
 
@@ -10,7 +11,7 @@ const RETRY_MS = 500
 /** The clients of one protocol during one attack, and what they have achieved. */
 export class Attacker<Client extends LockClient = LockClient> {
   readonly protocol: AttackProtocol<Client>
-  readonly address: string
+  readonly endpoint: Endpoint
   /** See `Attack.work`. */
   done = 0
   /** Calls that were refused, or lost with their connection. */
@@ -22,14 +23,14 @@ export class Attacker<Client extends LockClient = LockClient> {
   readonly #open = new Set<{ close(): void }>()
   #names = 0
 
-  constructor(attack: string, protocol: AttackProtocol<Client>, address: string) {
+  constructor(attack: string, protocol: AttackProtocol<Client>, endpoint: Endpoint) {
     this.protocol = protocol
-    this.address = address
+    this.endpoint = endpoint
     this.#prefix = `${attack}/${protocol.name}`
   }
 
-  connect(address = this.address): Client {
-    return this.own(this.protocol.connect(address))
+  connect(address = this.endpoint.address): Client {
+    return this.own(this.protocol.connect({ ...this.endpoint, address }))
   }
 
   /** Closes it when the attack is over. */

@@ -7,20 +7,24 @@ const NAMES = Object.keys(ATTACKS)
 
 const program = new Command('npm run attack --')
   .description(
-    'Starts three nodes on this machine, and loads the leader with greedy, buggy and slow clients while a well-behaved\n' +
-      'one takes and releases a lock. Shows the effect on that client and on the nodes. Exits with 1 if it lost its\n' +
+    'Starts three nodes on this machine, and loads the leader with greedy, buggy and slow clients while well-behaved\n' +
+      'ones hold locks in every protocol. Shows the effect on those and on the nodes. Exits with 1 if one lost its\n' +
       'session, the leader was deposed, a process of a node ended, or an attack could not do its work.',
   )
   .argument('[names...]', `which attacks; all by default: ${NAMES.join(', ')}`)
+  .option('--tls', 'use TLS with client certificates', false)
   .option('--json <file>', 'also write the figures to this file')
   .action(attackAll)
 
 await program.parseAsync()
 
-async function attackAll(names: readonly string[], { json }: { readonly json?: string }): Promise<void> {
+async function attackAll(
+  names: readonly string[],
+  { json, tls }: { readonly json?: string; readonly tls: boolean },
+): Promise<void> {
   const unknown = names.find((name) => !NAMES.includes(name))
   if (unknown !== undefined) program.error(`"${unknown}" is not an attack; there are ${NAMES.join(', ')}`)
-  await using target = await AttackTarget.start()
+  await using target = await AttackTarget.start(tls)
   const results: Record<string, AttackResult> = {}
   for (const name of names.length === 0 ? NAMES : names) {
     const attack = ATTACKS[name]!

@@ -5,12 +5,14 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { NodeWatch, startWatched } from '../bench/node-watch.js'
 import type { Attack } from './attack.js'
 import { Attacker, times } from './attacker.js'
-import type { BystanderReport } from './bystander.js'
-import { NATIVE } from './clients/protocols.js'
+import type { BystanderPlan, BystanderReport } from './bystander.js'
+import type { Endpoint } from './clients/endpoint.js'
+import { type AttackProtocol, NATIVE, PROTOCOLS } from './clients/protocols.js'
 
 /** As in a container of 512 MiB. The gateway then has its lowest ceiling. */
 const NODE_OPTIONS = '--max-old-space-size=256'
-const BYSTANDER = 'bystander'
+/** That of the attackers is longer than any attack, so that they need not renew. */
+const TTL_MS = { bystander: 5_000, attacker: 60_000 } as const
 /** Longer than the TTL of the bystander. On a slow machine, an attack goes on until it has done its work. */
 const ATTACK_MS = { min: 6_000, max: 40_000 } as const
 const REPORT_MS_MAX = 60_000
@@ -29,23 +31,26 @@ export interface AttackResult {
   readonly problems: readonly string[]
 }
 
-/** A cluster of three nodes on this machine with a well-behaved client, for one attack after the other. */
+/** A cluster of three nodes on this machine with well-behaved clients, for one attack after the other. */
 export class AttackTarget implements AsyncDisposable {
   readonly #cluster: LocalCluster
   readonly #bystander: ChildProcess
 
-  private constructor(cluster: LocalCluster) {
+  private constructor(cluster: LocalCluster, leader: number) {
     this.#cluster = cluster
-    this.#bystander = fork(new URL('./bystander.js', import.meta.url), [cluster.addresses, BYSTANDER], {
+    const plan: BystanderPlan = {
+      library: { address: cluster.addresses, tls: cluster.tls, ttlMs: TTL_MS.bystander },
+      endpoints: PROTOCOLS.map((protocol) => this.#endpoint(protocol, leader, TTL_MS.bystander)),
+    }
+    this.#bystander = fork(new URL('./bystander.js', import.meta.url), [JSON.stringify(plan)], {
       execArgv: [],
     })
   }
 
-  static async start(): Promise<AttackTarget> {
-    const cluster = await LocalCluster.create({ hasRedis: true })
+  static async start(isSecure: boolean): Promise<AttackTarget> {
+    const cluster = await LocalCluster.create({ hasRedis: true, isSecure })
     await startWatched(cluster, { NODE_OPTIONS })
-    await cluster.settled()
-    return new AttackTarget(cluster)
+    return new AttackTarget(cluster, (await cluster.settled()).id - 1)
   }
 
   /** Attacks the leader, and then ends the sessions that the attack has left. Both are measured. */
@@ -53,12 +58,12 @@ export class AttackTarget implements AsyncDisposable {
     const cluster = this.#cluster
     const leader = (await cluster.leader()).id - 1
     const attackers = attack.protocols.map(
-      (protocol) => new Attacker(name, protocol, protocol.addressesIn(cluster)[leader]!),
+      (protocol) => new Attacker(name, protocol, this.#endpoint(protocol, leader)),
     )
     await this.#report()
     const watch = new NodeWatch(cluster)
     await perform(attack, attackers)
-    await this.#endSessions(cluster.clientAddresses[leader]!)
+    await this.#endSessions(this.#endpoint(NATIVE, leader))
     const bystander = await this.#report()
     const nodes = watch.stop()
     const [countMin, unit] = attack.work
@@ -70,7 +75,7 @@ export class AttackTarget implements AsyncDisposable {
       coreMiB: Math.max(...nodes.map(({ memoryMaxMiB }) => memoryMaxMiB)),
       gatewayMiB: Math.max(...nodes.map(({ gatewayMaxMiB }) => gatewayMaxMiB)),
       problems: [
-        ...(bystander.sessionsLost > 0 ? ['the bystander has lost its session'] : []),
+        ...new Set(bystander.lost.map((client) => `the ${client} bystander has lost its lock`)),
         ...(watch.elections() > 0 ? ['the leader was deposed'] : []),
         ...nodes.filter(({ isRunning }) => !isRunning).map(({ node }) => `node ${node} has ended`),
         ...watch.gatewayEnds().map((reason) => `a gateway has ended: ${reason}`),
@@ -88,19 +93,23 @@ export class AttackTarget implements AsyncDisposable {
     await this.#cluster.stop()
   }
 
+  #endpoint(protocol: AttackProtocol, node: number, ttlMs: number = TTL_MS.attacker): Endpoint {
+    return { address: protocol.addressesIn(this.#cluster)[node]!, tls: this.#cluster.tls, ttlMs }
+  }
+
   async #report(): Promise<BystanderReport> {
     this.#bystander.send('report')
     const [report] = await once(this.#bystander, 'message', { signal: AbortSignal.timeout(REPORT_MS_MAX) })
     return report
   }
 
-  /** Resolves when only the session of the bystander is left, or the node has had its time. */
-  async #endSessions(address: string): Promise<void> {
+  /** Resolves when only the sessions of the bystanders are left, or the node has had its time. */
+  async #endSessions(endpoint: Endpoint): Promise<void> {
     for (const endMs = performance.now() + ATTACK_MS.max; performance.now() < endMs; ) {
-      const client = NATIVE.connect(address)
+      const client = NATIVE.connect(endpoint)
       try {
         const { sessions } = await client.call('listSessions', { pageSize: 1_000 })
-        const left = sessions.filter(({ label }) => label !== BYSTANDER)
+        const left = sessions.filter(({ ttlMs }) => ttlMs !== TTL_MS.bystander)
         if (left.length === 0) return
         await times(left.length, (k) => client.call('endSession', { id: left[k]!.id }))
       } catch {

@@ -2,11 +2,13 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { ATTACKS } from '../../scripts/attack/attacks.js'
 import { AttackTarget } from '../../scripts/attack/target.js'
+import { effort } from '../soak.js'
 
 describe('no session is lost, no leader is deposed and no process of a node ends', () => {
   let target: AttackTarget
   before(async () => {
-    target = await AttackTarget.start()
+    // With TLS in CI, and without it in the tier soak.
+    target = await AttackTarget.start(effort(true, false))
   })
   after(() => target?.[Symbol.asyncDispose]())
 

@@ -5,16 +5,15 @@ import { type Attacker, times } from '../attacker.js'
 import type { ContractClient } from '../clients/contract-client.js'
 import { frozenReader } from '../clients/frozen-reader.js'
 import type { LockClient } from '../clients/lock-client.js'
-import { ETCD, GRPC, JSON_CALLS, NATIVE, REDIS } from '../clients/protocols.js'
+import { GRPC, JSON_CALLS, NATIVE, PROTOCOLS } from '../clients/protocols.js'
 
-const ALL = [GRPC, NATIVE, JSON_CALLS, ETCD, REDIS]
 const LARGE_DATA = 'x'.repeat(12_000)
 /** With large data, they fill a page of a listing. */
 const LISTED_NAMES = 24
 
 export const flood: Attack = {
   summary: '4 connections take up to 10,000 locks, 300 at a time on each, and release none',
-  protocols: ALL,
+  protocols: PROTOCOLS,
   work: [50, 'locks'],
   run: (attacker) => {
     const clients = Array.from({ length: 4 }, () => attacker.connect())
@@ -28,7 +27,7 @@ export const flood: Attack = {
 
 export const pageFlood: Attack = {
   summary: '100 of the largest responses are requested at a time',
-  protocols: ALL,
+  protocols: PROTOCOLS,
   work: [5, 'responses'],
   run: async (attacker) => {
     const read = await largeRead(attacker)
@@ -42,11 +41,11 @@ export const pageFlood: Attack = {
 
 export const unreadReplies: Attack = {
   summary: '4 connections each request 500 of the largest responses, and read none',
-  protocols: ALL,
+  protocols: PROTOCOLS,
   work: [4, 'connections with unread responses'],
   run: async (attacker) => {
     const read = await largeRead(attacker)
-    const proxy = attacker.own(await frozenReader(attacker.address))
+    const proxy = attacker.own(await frozenReader(attacker.endpoint.address))
     const clients = Array.from({ length: 4 }, () => attacker.connect(proxy.address))
     await Promise.all(clients.map((client) => attacker.insist(() => read(client))))
     proxy.freeze()
@@ -79,7 +78,7 @@ export const waitingRequests: Attack<ContractClient> = {
 
 export const manyConnections: Attack = {
   summary: 'up to 400 connections each take a lock, and stay open',
-  protocols: ALL,
+  protocols: PROTOCOLS,
   work: [100, 'connections'],
   run: (attacker) =>
     attacker.repeat(50, async () => {
@@ -91,7 +90,7 @@ export const manyConnections: Attack = {
 
 export const closedConnections: Attack = {
   summary: '50 workers connect for each of up to 1,000 locks, and leave their sessions to expire',
-  protocols: ALL,
+  protocols: PROTOCOLS,
   work: [50, 'connections'],
   run: (attacker) =>
     attacker.repeat(50, async () => {

@@ -5,13 +5,7 @@ import {
   type NumberedRequest,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../../src/protocol/methods.js'
-import {
-  ATTACKER_TTL_MS,
-  CANCELLED,
-  type CallLimits,
-  DISCONNECTED,
-  type WaitingClient,
-} from './lock-client.js'
+import { CANCELLED, type CallLimits, DISCONNECTED, type Holding, type WaitingClient } from './lock-client.js'
 
 const SLOTS = 65_536
 const NOTHING = Buffer.alloc(0)
@@ -100,10 +94,12 @@ export interface StreamedSession {
 /** A client of lockkeeper.proto. Its unary calls share one session. */
 export class ContractClient implements WaitingClient {
   readonly #wire: Wire
-  readonly #session = remembered(() => this.call('openSession', { ttlMs: ATTACKER_TTL_MS }))
+  readonly #ttlMs: number
+  readonly #session = remembered(() => this.call('openSession', { ttlMs: this.#ttlMs }))
   #requests = 0
 
-  constructor(wire: Wire) {
+  constructor(wire: Wire, ttlMs: number) {
+    this.#ttlMs = ttlMs
     this.#wire = wire
   }
 
@@ -117,11 +113,11 @@ export class ContractClient implements WaitingClient {
     return callOver(this.#wire, method, fields, limits, onEach)
   }
 
-  take(name: string, data = ''): Promise<unknown> {
+  take(name: string, data = ''): Promise<Holding> {
     return this.#acquire({ names: [name], data, ifAvailable: true })
   }
 
-  wait(name: string, limits?: CallLimits): Promise<unknown> {
+  wait(name: string, limits?: CallLimits): Promise<Holding> {
     return this.#acquire({ names: [name] }, limits)
   }
 
@@ -135,7 +131,7 @@ export class ContractClient implements WaitingClient {
 
   /** Opens a further session. */
   attach(onReply: (reply: NumberedReply) => void): Promise<StreamedSession> {
-    const hello = { session: { id: 0, key: randomKey() }, ttlMs: ATTACKER_TTL_MS, label: '', clusterId: '' }
+    const hello = { session: { id: 0, key: randomKey() }, ttlMs: this.#ttlMs, label: '', clusterId: '' }
     return new Promise((resolve, reject) => {
       let ending: unknown
       let interrupt = (_: unknown): void => undefined
@@ -164,9 +160,13 @@ export class ContractClient implements WaitingClient {
     this.#wire.close()
   }
 
-  async #acquire(fields: Partial<RequestTo<'acquire'>>, limits?: CallLimits): Promise<unknown> {
+  async #acquire(fields: Partial<RequestTo<'acquire'>>, limits?: CallLimits): Promise<Holding> {
     const { session } = await this.#session()
-    const seq = ++this.#requests
-    return await this.call('acquire', { ...fields, session, slot: seq % SLOTS, seq }, limits)
+    const numbers = () => ({ session, slot: ++this.#requests % SLOTS, seq: this.#requests })
+    const { token } = await this.call('acquire', { ...fields, ...numbers() }, limits)
+    return {
+      extend: () => this.call('keepAlive', { session }),
+      release: () => this.call('release', { ...numbers(), token }),
+    }
   }
 }

@@ -1,7 +1,8 @@
 import * as etcd from '../../../src/gateway/etcd/wire/etcd.js'
 import { callOver, remembered, type WireMethod } from './contract-client.js'
+import type { Endpoint } from './endpoint.js'
 import { GrpcWire } from './grpc.js'
-import { ATTACKER_TTL_MS, type CallLimits, type WaitingClient } from './lock-client.js'
+import { type CallLimits, type Holding, NOT_HELD, type WaitingClient } from './lock-client.js'
 
 interface EtcdCodec<Message> {
   decode(bytes: Uint8Array): Message
@@ -10,6 +11,9 @@ interface EtcdCodec<Message> {
 
 const GRANT = method('etcdserverpb.Lease/LeaseGrant', etcd.EtcdGrantRequest, etcd.EtcdLeaseResponse)
 const LOCK = method('v3lockpb.Lock/Lock', etcd.EtcdContendRequest, etcd.EtcdLockResponse)
+const UNLOCK = method('v3lockpb.Lock/Unlock', etcd.EtcdUnlockRequest, etcd.EtcdHeaderResponse)
+/** This stream is used like a unary call: one request, and one response. */
+const RENEW = method('etcdserverpb.Lease/LeaseKeepAlive', etcd.EtcdLeaseRequest, etcd.EtcdLeaseResponse)
 const CAMPAIGN = method('v3electionpb.Election/Campaign', etcd.EtcdContendRequest, etcd.EtcdCampaignResponse)
 const LEADER = method('v3electionpb.Election/Leader', etcd.EtcdLeaderRequest, etcd.EtcdLeaderResponse)
 const OBSERVE = { ...LEADER, path: '/v3electionpb.Election/Observe', responseStream: true }
@@ -17,20 +21,27 @@ const OBSERVE = { ...LEADER, path: '/v3electionpb.Election/Observe', responseStr
 /** A client of etcd's Lock and Election services. */
 export class EtcdLockClient implements WaitingClient {
   readonly #wire: GrpcWire
-  readonly #lease = remembered(() => callOver(this.#wire, GRANT, { ttl: `${ATTACKER_TTL_MS / 1_000}` }))
+  readonly #ttl: string
+  readonly #lease = remembered(() => this.#grant())
 
-  constructor(address: string) {
-    this.#wire = new GrpcWire(address)
+  constructor(endpoint: Endpoint) {
+    this.#wire = new GrpcWire(endpoint, endpoint.token ? { token: endpoint.token } : {})
+    this.#ttl = `${endpoint.ttlMs / 1_000}`
   }
 
-  async take(name: string, data = ''): Promise<unknown> {
-    const { id: lease } = await this.#lease()
-    return await callOver(this.#wire, CAMPAIGN, { name: Buffer.from(name), lease, value: Buffer.from(data) })
+  async take(name: string, data = ''): Promise<Holding> {
+    const lease = await this.#lease()
+    const request = { name: Buffer.from(name), lease, value: Buffer.from(data) }
+    return this.#holding(lease, (await callOver(this.#wire, CAMPAIGN, request)).leader!.key)
   }
 
-  /** A lease waits for a name only once, so the node makes one for each call. */
-  wait(name: string, limits?: CallLimits): Promise<unknown> {
-    return callOver(this.#wire, LOCK, { name: Buffer.from(name) }, limits)
+  /** A lease waits for a name only once, so each call has its own. */
+  async wait(name: string, limits?: CallLimits): Promise<Holding> {
+    const lease = await this.#grant()
+    return this.#holding(
+      lease,
+      (await callOver(this.#wire, LOCK, { name: Buffer.from(name), lease }, limits)).key,
+    )
   }
 
   read(_prefix: string, names: readonly string[]): Promise<unknown> {
@@ -43,6 +54,19 @@ export class EtcdLockClient implements WaitingClient {
 
   close(): void {
     this.#wire.close()
+  }
+
+  async #grant(): Promise<string> {
+    return (await callOver(this.#wire, GRANT, { ttl: this.#ttl })).id
+  }
+
+  #holding(id: string, key: Buffer): Holding {
+    return {
+      extend: async () => {
+        if ((await callOver(this.#wire, RENEW, { id })).ttl === 0) throw NOT_HELD
+      },
+      release: () => callOver(this.#wire, UNLOCK, { key }),
+    }
   }
 }
 

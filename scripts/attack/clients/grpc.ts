@@ -1,6 +1,9 @@
 import type { EventEmitter } from 'node:events'
-import { Client, credentials, type StatusObject, status } from '@grpc/grpc-js'
+import { checkServerIdentity, type PeerCertificate } from 'node:tls'
+import { Client, credentials, Metadata, type StatusObject, status } from '@grpc/grpc-js'
+import { hostOf } from '../../../src/platform/dns/names.js'
 import type { Wire, WireCall, WireListener, WireMethod } from './contract-client.js'
+import { type Endpoint, secureContextOf } from './endpoint.js'
 import { CallFailure, DEADLINE, DISCONNECTED } from './lock-client.js'
 
 type SurfaceCall = EventEmitter & { cancel(): void }
@@ -10,16 +13,26 @@ const OPTIONS = {
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_channelz': 0,
   'grpc.enable_http_proxy': 0,
+  'grpc.ssl_target_name_override': 'localhost',
 }
 
 /** A channel of stock grpc-js. */
 export class GrpcWire implements Wire {
   readonly #client: Client
   readonly #calls = new Set<SurfaceCall>()
+  readonly #metadata: Metadata
   #isClosed = false
 
-  constructor(address: string) {
-    this.#client = new Client(address, credentials.createInsecure(), OPTIONS)
+  constructor({ address, tls }: Endpoint, headers: Record<string, string>) {
+    // TLS names a server only by a host name, and the certificates of a local cluster have its IP address.
+    const identity = {
+      checkServerIdentity: (_: string, shown: PeerCertificate) => checkServerIdentity(hostOf(address), shown),
+    }
+    const channel = tls
+      ? credentials.createFromSecureContext(secureContextOf(tls), identity)
+      : credentials.createInsecure()
+    this.#client = new Client(address, channel, OPTIONS)
+    this.#metadata = Metadata.fromHttp2Headers(headers)
   }
 
   open<Request, Response>(
@@ -45,13 +58,20 @@ export class GrpcWire implements Wire {
         this.#client.makeUnaryRequest(
           ...codec,
           request,
+          this.#metadata,
           options,
           (_, response) => response && onResponse(response),
         ),
       )
     if (!method.requestStream)
-      return begun(this.#client.makeServerStreamRequest(...codec, request, options).on('data', onResponse))
-    const stream = this.#client.makeBidiStreamRequest(...codec, options).on('data', onResponse)
+      return begun(
+        this.#client
+          .makeServerStreamRequest(...codec, request, this.#metadata, options)
+          .on('data', onResponse),
+      )
+    const stream = this.#client
+      .makeBidiStreamRequest(...codec, this.#metadata, options)
+      .on('data', onResponse)
     stream.write(request)
     return { ...begun(stream), send: (next) => new Promise((resolve) => stream.write(next, resolve)) }
   }

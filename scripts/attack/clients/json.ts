@@ -1,6 +1,7 @@
 import { Agent, request as post } from 'node:http'
 import { text } from 'node:stream/consumers'
 import type { Wire, WireCall, WireListener, WireMethod } from './contract-client.js'
+import { authorizationOf, type Endpoint, socketTo } from './endpoint.js'
 import { CallFailure, DEADLINE, DISCONNECTED } from './lock-client.js'
 
 /** HTTP/1 carries one call at a time, so this has a pool in place of one connection. */
@@ -8,13 +9,14 @@ const SOCKETS_MAX = 48
 
 /** Unary calls as JSON, on the admin port. Numbers of 64 bits come back as strings. */
 export class JsonWire implements Wire {
-  readonly #address: string
+  readonly #endpoint: Endpoint
   readonly #agent = new Agent({ keepAlive: true, maxSockets: SOCKETS_MAX })
   readonly #cancels = new Set<() => void>()
   #isClosed = false
 
-  constructor(address: string) {
-    this.#address = address
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint
+    this.#agent.createConnection = () => socketTo(endpoint)
   }
 
   open<Request, Response>(
@@ -24,8 +26,16 @@ export class JsonWire implements Wire {
     timeoutMs: number | undefined,
   ): WireCall<Request> {
     if (this.#isClosed) throw DISCONNECTED
-    const headers = { 'content-type': 'application/json', 'connect-timeout-ms': timeoutMs ?? 0 }
-    const call = post(`http://${this.#address}${path}`, { method: 'POST', agent: this.#agent, headers })
+    const headers = {
+      'content-type': 'application/json',
+      'connect-timeout-ms': timeoutMs ?? 0,
+      authorization: authorizationOf(this.#endpoint),
+    }
+    const call = post(`http://${this.#endpoint.address}${path}`, {
+      method: 'POST',
+      agent: this.#agent,
+      headers,
+    })
     const end = (failure?: CallFailure): void => {
       if (this.#cancels.delete(cancel)) onEnd(failure)
     }

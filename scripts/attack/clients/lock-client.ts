@@ -1,17 +1,23 @@
 /** What a client can do in every protocol. It has one connection, and a call that fails rejects with a `CallFailure`. */
 export interface LockClient {
   /** Takes a free name, and keeps it. */
-  take(name: string, data?: string): Promise<unknown>
+  take(name: string, data?: string): Promise<Holding>
+  /** Waits for a name, until it is granted or the call is over. */
+  wait(name: string, limits?: CallLimits): Promise<Holding>
   /** Reads the names with this prefix, or as many of them as fit one response. */
   read(prefix: string, names: readonly string[]): Promise<unknown>
   /** Its calls in progress fail. */
   close(): void
 }
 
-/** A client that can also wait and watch. */
+/** A lock that was granted. Both reject with `NOT_HELD` or `SESSION_EXPIRED` if it has been lost. */
+export interface Holding {
+  extend(): Promise<unknown>
+  release(): Promise<unknown>
+}
+
+/** A client that waits in queues, and can watch. */
 export interface WaitingClient extends LockClient {
-  /** Waits in the queue of a name, until it is granted or the call is over. */
-  wait(name: string, limits?: CallLimits): Promise<unknown>
   /** Rejects when the watch ends. */
   watch(name: string, onResponse: () => void, limits?: CallLimits): Promise<unknown>
 }
@@ -33,6 +39,4 @@ export class CallFailure {
 export const CANCELLED = new CallFailure('CANCELLED')
 export const DEADLINE = new CallFailure('DEADLINE')
 export const DISCONNECTED = new CallFailure('DISCONNECTED')
-
-/** Longer than any attack, so that no client has to renew. */
-export const ATTACKER_TTL_MS = 60_000
+export const NOT_HELD = new CallFailure('NOT_HELD')

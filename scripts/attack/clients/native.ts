@@ -1,25 +1,25 @@
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { systemClock } from '../../../src/platform/clock.js'
-import { hostOf, portOf } from '../../../src/platform/dns/names.js'
 import { CallFrameReader, CallFrameWriter, FRAME, PREFACE } from '../../../src/protocol/frames.js'
 import { CallStart, Refusal } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { codeOf } from '../../../src/protocol/refusal.js'
 import type { Wire, WireCall, WireListener, WireMethod } from './contract-client.js'
+import { authorizationOf, type Endpoint, socketTo } from './endpoint.js'
 import { CANCELLED, CallFailure, DEADLINE, DISCONNECTED } from './lock-client.js'
 
 const FRAME_BYTES_MAX = 64 * 1024 * 1024
 
 /** A connection of the native protocol, as docs/reference/native-protocol.md describes it. A call reconnects if need be. */
 export class NativeWire implements Wire {
-  readonly #address: string
+  readonly #endpoint: Endpoint
   readonly #calls = new Map<number, WireListener<Buffer>>()
   readonly #writer = new CallFrameWriter(systemClock, (bytes) => this.#socket?.write(bytes))
   #socket: Socket | undefined
   #lastNumber = 0
   #isClosed = false
 
-  constructor(address: string) {
-    this.#address = address
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint
   }
 
   open<Request, Response>(
@@ -47,7 +47,12 @@ export class NativeWire implements Wire {
       },
     })
     const name = method.path.split('/').at(-1)!
-    const start = { method: name, request: method.requestSerialize(request), timeoutMs, authorization: '' }
+    const start = {
+      method: name,
+      request: method.requestSerialize(request),
+      timeoutMs,
+      authorization: authorizationOf(this.#endpoint),
+    }
     this.#writer.add(FRAME.open, number, CallStart.encode(start).finish())
     return { cancel, send: (next) => this.#send(number, method.requestSerialize(next)) }
   }
@@ -58,7 +63,7 @@ export class NativeWire implements Wire {
   }
 
   #connect(): Socket {
-    const socket = connect({ host: hostOf(this.#address), port: portOf(this.#address), noDelay: true })
+    const socket = socketTo(this.#endpoint)
     const reader = new CallFrameReader(FRAME_BYTES_MAX, (type, number, payload) => {
       if (type === FRAME.message) this.#calls.get(number)?.onResponse(payload)
       else if (type === FRAME.end) this.#end(number, failureIn(payload))
