@@ -17,8 +17,8 @@ export const GATEWAY_LIMITS = {
   pausedAtCost: 64 * 1024,
   /** Beyond this cost, its new calls are refused. That stops what can't be paused: unary calls of gRPC. */
   refusedAtCost: 8 * MIB,
-  /** Between the end of the calls and of the connections, when a node stops: the last replies are still delivered. */
-  drainMs: 1_000,
+  /** A stopping node keeps a connection for this long, to complete its requests and deliver their replies. */
+  drainMs: 2_000,
 } as const
 
 /** The resident memory of a gateway without calls, and what a call of gRPC adds, with its garbage. */

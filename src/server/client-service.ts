@@ -73,7 +73,8 @@ export class ClientService {
       },
       setServing: (isServing) => gateway.setServing(isServing),
       stop: async () => {
-        frontEnd.stop()
+        await frontEnd.drain(() => gateway.drain())
+        // The admin port stays open. The gateway has passed on its last responses when it has answered once more.
         await gateway.drain()
         audit?.stop()
       },

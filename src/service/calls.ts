@@ -178,6 +178,9 @@ export class Calls {
         isGone: false,
         onQueued: (_: PendingRequest, claim: ClaimId): void => {
           call.removeTimeout()
+          call.isBrief = false
+          const refusal = this.#frontEnd.refusalOf(call)
+          if (refusal !== undefined) return call.refuse(refusal)
           if (context.attachments.waitingFor(claim) <= REQUESTS_PER_CLAIM_MAX) return
           request.leave()
           call.respond(context.replyQueue, refuseRepetition, resolve)

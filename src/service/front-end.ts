@@ -13,11 +13,17 @@ import type { ServiceContext } from './service-context.js'
 import { SessionStreams } from './session-streams.js'
 import { TopologyUpdates } from './topology-updates.js'
 
+/** After its ports have closed, a stopping node waits this long for the calls that are still in progress. */
+const LAST_CALLS_MS = 2_000
+const POLL_MS = 10
+
 /** A call in progress. */
 export interface OpenCall {
   readonly principal: ClientIdentity
   /** It needs a leader to continue. */
   readonly needsLeader: boolean
+  /** It waits only for the log or the leader, so a stopping node completes it. */
+  readonly isBrief?: boolean
   /** It goes on under a permission that was checked when it began. */
   readonly isWatch?: boolean
   /** A watch that has this checks its permission again by itself, and goes on. */
@@ -39,8 +45,7 @@ export class FrontEnd {
   readonly #leaderOutlook: LeaderOutlook
   readonly #topologyUpdates: TopologyUpdates
   #policyRevision = 0
-  #isStopping = false
-  #onDrained: () => void = () => undefined
+  #phase: 'serving' | 'draining' | 'stopped' = 'serving'
 
   constructor(readonly context: ServiceContext) {
     const topology = (): Topology => this.#routes()
@@ -57,10 +62,7 @@ export class FrontEnd {
       rates: this.rates,
       outgoing: new NodeBuffer(),
       openingRefusal: () => this.#openingRefusal(),
-      onOver: (stream) => {
-        this.#streams.delete(stream)
-        if (this.#streams.size === 0) this.#onDrained()
-      },
+      onOver: (stream) => this.#streams.delete(stream),
     }
     this.#leaderOutlook = new LeaderOutlook(context, (refusal) =>
       this.#calls.refuse(({ needsLeader }) => (needsLeader ? refusal : undefined)),
@@ -86,7 +88,7 @@ export class FrontEnd {
   /** A call begins to wait, and may be refused from now on. Returns how to end that. @throws RefusalError */
   enter(call: OpenCall): () => void {
     const refusal =
-      this.#refusal() ??
+      this.refusalOf(call) ??
       revocationOf(call.principal, this.context.replica.machine) ??
       (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
     if (refusal !== undefined) throw refusal
@@ -98,7 +100,7 @@ export class FrontEnd {
   attach(client: ClientStream): AttachedStream {
     const stream = new AttachedStream(this.#streamParts, client)
     this.#streams.add(stream)
-    const refusal = this.#refusal()
+    const refusal = this.refusalOf({})
     if (refusal !== undefined) stream.refuse(refusal)
     else if (this.#streams.size > this.context.streamsMax) {
       const message = `this node serves ${this.context.streamsMax} streams already; try another node`
@@ -175,27 +177,42 @@ export class FrontEnd {
 
   /** Resolves when all streams have left, as clients do when another node leads; or after this time. */
   untilDrained(withinMs: number): Promise<void> {
-    if (this.#streams.size === 0) return Promise.resolve()
-    return new Promise((resolve) => {
-      const timer = this.context.clock.after(withinMs, resolve)
-      this.#onDrained = () => {
-        timer.cancel()
-        resolve()
-      }
-    })
+    return this.#untilEmpty(this.#streams, withinMs)
+  }
+
+  /**
+   * An orderly stop. Streams and calls that wait are sent to another node at once, and all other calls are completed. New
+   * ones are accepted until the ports have closed, because one command of an adapter takes several calls.
+   */
+  async drain(closePorts: () => Promise<void>): Promise<void> {
+    const refusal = stoppingRefusal()
+    this.#phase = 'draining'
+    this.#refuseStreams(() => refusal)
+    this.#calls.refuse(({ isBrief }) => (isBrief ? undefined : refusal))
+    await closePorts()
+    this.#phase = 'stopped'
+    await this.#untilEmpty(this.#calls, LAST_CALLS_MS)
+    this.stop()
   }
 
   /** Sends all clients to another node. */
   stop(): void {
-    this.#isStopping = true
+    this.#phase = 'stopped'
     this.#leaderOutlook.stop()
     this.#refuseAll(stoppingRefusal())
   }
 
-  #refusal(): RefusalError | undefined {
-    if (this.#isStopping) return stoppingRefusal()
+  /** Why this node does not serve such a call now; undefined if it does. */
+  refusalOf({ isBrief }: Pick<OpenCall, 'isBrief'>): RefusalError | undefined {
+    if (this.#phase === 'stopped' || (this.#phase === 'draining' && !isBrief)) return stoppingRefusal()
     const { directory, nodeId } = this.context
     return directory.isMember ? undefined : notMemberRefusal(nodeId)
+  }
+
+  async #untilEmpty(open: { readonly size: number }, withinMs: number): Promise<void> {
+    const { clock } = this.context
+    for (const endMs = clock.nowMs() + withinMs; open.size > 0 && clock.nowMs() < endMs; )
+      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve))
   }
 
   #openingRefusal(): RefusalError | undefined {

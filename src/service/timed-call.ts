@@ -23,6 +23,7 @@ interface WaitingCall {
 /** A call that waits for the cluster, as long as its caller's deadline leaves time to refuse it. */
 export class TimedCall implements OpenCall {
   readonly needsLeader = true
+  isBrief = true
   readonly principal: ClientIdentity
   readonly #connection: unknown
   readonly #replyQueue: WorkQueue

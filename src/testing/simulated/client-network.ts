@@ -56,8 +56,7 @@ export class ClientNetwork {
       setServing: () => undefined,
       stop: async () => {
         this.#serving.delete(host)
-        frontEnd.stop()
-        await this.#drained(host, process)
+        await frontEnd.drain(() => this.#drained(host, process))
         this.gone(host)
       },
     }
