@@ -4,6 +4,8 @@ import http2 from 'node:http2'
 import { connect as dial } from 'node:net'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { connect } from '../../src/client/index.js'
+import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
+import { RawRedisClient } from '../gateway/redis/raw-client.js'
 import { OneNode, until } from './one-node.js'
 import { PLAIN_CLAIM } from './plain.js'
 import { acquire, helloOf, newKey, RawStream, tokenOf } from './raw-stream.js'
@@ -90,4 +92,19 @@ describe('an orderly stop', () => {
     assert.ok(lock.state === 'held' || lock.state === 'unsure')
     assert.equal(lock.signal.aborted, false)
   })
+})
+
+it('an orderly stop lets a Redis client complete the transaction that it has begun', async (t) => {
+  const [redis] = await freeAddresses(1)
+  const node = await OneNode.start(1, { redis })
+  t.after(() => node.stop())
+  using idle = await RawRedisClient.connect(redis)
+  using client = await RawRedisClient.connect(redis)
+  for (const command of ['SET a mine NX', 'WATCH a']) assert.equal(await client.line(command), '+OK')
+  const stopped = node.stopNode()
+  await idle.closed
+  const replies = []
+  for (const command of ['GET a', 'MULTI', 'DEL a', 'EXEC']) replies.push(await client.line(command))
+  assert.deepEqual(replies, ['$4 mine', '+OK', '+QUEUED', '*1 :1'])
+  await Promise.all([client.closed, stopped])
 })

@@ -26,6 +26,10 @@ export class Multi {
     return this.#queued !== undefined
   }
 
+  get hasBegun(): boolean {
+    return this.isOpen || this.#watched.size > 0
+  }
+
   /** Whatever follows a WATCH runs after it, also on other keys: the watched key may guard those. */
   withWatched(names: readonly string[]): readonly string[] {
     return this.#watched.size === 0 ? names : [...this.#watched.keys(), ...names]

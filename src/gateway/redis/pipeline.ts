@@ -27,6 +27,8 @@ export class PipelinedJob {
 
 export interface CommandHandler {
   readonly version: RespVersion
+  /** True from WATCH or MULTI until the end of that transaction. */
+  readonly isInTransaction: boolean
   /** May throw a `RespError`. */
   handle(words: CommandWords): RespReply | PipelinedJob
   /** The replies that wait for earlier ones have grown by this much, or have shrunk. */
@@ -57,6 +59,7 @@ export class Pipeline {
   #isBlocked = false
   #isDue = false
   #hasInputEnded = false
+  #isDraining = false
   #isEnding = false
   #isNodeDown = false
 
@@ -78,6 +81,12 @@ export class Pipeline {
     socket.on('drain', () => this.#advanceSoon())
     socket.on('error', () => socket.destroy())
     socket.resume()
+  }
+
+  /** Ends after the commands that have arrived, and the rest of a transaction that has begun. */
+  drain(): void {
+    this.#isDraining = true
+    this.#advanceSoon()
   }
 
   /** Starts no further command, and closes the connection after the replies to the others. */
@@ -111,7 +120,8 @@ export class Pipeline {
     this.#write()
     let needsInput = false
     while (!needsInput && this.#mayStart()) needsInput = !this.#slice.spend(() => this.#startNext())
-    if (needsInput && this.#hasInputEnded) this.#isEnding = true
+    const expectsNoMore = this.#hasInputEnded || (this.#isDraining && !this.#handler.isInTransaction)
+    if (needsInput && expectsNoMore) this.#isEnding = true
     if (needsInput || this.#isEnding) socket.resume()
     else socket.pause()
     if (this.#places[0]?.encoded !== undefined || this.#slice.pause !== undefined) this.#advanceSoon()

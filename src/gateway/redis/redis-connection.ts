@@ -93,9 +93,13 @@ export class RedisConnection implements CommandHandler {
     socket.once('close', () => options.monitor.unsubscribe(this.#onNodeLost))
   }
 
-  /** Closes the connection after the replies to the commands that have begun. */
-  end(): void {
-    this.#pipeline.end()
+  get isInTransaction(): boolean {
+    return this.#multi.hasBegun
+  }
+
+  /** Closes the connection when its work in progress is done. */
+  drain(): void {
+    this.#pipeline.drain()
   }
 
   hold(bytes: number): void {
@@ -212,7 +216,7 @@ export class RedisConnection implements CommandHandler {
   }
 
   #quit(): RespReply {
-    this.end()
+    this.#pipeline.end()
     return OK
   }
 

@@ -34,7 +34,7 @@ export function redisListener(parts: GatewayParts, own: string, health: NodeHeal
         swap: (request, authorization) => client.call('swap', request, authorization),
       },
     })
-    accepted.onDrain = () => connection.end()
+    accepted.onDrain = () => connection.drain()
     accepted.socket.once('close', () => client.close())
   }
 
