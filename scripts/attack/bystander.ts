@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from '../../src/client/index.js'
 import { quantile } from '../bench/quantile.js'
 import type { Endpoint } from './clients/endpoint.js'
-import type { CallFailure, Holding, LockClient } from './clients/lock-client.js'
+import type { CallFailure, GrantedLock, LockClient } from './clients/lock-client.js'
 import { PROTOCOLS } from './clients/protocols.js'
 
 export interface BystanderPlan {
@@ -54,7 +54,7 @@ for (;;) {
 
 /** Renews a lock three times in each TTL. The returned function resolves after one more renewal. */
 async function keepLock(protocol: string, client: LockClient): Promise<() => Promise<void>> {
-  const holding: Holding = await client.take(`bystander-${protocol}`)
+  const holding: GrantedLock = await client.take(`bystander-${protocol}`)
   const renew = async (): Promise<void> => {
     try {
       await holding.extend()

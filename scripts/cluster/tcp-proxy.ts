@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { parseAddress } from '../../src/platform/address.js'
+import { parseAddress } from '../../src/platform/net/address.js'
 
 const HOST = '127.0.0.1'
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { clusterSchema } from '../../src/platform/config-schema.js'
+import { clusterSchema } from '../../src/platform/config/config-schema.js'
 import { type Cells, count, table } from '../generate/markdown.js'
 
 type KeySchema = z.core.JSONSchema.JSONSchema
@@ -11,7 +11,7 @@ export function configurationPage(): string {
   )
   return `# Configuration
 
-\`npm run generate\` writes this page from \`src/platform/config-schema.ts\`.
+\`npm run generate\` writes this page from \`src/platform/config/config-schema.ts\`.
 
 A node reads one YAML file when it starts: \`lockkeeper serve --config FILE --node ID\`. All nodes can have the same file, and
 [three.yaml](../../cluster-configs/three.yaml) is an example. An unknown key or an invalid value stops the node with exit code 78, and

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { InvalidArgumentError } from 'commander'
-import { durationText } from '../client/durations.js'
+import { durationText } from '../client/time/durations.js'
 import { checkData, checkText } from '../machine/commands/fields.js'
 import { LIMITS } from '../machine/commands/limits.js'
 import type { Refused } from '../machine/commands/refusals.js'

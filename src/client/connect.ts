@@ -2,11 +2,11 @@ import { random } from '../platform/random.js'
 import { createConnector } from './connector.js'
 import { Keeper } from './keeper.js'
 import { assertKnown } from './known-options.js'
+import { warnIfNeverClosed } from './lifecycle/unclosed.js'
 import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { startBackgroundRenewer } from './renewal/background-renewer-thread.js'
 import { processClock, processLabel } from './system.js'
-import { warnIfNeverClosed } from './unclosed.js'
 
 /**
  * Connects to a cluster and opens a session.

@@ -14,10 +14,8 @@ export type {
   TopologyMember,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
 export { connect, connectWith } from './connect.js'
-export { type CronTaskOptions, cronTask } from './cron-task.js'
 export type { ListedSession as SessionState, TopologyInfo as Topology } from './deprecated/fields.js'
 export type * from './deprecated/types.js'
-export type { Duration } from './durations.js'
 export {
   ConnectError,
   DeadlockError,
@@ -36,10 +34,9 @@ export {
 } from './errors.js'
 export type { KeeperEvent, KeeperLogger } from './events.js'
 export type { AcquireEvent, Keeper, SessionInfo } from './keeper.js'
-export { type Liveness, liveness } from './liveness.js'
-export { assertHeld, type CurrentLock, currentLock, runInLockContext } from './lock-context.js'
+export { type Liveness, liveness } from './lifecycle/liveness.js'
+export { releaseOnShutdown } from './lifecycle/shutdown.js'
 export type { ConnectOptions } from './options.js'
-export { type Outcome, type OutcomeReport, outcomeOf } from './outcome.js'
 export type {
   BackgroundRenewerOwner,
   BackgroundRenewerThread,
@@ -52,12 +49,13 @@ export type {
   Reads,
   RenewalChannel,
 } from './ports.js'
-export type { ArrivalOptions } from './primitives/arrivals.js'
-export type { Barrier, EnterOptions } from './primitives/barrier.js'
 export type { ClaimOptions } from './primitives/claim-options.js'
-export type { CountDown } from './primitives/count-down.js'
-export type { CampaignOptions, Election, LeaderEvent } from './primitives/election.js'
-export type { ExportedLock, ExportOptions } from './primitives/exported-lock.js'
+export type { CampaignOptions, Election, LeaderEvent } from './primitives/elections/election.js'
+export type { LeadOptions } from './primitives/elections/lead.js'
+export type { Candidate, Leadership } from './primitives/elections/leadership.js'
+export type { ArrivalOptions } from './primitives/groups/arrivals.js'
+export type { Barrier, EnterOptions } from './primitives/groups/barrier.js'
+export type { CountDown } from './primitives/groups/count-down.js'
 export type {
   Group,
   GroupEvent,
@@ -66,24 +64,26 @@ export type {
   MemberEvent,
   MembersEvent,
   Membership,
-} from './primitives/group.js'
+} from './primitives/groups/group.js'
 export type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './primitives/held.js'
-export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/interventions.js'
-export type { Jsonified } from './primitives/jsonified.js'
-export type { LeadOptions } from './primitives/lead.js'
-export type { Candidate, Leadership } from './primitives/leadership.js'
-export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/lock.js'
-export type { Mutex, MutexKey } from './primitives/mutex.js'
-export type { OnceOptions } from './primitives/once.js'
+export type { ExportedLock, ExportOptions } from './primitives/locks/exported-lock.js'
+export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/locks/interventions.js'
+export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/locks/lock.js'
+export type { Mutex, MutexKey } from './primitives/locks/mutex.js'
+export type { PermitOptions, Permits, Semaphore, SemaphoreOptions } from './primitives/locks/semaphore.js'
+export type { Jsonified } from './primitives/once/jsonified.js'
+export type { OnceOptions } from './primitives/once/once.js'
+export { NoResultError } from './primitives/once/stored-result.js'
 export { RetriesExhaustedError } from './primitives/retry.js'
-export type { Schedule, ScheduledRun, ScheduleOptions } from './primitives/schedule.js'
-export type { PermitOptions, Permits, Semaphore, SemaphoreOptions } from './primitives/semaphore.js'
-export { NoResultError } from './primitives/stored-result.js'
+export type { Schedule, ScheduledRun, ScheduleOptions } from './primitives/schedules/schedule.js'
 export type { WaitOptions } from './primitives/wait-options.js'
 export type { ClaimInfo, InterventionInfo, NameInfo, NodeInfo, ReserveInfo } from './reading/info.js'
 export type { ClaimList } from './reading/reads.js'
 export type { Subscriber } from './reading/subscribe.js'
 export type { ChangeEvent, StateEvent, WatchEvent, WatchOptions } from './reading/watch.js'
 export type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
-export { type RunLockedOptions, runLocked } from './run-locked.js'
-export { releaseOnShutdown } from './shutdown.js'
+export type { Duration } from './time/durations.js'
+export { type CronTaskOptions, cronTask } from './work/cron-task.js'
+export { assertHeld, type CurrentLock, currentLock, runInLockContext } from './work/lock-context.js'
+export { type Outcome, type OutcomeReport, outcomeOf } from './work/outcome.js'
+export { type RunLockedOptions, runLocked } from './work/run-locked.js'

@@ -1,17 +1,17 @@
-import { CloseSignals } from './close-signals.js'
 import type { DeprecatedExpiry, ListedSession } from './deprecated/fields.js'
 import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.js'
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
+import { CloseSignals } from './lifecycle/close-signals.js'
 import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { type AcquireOutcome, acquire, heldOf } from './primitives/acquire.js'
-import { Barrier } from './primitives/barrier.js'
-import { CountDown } from './primitives/count-down.js'
-import { Election } from './primitives/election.js'
-import { Group } from './primitives/group.js'
-import { adoptLock, exportLock } from './primitives/handoff.js'
+import { Election } from './primitives/elections/election.js'
+import { Barrier } from './primitives/groups/barrier.js'
+import { CountDown } from './primitives/groups/count-down.js'
+import { Group } from './primitives/groups/group.js'
 import { callSafely, type Held } from './primitives/held.js'
+import { adoptLock, exportLock } from './primitives/locks/handoff.js'
 import {
   forceRelease,
   type HolderOptions,
@@ -20,8 +20,7 @@ import {
   resume,
   type SuspendOptions,
   suspend,
-} from './primitives/interventions.js'
-import type { Jsonified } from './primitives/jsonified.js'
+} from './primitives/locks/interventions.js'
 import {
   HeldLock,
   type Lock,
@@ -31,12 +30,13 @@ import {
   tryLock,
   type WaitingLockOptions,
   waitForLock,
-} from './primitives/lock.js'
-import { Mutex } from './primitives/mutex.js'
-import { type OnceOptions, once } from './primitives/once.js'
+} from './primitives/locks/lock.js'
+import { Mutex } from './primitives/locks/mutex.js'
+import { Semaphore, type SemaphoreOptions } from './primitives/locks/semaphore.js'
+import type { Jsonified } from './primitives/once/jsonified.js'
+import { type OnceOptions, once } from './primitives/once/once.js'
 import { withRetries } from './primitives/retry.js'
-import { Schedule, type ScheduledRun, type ScheduleOptions } from './primitives/schedule.js'
-import { Semaphore, type SemaphoreOptions } from './primitives/semaphore.js'
+import { Schedule, type ScheduledRun, type ScheduleOptions } from './primitives/schedules/schedule.js'
 import type { ClaimInfo, NameInfo, NodeInfo } from './reading/info.js'
 import { type ClaimList, Reader } from './reading/reads.js'
 import type { WatchEvent, WatchOptions } from './reading/watch.js'

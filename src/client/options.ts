@@ -1,10 +1,10 @@
 import { srvNameOf } from '../platform/dns/names.js'
 import { addressProblem, plainAddresses } from '../platform/input/addresses.js'
 import { parseDuration } from '../platform/input/durations.js'
-import type { Duration } from './durations.js'
 import { RefusedError } from './errors.js'
 import type { KeeperLogger } from './events.js'
 import { assertKnown } from './known-options.js'
+import type { Duration } from './time/durations.js'
 
 /** A token, or a function that is asked for one for each call. */
 export type BearerToken = string | (() => string | Promise<string>)

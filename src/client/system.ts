@@ -1,8 +1,8 @@
 import { hostname } from 'node:os'
 import { basename } from 'node:path'
 import { type Clock, systemClock } from '../platform/clock.js'
-import { bootTimeMs } from './boot-time.js'
-import { LongTimer, SUSPEND_CHECK_MS } from './long-timers.js'
+import { bootTimeMs } from './time/boot-time.js'
+import { LongTimer, SUSPEND_CHECK_MS } from './time/long-timers.js'
 
 /** Continues while the process is stopped, and while the machine is suspended. */
 export const processClock: Clock = {

@@ -1,5 +1,5 @@
 import { Fifo } from '../collections/fifo.js'
-import type { AcceptedConnection } from '../platform/accepted-connection.js'
+import type { AcceptedConnection } from '../platform/net/accepted-connection.js'
 import { type CallPurpose, purposeOf } from '../protocol/call-purpose.js'
 import { FRAME, NO_PAYLOAD } from '../protocol/frames.js'
 import type { ReadKeysRequest } from '../protocol/key-calls.js'

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { JwtVerifier, VerifiedToken } from '../platform/jwt/verifier.js'
-import type { LineLogger } from '../platform/logger.js'
+import type { LineLogger } from '../platform/log/logger.js'
 import type { CertificateOwner } from '../platform/tls/certificate-names.js'
 import type { ShownCredential } from '../protocol/link.js'
 import { internalRefusal } from '../protocol/refusal.js'

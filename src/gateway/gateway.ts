@@ -7,8 +7,8 @@ import {
   SILENT_REPORTS_MAX,
   type WantedState,
 } from '../platform/gateway-control.js'
-import type { Listener } from '../platform/listener.js'
-import type { LineLogger } from '../platform/logger.js'
+import type { LineLogger } from '../platform/log/logger.js'
+import type { Listener } from '../platform/net/listener.js'
 import { version } from '../platform/version.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { ClientPort } from './client-port.js'

@@ -1,8 +1,8 @@
-import type { ConnectionLimits } from '../platform/accepted-connection.js'
+import type { ConnectionLimits } from '../platform/net/accepted-connection.js'
 
 const MIB = 1024 * 1024
 
-/** What clients may cost the gateway. What they may cost the core is in `src/service/limits.ts`. */
+/** What clients may cost the gateway. What they may cost the core is in `src/service/admission/limits.ts`. */
 export const GATEWAY_LIMITS = {
   /** Calls in progress, on all ports. `Attach` streams of the native protocol don't count: the core limits those. */
   callsMax: 16_384,

@@ -1,7 +1,7 @@
-import { valuesOf } from './claim-values.js'
+import { valuesOf } from './claims/claim-values.js'
 import type { MachineEvent } from './commands/command.js'
-import type { EndReason, NameChange } from './name-change.js'
-import type { Claim } from './queues.js'
+import type { EndReason, NameChange } from './names/name-change.js'
+import type { Claim } from './names/queues.js'
 
 /** The events and changes of one entry, in the order in which they take effect. */
 export class EntryEvents {

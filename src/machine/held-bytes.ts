@@ -4,11 +4,11 @@
  * `test/machine/held-bytes.test.ts` compares. The entries of maps are included.
  */
 
+import { wordsMax } from './claims/permit-numbers.js'
 import type { CommandReply, Notice, Principal } from './commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS } from './commands/generated.js'
 import { LIMITS } from './commands/limits.js'
-import { wordsMax } from './permit-numbers.js'
-import type { Claim, NameAttribute } from './queues.js'
+import type { Claim, NameAttribute } from './names/queues.js'
 
 export const BYTES = {
   /** Without its slot, its places and its texts. */

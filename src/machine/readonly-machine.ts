@@ -1,8 +1,8 @@
 import type { PagedMap } from '../collections/paged-map.js'
 import type { SessionId, Token } from './commands/command.js'
 import type { Machine } from './machine.js'
-import type { Claim } from './queues.js'
-import type { RequestSlot, Session } from './sessions.js'
+import type { Claim } from './names/queues.js'
+import type { RequestSlot, Session } from './sessions/sessions.js'
 
 /**
  * The state machine for everybody but the part that applies the log to it. What it returns is live: it shows the state

@@ -4,8 +4,14 @@
  * of their slot are stored. The other replies depend only on slot and seq, or never change: see docs/reference/guarantees.md.
  */
 
-import { type ClaimLifecycle, upgradeOf } from './claim-lifecycle.js'
-import { grantOf, isBeforeAll } from './claims.js'
+import { clearGroup, clearNames, hasLeftoverFirst, waitsOnlyForBacklog } from './backlog/leftovers.js'
+import { expireHeads } from './backlog/level-1.js'
+import { claimsAt } from './backlog/tasks.js'
+import { type ClaimLifecycle, upgradeOf } from './claims/claim-lifecycle.js'
+import { grantOf, isBeforeAll } from './claims/claims.js'
+import { findDeadlock, looksAt } from './claims/deadlock.js'
+import { isGrantable, useOf } from './claims/grant-rule.js'
+import type { InterventionHandler } from './claims/intervention-handler.js'
 import type {
   Acquire,
   Cancel,
@@ -20,15 +26,9 @@ import type {
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import { hashRequest } from './commands/request-hash.js'
-import { findDeadlock, looksAt } from './deadlock.js'
-import { isGrantable, useOf } from './grant-rule.js'
-import type { InterventionHandler } from './intervention-handler.js'
 import type { AdapterRequests } from './keys/adapter-requests.js'
-import { clearGroup, clearNames, hasLeftoverFirst, waitsOnlyForBacklog } from './leftovers.js'
-import { expireHeads } from './level-1.js'
-import type { Claim, Queue } from './queues.js'
-import type { RequestSlot, Session } from './sessions.js'
-import { claimsAt } from './tasks.js'
+import type { Claim, Queue } from './names/queues.js'
+import type { RequestSlot, Session } from './sessions/sessions.js'
 
 const RELEASED: CommandReply = { kind: 'released' }
 const CANCELLED: CommandReply = { kind: 'cancelled' }

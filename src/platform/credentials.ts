@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import type { NodeConfig } from './config.js'
-import type { LineLogger } from './logger.js'
+import type { NodeConfig } from './config/config.js'
+import type { LineLogger } from './log/logger.js'
 import { trustProblem, usageProblem } from './tls/certificate-chain.js'
 import { otherNodeProblem } from './tls/certificate-names.js'
 import { CredentialFiles } from './tls/credential-files.js'

@@ -1,6 +1,6 @@
 /** The control messages between the core of a node and its gateway. They travel as JSON, outside of the credit window. */
-import type { NodeConfig } from './config.js'
-import type { ConnectionFigures } from './listener.js'
+import type { NodeConfig } from './config/config.js'
+import type { ConnectionFigures } from './net/listener.js'
 
 /** The gateway reports this often, and the core replies to each report. */
 export const REPORT_MS = 500

@@ -8,7 +8,7 @@ import {
 } from '../../raft/index.js'
 import type { Command, CommandReply, MachineEvent } from '../machine/commands/command.js'
 import type { Machine } from '../machine/machine.js'
-import type { NameChange } from '../machine/name-change.js'
+import type { NameChange } from '../machine/names/name-change.js'
 import type { Clock } from '../platform/clock.js'
 import type { DivergenceDetector } from './divergence.js'
 import { isMigrated, MigratedEntries } from './migrated-entry.js'

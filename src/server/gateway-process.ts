@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { systemClock } from '../platform/clock.js'
-import type { NodeConfig } from '../platform/config.js'
+import type { NodeConfig } from '../platform/config/config.js'
 import {
   type GatewayMessage,
   type GatewaySetup,
@@ -11,15 +11,15 @@ import {
   SILENT_REPORTS_MAX,
   type WantedState,
 } from '../platform/gateway-control.js'
-import { heapLimitBytes } from '../platform/heap.js'
-import { ListenError } from '../platform/listen.js'
-import { nodeStderr } from '../platform/log-output.js'
-import type { Logger } from '../platform/logger.js'
+import { nodeStderr } from '../platform/log/log-output.js'
+import type { Logger } from '../platform/log/logger.js'
+import { ListenError } from '../platform/net/listen.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
 import { version } from '../platform/version.js'
 import { RefusalError } from '../protocol/refusal.js'
-import type { ClientCalls } from '../service/client-calls.js'
-import { GatewayLink } from '../service/gateway-link.js'
+import type { CallDispatcher } from '../service/link/call-dispatcher.js'
+import { GatewayLink } from '../service/link/gateway-link.js'
+import { heapLimitBytes } from './process/heap.js'
 
 const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
 const MIB = 1024 * 1024
@@ -49,7 +49,7 @@ export class GatewayProcess {
   /** Resolves when the admin port listens. Rejects with a `ListenError` or a `CredentialsError`. */
   readonly started: Promise<void>
   /** Serves the calls of clients. While it is undefined, they are refused. */
-  calls: ClientCalls | undefined
+  calls: CallDispatcher | undefined
   /** As of its last report. */
   figures: PortFigures | undefined
   residentBytes = 0

@@ -12,8 +12,7 @@ import { MembershipService } from '../cluster/membership/membership.js'
 import { MembershipReconciler } from '../cluster/membership/reconciler.js'
 import type { PeerHandlers, PeerTransport } from '../cluster/transport/index.js'
 import type { Clock } from '../platform/clock.js'
-import type { Heap } from '../platform/heap.js'
-import type { Logger } from '../platform/logger.js'
+import type { Logger } from '../platform/log/logger.js'
 import { incarnationOf } from '../platform/member-id.js'
 import { version } from '../platform/version.js'
 import { WorkQueue } from '../platform/work-queue.js'
@@ -25,15 +24,16 @@ import type { NodeDisk } from '../replica/ports/node-disk.js'
 import { type ProposalLimits, Proposals } from '../replica/proposals/proposals.js'
 import { recover } from '../replica/recover.js'
 import { Replica } from '../replica/replica.js'
+import { LateRenewals } from '../service/admission/late-renewals.js'
+import { streamsMaxOf } from '../service/admission/limits.js'
 import { Attachments } from '../service/attachments/attachments.js'
-import { FrontEnd } from '../service/front-end.js'
-import { LateRenewals } from '../service/late-renewals.js'
-import { streamsMaxOf } from '../service/limits.js'
 import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
 import { Reserves } from '../service/reserves/reserves.js'
+import { ServedClients } from '../service/served-clients.js'
 import type { DirectoryCheck } from '../storage/node-disk/index.js'
 import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
+import type { Heap } from './process/heap.js'
 
 /** Which node this is, and how it works. */
 export interface NodeSettings {
@@ -80,14 +80,14 @@ export interface NodePorts {
     'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'
   >
   /** Connects the node to its clients. Every request enters through the front end, whatever the protocol. */
-  readonly createApi: (frontEnd: FrontEnd) => ClientPorts
+  readonly createApi: (servedClients: ServedClients) => ClientServing
   readonly logger: Logger
   /** Called after a broken invariant, a failed disk or a diverged state machine. The node serves no more: end its process. */
   readonly onFatal: (error: Error) => void
 }
 
 /** Where clients reach a node: its gateway, or a simulated network. */
-export interface ClientPorts {
+export interface ClientServing {
   /** Rejects with a `ListenError`. */
   listen(): Promise<void>
   /** Whether there is a leader. */
@@ -116,19 +116,19 @@ export async function createNode(settings: NodeSettings, ports: NodePorts): Prom
   const members = createMembership(settings, ports, consensus, proposals, firstNumber)
   const reserves = createReserves(settings, ports, replica)
   const served = { replica, proposals, attachments, reserves }
-  const frontEnd = createFrontEnd(settings, ports, served, members)
+  const servedClients = createFrontEnd(settings, ports, served, members)
   const reconciler = new MembershipReconciler({
     ...members,
     self,
     replica,
     transport,
     identity,
-    onMembers: () => frontEnd.onMembers(),
+    onMembers: () => servedClients.onMembers(),
     onFailed: (error) => fail(ports, error),
   })
-  const metrics = createMetrics(settings, ports, { replica, reserves, frontEnd }, members)
-  const api = ports.createApi(frontEnd)
-  const parts = { ...consensus, ...members, ...served, proposals, frontEnd, reconciler, metrics, api }
+  const metrics = createMetrics(settings, ports, { replica, reserves, servedClients }, members)
+  const api = ports.createApi(servedClients)
+  const parts = { ...consensus, ...members, ...served, proposals, servedClients, reconciler, metrics, api }
   return new Node(parts, ports)
 }
 
@@ -136,10 +136,10 @@ export interface NodeParts extends Consensus, MemberParts {
   readonly proposals: Proposals
   readonly attachments: Attachments
   readonly reserves: Reserves
-  readonly frontEnd: FrontEnd
+  readonly servedClients: ServedClients
   readonly reconciler: MembershipReconciler
   readonly metrics: NodeMetrics
-  readonly api: ClientPorts
+  readonly api: ClientServing
 }
 
 /** How a node starts and stops, and which part handles what the replica and the peers report. */
@@ -184,13 +184,13 @@ export class Node {
 
   /** Stops in an order in which no request fails: each step uses the parts that are stopped after it. */
   async stop(): Promise<void> {
-    const { replica, proposals, frontEnd, api } = this.parts
+    const { replica, proposals, servedClients, api } = this.parts
     const { transport, disk } = this.#ports
     const led = replica.status.role === 'leader'
     this.#stopGauges()
     await replica.transferLeadership()
     // This node forwards its pending requests to the new leader and still answers them, while its clients move there.
-    if (led && replica.status.role !== 'leader') await frontEnd.untilDrained(DRAIN_MS)
+    if (led && replica.status.role !== 'leader') await servedClients.untilDrained(DRAIN_MS)
     // Tells the remaining clients to use another node.
     await api.stop()
     proposals.stop()
@@ -208,7 +208,7 @@ export class Node {
   }
 
   #replicaHandlers(): ReplicaHandlers {
-    const { replica, proposals, attachments, reconciler, frontEnd, metrics, api } = this.parts
+    const { replica, proposals, attachments, reconciler, servedClients, metrics, api } = this.parts
     const { logger, transport } = this.#ports
     const lastIndexAtStart = replica.status.lastIndex
     const appliedLog = new AppliedLog(logger, replica)
@@ -218,7 +218,7 @@ export class Node {
         proposals.onApplied(applied)
         attachments.onEvents(applied.events)
         attachments.onChanges(applied.changes, applied.otherNames)
-        frontEnd.onApplied()
+        servedClients.onApplied()
         reconciler.onApplied()
         // Entries that an earlier process has applied are not news.
         if (applied.index <= lastIndexAtStart) return appliedLog.skip()
@@ -230,14 +230,14 @@ export class Node {
         logger.info({ role, term, leader, members }, 'status')
         proposals.onStatus(status)
         api.setServing(leader !== 0)
-        frontEnd.onStatus()
+        servedClients.onStatus()
         reconciler.onStatus()
         metrics.onStatus(status)
       },
       onTermApplied: () => reconciler.onTermApplied(),
       onRestored: () => {
         logger.info({ index: replica.appliedIndex }, 'caught up by a snapshot')
-        frontEnd.onRestored()
+        servedClients.onRestored()
         metrics.onSnapshot()
         proposals.onRestored()
         reconciler.onApplied()
@@ -406,17 +406,20 @@ function createReserves(
 function createMetrics(
   { clusterId, self, metricsPrefixes }: NodeSettings,
   { transport }: NodePorts,
-  { replica, reserves, frontEnd }: Pick<NodeParts, 'replica' | 'reserves' | 'frontEnd'>,
+  { replica, reserves, servedClients }: Pick<NodeParts, 'replica' | 'reserves' | 'servedClients'>,
   { fencing }: MemberParts,
 ): NodeMetrics {
   const connected = () => transport.connected()
   const roundTripsMs = () => transport.roundTripsMs()
   const isFencedOff = () => fencing.isFencedOff
-  const quotaRefusals = () => ({ requests: frontEnd.rates.refused, watches: frontEnd.refusedWatches })
+  const quotaRefusals = () => ({
+    requests: servedClients.rates.refused,
+    watches: servedClients.refusedWatches,
+  })
   const peers = { connected, roundTripsMs }
   const clients = () => ({
-    watches: frontEnd.watches,
-    lateRenewals: frontEnd.context.lateRenewals.count,
+    watches: servedClients.watches,
+    lateRenewals: servedClients.context.lateRenewals.count,
   })
   const observed = {
     self,
@@ -439,8 +442,8 @@ function createFrontEnd(
   { clock, transport, identity, heap, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing }: MemberParts,
-): FrontEnd {
-  return new FrontEnd({
+): ServedClients {
+  return new ServedClients({
     ...served,
     directory,
     leaderRequests,

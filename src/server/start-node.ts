@@ -5,23 +5,23 @@ import { refuseOldDirectory } from '../cluster/format-0/directory.js'
 import { PeerTransport } from '../cluster/transport/index.js'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import { systemClock } from '../platform/clock.js'
-import { isEmpty, listenAddresses, type NodeConfig } from '../platform/config.js'
+import { isEmpty, listenAddresses, type NodeConfig } from '../platform/config/config.js'
 import { credentialsOf } from '../platform/credentials.js'
-import { connectionLimits, descriptorsMax } from '../platform/descriptors.js'
-import { freeBytes } from '../platform/free-bytes.js'
-import { releaseWithHashFix } from '../platform/hash-flooding.js'
-import { Heap } from '../platform/heap.js'
-import { tryListening } from '../platform/listen.js'
-import type { Logger } from '../platform/logger.js'
+import type { Logger } from '../platform/log/logger.js'
+import { connectionLimits, descriptorsMax } from '../platform/net/descriptors.js'
+import { tryListening } from '../platform/net/listen.js'
 import { random } from '../platform/random.js'
 import { version } from '../platform/version.js'
 import { TURN_BUDGET_MS } from '../platform/work-queue.js'
 import { APPLY_BUDGET } from '../replica/applier.js'
 import { proposalLimits } from '../replica/proposals/proposals.js'
 import { DirectoryCheck, IdentityFile, type LevelNodeDisk, openNodeDisk } from '../storage/node-disk/index.js'
-import { ClientService } from './client-service.js'
 import type { GatewayProcess } from './gateway-process.js'
+import { GatewayServing } from './gateway-serving.js'
 import { createNode, type NodePorts, type NodeSettings } from './node.js'
+import { freeBytes } from './process/free-bytes.js'
+import { releaseWithHashFix } from './process/hash-flooding.js'
+import { Heap } from './process/heap.js'
 
 const BYTES_PER_MIB = 1024 * 1024
 
@@ -63,7 +63,7 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   await prepare(config, logger)
   const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id })
   try {
-    const clients = new ClientService(config, gateway, logger)
+    const clients = new GatewayServing(config, gateway, logger)
     const ports = await openPorts(config, disk, processPorts, clients)
     await gateway.started
     const node = await createNode(settingsOf(config, disk, ports), ports)
@@ -135,7 +135,7 @@ async function openPorts(
   config: NodeConfig,
   disk: LevelNodeDisk,
   processPorts: ProcessPorts,
-  clients: ClientService,
+  clients: GatewayServing,
 ): Promise<NodePorts> {
   const { data, clusterId, peer } = config
   const { logger, onFatal } = processPorts
@@ -171,6 +171,6 @@ async function openPorts(
     freeDiskBytes: () => freeBytes(data),
     heap: new Heap(),
     transport,
-    createApi: (frontEnd) => clients.portsFor(frontEnd, { transport, credentials, descriptors }),
+    createApi: (servedClients) => clients.portsFor(servedClients, { transport, credentials, descriptors }),
   }
 }

@@ -5,8 +5,8 @@ import type { Clock } from '../platform/clock.js'
 import type { WorkQueue } from '../platform/work-queue.js'
 import type { Proposals } from '../replica/proposals/proposals.js'
 import type { Replica } from '../replica/replica.js'
+import type { LateRenewals } from './admission/late-renewals.js'
 import type { Attachments } from './attachments/attachments.js'
-import type { LateRenewals } from './late-renewals.js'
 import type { Reserves } from './reserves/reserves.js'
 
 /** The parts of a node that serve its clients. */

@@ -1,5 +1,5 @@
 import { BEFORE_GUARD } from '../client/guards/fence.js'
-import type { Lock } from '../client/primitives/lock.js'
+import type { Lock } from '../client/primitives/locks/lock.js'
 
 /**
  * Writes to the resource under the lock, and does not release it. Each call must change the resource, and in the same way: subtract 10, append

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import { inspect, isDeepStrictEqual } from 'node:util'
-import type { Lock } from '../client/primitives/lock.js'
+import type { Lock } from '../client/primitives/locks/lock.js'
 import { NotFencedError, TestClusterError } from './errors.js'
 import { describePoint, type FencedWork, PausedWork, type Point } from './paused-work.js'
 import { ChangingParts } from './resource-parts.js'

@@ -1,7 +1,7 @@
-import type { Duration } from '../client/durations.js'
 import type { Keeper } from '../client/keeper.js'
 import type { ConnectOptions } from '../client/options.js'
 import type { Held } from '../client/primitives/held.js'
+import type { Duration } from '../client/time/durations.js'
 
 export interface TestClusterOptions {
   /** Decides elections, and the order of concurrent requests. The same seed gives the same run. A whole number; 1 by default. */

@@ -3,7 +3,7 @@ import { type NodeId, RAFT_DEFAULTS } from '../../raft/index.js'
 import { APPLY_BUDGET } from '../replica/applier.js'
 import { proposalLimits } from '../replica/proposals/proposals.js'
 import type { Node } from '../server/node.js'
-import { ANONYMOUS } from '../service/client-identity.js'
+import { ANONYMOUS } from '../service/access/client-identity.js'
 import { addressOf, ClientNetwork } from './simulated/client-network.js'
 import { createSimulatedNode, type NodeTuning } from './simulated/create-node.js'
 import { MemoryDisk } from './simulated/memory-disk.js'
@@ -78,10 +78,10 @@ export class TestNodes {
     if (leader === undefined || !this.hasMajority) return undefined
     const id = leader.status.leader
     const isFollowed = nodes.every(
-      ({ replica, frontEnd }) =>
+      ({ replica, servedClients }) =>
         replica.status.leader === id &&
         replica.appliedIndex === leader.appliedIndex &&
-        (replica === leader || frontEnd.context.connected().has(id)),
+        (replica === leader || servedClients.context.connected().has(id)),
     )
     return isFollowed ? id : undefined
   }

@@ -1,4 +1,4 @@
-import { durationText } from '../client/durations.js'
+import { durationText } from '../client/time/durations.js'
 import { TestClusterError } from './errors.js'
 import { SimulatedWorld } from './simulated/world.js'
 

@@ -4,7 +4,7 @@ import type { Command } from '../../src/machine/commands/command.js'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { Machine } from '../../src/machine/machine.js'
-import type { NameChange } from '../../src/machine/name-change.js'
+import type { NameChange } from '../../src/machine/names/name-change.js'
 import { CHANGES_MAX, ChangeHistory, DATA_LENGTH_MAX } from '../../src/service/attachments/history.js'
 import { acquire } from '../machine/commands.js'
 

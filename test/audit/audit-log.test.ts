@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import { createLogger } from '../../src/platform/logger.js'
+import { createLogger } from '../../src/platform/log/logger.js'
 import { AuditFiles } from '../../src/service/audit-log/audit-files.js'
 import { AuditLog } from '../../src/service/audit-log/audit-log.js'
 import { verifyAuditLog } from '../../src/service/audit-log/verify.js'

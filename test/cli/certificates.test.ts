@@ -16,7 +16,7 @@ import {
   renewCertificate,
 } from '../../src/cli/certificates/certificates.js'
 import { CliError, EXIT } from '../../src/cli/exit-codes.js'
-import { ConfigError } from '../../src/platform/config-error.js'
+import { ConfigError } from '../../src/platform/config/config-error.js'
 import { otherNodeProblem, ownerOf } from '../../src/platform/tls/certificate-names.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
 

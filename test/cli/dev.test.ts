@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { devConfig } from '../../src/cli/running/dev-node.js'
-import { loadNodeConfig } from '../../src/platform/config.js'
+import { loadNodeConfig } from '../../src/platform/config/config.js'
 
 describe('lockkeeper dev', () => {
   it('has the same configuration as cluster-configs/dev.yaml', () => {

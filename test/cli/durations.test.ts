@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { formatDuration } from '../../src/cli/printing/durations.js'
-import { durationText } from '../../src/client/durations.js'
+import { durationText } from '../../src/client/time/durations.js'
 import { parseDuration } from '../../src/platform/input/durations.js'
 import fc from '../fast-check.js'
 

@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from 'node:test'
 import { exitCodeOf, reportError } from '../../src/cli/errors.js'
 import { CliError, EXIT, exitCodeOfChild } from '../../src/cli/exit-codes.js'
 import { type ErrorCode, LockkeeperError } from '../../src/client/index.js'
-import { ConfigError } from '../../src/platform/config-error.js'
+import { ConfigError } from '../../src/platform/config/config-error.js'
 
 describe('the exit code', () => {
   it('is that of the command', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { processPorts } from '../../src/client/connect.js'
 import { connectWith, type Keeper, type ScheduleOptions } from '../../src/client/index.js'
-import { CronTimes } from '../../src/client/primitives/cron-times.js'
+import { CronTimes } from '../../src/client/primitives/schedules/cron-times.js'
 import { Served, until, waiting } from './served.js'
 
 const onError = (error: unknown): never => assert.fail(String(error))

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { inspect } from 'node:util'
 import { processPorts } from '../../src/client/connect.js'
 import { connectWith, type Keeper, UnreachableError } from '../../src/client/index.js'
-import { parseSecret } from '../../src/client/primitives/exported-lock.js'
+import { parseSecret } from '../../src/client/primitives/locks/exported-lock.js'
 import { script } from './script.js'
 import { countsOf, Served, until, waiting } from './served.js'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { LockLostError, SessionLostError } from '../../src/client/errors.js'
 import type { Keeper } from '../../src/client/keeper.js'
-import type { Lock } from '../../src/client/primitives/lock.js'
+import type { Lock } from '../../src/client/primitives/locks/lock.js'
 import { SessionEndReason } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { SESSION, World } from './peer.js'
 

@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import { bullmqProcessor, consumeOnce, fencedFetch } from '../../src/client/guards/index.js'
 import { cronTask, LockLostError, outcomeOf } from '../../src/client/index.js'
 import { jobLockOn, runAsJob } from '../../src/client/nestjs/job-lock.js'
-import { withOutcome } from '../../src/client/outcome.js'
+import { withOutcome } from '../../src/client/work/outcome.js'
 import { testCluster } from '../../src/testing/index.js'
 
 const HOUR = { ttl: '1h' } as const

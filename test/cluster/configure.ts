@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import type { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import type { ConfiguredNode } from '../../src/platform/config.js'
+import type { ConfiguredNode } from '../../src/platform/config/config.js'
 
 /** Changes the entry of one node in the configuration files of all. Each reads it at its next start. */
 export async function configure(

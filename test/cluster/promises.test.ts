@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Endpoint } from '../../scripts/attack/clients/endpoint.js'
-import type { CallFailure, Holding, LockClient } from '../../scripts/attack/clients/lock-client.js'
+import type { CallFailure, GrantedLock, LockClient } from '../../scripts/attack/clients/lock-client.js'
 import {
   type AttackProtocol,
   ETCD,
@@ -105,12 +105,12 @@ async function waitBehindHolder({ protocol, client, name }: Cell) {
   return { holder, outcome }
 }
 
-async function extendAndRelease(holding: Holding, { name }: Cell): Promise<void> {
+async function extendAndRelease(holding: GrantedLock, { name }: Cell): Promise<void> {
   for (let k = 0; k < 5; k++) assert.equal(await outcomeOf(holding.extend()), 'done')
   await release(holding, name)
 }
 
-async function release(holding: Holding, name: string): Promise<void> {
+async function release(holding: GrantedLock, name: string): Promise<void> {
   assert.equal(await outcomeOf(holding.release()), 'done')
   assert.equal(await claimsOn(name), 0)
 }

@@ -1,4 +1,4 @@
-import { Claims } from '../../src/machine/claims.js'
+import { Claims } from '../../src/machine/claims/claims.js'
 import { limitReached } from '../../src/machine/commands/refusals.js'
 
 /**

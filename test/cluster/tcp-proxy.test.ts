@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
-import { parseAddress } from '../../src/platform/address.js'
+import { parseAddress } from '../../src/platform/net/address.js'
 import { within } from './eventually.js'
 
 const SOON_MS = 5_000

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { it } from 'node:test'
 import { parse } from 'yaml'
 import { othersOf } from '../../src/cluster/recovery/other-nodes.js'
-import { loadCluster, loadNodeConfig } from '../../src/platform/config.js'
+import { loadCluster, loadNodeConfig } from '../../src/platform/config/config.js'
 import { needs } from '../needs.js'
 import { readText } from '../tidy/files.js'
 

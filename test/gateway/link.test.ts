@@ -6,8 +6,8 @@ import { GATEWAY_LIMITS } from '../../src/gateway/limits.js'
 import { CallRelay } from '../../src/gateway/relay.js'
 import { costOf, LINK_WINDOW } from '../../src/protocol/link.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import { GatewayLink } from '../../src/service/gateway-link.js'
-import { API_LIMITS } from '../../src/service/limits.js'
+import { API_LIMITS } from '../../src/service/admission/limits.js'
+import { GatewayLink } from '../../src/service/link/gateway-link.js'
 import { FakeClock } from '../fake-clock.js'
 
 const EMPTY = new Uint8Array()

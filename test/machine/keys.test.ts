@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { firstTokenAt } from '../../src/machine/cluster/founding.js'
 import type { CommandReply, KeyStep, SwappedReply } from '../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import { firstTokenAt } from '../../src/machine/founding.js'
 import { SEEN } from '../../src/machine/keys/steps.js'
 import {
   acquire,

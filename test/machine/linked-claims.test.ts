@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src/machine/queues.js'
+import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src/machine/names/queues.js'
 import { largestMapIn } from '../collections/largest-map.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'

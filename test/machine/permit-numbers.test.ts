@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { PermitNumbers } from '../../src/machine/claims/permit-numbers.js'
 import { BYTES } from '../../src/machine/held-bytes.js'
-import { PermitNumbers } from '../../src/machine/permit-numbers.js'
 import fc from '../fast-check.js'
 import { heapBytes } from '../heap-bytes.js'
 import { effort } from '../soak.js'

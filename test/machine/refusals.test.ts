@@ -6,7 +6,7 @@ import { LIMITS } from '../../src/machine/commands/limits.js'
 import { permissionDenied, quoted } from '../../src/machine/commands/refusals.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
 import { MESSAGE_BYTES_MAX, REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
-import { API_LIMITS } from '../../src/service/limits.js'
+import { API_LIMITS } from '../../src/service/admission/limits.js'
 import fc from '../fast-check.js'
 import { effort, soakTest } from '../soak.js'
 import {

@@ -2,7 +2,7 @@
 
 import type { CommandReply, MachineEvent } from '../../src/machine/commands/command.js'
 import type { EntryResult, Machine } from '../../src/machine/machine.js'
-import type { NameChange } from '../../src/machine/name-change.js'
+import type { NameChange } from '../../src/machine/names/name-change.js'
 import { namesQuery } from './commands.js'
 import { ROOT } from './guarded-machine.js'
 import type { Twin, TwinApplied } from './twin.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { WaitAges } from '../../src/machine/wait-ages.js'
+import { WaitAges } from '../../src/machine/claims/wait-ages.js'
 
 it('the oldest wait is known, and waits that come and go in one second delete nothing from a Map', (t) => {
   const ages = new WaitAges()

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemberCalls } from '../../src/service/member-calls.js'
-import { StateReads } from '../../src/service/state-reads.js'
+import { MemberCalls } from '../../src/service/calls/member-calls.js'
+import { StateReads } from '../../src/service/requests/state-reads.js'
 import { HandDrivenCluster } from '../replica/hand-driven-cluster.js'
 import { anonymousCaller } from '../service/anonymous-caller.js'
 
@@ -9,8 +9,8 @@ async function atFollower() {
   const cluster = await HandDrivenCluster.start(3)
   const leader = await cluster.leader()
   await cluster.agree()
-  const { frontEnd, id } = cluster.nodes.find((node) => node !== leader)!
-  return { cluster, leader, id, frontEnd, requests: frontEnd.context.leaderRequests }
+  const { servedClients, id } = cluster.nodes.find((node) => node !== leader)!
+  return { cluster, leader, id, servedClients, requests: servedClients.context.leaderRequests }
 }
 
 test('a follower gets the reply to a transfer from the node that no longer leads', async () => {
@@ -31,10 +31,10 @@ test('forwarded requests whose replies are lost are limited in number and in tim
 })
 
 test('a follower that may have missed a change of the access policy forwards no change (P12)', async () => {
-  const { cluster, leader, id, frontEnd } = await atFollower()
+  const { cluster, leader, id, servedClients } = await atFollower()
   cluster.copies = ({ kind }, _, to) => (kind === 'raft' && to === id ? 0 : 1)
-  const calls = new MemberCalls(frontEnd, new StateReads(frontEnd))
-  const refused = assert.rejects(calls.removeMember({ id }, anonymousCaller(frontEnd.context.replica)), {
+  const calls = new MemberCalls(servedClients, new StateReads(servedClients))
+  const refused = assert.rejects(calls.removeMember({ id }, anonymousCaller(servedClients.context.replica)), {
     code: 'NO_LEADER',
   })
   await cluster.clock.pass(10_000)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { InterventionLog } from '../../src/machine/intervention-log.js'
-import { createLogger } from '../../src/platform/logger.js'
+import { InterventionLog } from '../../src/machine/claims/intervention-log.js'
+import { createLogger } from '../../src/platform/log/logger.js'
 import { AppliedLog } from '../../src/server/metrics/applied-log.js'
 
 it('logs each intervention once, also after a restart and after a snapshot of a peer, and 32 in a second at most', () => {

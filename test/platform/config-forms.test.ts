@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { loadNodeConfig } from '../../src/platform/config.js'
+import { loadNodeConfig } from '../../src/platform/config/config.js'
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'lockkeeper-forms-')))
 process.chdir(directory)

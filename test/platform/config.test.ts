@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { RAFT_DEFAULTS } from '../../raft/index.js'
-import { DEFAULT_STORAGE, loadNodeConfig } from '../../src/platform/config.js'
-import { ConfigError } from '../../src/platform/config-error.js'
+import { DEFAULT_STORAGE, loadNodeConfig } from '../../src/platform/config/config.js'
+import { ConfigError } from '../../src/platform/config/config-error.js'
 
 const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-config-'))
 after(() => rmSync(directory, { recursive: true }))

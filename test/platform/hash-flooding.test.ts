@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { releaseWithHashFix } from '../../src/platform/hash-flooding.js'
+import { releaseWithHashFix } from '../../src/server/process/hash-flooding.js'
 
 describe('the upgrade against hash flooding', () => {
   it('is the next release of Node.js with the fix', () => {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { it } from 'node:test'
-import { Heap, observeFullCollections } from '../../src/platform/heap.js'
+import { Heap, observeFullCollections } from '../../src/server/process/heap.js'
 import { heapBytes } from '../heap-bytes.js'
 import { until } from '../service/one-node.js'
 
-const HEAP_MODULE = new URL('../../src/platform/heap.js', import.meta.url)
+const HEAP_MODULE = new URL('../../src/server/process/heap.js', import.meta.url)
 
 function limitMibWith(nodeOptions: string, ...flags: string[]): number {
   const script = `import('${HEAP_MODULE}').then(({ Heap }) => console.log(String(new Heap().limitBytes)))`

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { LogTail } from '../../src/platform/log-tail.js'
-import { createLogger, tailOf } from '../../src/platform/logger.js'
+import { LogTail } from '../../src/platform/log/log-tail.js'
+import { createLogger, tailOf } from '../../src/platform/log/logger.js'
 
 const MINUTE_MS = 60_000
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it, type TestContext } from 'node:test'
 import { pino } from 'pino'
 import { PeerRecovery } from '../../src/cluster/recovery/from-peers/peer-recovery.js'
-import type { NodeConfig } from '../../src/platform/config.js'
+import type { NodeConfig } from '../../src/platform/config/config.js'
 import { openNodeDisk } from '../../src/storage/node-disk/index.js'
 import { addressesFor } from '../transport/station.js'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { LeaderView } from '../../src/client/reading/operator.js'
 import { Rejoin } from '../../src/cluster/recovery/rejoin.js'
-import type { NodeConfig } from '../../src/platform/config.js'
+import type { NodeConfig } from '../../src/platform/config/config.js'
 
 const CONFIG = { id: 3, peer: 'three:1', client: 'three:2' } as NodeConfig
 

@@ -34,9 +34,9 @@ import {
 import type { Replica } from '../../src/replica/replica.js'
 import { createNode, type Node, type NodePorts } from '../../src/server/node.js'
 import type { Attachments } from '../../src/service/attachments/attachments.js'
-import type { FrontEnd } from '../../src/service/front-end.js'
 import { diskGauge } from '../../src/service/reserves/gauges.js'
 import type { Reserves } from '../../src/service/reserves/reserves.js'
+import type { ServedClients } from '../../src/service/served-clients.js'
 import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { FakeClock } from '../fake-clock.js'
 import { foundOn } from '../suites/founded-cluster.js'
@@ -183,8 +183,8 @@ export class HandDrivenNode {
     return this.#node.parts.metrics.registry.metrics()
   }
 
-  get frontEnd(): FrontEnd {
-    return this.#node.parts.frontEnd
+  get servedClients(): ServedClients {
+    return this.#node.parts.servedClients
   }
 
   /** A new process on the same disk. */
@@ -408,10 +408,10 @@ export class HandDrivenNode {
         stop: () => undefined,
       },
       transport: this.#transport(),
-      createApi: (frontEnd) => ({
+      createApi: (servedClients) => ({
         listen: async () => undefined,
         setServing: () => undefined,
-        stop: async () => frontEnd.stop(),
+        stop: async () => servedClients.stop(),
       }),
       logger: silent,
       onFatal: (error) => this.fatal.push(error),

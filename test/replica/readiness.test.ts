@@ -51,7 +51,7 @@ describe('the readiness of a node', () => {
       cluster.heal()
       await cluster.until('it knows the leader', () => follower.replica.status.leader === leader.id)
       assert.deepEqual(failed(follower.replica), isIdle ? [] : ['caught-up'])
-      assert.equal(follower.frontEnd.isUpToDate, isIdle)
+      assert.equal(follower.servedClients.isUpToDate, isIdle)
     })
 
   it('fails without a vote, and passes with little memory', async () => {

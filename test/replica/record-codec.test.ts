@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Machine } from '../../src/machine/machine.js'
-import { Sessions } from '../../src/machine/sessions.js'
+import { Sessions } from '../../src/machine/sessions/sessions.js'
 import { encodeChange, MachineRestorer } from '../../src/replica/record-codec.js'
 import { FakeClock } from '../fake-clock.js'
 import { acquire, open } from '../machine/commands.js'

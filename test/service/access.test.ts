@@ -26,11 +26,11 @@ import {
 } from '../../src/protocol/methods.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
 import { Proposals } from '../../src/replica/proposals/proposals.js'
-import { AttachedStream } from '../../src/service/attached-stream.js'
-import { ANONYMOUS, type ClientIdentity } from '../../src/service/client-identity.js'
-import { Permission } from '../../src/service/permissions.js'
-import { Service } from '../../src/service/service.js'
-import { WatchedName } from '../../src/service/watched-name.js'
+import { ANONYMOUS, type ClientIdentity } from '../../src/service/access/client-identity.js'
+import { Permission } from '../../src/service/access/permissions.js'
+import { CallTable } from '../../src/service/calls/call-table.js'
+import { AttachedStream } from '../../src/service/stream/attached-stream.js'
+import { WatchedName } from '../../src/service/watch/watched-name.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE } from './plain.js'
@@ -92,13 +92,13 @@ function allow(verb: PolicyVerb, prefix = ''): PolicyRule {
 /** A leader on which `ann` has session 1, a claim on `door` with token 1, and then only these permissions. */
 class GuardedNode {
   readonly #node: HandDrivenNode
-  readonly #service: Service
+  readonly #service: CallTable
   /** Of the next policy. */
   quota = DEFAULT_USER_QUOTA
 
   private constructor(node: HandDrivenNode) {
     this.#node = node
-    this.#service = new Service(node.frontEnd, () => 1, NO_PORTS)
+    this.#service = new CallTable(node.servedClients, () => 1, NO_PORTS)
   }
 
   static async start(...rules: PolicyRule[]): Promise<GuardedNode> {
@@ -183,7 +183,7 @@ class GuardedNode {
   }
 
   #attach(principal: ClientIdentity, session: typeof SESSION, ends: (string | undefined)[]): AttachedStream {
-    const stream = this.#node.frontEnd.attach({
+    const stream = this.#node.servedClients.attach({
       connection: {},
       principal,
       send: (_, onWritten) => onWritten(),
@@ -198,7 +198,7 @@ class GuardedNode {
 
   /** What the watches of `ann` share. */
   watched(name: string): WatchedName {
-    return new WatchedName(this.#node.frontEnd.context, name, ANN)
+    return new WatchedName(this.#node.servedClients.context, name, ANN)
   }
 
   /** Rejects when the watch ends. */

@@ -1,8 +1,8 @@
 import type { UnaryMethod } from '../../src/protocol/methods.js'
 import type { Replica } from '../../src/replica/replica.js'
-import type { Caller } from '../../src/service/caller.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { Permission } from '../../src/service/permissions.js'
+import type { Caller } from '../../src/service/access/caller.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import { Permission } from '../../src/service/access/permissions.js'
 
 /** A client without a credential and without a deadline. */
 export function anonymousCaller(

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { Audit } from '../../src/service/audit.js'
-import { ANONYMOUS, type ClientIdentity } from '../../src/service/client-identity.js'
-import { PendingRequest } from '../../src/service/pending-request.js'
-import { Service } from '../../src/service/service.js'
+import { ANONYMOUS, type ClientIdentity } from '../../src/service/access/client-identity.js'
+import { Audit } from '../../src/service/audit-log/audit.js'
+import { CallTable } from '../../src/service/calls/call-table.js'
+import { PendingRequest } from '../../src/service/requests/pending-request.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { heapBytes } from '../heap-bytes.js'
 import { acquire } from '../machine/commands.js'
@@ -32,7 +32,7 @@ describe('the audit log is not flooded', () => {
   beforeEach(async () => {
     node = await HandDrivenNode.leading()
     lines = []
-    audit = new Audit(node.frontEnd.context, { record: (line) => lines.push(line) }, 'interventions')
+    audit = new Audit(node.servedClients.context, { record: (line) => lines.push(line) }, 'interventions')
     const rules = [{ effect: 'allow', verb: 'acquire', prefix: '' } as const]
     const policy = {
       isEnabled: true,
@@ -48,7 +48,7 @@ describe('the audit log is not flooded', () => {
 
   it('by acquires: their lines are routine, unlike those of steals and denied attempts', () => {
     const kinds: unknown[] = []
-    const all = new Audit(node.frontEnd.context, { record: (_, kind) => kinds.push(kind) }, 'all')
+    const all = new Audit(node.servedClients.context, { record: (_, kind) => kinds.push(kind) }, 'all')
     const begin = all.of(ANN, 'host:1')
     begin('acquire', { names: ['a'] })('OK')
     begin('acquire', { names: ['a'], steal: true })('OK')
@@ -57,7 +57,7 @@ describe('the audit log is not flooded', () => {
   })
 
   it('by attempts without an effect: after 30 in a minute, those of a client are counted', async () => {
-    const service = new Service(node.frontEnd, () => 1, NO_PORTS)
+    const service = new CallTable(node.servedClients, () => 1, NO_PORTS)
     const attempt = (principal: ClientIdentity): void => {
       const client = { connection: 1, principal, remainingMs: 1_000, onGone: () => undefined }
       const call = service.call('getName', () => ({ name: 'a' }), {
@@ -78,7 +78,7 @@ describe('the audit log is not flooded', () => {
   })
 
   it('by policies that were not admitted: only the attempt is recorded', async () => {
-    const service = new Service(node.frontEnd, () => 1, NO_PORTS)
+    const service = new CallTable(node.servedClients, () => 1, NO_PORTS)
     for (const principal of [ANN, ROOT]) {
       // Root leaves before the read is confirmed.
       const onGone = principal === ROOT ? queueMicrotask : () => undefined
@@ -129,7 +129,7 @@ describe('the audit log is not flooded', () => {
     const before = heapBytes()
     const requests = Array.from({ length: 200 }, () => {
       const end = audit.of(ANN, 'host:1')('acquire', { names: namesOf() })
-      const request = new PendingRequest(node.frontEnd.context.attachments, source, 1, 1, 'acquire', end)
+      const request = new PendingRequest(node.servedClients.context.attachments, source, 1, 1, 'acquire', end)
       request.onReply(replies[1]!)
       return request
     })
@@ -168,7 +168,7 @@ describe('the audit log is not flooded', () => {
 
   /** The client leaves before it has a reply. */
   async function suspendAndLeave(principal: ClientIdentity, times: number): Promise<void> {
-    const stream = node.frontEnd.attach({
+    const stream = node.servedClients.attach({
       connection: {},
       principal,
       audit: audit.of(principal, 'host:1'),

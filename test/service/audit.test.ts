@@ -12,7 +12,7 @@ import {
   AccessVerb,
   type SessionCredentials,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { AuditedOperations } from '../../src/service/audit.js'
+import type { AuditedOperations } from '../../src/service/audit-log/audit.js'
 import { verifyAuditLog } from '../../src/service/audit-log/verify.js'
 import { TestIssuer } from '../platform/jwt/issuer.js'
 import { CallError, OneNode, until } from './one-node.js'

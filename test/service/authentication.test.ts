@@ -5,10 +5,10 @@ import { after, before, describe, it } from 'node:test'
 import { type JWTPayload, SignJWT, UnsecuredJWT } from 'jose'
 import { credentialReader } from '../../src/gateway/credentials.js'
 import { JwtVerifier } from '../../src/platform/jwt/verifier.js'
-import { createLogger } from '../../src/platform/logger.js'
+import { createLogger } from '../../src/platform/log/logger.js'
 import { CredentialsError } from '../../src/platform/tls/credential-files.js'
 import type { RefusalError } from '../../src/protocol/refusal.js'
-import { identityOf } from '../../src/service/authentication.js'
+import { identityOf } from '../../src/service/access/authentication.js'
 import { secondsFromNow, TestIssuer } from '../platform/jwt/issuer.js'
 import { until } from './one-node.js'
 
@@ -31,11 +31,11 @@ describe('authentication', () => {
     const read = credentialReader(new JwtVerifier(config, logger), logger)
     const rules = { userOfToken: (hash) => (hash === hashOf(STATIC) ? 'ci' : undefined) }
     const access = { policy: { tokens: [STATIC] }, rules }
-    const frontEnd = { isUpToDate: true, context: { replica: { machine: { access } } } }
+    const servedClients = { isUpToDate: true, context: { replica: { machine: { access } } } }
     return {
       async credentialOf({ owner, authorization = '' }) {
         const credential = await read(owner, authorization)
-        const principal = identityOf(credential, frontEnd, { isNameRequired, acceptsJwt: true })
+        const principal = identityOf(credential, servedClients, { isNameRequired, acceptsJwt: true })
         return { principal, expiresMs: credential[3] }
       },
     }

@@ -5,9 +5,9 @@ import type { Command } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { BackupResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import { Backups } from '../../src/service/backups.js'
-import { API_LIMITS } from '../../src/service/limits.js'
-import { StateReads } from '../../src/service/state-reads.js'
+import { API_LIMITS } from '../../src/service/admission/limits.js'
+import { Backups } from '../../src/service/calls/backups.js'
+import { StateReads } from '../../src/service/requests/state-reads.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { anonymousCaller } from './anonymous-caller.js'
 import { CallError, OneNode, until } from './one-node.js'
@@ -94,7 +94,7 @@ async function backupsOf(sessions = 0) {
   const node = await HandDrivenNode.leading()
   for (let k = 1; k <= sessions; k++) node.submit({ ...open(k, 600_000), label: LABEL } as Command)
   await node.clock.pass(1_000)
-  const backups = new Backups(node.frontEnd, new StateReads(node.frontEnd))
+  const backups = new Backups(node.servedClients, new StateReads(node.servedClients))
   return { clock: node.clock, backups, caller: anonymousCaller(node.replica, 'test') }
 }
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
 import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { submit } from '../../src/service/submit.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import { submit } from '../../src/service/admission/submit.js'
 import { heapBytes } from '../heap-bytes.js'
 import { HandDrivenNode, keepAlive, open } from '../replica/hand-driven.js'
 import { helloOf } from './raw-stream.js'
@@ -12,7 +12,7 @@ import { streamByHand } from './stream-by-hand.js'
 describe('a node at its capacity', () => {
   it('opens no session with the last quarter of its streams, but takes one that moves here', async () => {
     const node = await HandDrivenNode.leading()
-    Object.assign(node.frontEnd.context, { streamsMax: 4 })
+    Object.assign(node.servedClients.context, { streamsMax: 4 })
     const first = await streamByHand(node)
     for (const _ of [2, 3]) await streamByHand(node)
     const opening = await streamByHand(node, 100, { id: 0, key: 9 }).catch(() => undefined)
@@ -24,7 +24,7 @@ describe('a node at its capacity', () => {
 
   it('opens no session for a user while thousands of its renewals are late', async () => {
     const node = await HandDrivenNode.leading()
-    const { context } = node.frontEnd
+    const { context } = node.servedClients
     const codeOf = (command: Command) =>
       submit(context, command, { isGone: false, onReply: () => undefined })?.code
     const opening = (key: number, name = '') => ({
@@ -53,7 +53,7 @@ it('an attached stream takes less than 1.5 KiB of the heap', async () => {
   const ignore = () => undefined
   const client = { connection: {}, principal: ANONYMOUS, isCrowded: false, end: ignore, hold: ignore }
   const reading = { ...client, send: (_, onWritten) => onWritten() }
-  const streams = Array.from({ length: 2_000 }, () => node.frontEnd.attach(reading))
+  const streams = Array.from({ length: 2_000 }, () => node.servedClients.attach(reading))
   for (const [k, stream] of streams.entries())
     stream.receive(AttachRequest.encode(helloOf({ id: 0, key: k + 1 })).finish())
   await node.clock.pass(200)

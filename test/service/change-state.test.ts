@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { changeState } from '../../src/service/state-messages.js'
+import { changeState } from '../../src/service/messages/state-messages.js'
 import { acquire, machineWith, options } from '../machine/commands.js'
 
 describe('a change of a name', () => {

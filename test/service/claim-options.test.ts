@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DEFAULT_ACQUIRE_OPTIONS } from '../../src/machine/commands/generated.js'
 import { AcquireRequest, ClaimMode } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { toCommand } from '../../src/service/operations.js'
+import { toCommand } from '../../src/service/messages/operations.js'
 
 const SAMPLES: Readonly<Record<string, unknown>> = { number: 7, boolean: true, string: 'x', undefined: 'x' }
 

@@ -5,11 +5,11 @@ import {
   AttachRequest,
   ListMembersResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { AttachedStream } from '../../src/service/attached-stream.js'
-import { atExpiry } from '../../src/service/authentication.js'
-import type { ConnectedClient } from '../../src/service/caller.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { Service } from '../../src/service/service.js'
+import { atExpiry } from '../../src/service/access/authentication.js'
+import type { ConnectedClient } from '../../src/service/access/caller.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import { CallTable } from '../../src/service/calls/call-table.js'
+import type { AttachedStream } from '../../src/service/stream/attached-stream.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { heapBytes } from '../heap-bytes.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
@@ -24,7 +24,7 @@ const CLIENT: ConnectedClient = {
 }
 
 const crowd = (queue: 'workQueue' | 'replyQueue' | 'readQueue') => (node: HandDrivenNode) => {
-  for (let owner = 0; owner < 100 * TURNS; owner++) node.frontEnd.context[queue].add(owner, () => true)
+  for (let owner = 0; owner < 100 * TURNS; owner++) node.servedClients.context[queue].add(owner, () => true)
 }
 const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
   'the log': (node) => {
@@ -38,7 +38,7 @@ const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
 /** `connection` stands for all that the port keeps of a call. Returns how to end the call. */
 type Start = (node: HandDrivenNode, connection: object) => () => void
 
-const serviceOf = (node: HandDrivenNode): Service => new Service(node.frontEnd, () => 9, NO_PORTS)
+const serviceOf = (node: HandDrivenNode): CallTable => new CallTable(node.servedClients, () => 9, NO_PORTS)
 
 function unary(call: (node: HandDrivenNode, client: ConnectedClient) => Promise<unknown>): Start {
   return (node, connection) => {
@@ -99,15 +99,15 @@ for (const [delay, cause] of Object.entries(DELAYS))
 
 /** Later steps of the connection 'a' wait forever. */
 function occupyConnection(node: HandDrivenNode): void {
-  const { workQueue, replyQueue } = node.frontEnd.context
+  const { workQueue, replyQueue } = node.servedClients.context
   for (const queue of [workQueue, replyQueue]) queue.add('a', () => true)
 }
 
 /** On the connection 'a'. `call` becomes the stream of the client. */
-function streamWithHello({ frontEnd }: HandDrivenNode, call: object): AttachedStream {
+function streamWithHello({ servedClients }: HandDrivenNode, call: object): AttachedStream {
   const ignore = (): void => undefined
   const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
-  const stream = frontEnd.attach(Object.assign(call, client, { connection: 'a' }))
+  const stream = servedClients.attach(Object.assign(call, client, { connection: 'a' }))
   const hello = { session, ttlMs: 0, label: '', clusterId: '' }
   stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
   return stream
@@ -137,7 +137,7 @@ it('a closed stream is not kept by its welcome, which waits for other steps of i
 
 it('a closed stream is not kept by requests that wait for other steps of its connection', async () => {
   const node = await nodeWithSession()
-  node.frontEnd.context.workQueue.add('a', () => true)
+  node.servedClients.context.workQueue.add('a', () => true)
   await assertReleased(node, (_, connection) => {
     const stream = streamWithHello(node, connection)
     return () => {
@@ -151,17 +151,17 @@ it('a closed stream is not kept by requests that wait for other steps of its con
 it('a closed stream is not kept by the expiry of its token', async () => {
   const node = await nodeWithSession()
   occupyConnection(node)
-  await assertReleased(node, ({ frontEnd }, connection) =>
-    atExpiry(frontEnd.context, 'a', ['jwt', 'anna', [], 0], { end: () => assert.fail(`${connection}`) }),
+  await assertReleased(node, ({ servedClients }, connection) =>
+    atExpiry(servedClients.context, 'a', ['jwt', 'anna', [], 0], { end: () => assert.fail(`${connection}`) }),
   )
 })
 
 it('diagnostics are refused while the last ones wait to be encoded', async () => {
   const node = await nodeWithSession()
   const diagnose = async () => ({ cpuProfile: '', config: '', metrics: '', log: '' })
-  const service = new Service(node.frontEnd, () => 9, NO_PORTS, diagnose)
+  const service = new CallTable(node.servedClients, () => 9, NO_PORTS, diagnose)
   const call = () => service.call('getDiagnostics', () => ({ nodeId: 0, profileMs: 0 }), CLIENT)
-  const other = node.frontEnd.context.readQueue.add('a', () => true)
+  const other = node.servedClients.context.readQueue.add('a', () => true)
   const first = call()
   await passTurns(node)
   const refused = assert.rejects(call(), { code: 'BUSY' })
@@ -173,7 +173,7 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
 
 it('calls that wait to list the members keep only the list that was asked for last', async () => {
   const node = await nodeWithSession()
-  const { leaderRequests, readQueue } = node.frontEnd.context
+  const { leaderRequests, readQueue } = node.servedClients.context
   const lists: WeakRef<object>[] = []
   let arrive = (): void => undefined
   const ask = leaderRequests.ask.bind(leaderRequests)

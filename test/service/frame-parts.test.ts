@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
-import { ClientFrames } from '../../src/service/client-frames.js'
-import { decodedLater } from '../../src/service/malformed.js'
+import { decodedLater } from '../../src/service/messages/malformed.js'
+import { ClientFrames } from '../../src/service/stream/client-frames.js'
 
 /** A field with this number that is a message, text or bytes. */
 function field(number: number, bytes: Uint8Array): Buffer {

@@ -3,12 +3,12 @@ import { CoreLink } from '../../src/gateway/core-link.js'
 import { gatewayParts } from '../../src/gateway/gateway-parts.js'
 import { GATEWAY_LIMITS } from '../../src/gateway/limits.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
-import type { NodeConfig } from '../../src/platform/config.js'
-import type { Logger } from '../../src/platform/logger.js'
+import type { NodeConfig } from '../../src/platform/config/config.js'
+import type { Logger } from '../../src/platform/log/logger.js'
 import { version } from '../../src/platform/version.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import type { ClientCalls } from '../../src/service/client-calls.js'
-import { GatewayLink } from '../../src/service/gateway-link.js'
+import type { CallDispatcher } from '../../src/service/link/call-dispatcher.js'
+import { GatewayLink } from '../../src/service/link/gateway-link.js'
 
 const MEMORY_BYTES_MAX = 1024 ** 3
 const NOT_SERVING = new RefusalError('BUSY', 'the node does not run')
@@ -18,7 +18,7 @@ export class InlineGateway {
   readonly started: Promise<void>
   readonly residentBytes = 0
   readonly restarts = 0
-  calls: ClientCalls | undefined
+  calls: CallDispatcher | undefined
   readonly #address: string
   #port: ClientPort | undefined
 

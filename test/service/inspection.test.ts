@@ -12,8 +12,8 @@ import {
   type SessionCredentials,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../src/protocol/operations.js'
+import { API_LIMITS } from '../../src/service/admission/limits.js'
 import { UNUSED } from '../../src/service/attachments/usage.js'
-import { API_LIMITS } from '../../src/service/limits.js'
 import { effort } from '../soak.js'
 import { OneNode } from './one-node.js'
 import { operation, PLAIN_CLAIM, PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from './plain.js'

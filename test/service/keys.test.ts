@@ -181,7 +181,7 @@ describe('the calls for keys', () => {
     }
     const ends = [await merged('a', 'b'), await merged('c', 'd'), await merged('c'), await merged('d')]
     assert.deepEqual(ends, ['OK', 'BUSY', 'OK', 'BUSY'])
-    assert.equal(served.node.frontEnd.rates.refused, 1)
+    assert.equal(served.node.servedClients.rates.refused, 1)
   })
 
   it('show and change only what the roles allow, and audit a removal by force (P12)', async () => {

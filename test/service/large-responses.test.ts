@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { AcquireRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { Service } from '../../src/service/service.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import { CallTable } from '../../src/service/calls/call-table.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { acquire, close, SHARED } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
@@ -30,9 +30,9 @@ async function holding(count: number, data: string): Promise<HandDrivenNode> {
 async function responsesTo(
   node: HandDrivenNode,
   count: number,
-  call: (service: Service) => Promise<unknown>,
+  call: (service: CallTable) => Promise<unknown>,
 ) {
-  const service = new Service(node.frontEnd, () => 1, NO_PORTS)
+  const service = new CallTable(node.servedClients, () => 1, NO_PORTS)
   const responses: Buffer[] = []
   for (let k = 0; k < count; k++) void call(service).then((response) => responses.push(response as Buffer))
   while (responses.length === 0) await node.clock.nextTurn()
@@ -42,18 +42,18 @@ async function responsesTo(
 }
 
 describe('unary calls that end together', () => {
-  const waiting = (service: Service, slot: number): Promise<unknown> => {
+  const waiting = (service: CallTable, slot: number): Promise<unknown> => {
     const request = { session: { id: 1, key: KEY }, slot, seq: 1, names: ['busy'] }
     return service.call('acquire', () => ({ ...AcquireRequest.decode(new Uint8Array()), ...request }), CALLER)
   }
   const ENDINGS: Record<string, (node: HandDrivenNode) => void> = {
     'the end of their session': (node) => node.submit(close(1, KEY)),
-    'a stop of the node': (node) => node.frontEnd.stop(),
+    'a stop of the node': (node) => node.servedClients.stop(),
   }
   for (const [cause, end] of Object.entries(ENDINGS))
     it(`are refused a few in each turn after ${cause}`, async () => {
       const node = await holding(1, '')
-      const service = new Service(node.frontEnd, () => 1, NO_PORTS)
+      const service = new CallTable(node.servedClients, () => 1, NO_PORTS)
       let ended = 0
       for (let slot = 1; slot <= 300; slot++) waiting(service, slot).catch(() => ended++)
       await node.clock.pass(1_000)

@@ -8,8 +8,8 @@ import {
   DEFAULT_STORAGE,
   DEFAULT_TIMING,
   type NodeConfig,
-} from '../../src/platform/config.js'
-import { createLogger } from '../../src/platform/logger.js'
+} from '../../src/platform/config/config.js'
+import { createLogger } from '../../src/platform/log/logger.js'
 import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import * as wire from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { GatewayProcess } from '../../src/server/gateway-process.js'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { WorkQueue } from '../../src/platform/work-queue.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import { OpenCalls } from '../../src/service/open-calls.js'
+import { OpenCalls } from '../../src/service/admission/open-calls.js'
 
 const FIRST = new RefusalError('NO_LEADER', 'first')
 const LATER = new RefusalError('STOPPING', 'later')

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { AttachResponse, NoticeKind } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { NodeBuffer, StreamBuffer } from '../../src/service/buffered-bytes.js'
-import { Outgoing } from '../../src/service/outgoing.js'
+import { NodeBuffer, StreamBuffer } from '../../src/service/admission/buffered-bytes.js'
+import { Outgoing } from '../../src/service/stream/outgoing.js'
 import { largestMapIn } from '../collections/largest-map.js'
 
 it('unsent notices are in no large Map, and the newest of each token is sent in the place of its first', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { POLICY_VERBS } from '../../src/machine/commands/policy.js'
-import { policyChanges } from '../../src/service/policy-changes.js'
+import { policyChanges } from '../../src/service/audit-log/policy-changes.js'
 
 it('the changes of a policy have one statement for all roles that a user gains, and one for those that it loses', () => {
   const policyWith = (...roles: string[]) => ({

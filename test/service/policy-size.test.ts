@@ -5,8 +5,8 @@ import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { validatePolicy } from '../../src/machine/commands/validate-policy.js'
 import { type AccessPolicy, LockkeeperService } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { decodedLater } from '../../src/service/malformed.js'
-import { policyMessage, toPolicy } from '../../src/service/policy-messages.js'
+import { decodedLater } from '../../src/service/messages/malformed.js'
+import { policyMessage, toPolicy } from '../../src/service/messages/policy-messages.js'
 
 function sent(policy: AccessPolicy): AccessPolicy | undefined {
   const method = LockkeeperService.setAccessPolicy

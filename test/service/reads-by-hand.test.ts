@@ -7,10 +7,10 @@ import {
   ListNamesResponse,
   WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { Inspection } from '../../src/service/inspection.js'
-import { API_LIMITS } from '../../src/service/limits.js'
-import { StateReads } from '../../src/service/state-reads.js'
-import { WatchedName } from '../../src/service/watched-name.js'
+import { API_LIMITS } from '../../src/service/admission/limits.js'
+import { Inspection } from '../../src/service/calls/inspection.js'
+import { StateReads } from '../../src/service/requests/state-reads.js'
+import { WatchedName } from '../../src/service/watch/watched-name.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { heapBytes } from '../heap-bytes.js'
 import { acquire as claim, SHARED } from '../machine/commands.js'
@@ -22,8 +22,8 @@ const NAMES = { prefix: '', after: '', pageSize: 0 }
 /** A node on which each turn does one step of the work of its clients. */
 async function nodeInSlices() {
   const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
-  const { frontEnd } = node
-  return { node, inspection: new Inspection(frontEnd, new StateReads(frontEnd), NO_PORTS) }
+  const { servedClients } = node
+  return { node, inspection: new Inspection(servedClients, new StateReads(servedClients), NO_PORTS) }
 }
 
 let slot = 0
@@ -90,7 +90,7 @@ describe('claims on many names, each of which needs a check of the permission,',
       inspection.listNames({ ...NAMES, pageSize: 1_000 }, caller),
     ] as const
     await node.clock.pass(10)
-    const watched = new WatchedName(node.frontEnd.context, '0', caller.principal)
+    const watched = new WatchedName(node.servedClients.context, '0', caller.principal)
     const counts = [
       ListClaimsResponse.decode(await reads[0]).claims,
       ListNamesResponse.decode(await reads[1]).names.flatMap(({ holders }) => holders),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { atExpiry } from '../../src/service/authentication.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { queuedTimer } from '../../src/service/queued-timer.js'
-import { Service } from '../../src/service/service.js'
+import { atExpiry } from '../../src/service/access/authentication.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import { CallTable } from '../../src/service/calls/call-table.js'
+import { queuedTimer } from '../../src/service/requests/queued-timer.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { KEEP_ALIVE } from './raw-stream.js'
@@ -21,7 +21,8 @@ describe('while thousands of other connections have requests waiting', () => {
     node = await HandDrivenNode.leading({ workBudgetMs: 0 })
     node.submit(open(session.key))
     await node.clock.pass(10)
-    for (let owner = 0; owner < 100 * TURNS; owner++) node.frontEnd.context.workQueue.add(owner, () => true)
+    for (let owner = 0; owner < 100 * TURNS; owner++)
+      node.servedClients.context.workQueue.add(owner, () => true)
   })
 
   async function passTurns(): Promise<void> {
@@ -30,7 +31,7 @@ describe('while thousands of other connections have requests waiting', () => {
 
   it('a stream is welcomed and its renewal is answered, but its other requests wait', async () => {
     const frames: AttachResponse[] = []
-    const stream = node.frontEnd.attach({
+    const stream = node.servedClients.attach({
       connection: 'a',
       principal: ANONYMOUS,
       isCrowded: false,
@@ -56,7 +57,7 @@ describe('while thousands of other connections have requests waiting', () => {
   })
 
   it('a timer of a call runs, after the replies of its connection that were due before', async () => {
-    const { context } = node.frontEnd
+    const { context } = node.servedClients
     const reply = context.replyQueue.add('a', () => true)
     let hasRun = false
     queuedTimer(context, 'a', 0, () => {
@@ -70,7 +71,7 @@ describe('while thousands of other connections have requests waiting', () => {
   })
 
   it('a stream is halted as soon as its token expires, and ended in its step', async () => {
-    const { context } = node.frontEnd
+    const { context } = node.servedClients
     const reply = context.replyQueue.add('a', () => true)
     const events: string[] = []
     atExpiry(context, 'a', ['jwt', 'anna', [], 0], {
@@ -92,7 +93,7 @@ describe('while thousands of other connections have requests waiting', () => {
       onGone: ignore,
     }
     let isAnswered = false
-    void new Service(node.frontEnd, () => 9, NO_PORTS)
+    void new CallTable(node.servedClients, () => 9, NO_PORTS)
       .call('keepAlive', () => ({ session }), client)
       .then(() => {
         isAnswered = true

@@ -3,29 +3,29 @@ import type { Command, PolicyRule, UserQuota } from '../../src/machine/commands/
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
 import { METHODS, type RequestTo, type ResponseOf, type UnaryMethod } from '../../src/protocol/methods.js'
 import type { RefusalError } from '../../src/protocol/refusal.js'
-import { Audit } from '../../src/service/audit.js'
-import type { ConnectedClient } from '../../src/service/caller.js'
-import { decodedLater } from '../../src/service/malformed.js'
-import { Service } from '../../src/service/service.js'
+import type { ConnectedClient } from '../../src/service/access/caller.js'
+import { Audit } from '../../src/service/audit-log/audit.js'
+import { CallTable } from '../../src/service/calls/call-table.js'
+import { decodedLater } from '../../src/service/messages/malformed.js'
 import { ROOT } from '../machine/guarded-machine.js'
 import { type Circumstances, HandDrivenNode } from '../replica/hand-driven.js'
 
 /** A leader on a clock that the test moves, with calls that are encoded as the gateway sends them. */
 export class ServedNode {
-  readonly service: Service
+  readonly service: CallTable
   /** The lines of its audit log. */
   readonly audited: Record<string, unknown>[] = []
   readonly #audit: Audit
 
   constructor(readonly node: HandDrivenNode) {
     let key = 1_000
-    this.service = new Service(
-      node.frontEnd,
+    this.service = new CallTable(
+      node.servedClients,
       () => ++key,
       () => assert.fail('no test asks for the ports'),
     )
     const log = { record: (fields: object) => void this.audited.push({ ...fields }) }
-    this.#audit = new Audit(node.frontEnd.context, log, 'interventions')
+    this.#audit = new Audit(node.servedClients.context, log, 'interventions')
   }
 
   static async start(circumstances?: Circumstances): Promise<ServedNode> {

@@ -8,9 +8,9 @@ import {
   type NumberedRequest,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
-import { Outgoing } from '../../src/service/outgoing.js'
-import { TOPOLOGIES_PER_STEP } from '../../src/service/topology-updates.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import { Outgoing } from '../../src/service/stream/outgoing.js'
+import { TOPOLOGIES_PER_STEP } from '../../src/service/stream/topology-updates.js'
 import { acquire, options } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { OneNode, until } from './one-node.js'
@@ -135,7 +135,7 @@ describe('a stream whose client reads nothing', () => {
     // The reply is never taken, so the end of the stream waits.
     for (const { send } of streams) send(frameOf([REFUSED]))
     await node.clock.pass(1_000)
-    node.frontEnd.onRestored()
+    node.servedClients.onRestored()
     await node.clock.pass(1_000)
     node.clock.stall(11_000)
     await node.clock.nextTurn()
@@ -329,8 +329,8 @@ describe('many streams', () => {
     await streamByHand(node, 1)
     const { mock } = t.mock.method(Outgoing.prototype, 'topology')
     changeTopology(node)
-    node.frontEnd.onMembers()
-    node.frontEnd.onStatus()
+    node.servedClients.onMembers()
+    node.servedClients.onStatus()
     await node.clock.pass(100)
     assert.equal(mock.callCount(), 1)
   })
@@ -353,10 +353,10 @@ describe('many streams', () => {
 
   it('get the newest topology only, in slices', async () => {
     const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
-    const { frontEnd } = node
+    const { servedClients } = node
     const frames: Uint8Array[] = []
     for (let k = 0; k < 20; k++) {
-      const stream = frontEnd.attach({
+      const stream = servedClients.attach({
         connection: {},
         principal: ANONYMOUS,
         isCrowded: false,
@@ -383,9 +383,9 @@ describe('many streams', () => {
 
 let port = 10_000
 
-function changeTopology({ frontEnd }: HandDrivenNode): void {
-  const { directory } = frontEnd.context
+function changeTopology({ servedClients }: HandDrivenNode): void {
+  const { directory } = servedClients.context
   const members = directory.members().map((member) => ({ ...member, client: `moved:${port++}` }))
   directory.members = () => members
-  frontEnd.onStatus()
+  servedClients.onStatus()
 }

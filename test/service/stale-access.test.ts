@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { RefusalError } from '../../src/protocol/refusal.js'
-import { ANONYMOUS, type ClientIdentity } from '../../src/service/client-identity.js'
-import { Service } from '../../src/service/service.js'
+import { ANONYMOUS, type ClientIdentity } from '../../src/service/access/client-identity.js'
+import { CallTable } from '../../src/service/calls/call-table.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 
@@ -15,7 +15,7 @@ const REQUESTS = {
 
 async function codeOf(node: HandDrivenNode, method: keyof typeof REQUESTS, principal: ClientIdentity) {
   const client = { connection: {}, principal, remainingMs: Number.POSITIVE_INFINITY, onGone: () => undefined }
-  const code = new Service(node.frontEnd, () => 1, NO_PORTS)
+  const code = new CallTable(node.servedClients, () => 1, NO_PORTS)
     .call(method, () => REQUESTS[method], client)
     .then(
       () => 'OK',

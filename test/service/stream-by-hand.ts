@@ -5,8 +5,8 @@ import {
   type NumberedRequest,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { RefusalError } from '../../src/protocol/refusal.js'
-import type { AttachedStream } from '../../src/service/attached-stream.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import type { AttachedStream } from '../../src/service/stream/attached-stream.js'
 import type { HandDrivenNode } from '../replica/hand-driven.js'
 import { helloOf, newKey } from './raw-stream.js'
 
@@ -28,7 +28,7 @@ export async function streamByHand(
     held: 0,
     taken: () => assert.fail('nothing was sent'),
   }
-  const stream: AttachedStream = node.frontEnd.attach({
+  const stream: AttachedStream = node.servedClients.attach({
     connection,
     principal: ANONYMOUS,
     get isCrowded() {

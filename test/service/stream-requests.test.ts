@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Attachments } from '../../src/service/attachments/attachments.js'
-import { PendingRequest } from '../../src/service/pending-request.js'
-import { StreamRequests } from '../../src/service/stream-requests.js'
+import { PendingRequest } from '../../src/service/requests/pending-request.js'
+import { StreamRequests } from '../../src/service/stream/stream-requests.js'
 import { largestMapIn } from '../collections/largest-map.js'
 
 /** Requests whose replies come from `attachments`, as those of a stream do. */

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import { StateReads } from '../../src/service/state-reads.js'
-import { WatchedName } from '../../src/service/watched-name.js'
-import { Watches } from '../../src/service/watches.js'
+import { StateReads } from '../../src/service/requests/state-reads.js'
+import { WatchedName } from '../../src/service/watch/watched-name.js'
+import { Watches } from '../../src/service/watch/watches.js'
 import { acquire as claim } from '../machine/commands.js'
 import { type Circumstances, HandDrivenNode, open } from '../replica/hand-driven.js'
 import { anonymousCaller } from './anonymous-caller.js'
@@ -13,14 +13,14 @@ const SECOND_MS = 1_000
 
 /** A watch that records its parts and how it ended. */
 function watching(node: HandDrivenNode, name: string, afterRevision?: number) {
-  const frontEnd = node.frontEnd
-  const reads = new StateReads(frontEnd)
-  const watches = new Watches(frontEnd, reads)
+  const servedClients = node.servedClients
+  const reads = new StateReads(servedClients)
+  const watches = new Watches(servedClients, reads)
   const parts: WatchResponse[] = []
   const put = async (part: Buffer): Promise<void> => void parts.push(WatchResponse.decode(part))
   const caller = anonymousCaller(node.replica, 'test')
   const ended = watches.watch({ name, afterRevision }, caller, put).catch((error: unknown) => error)
-  return { frontEnd, parts, ended }
+  return { servedClients, parts, ended }
 }
 
 /** A leader with session 1. */
@@ -41,7 +41,7 @@ async function acquire(node: HandDrivenNode, name: string, kind: 'exclusive' | '
 describe('a watch by a fake clock', () => {
   it('sends the current revision every ten seconds if other names have changed', async () => {
     const node = await leading()
-    const { frontEnd, parts } = watching(node, 'quiet')
+    const { servedClients, parts } = watching(node, 'quiet')
     await node.clock.pass(SECOND_MS)
     assert.deepEqual(
       parts.map(({ state, revision }) => [state?.name, revision]),
@@ -54,7 +54,7 @@ describe('a watch by a fake clock', () => {
     assert.deepEqual(parts.slice(1), [{ state: undefined, changes: [], revision: 1 }])
     await node.clock.pass(30 * SECOND_MS)
     assert.equal(parts.length, 2, 'nothing has changed since')
-    frontEnd.stop()
+    servedClients.stop()
   })
 
   it('begins with a state from which no claim leaves that it does not have', async () => {
@@ -65,19 +65,19 @@ describe('a watch by a fake clock', () => {
     node.submit({ op: 'closeSession', session: 1, key: 7 })
     await node.clock.turn()
     assert.ok(node.machine.hasLeftovers('gate'))
-    const { frontEnd, parts } = watching(node, 'gate')
+    const { servedClients, parts } = watching(node, 'gate')
     await node.clock.pass(SECOND_MS)
     assert.deepEqual(
       parts.map(({ state, changes }) => [state?.memberCount, changes.length]),
       [[0, 0]],
     )
-    frontEnd.stop()
+    servedClients.stop()
   })
 
   it('is reminded in its turn among those of other names, however often they are due meanwhile', async (t) => {
     const node = await leading({ workBudgetMs: 0 })
-    const { frontEnd } = node
-    const watches = new Watches(frontEnd, new StateReads(frontEnd))
+    const { servedClients } = node
+    const watches = new Watches(servedClients, new StateReads(servedClients))
     for (let k = 0; k < 50; k++) {
       const request = { name: `quiet ${k}`, afterRevision: undefined }
       watches
@@ -86,24 +86,24 @@ describe('a watch by a fake clock', () => {
     }
     await node.clock.pass(SECOND_MS)
     const { mock } = t.mock.method(WatchedName.prototype, 'remind')
-    for (let k = 0; k < 5; k++) frontEnd.context.attachments.history.onHalfReplaced()
+    for (let k = 0; k < 5; k++) servedClients.context.attachments.history.onHalfReplaced()
     await node.clock.turn()
     assert.ok(mock.callCount() <= 2, `${mock.callCount()} in one turn`)
     await node.clock.pass(SECOND_MS)
     assert.equal(mock.callCount(), 50)
-    frontEnd.stop()
+    servedClients.stop()
   })
 
   it('leaves nothing behind when it ends', async () => {
     const node = await leading()
     await node.clock.pass(SECOND_MS)
     const before = node.clock.timers
-    const { frontEnd, parts, ended } = watching(node, 'a')
+    const { servedClients, parts, ended } = watching(node, 'a')
     await acquire(node, 'a')
     await node.clock.pass(SECOND_MS)
     const partCount = parts.length
     assert.ok(partCount > 0)
-    frontEnd.stop()
+    servedClients.stop()
     await node.clock.turn()
     const refusal = await ended
     assert.ok(refusal instanceof RefusalError && refusal.code === 'STOPPING')
@@ -116,8 +116,8 @@ describe('a watch by a fake clock', () => {
 
 /** Watches of one name at a node on which each turn does one step of the work of its clients. */
 async function crowdWatching(node: HandDrivenNode, name: string, count: number) {
-  const frontEnd = node.frontEnd
-  const watches = new Watches(frontEnd, new StateReads(frontEnd))
+  const servedClients = node.servedClients
+  const watches = new Watches(servedClients, new StateReads(servedClients))
   const taken: (() => void)[] = []
   const parts: Buffer[][] = []
   const leave: (() => void)[] = []
@@ -177,7 +177,7 @@ describe('a name with many watchers', () => {
     const node = await leading({ workBudgetMs: 0 })
     const { newest } = await crowdWatching(node, 'hot', 20)
     for (let owner = 0; owner < 10; owner++)
-      node.frontEnd.context.replyQueue.addEach(owner, Array(20), () => undefined)
+      node.servedClients.context.replyQueue.addEach(owner, Array(20), () => undefined)
     node.submit(claim(1, { key: 7, names: ['hot'] }))
     const policy = { isEnabled: true, roles: [], users: [], tokens: [] }
     const replies = node.submit({

@@ -3,8 +3,8 @@ import { it } from 'node:test'
 import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { WorkQueue } from '../../src/platform/work-queue.js'
 import { WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { Watch, type WatchingCall } from '../../src/service/watch.js'
-import { WatchedName } from '../../src/service/watched-name.js'
+import { Watch, type WatchingCall } from '../../src/service/watch/watch.js'
+import { WatchedName } from '../../src/service/watch/watched-name.js'
 import { heapBytes } from '../heap-bytes.js'
 import { acquire, release } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
@@ -87,7 +87,7 @@ it('a reminder of a quiet name does not search the history, and reads do not wai
   const node = await HandDrivenNode.leading()
   node.submit(open(101))
   await node.clock.turn()
-  const { context } = node.frontEnd
+  const { context } = node.servedClients
   const watched = new WatchedName(context, 'quiet', DEFAULT_PRINCIPAL)
   const revisions: number[] = []
   const put = async (part: Buffer): Promise<void> => void revisions.push(WatchResponse.decode(part).revision)
@@ -104,7 +104,7 @@ it('a reminder of a quiet name does not search the history, and reads do not wai
 
 it('connections take turns, however many watches one of them has', async () => {
   const node = await HandDrivenNode.leading()
-  const { context } = node.frontEnd
+  const { context } = node.servedClients
   const served: string[] = []
   const names = [...Array<string>(100).fill('greedy'), 'other'].map((connection, k) => {
     const watched = new WatchedName(context, `door/${k}`, DEFAULT_PRINCIPAL)
@@ -118,7 +118,7 @@ it('connections take turns, however many watches one of them has', async () => {
 })
 
 it('a watch that has ended does not keep its call, even while a step or a round refers to it', async () => {
-  const { context } = (await HandDrivenNode.leading()).frontEnd
+  const { context } = (await HandDrivenNode.leading()).servedClients
   const watched = new WatchedName(context, 'door', DEFAULT_PRINCIPAL)
   const call = new WeakRef(callOf(async () => undefined))
   const watch = new Watch(context, watched, undefined, call.deref()!)

@@ -6,7 +6,7 @@ import {
   AccessVerb,
   type GetAccessPolicyResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { ANONYMOUS, type ClientIdentity } from '../../src/service/client-identity.js'
+import { ANONYMOUS, type ClientIdentity } from '../../src/service/access/client-identity.js'
 import type { ClientNetwork } from '../../src/testing/simulated/client-network.js'
 import type { Process } from '../../src/testing/simulated/process.js'
 import type { Random } from '../../src/testing/simulated/random.js'

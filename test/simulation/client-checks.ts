@@ -1,5 +1,5 @@
 import type { ReleaseOutcome } from '../../src/client/primitives/held.js'
-import type { Lock } from '../../src/client/primitives/lock.js'
+import type { Lock } from '../../src/client/primitives/locks/lock.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { FrameObserver } from '../../src/testing/simulated/client-network.js'

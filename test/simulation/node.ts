@@ -4,7 +4,7 @@ import type { MembershipService } from '../../src/cluster/membership/membership.
 import type { Command, EntryCommands } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import type { ReadonlyMachine } from '../../src/machine/readonly-machine.js'
-import type { Logger } from '../../src/platform/logger.js'
+import type { Logger } from '../../src/platform/log/logger.js'
 import type { AppliedEntry } from '../../src/replica/applier.js'
 import { decodeCommands } from '../../src/replica/payload.js'
 import type { Replica } from '../../src/replica/replica.js'
@@ -152,9 +152,12 @@ function observeRaft(raft: RaftNode, observer: NodeObserver): void {
   }
 }
 
-function observeDrain({ parts: { frontEnd } }: Node, { self, clients, observer }: SimulatedNodeParts): void {
-  const drained = frontEnd.untilDrained.bind(frontEnd)
-  frontEnd.untilDrained = async (withinMs) => {
+function observeDrain(
+  { parts: { servedClients } }: Node,
+  { self, clients, observer }: SimulatedNodeParts,
+): void {
+  const drained = servedClients.untilDrained.bind(servedClients)
+  servedClients.untilDrained = async (withinMs) => {
     const before = clients.attachedTo(hostOf(self))
     await drained(withinMs)
     observer.drained(self, before - clients.attachedTo(hostOf(self)))

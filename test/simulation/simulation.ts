@@ -1,7 +1,7 @@
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
-import { ANONYMOUS } from '../../src/service/client-identity.js'
+import { ANONYMOUS } from '../../src/service/access/client-identity.js'
 import { addressOf, ClientNetwork } from '../../src/testing/simulated/client-network.js'
 import { Paths, type Weather } from '../../src/testing/simulated/paths.js'
 import { PeerNetwork } from '../../src/testing/simulated/peer-network.js'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { after, before, describe, it, mock, type TestContext } from 'node:test'
 import { nodeName, otherNodeProblem, ownerOf } from '../../src/platform/tls/certificate-names.js'
 import { CredentialFiles, CredentialsError } from '../../src/platform/tls/credential-files.js'
-import { boundKey } from '../../src/service/session-key.js'
+import { boundKey } from '../../src/service/access/session-key.js'
 import { TestCertificates } from './certificates.js'
 
 describe('the files of a certificate', () => {

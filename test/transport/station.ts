@@ -6,7 +6,7 @@ import { EMPTY_PEER_DIRECTORY } from '../../src/cluster/transport/hello.js'
 import { PeerTransport } from '../../src/cluster/transport/index.js'
 import type { Clock } from '../../src/platform/clock.js'
 import { systemClock } from '../../src/platform/clock.js'
-import { createLogger, type Logger } from '../../src/platform/logger.js'
+import { createLogger, type Logger } from '../../src/platform/log/logger.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 
 /** The transport of one node, and what it has reported so far. */

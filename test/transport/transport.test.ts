@@ -18,7 +18,7 @@ import {
 import type { Clock } from '../../src/platform/clock.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { portOf } from '../../src/platform/dns/names.js'
-import { ListenError } from '../../src/platform/listen.js'
+import { ListenError } from '../../src/platform/net/listen.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { rawPeer } from './raw-peer.js'
 import { addressesFor, commit, Station, stopStations } from './station.js'

@@ -5,7 +5,13 @@ import {
   type NumberedRequest,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../../src/protocol/methods.js'
-import { CANCELLED, type CallLimits, DISCONNECTED, type Holding, type WaitingClient } from './lock-client.js'
+import {
+  CANCELLED,
+  type CallLimits,
+  DISCONNECTED,
+  type GrantedLock,
+  type WaitingClient,
+} from './lock-client.js'
 
 const SLOTS = 65_536
 const NOTHING = Buffer.alloc(0)
@@ -113,11 +119,11 @@ export class ContractClient implements WaitingClient {
     return callOver(this.#wire, method, fields, limits, onEach)
   }
 
-  take(name: string, data = ''): Promise<Holding> {
+  take(name: string, data = ''): Promise<GrantedLock> {
     return this.#acquire({ names: [name], data, ifAvailable: true })
   }
 
-  wait(name: string, limits?: CallLimits): Promise<Holding> {
+  wait(name: string, limits?: CallLimits): Promise<GrantedLock> {
     return this.#acquire({ names: [name] }, limits)
   }
 
@@ -160,7 +166,7 @@ export class ContractClient implements WaitingClient {
     this.#wire.close()
   }
 
-  async #acquire(fields: Partial<RequestTo<'acquire'>>, limits?: CallLimits): Promise<Holding> {
+  async #acquire(fields: Partial<RequestTo<'acquire'>>, limits?: CallLimits): Promise<GrantedLock> {
     const { session } = await this.#session()
     const numbers = () => ({ session, slot: ++this.#requests % SLOTS, seq: this.#requests })
     const { token } = await this.call('acquire', { ...fields, ...numbers() }, limits)

@@ -2,7 +2,7 @@ import * as etcd from '../../../src/gateway/etcd/wire/etcd.js'
 import { callOver, remembered, type WireMethod } from './contract-client.js'
 import type { Endpoint } from './endpoint.js'
 import { GrpcWire } from './grpc.js'
-import { type CallLimits, type Holding, NOT_HELD, type WaitingClient } from './lock-client.js'
+import { type CallLimits, type GrantedLock, NOT_HELD, type WaitingClient } from './lock-client.js'
 
 interface EtcdCodec<Message> {
   decode(bytes: Uint8Array): Message
@@ -29,14 +29,14 @@ export class EtcdLockClient implements WaitingClient {
     this.#ttl = `${endpoint.ttlMs / 1_000}`
   }
 
-  async take(name: string, data = ''): Promise<Holding> {
+  async take(name: string, data = ''): Promise<GrantedLock> {
     const lease = await this.#lease()
     const request = { name: Buffer.from(name), lease, value: Buffer.from(data) }
     return this.#holding(lease, (await callOver(this.#wire, CAMPAIGN, request)).leader!.key)
   }
 
   /** A lease waits for a name only once, so each call has its own. */
-  async wait(name: string, limits?: CallLimits): Promise<Holding> {
+  async wait(name: string, limits?: CallLimits): Promise<GrantedLock> {
     const lease = await this.#grant()
     return this.#holding(
       lease,
@@ -60,7 +60,7 @@ export class EtcdLockClient implements WaitingClient {
     return (await callOver(this.#wire, GRANT, { ttl: this.#ttl })).id
   }
 
-  #holding(id: string, key: Buffer): Holding {
+  #holding(id: string, key: Buffer): GrantedLock {
     return {
       extend: async () => {
         if ((await callOver(this.#wire, RENEW, { id })).ttl === 0) throw NOT_HELD

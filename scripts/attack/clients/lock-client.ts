@@ -1,9 +1,9 @@
 /** What a client can do in every protocol. It has one connection, and a call that fails rejects with a `CallFailure`. */
 export interface LockClient {
   /** Takes a free name, and keeps it. */
-  take(name: string, data?: string): Promise<Holding>
+  take(name: string, data?: string): Promise<GrantedLock>
   /** Waits for a name, until it is granted or the call is over. */
-  wait(name: string, limits?: CallLimits): Promise<Holding>
+  wait(name: string, limits?: CallLimits): Promise<GrantedLock>
   /** Reads the names with this prefix, or as many of them as fit one response. */
   read(prefix: string, names: readonly string[]): Promise<unknown>
   /** Its calls in progress fail. */
@@ -11,7 +11,7 @@ export interface LockClient {
 }
 
 /** A lock that was granted. Both reject with `NOT_HELD` or `SESSION_EXPIRED` if it has been lost. */
-export interface Holding {
+export interface GrantedLock {
   extend(): Promise<unknown>
   release(): Promise<unknown>
 }

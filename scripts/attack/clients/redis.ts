@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Endpoint, socketTo } from './endpoint.js'
-import { CallFailure, DISCONNECTED, type Holding, type LockClient } from './lock-client.js'
+import { CallFailure, DISCONNECTED, type GrantedLock, type LockClient } from './lock-client.js'
 
 /** A reply has at most 64 KiB. */
 const LARGE_VALUES_MAX = 5
@@ -31,7 +31,7 @@ export class RedisLockClient implements LockClient {
     this.#endpoint = endpoint
   }
 
-  async take(name: string, data = 'holder'): Promise<Holding> {
+  async take(name: string, data = 'holder'): Promise<GrantedLock> {
     const ttlMs = `${this.#endpoint.ttlMs}`
     await this.#command(['SET', name, data, 'NX', 'PX', ttlMs], '+OK')
     return {
@@ -41,7 +41,7 @@ export class RedisLockClient implements LockClient {
   }
 
   /** Redis has no queue, so its libraries poll. */
-  async wait(name: string): Promise<Holding> {
+  async wait(name: string): Promise<GrantedLock> {
     for (;;) {
       try {
         return await this.take(name)

@@ -8,7 +8,7 @@ import { Machine } from '../../../src/machine/machine.js'
 import { Applier } from '../../../src/replica/applier.js'
 import { Proposals } from '../../../src/replica/proposals/proposals.js'
 import { Replica } from '../../../src/replica/replica.js'
-import { GatewayLink, LinkedCall } from '../../../src/service/gateway-link.js'
+import { GatewayLink, LinkedCall } from '../../../src/service/link/gateway-link.js'
 import { LevelLogStore } from '../../../src/storage/log/level-log-store.js'
 import { isTraced, mark, observe, saveMarksAtExit, tracedIn } from './marks.js'
 

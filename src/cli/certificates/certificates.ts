@@ -3,9 +3,9 @@ import { join, resolve } from 'node:path'
 import { Option } from 'commander'
 import { checkPrincipalFields } from '../../machine/commands/generated.js'
 import { ADMIN_ROLE, NODE_ROLE } from '../../machine/commands/policy.js'
-import { clientAddressForNodes, isWildcard, parseAddress } from '../../platform/address.js'
-import type { ConfiguredNode } from '../../platform/config.js'
+import type { ConfiguredNode } from '../../platform/config/config.js'
 import { hostOf } from '../../platform/dns/names.js'
+import { clientAddressForNodes, isWildcard, parseAddress } from '../../platform/net/address.js'
 import { COMMON_NAME_MAX, nodeName } from '../../platform/tls/certificate-names.js'
 import { CREDENTIAL_FILES } from '../../platform/tls/credential-files.js'
 import { CliError, EXIT } from '../exit-codes.js'
@@ -43,7 +43,7 @@ export async function initCertificates(
   directory: string,
   hosts: readonly string[] = [],
 ): Promise<string> {
-  const { loadCluster } = await import('../../platform/config.js')
+  const { loadCluster } = await import('../../platform/config/config.js')
   const { cluster, nodes } = loadCluster(file)
   const { Authority } = await import('./authority.js')
   return await withoutOverwriting(async () => {
@@ -66,7 +66,7 @@ export async function addNodeCertificates(
   directory: string,
   hosts: readonly string[] = [],
 ): Promise<string> {
-  const { loadCluster, nodeOf } = await import('../../platform/config.js')
+  const { loadCluster, nodeOf } = await import('../../platform/config/config.js')
   const { cluster, nodes } = loadCluster(file)
   const node = nodeOf(file, nodes, id)
   const { Authority } = await import('./authority.js')

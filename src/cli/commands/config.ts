@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import type { ClusterFile } from '../../platform/config.js'
+import type { ClusterFile } from '../../platform/config/config.js'
 import { isTakenLiterally } from '../../platform/input/paths.js'
 import { type JsonFlag, jsonOption } from '../options.js'
 import { nodeNumber } from '../parsers.js'
@@ -47,8 +47,8 @@ export function addConfig(program: Command): void {
 }
 
 async function check(file: string, { node, json = false }: CheckFlags): Promise<void> {
-  const { loadCluster, nodeOf, withPaths } = await import('../../platform/config.js')
-  const { sizeProblem } = await import('../../platform/config-schema.js')
+  const { loadCluster, nodeOf, withPaths } = await import('../../platform/config/config.js')
+  const { sizeProblem } = await import('../../platform/config/config-schema.js')
   const { stringify } = await import('yaml')
   const written = loadCluster(file)
   nodeOf(file, written.nodes, node ?? written.nodes[0]?.id ?? 1)

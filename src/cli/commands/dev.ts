@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import type { LogLevel } from '../../platform/logger.js'
+import type { LogLevel } from '../../platform/log/logger.js'
 import { logLevelOption } from '../options.js'
 import { wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'

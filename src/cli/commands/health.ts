@@ -2,8 +2,8 @@ import { request as requestHttp } from 'node:http'
 import { request as requestHttps } from 'node:https'
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import { isWildcard, parseAddress } from '../../platform/address.js'
-import type { ConfiguredNode } from '../../platform/config.js'
+import type { ConfiguredNode } from '../../platform/config/config.js'
+import { isWildcard, parseAddress } from '../../platform/net/address.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, nodeOption } from '../options.js'
 import { exitCodes } from '../printing/help.js'
@@ -41,7 +41,7 @@ export function addHealth(program: Command): void {
     .option('--live', 'only check that it is running: restart it otherwise')
     .addHelpText('after', HELP)
     .action(async ({ config: file, node, live = false }: HealthFlags) => {
-      const { loadCluster, nodeOf } = await import('../../platform/config.js')
+      const { loadCluster, nodeOf } = await import('../../platform/config/config.js')
       const { status, body } = await ask(
         nodeOf(file, loadCluster(file).nodes, node),
         live ? '/livez' : '/readyz?verbose',

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { createConnector } from '../../client/connector.js'
 import { ConnectError } from '../../client/errors.js'
 import { Operator } from '../../client/reading/operator.js'
-import { ConfigError } from '../../platform/config-error.js'
+import { ConfigError } from '../../platform/config/config-error.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption } from '../options.js'
 import { duration } from '../parsers.js'
@@ -57,8 +57,8 @@ export function addMembersSync(members: Command): void {
     )
     .addHelpText('after', HELP)
     .action(async ({ config: file, beforeRollout = false, timeout }: SyncFlags) => {
-      const { loadCluster } = await import('../../platform/config.js')
-      const { sizeProblem } = await import('../../platform/config-schema.js')
+      const { loadCluster } = await import('../../platform/config/config.js')
+      const { sizeProblem } = await import('../../platform/config/config-schema.js')
       const { cluster, nodes, yaml } = loadCluster(file)
       const text = sizeProblem(nodes.length)
       if (text !== undefined)

@@ -51,7 +51,7 @@ export function addRestore(program: Command): void {
     .requiredOption('--node <id>', 'number of this node in the configuration', nodeNumber)
     .addHelpText('after', HELP)
     .action(async (file: string, options: RestoreFlags) => {
-      const { loadNodeConfig } = await import('../../platform/config.js')
+      const { loadNodeConfig } = await import('../../platform/config/config.js')
       const { restoreBackup } = await import('../../cluster/recovery/backup/restore.js')
       await assertReadable(file)
       const { id, clusterId, data, nodes, tls, audit, jwt } = loadNodeConfig(options.config, options.node)

@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander'
-import { isLoopback, parseAddress } from '../../platform/address.js'
-import type { NodeConfig } from '../../platform/config.js'
+import type { NodeConfig } from '../../platform/config/config.js'
 import { parseBoolean } from '../../platform/input/text.js'
-import type { LogLevel } from '../../platform/logger.js'
+import type { LogLevel } from '../../platform/log/logger.js'
+import { isLoopback, parseAddress } from '../../platform/net/address.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { configOption, logLevelOption, nodeOption } from '../options.js'
 import { duration } from '../parsers.js'
@@ -73,7 +73,7 @@ export function addServe(program: Command): void {
     .hook('preAction', warnOfJoinVariable)
     .action(
       async ({ config: file, node, join = false, foundAfter, insecure = false, logLevel }: ServeFlags) => {
-        const { listenAddresses, loadNodeConfig } = await import('../../platform/config.js')
+        const { listenAddresses, loadNodeConfig } = await import('../../platform/config/config.js')
         const config = loadNodeConfig(file, node, join)
         if (!insecure && config.tls === undefined)
           assertPrivate({

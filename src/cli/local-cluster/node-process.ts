@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import type { LogLevel } from '../../platform/logger.js'
+import type { LogLevel } from '../../platform/log/logger.js'
 import { reaper } from './reaper.js'
 
 const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))

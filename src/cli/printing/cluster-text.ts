@@ -1,6 +1,6 @@
 import type { NodeInfo } from '../../client/index.js'
-import { isLoopback, parseAddress } from '../../platform/address.js'
 import { memberName } from '../../platform/member-id.js'
+import { isLoopback, parseAddress } from '../../platform/net/address.js'
 import { formatBytes } from './bytes.js'
 import {
   FENCED_OFF,

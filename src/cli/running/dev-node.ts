@@ -1,9 +1,14 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING, type NodeConfig } from '../../platform/config.js'
-import { ListenError } from '../../platform/listen.js'
-import type { LogLevel } from '../../platform/logger.js'
+import {
+  DEFAULT_CLIENTS,
+  DEFAULT_STORAGE,
+  DEFAULT_TIMING,
+  type NodeConfig,
+} from '../../platform/config/config.js'
+import type { LogLevel } from '../../platform/log/logger.js'
+import { ListenError } from '../../platform/net/listen.js'
 import { freeAddresses, isFree } from '../local-cluster/free-ports.js'
 import { printError } from '../printing/print.js'
 import { ADMIN_PORT_OFFSET, PEER_PORT_OFFSET, REDIS_PORT_OFFSET } from './dev-ports.js'

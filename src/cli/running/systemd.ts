@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
-import { nodeStderr } from '../../platform/log-output.js'
-import type { Logger } from '../../platform/logger.js'
+import { nodeStderr } from '../../platform/log/log-output.js'
+import type { Logger } from '../../platform/log/logger.js'
 
 /**
  * Node.js has no datagram sockets for Unix, so `systemd-notify` sends each line. One shell starts it: a node with a large heap

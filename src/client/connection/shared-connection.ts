@@ -1,6 +1,6 @@
-import { bootTimeMs } from '../boot-time.js'
 import { UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
+import { bootTimeMs } from '../time/boot-time.js'
 import { openTransport } from './handshake.js'
 import { explained, textOf } from './problems.js'
 import type { CallTransport, Destination } from './transport.js'

@@ -13,7 +13,7 @@ export type {
 export type {
   /** @deprecated Use `LeaderEvent`. */
   LeaderEvent as LeaderSeen,
-} from '../primitives/election.js'
+} from '../primitives/elections/election.js'
 export type {
   /** @deprecated Use `GroupEvent`. */
   GroupEvent as MembersSeen,
@@ -21,7 +21,7 @@ export type {
   MemberEvent as MemberChange,
   /** @deprecated Use `MembersEvent`. */
   MembersEvent as AllMembersSeen,
-} from '../primitives/group.js'
+} from '../primitives/groups/group.js'
 export type {
   /** @deprecated Use `ClaimInfo`. */
   ClaimInfo as Claim,

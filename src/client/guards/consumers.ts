@@ -1,14 +1,14 @@
 import { type ErrorCode, LockkeeperError, LockLostError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
-import { runInLockContext } from '../lock-context.js'
 import { assertFunction, toKeptMs, toTimerMs } from '../options.js'
-import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../outcome.js'
 import { callSafely, type Held, releaseQuietly } from '../primitives/held.js'
-import type { Jsonified } from '../primitives/jsonified.js'
-import type { Lock } from '../primitives/lock.js'
-import { ONCE_OPTIONS, type OnceOptions } from '../primitives/once.js'
+import type { Lock } from '../primitives/locks/lock.js'
+import type { Jsonified } from '../primitives/once/jsonified.js'
+import { ONCE_OPTIONS, type OnceOptions } from '../primitives/once/once.js'
 import { isOutage } from '../primitives/repeat.js'
+import { runInLockContext } from '../work/lock-context.js'
+import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../work/outcome.js'
 
 const DELAY_MS = 1_000
 /** Like an outage, these say nothing about the job. A keeper is closed when its process shuts down, and another worker takes over. */

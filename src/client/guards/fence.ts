@@ -1,7 +1,7 @@
 import { shareClass } from '../copies.js'
 import { LockkeeperError, RefusedError } from '../errors.js'
 import type { Held } from '../primitives/held.js'
-import type { Permits } from '../primitives/semaphore.js'
+import type { Permits } from '../primitives/locks/semaphore.js'
 
 /** A lock, a leadership or permits; or just the `names` and the `token` of one that another process holds. */
 export type FencedClaim = Pick<Held, 'names' | 'token'> &

@@ -1,7 +1,7 @@
 import { RefusedError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
 import { assertFunction } from '../options.js'
-import { withOutcome } from '../outcome.js'
+import { withOutcome } from '../work/outcome.js'
 import {
   beforeGuard,
   type Fence,

@@ -1,7 +1,7 @@
 /** A job holds the lock on its name. A `@Lock` method with that name would wait for it for ever, so the job shares its lock. */
 import type { Keeper } from '../keeper.js'
-import { type CurrentLock, currentLock, runInLockContext, toCurrentLock } from '../lock-context.js'
-import { thrownByWork } from '../outcome.js'
+import { type CurrentLock, currentLock, runInLockContext, toCurrentLock } from '../work/lock-context.js'
+import { thrownByWork } from '../work/outcome.js'
 
 /** The lock of a job in progress. The calls that share it run one at a time, and the job ends after them. */
 class JobLock {

@@ -1,9 +1,9 @@
 import { Logger } from '@nestjs/common'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
-import type { CurrentLock } from '../lock-context.js'
-import { untilAborted } from '../pause.js'
-import type { ScheduleOptions } from '../primitives/schedule.js'
+import type { ScheduleOptions } from '../primitives/schedules/schedule.js'
+import { untilAborted } from '../time/pause.js'
+import type { CurrentLock } from '../work/lock-context.js'
 import { runAsJob } from './job-lock.js'
 
 /** As for `keeper.schedule()`. Without `onError`, errors go to the logger of Nest. */

@@ -1,7 +1,7 @@
 import { LockkeeperError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { toNames } from '../primitives/claim-options.js'
-import type { LockOptions } from '../primitives/lock.js'
+import type { LockOptions } from '../primitives/locks/lock.js'
 import { jobLockOn } from './job-lock.js'
 import { InjectKeeper, KEEPER } from './keeper-token.js'
 

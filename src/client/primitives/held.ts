@@ -18,7 +18,7 @@ import { toWholeMs } from '../options.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
 import { assertText } from './claim-options.js'
-import type { ExportedLock, ExportOptions } from './exported-lock.js'
+import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
 
 /**
  * `held`: nobody else can hold it, unless it was taken by force and the notice has yet to arrive. `unsure`: the same, but renewals are not

@@ -1,7 +1,7 @@
 import { type ErrorCode, KeeperClosedError, LockkeeperError } from '../errors.js'
-import { pause } from '../pause.js'
 import { backoffMs } from '../session/backoff.js'
 import type { ClientContext } from '../session/context.js'
+import { pause } from '../time/pause.js'
 
 const RETRY_FIRST_MS = 100
 const RETRY_MAX_MS = 10_000

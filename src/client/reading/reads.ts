@@ -8,11 +8,11 @@ import {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type ListedSession, toListedSession } from '../deprecated/fields.js'
 import { ConnectError, KeeperClosedError, RefusedError } from '../errors.js'
-import { pause } from '../pause.js'
 import type { ReaderPorts, ReadMethod, Reads } from '../ports.js'
 import { backoffMs } from '../session/backoff.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
+import { pause } from '../time/pause.js'
 import { type ClaimInfo, type NameInfo, type NodeInfo, toClaimInfo, toNameInfo, toNodeInfo } from './info.js'
 
 /** Longer than an election: most reads need one node only. */

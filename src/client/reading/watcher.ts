@@ -1,12 +1,12 @@
-import { AnySignal } from '../any-signal.js'
 import { ConnectError, UnreachableError } from '../errors.js'
 import { assertKnown } from '../known-options.js'
-import { pause } from '../pause.js'
+import { AnySignal } from '../lifecycle/any-signal.js'
 import type { ReaderPorts } from '../ports.js'
 import { callSafely } from '../primitives/held.js'
 import { backoffMs } from '../session/backoff.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
+import { pause } from '../time/pause.js'
 import { eventsIn, type WatchEvent, type WatchOptions } from './watch.js'
 
 const RETRY_FIRST_MS = 20

@@ -6,8 +6,8 @@ import type {
   Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResponse } from '../../protocol/operations.js'
-import { AnySignal } from '../any-signal.js'
 import { ConnectError, RefusedError } from '../errors.js'
+import { AnySignal } from '../lifecycle/any-signal.js'
 import type { Ports } from '../ports.js'
 import { isTransient, toRefusedError } from './refusals.js'
 import type { Route } from './route.js'

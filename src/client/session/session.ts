@@ -21,7 +21,6 @@ import {
   UnreachableError,
 } from '../errors.js'
 import type { ConnectSettings } from '../options.js'
-import { withOutcome } from '../outcome.js'
 import type { Ports, Problem } from '../ports.js'
 import type {
   AcquireHandlers,
@@ -35,6 +34,7 @@ import type {
 import { Heartbeats } from '../renewal/heartbeats.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
+import { withOutcome } from '../work/outcome.js'
 import { Failures } from './failures.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'

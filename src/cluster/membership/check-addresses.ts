@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../raft/index.js'
 import { validateCommand } from '../../machine/commands/validate.js'
-import { isWildcard, parseAddress } from '../../platform/address.js'
 import { memberName } from '../../platform/member-id.js'
+import { isWildcard, parseAddress } from '../../platform/net/address.js'
 import type { ChangeCode } from '../../replica/ports/member-requests.js'
 import { ChangeRefused } from './change-refused.js'
 import type { Addresses, ClusterMember } from './directory.js'

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import type { LeaderView } from '../../client/reading/operator.js'
-import type { NodeConfig } from '../../platform/config.js'
+import type { NodeConfig } from '../../platform/config/config.js'
 import { DataError } from '../../platform/data-error.js'
-import type { Logger } from '../../platform/logger.js'
+import type { Logger } from '../../platform/log/logger.js'
 import { memberName, nextIncarnation, numberOf } from '../../platform/member-id.js'
 import { QUARANTINE, reinitialiseNodeDisk } from '../../storage/node-disk/index.js'
 

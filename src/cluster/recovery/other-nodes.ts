@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { clientAddressForNodes } from '../../platform/address.js'
-import type { NodeConfig } from '../../platform/config.js'
+import type { NodeConfig } from '../../platform/config/config.js'
+import { clientAddressForNodes } from '../../platform/net/address.js'
 import type { Contact } from '../../replica/ports/identity-store.js'
 import { contactsIn } from '../../storage/node-disk/index.js'
 

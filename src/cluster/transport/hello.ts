@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId } from '../../../raft/index.js'
-import { parseAddress } from '../../platform/address.js'
 import { memberName, numberOf } from '../../platform/member-id.js'
+import { parseAddress } from '../../platform/net/address.js'
 import type { FenceReason } from '../../replica/ports/identity-store.js'
 import { decode, pack, unpack } from './frame.js'
 import { FrameError } from './frame-error.js'

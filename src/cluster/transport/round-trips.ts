@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../raft/index.js'
-import type { Logger } from '../../platform/logger.js'
+import type { Logger } from '../../platform/log/logger.js'
 import { memberName } from '../../platform/member-id.js'
 
 /** Half a minute of pings. Fewer may be due to a stall, or a snapshot. */

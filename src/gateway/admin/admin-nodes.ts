@@ -1,5 +1,5 @@
-import { isLoopback, isWildcard, parseAddress } from '../../platform/address.js'
-import type { ConfiguredNode } from '../../platform/config.js'
+import type { ConfiguredNode } from '../../platform/config/config.js'
+import { isLoopback, isWildcard, parseAddress } from '../../platform/net/address.js'
 
 /** A node whose port for operators a browser can reach. */
 export interface AdminNode {

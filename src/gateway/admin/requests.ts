@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import { gunzipSync } from 'node:zlib'
-import type { AcceptedConnection } from '../../platform/accepted-connection.js'
+import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 

@@ -1,6 +1,6 @@
 /** Serves etcd's API on the gRPC server of the client port. Only this file and `served-call.ts` know gRPC. */
 import type { Server, sendUnaryData, UntypedHandleCall } from '@grpc/grpc-js'
-import type { LineLogger } from '../../platform/logger.js'
+import type { LineLogger } from '../../platform/log/logger.js'
 import { STATUS } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import type { ConnectionOfCall } from '../grpc/contract-service.js'

@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events'
 import type { ServerDuplexStream, ServerUnaryCall, ServerWritableStream, StatusObject } from '@grpc/grpc-js'
-import type { LineLogger } from '../../platform/logger.js'
+import type { LineLogger } from '../../platform/log/logger.js'
 import { CALLER_LEFT, internalRefusal } from '../../protocol/refusal.js'
 import type { GrpcConnection } from '../grpc/grpc-connection.js'
 import { ConnectedCore } from './connected-core.js'

@@ -1,6 +1,6 @@
 import type { ConnectionInjector } from '@grpc/grpc-js'
-import type { AcceptedConnection } from '../../platform/accepted-connection.js'
-import type { LineLogger } from '../../platform/logger.js'
+import type { LineLogger } from '../../platform/log/logger.js'
+import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { CALLER_LEFT } from '../../protocol/refusal.js'
 import { ClientConnection } from '../client-connection.js'
 import { GATEWAY_LIMITS } from '../limits.js'

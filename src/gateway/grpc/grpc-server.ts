@@ -1,6 +1,6 @@
 import { Server, ServerCredentials, setLogger } from '@grpc/grpc-js'
-import type { AcceptedConnection } from '../../platform/accepted-connection.js'
-import type { LineLogger } from '../../platform/logger.js'
+import type { LineLogger } from '../../platform/log/logger.js'
+import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import { addEtcdServices } from '../etcd/etcd-services.js'
 import { GATEWAY_LIMITS } from '../limits.js'

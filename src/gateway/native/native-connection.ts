@@ -1,5 +1,5 @@
-import type { AcceptedConnection } from '../../platform/accepted-connection.js'
 import { systemClock } from '../../platform/clock.js'
+import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import {
   CallFrameReader,
   CallFrameWriter,

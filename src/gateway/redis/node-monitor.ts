@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
 import { connect as connectWithTls } from 'node:tls'
-import { parseAddress } from '../../platform/address.js'
+import { parseAddress } from '../../platform/net/address.js'
 import type { CredentialFiles } from '../../platform/tls/credential-files.js'
 import { ELECTION_GRACE_MS } from '../node-health.js'
 

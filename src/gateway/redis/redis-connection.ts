@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream'
-import type { LineLogger } from '../../platform/logger.js'
+import type { LineLogger } from '../../platform/log/logger.js'
 import type { NodeHealth } from '../node-health.js'
 import { NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'

@@ -2,9 +2,10 @@
  * The port for Redis lock libraries: see docs/use/redis.md. A command passes from `pipeline.ts` to `redis-connection.ts`,
  * which turns it into an operation on keys. `keys/key-access.ts` evaluates that here, and commits it with one swap.
  */
-import type { AcceptedConnection } from '../../platform/accepted-connection.js'
+
 import { systemClock } from '../../platform/clock.js'
-import { Listener } from '../../platform/listener.js'
+import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
+import { Listener } from '../../platform/net/listener.js'
 import { ClientConnection } from '../client-connection.js'
 import type { GatewayParts } from '../gateway-parts.js'
 import { clientLimits } from '../limits.js'

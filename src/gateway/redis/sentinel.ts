@@ -2,7 +2,7 @@
  * Each node is a Sentinel that names itself as the master, because every node serves. A client whose node dies asks the
  * next one, and stays there.
  */
-import { parseAddress } from '../../platform/address.js'
+import { parseAddress } from '../../platform/net/address.js'
 import { NodeDownError, notForLocks, unknownSubcommand, wrongArguments } from './errors.js'
 import type { KeyAccess } from './keys/key-access.js'
 import { REDIS_LIMITS } from './limits.js'

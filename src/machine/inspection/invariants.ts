@@ -4,7 +4,7 @@
  */
 import { assert } from '../../../raft/assert.js'
 import { UserUsages } from '../access/user-usage.js'
-import { isGrantable, useOf } from '../grant-rule.js'
+import { isGrantable, useOf } from '../claims/grant-rule.js'
 import {
   BYTES,
   claimBytes,
@@ -15,8 +15,8 @@ import {
   slotBytes,
 } from '../held-bytes.js'
 import type { Machine } from '../machine.js'
-import type { Claim, LinkedClaims, NameAttribute, Queue, QueuePlace } from '../queues.js'
-import { accountOf, isOver, NEVER, type Session } from '../sessions.js'
+import type { Claim, LinkedClaims, NameAttribute, Queue, QueuePlace } from '../names/queues.js'
+import { accountOf, isOver, NEVER, type Session } from '../sessions/sessions.js'
 import { checkKeys } from './key-invariants.js'
 
 export function checkMachine(machine: Machine): void {

@@ -2,8 +2,8 @@
 import { assert } from '../../../raft/assert.js'
 import { SEEN } from '../keys/steps.js'
 import type { Machine } from '../machine.js'
-import { type Claim, claimsFrom, type Queue } from '../queues.js'
-import { isOver, type Session } from '../sessions.js'
+import { type Claim, claimsFrom, type Queue } from '../names/queues.js'
+import { isOver, type Session } from '../sessions/sessions.js'
 
 export function checkKeys(machine: Machine): void {
   const { claims, sessions, level, revision } = machine

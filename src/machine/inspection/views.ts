@@ -1,10 +1,10 @@
 /** What people and tools see of the machine. Views are copies, which never change. They have no leftovers. */
-import { workOfName } from '../budget.js'
-import type { ClaimLifecycle } from '../claim-lifecycle.js'
-import { type ClaimValues, valuesOf } from '../claim-values.js'
+import { workOfName } from '../backlog/budget.js'
+import { isDue } from '../backlog/leftovers.js'
+import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
+import { type ClaimValues, valuesOf } from '../claims/claim-values.js'
 import type { Principal, SessionId, Token } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
-import { isDue } from '../leftovers.js'
 import {
   type Claim,
   claimsFrom,
@@ -12,8 +12,8 @@ import {
   type NameAttribute,
   type Queue,
   type Queues,
-} from '../queues.js'
-import { isOver, type Session, type Sessions } from '../sessions.js'
+} from '../names/queues.js'
+import { isOver, type Session, type Sessions } from '../sessions/sessions.js'
 
 /** What views are made from. */
 type State = Readonly<

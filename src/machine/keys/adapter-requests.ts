@@ -2,15 +2,16 @@
  * The requests of adapter sessions, through which a node acts for clients that have no session and don't number their
  * requests. The keys that they make belong to a lease, or each to a session of its own.
  */
-import type { ClaimLifecycle } from '../claim-lifecycle.js'
+
+import { clearNames } from '../backlog/leftovers.js'
+import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
+import { isGrantable } from '../claims/grant-rule.js'
 import type { CommandReply, GrantLease, KeyStep, Swap } from '../commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_MODE } from '../commands/generated.js'
 import * as refusals from '../commands/refusals.js'
-import { isGrantable } from '../grant-rule.js'
-import { clearNames } from '../leftovers.js'
-import type { Claim } from '../queues.js'
+import type { Claim } from '../names/queues.js'
 import type { KeyFields } from '../records/generated.js'
-import { isOver, NEVER, type Session } from '../sessions.js'
+import { isOver, NEVER, type Session } from '../sessions/sessions.js'
 import { denialOfSteps } from './key-permissions.js'
 import type { KeyViews } from './key-views.js'
 import { SEEN } from './steps.js'

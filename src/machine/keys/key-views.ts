@@ -2,11 +2,12 @@
  * Keys, as swaps compare them and reads show them. A raw key is the only claim that its name had when it was created. A
  * queue key waits among the other claims of its name. As everywhere, leftovers don't count.
  */
-import type { ClaimLifecycle } from '../claim-lifecycle.js'
+
+import { isDue } from '../backlog/leftovers.js'
+import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
 import type { Token } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
-import { isDue } from '../leftovers.js'
-import type { Claim, LinkedClaims, Queue, QueuePlace } from '../queues.js'
+import type { Claim, LinkedClaims, Queue, QueuePlace } from '../names/queues.js'
 import type { KeyFields } from '../records/generated.js'
 import { SEEN } from './steps.js'
 

@@ -1,5 +1,5 @@
 import { LinearHashMap } from '../../collections/linear-hash-map.js'
-import { type Claim, LinkedClaims, type QueuePlace } from '../queues.js'
+import { type Claim, LinkedClaims, type QueuePlace } from '../names/queues.js'
 
 /** Finds each queue key by its name and key, and keeps `Queue.keys`. Other claims are ignored. */
 export class QueueKeys {

@@ -1,15 +1,16 @@
 /** The checks of a swap whose keys are as it expects them. They change nothing, and no write fails after them. */
-import type { ClaimLifecycle } from '../claim-lifecycle.js'
+
+import { hasLeftoverFirst } from '../backlog/leftovers.js'
+import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
+import { useOf } from '../claims/grant-rule.js'
 import type { KeyStep, Principal, Refused } from '../commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_MODE } from '../commands/generated.js'
 import { LIMITS } from '../commands/limits.js'
 import * as refusals from '../commands/refusals.js'
 import { QUEUE_KEY_STAYS } from '../commands/validate-swap.js'
-import { useOf } from '../grant-rule.js'
 import { heapBytesOf } from '../held-bytes.js'
-import { hasLeftoverFirst } from '../leftovers.js'
-import type { Claim, Queue } from '../queues.js'
-import { isRenewable, type Session } from '../sessions.js'
+import type { Claim, Queue } from '../names/queues.js'
+import { isRenewable, type Session } from '../sessions/sessions.js'
 
 export interface PlannedWrite {
   /** `succeed`: a new claim takes the place of the old one. */

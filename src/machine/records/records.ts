@@ -4,13 +4,13 @@
  */
 
 import type { AccessControl } from '../access/access-control.js'
+import type { WaiterGroup } from '../backlog/grant-queue.js'
+import type { InterventionLog } from '../claims/intervention-log.js'
 import type { Disks } from '../cluster/disks.js'
 import type { Members } from '../cluster/members.js'
 import type { Refused } from '../commands/command.js'
-import type { WaiterGroup } from '../grant-queue.js'
-import type { InterventionLog } from '../intervention-log.js'
-import type { Claim, NameAttribute, NameAttributeRecord } from '../queues.js'
-import type { RequestSlot, Session } from '../sessions.js'
+import type { Claim, NameAttribute, NameAttributeRecord } from '../names/queues.js'
+import type { RequestSlot, Session } from '../sessions/sessions.js'
 import type { RecordChange } from './dirty-records.js'
 import {
   type AccessRecord,

@@ -1,5 +1,5 @@
 /** Addresses as people write them. Nodes exchange only the plain form, which `parseAddress` reads. */
-import { parseAddress } from '../address.js'
+import { parseAddress } from '../net/address.js'
 import { unquoted } from './text.js'
 
 const PLAIN_SCHEME = /^(?:(?:grpc|http|tcp|redis|lockkeeper):\/\/|dns:\/\/\/)/i

@@ -1,6 +1,6 @@
 import { createPublicKey, type JsonWebKey } from 'node:crypto'
 import { createLocalJWKSet, type JWK, type LocalJWKSet } from 'jose'
-import type { LineLogger } from '../logger.js'
+import type { LineLogger } from '../log/logger.js'
 
 /** The algorithms for each curve or type of key. All are asymmetric: with others, everyone who can verify a token could make one. */
 const ALGORITHMS_OF = new Map([

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { createRemoteJWKSet } from 'jose'
-import type { LineLogger } from '../logger.js'
+import type { LineLogger } from '../log/logger.js'
 import { type IssuerKeys, issuerKeys, logUnusable } from './issuer-keys.js'
 
 /** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer is down. */

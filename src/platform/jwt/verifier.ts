@@ -1,6 +1,6 @@
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
-import type { JwtConfig } from '../config-schema.js'
-import type { LineLogger } from '../logger.js'
+import type { JwtConfig } from '../config/config-schema.js'
+import type { LineLogger } from '../log/logger.js'
 import { Reloaded } from '../tls/reloaded.js'
 import { claimAt, isObject, rolesIn } from './claims.js'
 import { ALGORITHMS, type IssuerKeys, logUnusable } from './issuer-keys.js'

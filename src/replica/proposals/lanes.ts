@@ -1,4 +1,4 @@
-import { workOf, workOfName } from '../../machine/budget.js'
+import { workOf, workOfName } from '../../machine/backlog/budget.js'
 import type { Acquire, Command, KeyStep, Principal } from '../../machine/commands/command.js'
 import { createsKey, SEEN } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'

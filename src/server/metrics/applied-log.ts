@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Intervention } from '../../machine/records/generated.js'
-import type { Logger } from '../../platform/logger.js'
+import type { Logger } from '../../platform/log/logger.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 import type { Replica } from '../../replica/replica.js'
 

@@ -1,5 +1,5 @@
 import type { Registry } from 'prom-client'
-import type { EndReason, NameChange } from '../../machine/name-change.js'
+import type { EndReason, NameChange } from '../../machine/names/name-change.js'
 import { addDurations, Durations } from './durations.js'
 import { addMetric } from './metric.js'
 

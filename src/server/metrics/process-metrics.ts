@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks'
 import { collectDefaultMetrics, type Registry } from 'prom-client'
 import type { PortFigures } from '../../platform/gateway-control.js'
-import { nodeStderr } from '../../platform/log-output.js'
+import { nodeStderr } from '../../platform/log/log-output.js'
 import { addMetric, type MetricSpec } from './metric.js'
 
 /** What the process of a node has open, apart from the node itself. */

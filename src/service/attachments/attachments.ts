@@ -1,6 +1,6 @@
 import type { ClaimId, ClaimOutcome, MachineEvent } from '../../machine/commands/command.js'
 import { pathOf } from '../../machine/keys/queue-keys.js'
-import type { NameChange } from '../../machine/name-change.js'
+import type { NameChange } from '../../machine/names/name-change.js'
 import { ChangeHistory } from './history.js'
 import { Listeners } from './listeners.js'
 import { ReleaseRequests } from './release-requests.js'

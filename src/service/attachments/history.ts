@@ -1,5 +1,5 @@
 import { hashOfKey } from '../../collections/linear-hash-map.js'
-import type { NameChange } from '../../machine/name-change.js'
+import type { NameChange } from '../../machine/names/name-change.js'
 import { Listeners } from './listeners.js'
 
 /** Changes that a node remembers for those who watch. */

@@ -1,5 +1,5 @@
 import { LinearHashMap } from '../../collections/linear-hash-map.js'
-import type { NameChange } from '../../machine/name-change.js'
+import type { NameChange } from '../../machine/names/name-change.js'
 
 /** Statistics of a name since this node started to count. */
 export interface UsageCounts {

@@ -1,6 +1,6 @@
 import { Fifo } from '../../collections/fifo.js'
 import type { Clock, Timer } from '../../platform/clock.js'
-import type { Logger } from '../../platform/logger.js'
+import type { Logger } from '../../platform/log/logger.js'
 import type { AuditFiles } from './audit-files.js'
 import { recordOf } from './chain.js'
 

@@ -1,10 +1,10 @@
 import type { CommandReply, GrantLease, RequestId, Swap } from '../../machine/commands/command.js'
 import { LEFTOVERS_IN_THE_WAY, SESSION_EXPIRED } from '../../machine/commands/refusals.js'
 import { RefusalError } from '../../protocol/refusal.js'
-import type { Caller } from '../caller.js'
-import { principalOf } from '../client-identity.js'
-import type { FrontEnd } from '../front-end.js'
-import { propose } from '../proposal.js'
+import type { Caller } from '../access/caller.js'
+import { principalOf } from '../access/client-identity.js'
+import { propose } from '../requests/proposal.js'
+import type { ServedClients } from '../served-clients.js'
 
 /** A request is repeated this often if the machine has not performed it for a reason that passes. */
 const ATTEMPTS_MAX = 20
@@ -27,14 +27,14 @@ interface AdapterSession {
  * however often its batch is in the log: otherwise a late copy could take a lock again after its release.
  */
 export class AdapterSessions {
-  readonly #frontEnd: FrontEnd
+  readonly #servedClients: ServedClients
   readonly #randomKey: () => number
   readonly #byPrincipal = new Map<string, AdapterSession>()
   /** Sessions that have expired are forgotten when there are this many. */
   #sizeToPrune = 0
 
-  constructor(frontEnd: FrontEnd, randomKey: () => number) {
-    this.#frontEnd = frontEnd
+  constructor(servedClients: ServedClients, randomKey: () => number) {
+    this.#servedClients = servedClients
     this.#randomKey = randomKey
   }
 
@@ -48,7 +48,7 @@ export class AdapterSessions {
         const reply = await this.#attempt(session, caller, make)
         if (reply === SESSION_EXPIRED) session.id = 0
         else if (reply.kind !== 'refused' || reply.code !== 'BUSY') return reply
-        else await new Promise<void>((resolve) => this.#frontEnd.context.clock.after(RETRY_MS, resolve))
+        else await new Promise<void>((resolve) => this.#servedClients.context.clock.after(RETRY_MS, resolve))
       }
       return LEFTOVERS_IN_THE_WAY
     } finally {
@@ -65,7 +65,7 @@ export class AdapterSessions {
     let isProposed = false
     try {
       const command = make({ session: session.id, key: session.key, slot, seq: ++session.seq })
-      return await propose(this.#frontEnd, caller, command, () => {
+      return await propose(this.#servedClients, caller, command, () => {
         isProposed = true
       })
     } catch (error) {
@@ -77,9 +77,9 @@ export class AdapterSessions {
 
   /** Calls that arrive meanwhile send the same command, and get the same session. */
   async #open(session: AdapterSession, caller: Caller): Promise<void> {
-    const label = `adapters of node ${this.#frontEnd.context.nodeId}`
+    const label = `adapters of node ${this.#servedClients.context.nodeId}`
     const principal = principalOf(caller.principal)
-    const reply = await propose(this.#frontEnd, caller, {
+    const reply = await propose(this.#servedClients, caller, {
       op: 'openAdapter',
       key: session.key,
       label,
@@ -90,7 +90,7 @@ export class AdapterSessions {
   }
 
   #isOpen({ id }: AdapterSession): boolean {
-    return this.#frontEnd.context.replica.machine.sessions.get(id)?.ended === ''
+    return this.#servedClients.context.replica.machine.sessions.get(id)?.ended === ''
   }
 
   #sessionOf({ principal: { name, roles } }: Caller): AdapterSession {

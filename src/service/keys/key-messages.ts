@@ -5,7 +5,7 @@ import { LIMITS } from '../../machine/commands/limits.js'
 import { limitReached } from '../../machine/commands/refusals.js'
 import { denialOfKey } from '../../machine/keys/key-permissions.js'
 import type { KeyView } from '../../machine/keys/key-views.js'
-import { NEVER } from '../../machine/sessions.js'
+import { NEVER } from '../../machine/sessions/sessions.js'
 import {
   ABSENT,
   KEY_LIMITS,

@@ -9,15 +9,15 @@ import {
   type WatchKeysRequest,
 } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
-import { charged, inCallStep } from '../call-step.js'
-import type { Caller } from '../caller.js'
-import type { FrontEnd } from '../front-end.js'
-import type { StateReads } from '../state-reads.js'
-import type { Watches } from '../watches.js'
+import type { Caller } from '../access/caller.js'
+import { charged, inCallStep } from '../requests/call-step.js'
+import type { StateReads } from '../requests/state-reads.js'
+import type { ServedClients } from '../served-clients.js'
+import type { Watches } from '../watch/watches.js'
 import { checkQuery, snapshotOf } from './key-messages.js'
 
 /** Throws `UNSUPPORTED` below feature level 3. This node's state must be at least as new as the call. */
-export function checkLevel({ context }: FrontEnd): void {
+export function checkLevel({ context }: ServedClients): void {
   const { level } = context.replica.machine
   if (level >= 3) return
   const message = `keys and leases need feature level 3, and the cluster is on level ${level}; upgrade all nodes`
@@ -26,19 +26,19 @@ export function checkLevel({ context }: FrontEnd): void {
 
 /** The calls that read and watch keys, by name. */
 export class KeyReads {
-  readonly #frontEnd: FrontEnd
+  readonly #servedClients: ServedClients
   readonly #reads: StateReads
   readonly #watches: Watches
 
-  constructor(frontEnd: FrontEnd, reads: StateReads, watches: Watches) {
-    this.#frontEnd = frontEnd
+  constructor(servedClients: ServedClients, reads: StateReads, watches: Watches) {
+    this.#servedClients = servedClients
     this.#reads = reads
     this.#watches = watches
   }
 
   readonly readKeys = async (request: ReadKeysRequest, caller: Caller): Promise<Buffer> => {
     checkKept(request)
-    const { workQueue } = this.#frontEnd.context
+    const { workQueue } = this.#servedClients.context
     const guess = request.isConfirmed
       ? undefined
       : await inCallStep(workQueue, caller, () => this.#guess(request, caller))
@@ -53,7 +53,7 @@ export class KeyReads {
   ): Promise<never> => {
     checkKept(query)
     await this.#reads.confirm(caller)
-    const { attachments, watchQueue } = this.#frontEnd.context
+    const { attachments, watchQueue } = this.#servedClients.context
     const paths = [
       ...query.keys.map(({ name, key }) => pathOf(name, key)),
       ...query.queues.map(({ name }) => name),
@@ -81,7 +81,7 @@ export class KeyReads {
   #guess(query: KeysQuery, caller: Caller): Buffer | undefined {
     try {
       caller.permission.check()
-      return charged(this.#frontEnd.context.workQueue, this.#encoded(query, caller, 'guess'))
+      return charged(this.#servedClients.context.workQueue, this.#encoded(query, caller, 'guess'))
     } catch (error) {
       if (error instanceof RefusalError) return undefined
       throw error
@@ -90,8 +90,8 @@ export class KeyReads {
 
   /** A guess omits no key for want of a permission, because its policy may be out of date. */
   #encoded(query: KeysQuery, { principal }: Caller, use: 'guess' | 'read' | 'watch'): Buffer {
-    checkLevel(this.#frontEnd)
-    const { replica } = this.#frontEnd.context
+    checkLevel(this.#servedClients)
+    const { replica } = this.#servedClients.context
     const checkWatched = (watched: readonly { readonly name: string }[]): void => {
       if (use !== 'watch') return
       const denied = replica.machine.access.rules.check(

@@ -1,6 +1,6 @@
 import { LEASE_FOREIGN } from '../../machine/commands/refusals.js'
 import type { ReadonlySession } from '../../machine/readonly-machine.js'
-import { isOver } from '../../machine/sessions.js'
+import { isOver } from '../../machine/sessions/sessions.js'
 import {
   type GrantLeaseRequest,
   KEY_CALLS,
@@ -9,10 +9,10 @@ import {
   type LeaseRequest,
 } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
-import type { Caller } from '../caller.js'
-import type { FrontEnd } from '../front-end.js'
-import { propose } from '../proposal.js'
-import type { StateReads } from '../state-reads.js'
+import type { Caller } from '../access/caller.js'
+import { propose } from '../requests/proposal.js'
+import type { StateReads } from '../requests/state-reads.js'
+import type { ServedClients } from '../served-clients.js'
 import { type AdapterSessions, beforeProposing } from './adapter-sessions.js'
 import { checkLevel } from './key-reads.js'
 
@@ -20,13 +20,18 @@ const LEASE_ID = /^-?[1-9]\d{0,18}$/
 
 /** The calls for leases, by name. A lease is a session whose key only the nodes know, so they check whose it is. */
 export class Leases {
-  readonly #frontEnd: FrontEnd
+  readonly #servedClients: ServedClients
   readonly #reads: StateReads
   readonly #sessions: AdapterSessions
   readonly #randomKey: () => number
 
-  constructor(frontEnd: FrontEnd, reads: StateReads, sessions: AdapterSessions, randomKey: () => number) {
-    this.#frontEnd = frontEnd
+  constructor(
+    servedClients: ServedClients,
+    reads: StateReads,
+    sessions: AdapterSessions,
+    randomKey: () => number,
+  ) {
+    this.#servedClients = servedClients
     this.#reads = reads
     this.#sessions = sessions
     this.#randomKey = randomKey
@@ -37,8 +42,9 @@ export class Leases {
     const lease = request.lease || String(this.#randomKey())
     if (!LEASE_ID.test(lease))
       throw new RefusalError('INVALID', 'the id of a lease must be a 64-bit integer other than 0')
-    if (this.#frontEnd.context.replica.machine.level < 3) await beforeProposing(this.#reads.confirm(caller))
-    checkLevel(this.#frontEnd)
+    if (this.#servedClients.context.replica.machine.level < 3)
+      await beforeProposing(this.#reads.confirm(caller))
+    checkLevel(this.#servedClients)
     const reply = await this.#sessions.perform(caller, (numbers) => ({
       op: 'grantLease',
       ...numbers,
@@ -58,7 +64,7 @@ export class Leases {
 
   readonly getLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
     this.#reads.read(caller, () => {
-      const { replica } = this.#frontEnd.context
+      const { replica } = this.#servedClients.context
       const session = this.#own(lease, caller)
       return KEY_CALLS.getLease.responseSerialize({
         revision: replica.machine.revision,
@@ -86,18 +92,18 @@ export class Leases {
     { id, key }: ReadonlySession,
     caller: Caller,
   ): Promise<boolean> {
-    return (await propose(this.#frontEnd, caller, { op, session: id, key })).kind !== 'refused'
+    return (await propose(this.#servedClients, caller, { op, session: id, key })).kind !== 'refused'
   }
 
   #open(lease: LeaseId): ReadonlySession | undefined {
-    const { sessions, at } = this.#frontEnd.context.replica.machine
+    const { sessions, at } = this.#servedClients.context.replica.machine
     const session = sessions.withLease(lease)
     return session === undefined || isOver(session, at) ? undefined : session
   }
 
   /** This node's state must be at least as new as the call. @throws RefusalError */
   #own(lease: LeaseId, { principal }: Caller): ReadonlySession | undefined {
-    checkLevel(this.#frontEnd)
+    checkLevel(this.#servedClients)
     const session = this.#open(lease)
     if (session !== undefined && session.principal.name !== principal.name)
       throw RefusalError.of(LEASE_FOREIGN)
@@ -105,7 +111,7 @@ export class Leases {
   }
 
   #encoded(lease: LeaseId, ttlMs: number): Buffer {
-    const { revision } = this.#frontEnd.context.replica.machine
+    const { revision } = this.#servedClients.context.replica.machine
     return KEY_CALLS.grantLease.responseSerialize({ revision, lease, ttlMs })
   }
 }

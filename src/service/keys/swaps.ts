@@ -5,10 +5,10 @@ import { denialOfSteps } from '../../machine/keys/key-permissions.js'
 import { createsKey, SEEN } from '../../machine/keys/steps.js'
 import { KEY_CALLS, type SwapRequest, type SwapResponse } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
-import type { EndAudit } from '../audit.js'
-import type { Caller } from '../caller.js'
-import type { FrontEnd } from '../front-end.js'
-import type { StateReads } from '../state-reads.js'
+import type { Caller } from '../access/caller.js'
+import type { EndAudit } from '../audit-log/audit.js'
+import type { StateReads } from '../requests/state-reads.js'
+import type { ServedClients } from '../served-clients.js'
 import { type AdapterSessions, beforeProposing } from './adapter-sessions.js'
 import { snapshotOf, toStep } from './key-messages.js'
 import { checkLevel } from './key-reads.js'
@@ -19,12 +19,12 @@ const encoded = KEY_CALLS.swap.responseSerialize
 
 /** The call `swap`. One that would fail is answered by a confirmed read, so clients that poll write nothing to the log. */
 export class Swaps {
-  readonly #frontEnd: FrontEnd
+  readonly #servedClients: ServedClients
   readonly #reads: StateReads
   readonly #sessions: AdapterSessions
 
-  constructor(frontEnd: FrontEnd, reads: StateReads, sessions: AdapterSessions) {
-    this.#frontEnd = frontEnd
+  constructor(servedClients: ServedClients, reads: StateReads, sessions: AdapterSessions) {
+    this.#servedClients = servedClients
     this.#reads = reads
     this.#sessions = sessions
   }
@@ -62,31 +62,31 @@ export class Swaps {
 
   /** Whether it writes something, and this node's state, which may be old, gives no reason against it. */
   #mayApply(steps: readonly KeyStep[], caller: Caller): boolean {
-    const { machine } = this.#frontEnd.context.replica
+    const { machine } = this.#servedClients.context.replica
     if (machine.level < 3 || this.#refusalOf(steps, caller) !== undefined) return false
     return steps.some(isWrite) && steps.every((step) => this.#isAsSeen(step) || this.#mayBeFreeSoon(step))
   }
 
   #refusalOf(steps: readonly KeyStep[], { principal }: Caller): Refused | undefined {
-    const { machine } = this.#frontEnd.context.replica
+    const { machine } = this.#servedClients.context.replica
     return checkTtlsAt(machine.level, steps) ?? denialOfSteps(machine, principal, steps)
   }
 
   #isAsSeen({ name, key, seen }: KeyStep): boolean {
-    return this.#frontEnd.context.replica.machine.keys.modRevisionOf(name, key) === seen
+    return this.#servedClients.context.replica.machine.keys.modRevisionOf(name, key) === seen
   }
 
   /** The TTL of the key has passed, and the entry of the swap may be the first one to say so. */
   #mayBeFreeSoon(step: KeyStep): boolean {
-    const { replica } = this.#frontEnd.context
+    const { replica } = this.#servedClients.context
     const view = createsKey(step) ? replica.machine.keys.get(step.name, step.key) : undefined
     return view !== undefined && view.expiresAt <= replica.clusterNow()
   }
 
   /** The response, if the confirmed state decides it; otherwise `NOTHING`. */
   #withoutLog(steps: readonly KeyStep[], caller: Caller): Buffer {
-    const { machine } = this.#frontEnd.context.replica
-    checkLevel(this.#frontEnd)
+    const { machine } = this.#servedClients.context.replica
+    checkLevel(this.#servedClients)
     const denied = this.#refusalOf(steps, caller)
     if (denied !== undefined) throw RefusalError.of(denied)
     if (!steps.every((step) => this.#isAsSeen(step))) return encoded(this.#changed(steps, caller))
@@ -97,7 +97,7 @@ export class Swaps {
 
   /** This node's state must be at least as new as the call. */
   #changed(steps: readonly KeyStep[], { principal }: Caller): SwapResponse {
-    const { revision, keys } = snapshotOf(this.#frontEnd.context.replica, principal, {
+    const { revision, keys } = snapshotOf(this.#servedClients.context.replica, principal, {
       keys: steps,
       queues: [],
     })
@@ -107,7 +107,7 @@ export class Swaps {
   /** A write to another user's key is an intervention. This node has each key as the swap has seen it. */
   #auditForced(steps: readonly KeyStep[], note: string, { audit, principal }: Caller): EndAudit[] {
     if (audit === undefined) return []
-    const { keys } = this.#frontEnd.context.replica.machine
+    const { keys } = this.#servedClients.context.replica.machine
     return steps.flatMap((step) => {
       const view = isWrite(step) && step.seen > SEEN.taken ? keys.get(step.name, step.key) : undefined
       if (view === undefined || view.user === principal.name) return []

@@ -3,8 +3,8 @@ import { UnreachableError } from '../../client/errors.js'
 import type { Connector, Link, LinkHandlers, Problem, RenewalChannel } from '../../client/ports.js'
 import { AttachRequest, AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { METHODS, type StreamingMethod, type UnaryMethod } from '../../protocol/methods.js'
-import type { ClientPorts } from '../../server/node.js'
-import type { FrontEnd } from '../../service/front-end.js'
+import type { ClientServing } from '../../server/node.js'
+import type { ServedClients } from '../../service/served-clients.js'
 import { hostOf } from './peer-link.js'
 import type { Process } from './process.js'
 import { type CallObserver, Serving } from './serving.js'
@@ -48,15 +48,15 @@ export class ClientNetwork {
   }
 
   /** What the clients of the node at this host connect to, in place of a gateway process. */
-  apiOf(host: string, process: Process, frontEnd: FrontEnd): ClientPorts {
+  apiOf(host: string, process: Process, servedClients: ServedClients): ClientServing {
     const randomKey = (): number => this.options.random.integer(1, Number.MAX_SAFE_INTEGER - 1)
-    const serving = new Serving(process, frontEnd, randomKey)
+    const serving = new Serving(process, servedClients, randomKey)
     return {
       listen: async () => void this.#serving.set(host, serving),
       setServing: () => undefined,
       stop: async () => {
         this.#serving.delete(host)
-        await frontEnd.drain(() => this.#drained(host, process))
+        await servedClients.drain(() => this.#drained(host, process))
         this.gone(host)
       },
     }
@@ -73,7 +73,7 @@ export class ClientNetwork {
 
   /** Clients that are attached to the node at this host. */
   attachedTo(host: string): number {
-    return this.#serving.get(host)?.frontEnd.servedStreams ?? 0
+    return this.#serving.get(host)?.servedClients.servedStreams ?? 0
   }
 
   /** Resets some connections. */

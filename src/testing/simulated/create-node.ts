@@ -58,7 +58,7 @@ function portsOf(environment: NodeEnvironment): NodePorts {
     freeDiskBytes: async () => disk.freeBytes,
     heap: new SimulatedHeap(tuning.heapBytes),
     transport,
-    createApi: (frontEnd) => clients.apiOf(hostOf(self), process, frontEnd),
+    createApi: (servedClients) => clients.apiOf(hostOf(self), process, servedClients),
     logger,
     onFatal,
   }

@@ -11,12 +11,12 @@ import { CoreLink } from '../../gateway/core-link.js'
 import { GATEWAY_LIMITS } from '../../gateway/limits.js'
 import { CallRelay } from '../../gateway/relay.js'
 import type { RefusalError } from '../../protocol/refusal.js'
-import { ClientCalls } from '../../service/client-calls.js'
-import type { ClientIdentity } from '../../service/client-identity.js'
-import type { FrontEnd } from '../../service/front-end.js'
-import { GatewayLink } from '../../service/gateway-link.js'
-import type { PortsStatus } from '../../service/inspection.js'
-import { Service } from '../../service/service.js'
+import type { ClientIdentity } from '../../service/access/client-identity.js'
+import { CallTable } from '../../service/calls/call-table.js'
+import type { PortsStatus } from '../../service/calls/inspection.js'
+import { CallDispatcher } from '../../service/link/call-dispatcher.js'
+import { GatewayLink } from '../../service/link/gateway-link.js'
+import type { ServedClients } from '../../service/served-clients.js'
 import type { Process } from './process.js'
 
 const ignore = (): void => undefined
@@ -31,16 +31,16 @@ export const NO_PORTS = (): PortsStatus => ({
 /** A node that clients can reach. Calls pass through both ends of the real link to a gateway, which here share one process. */
 export class Serving {
   readonly process: Process
-  readonly frontEnd: FrontEnd
+  readonly servedClients: ServedClients
   readonly #relay: CallRelay
   /** Each client has one. */
   readonly #connections = new Map<string, ClientConnection>()
 
-  constructor(process: Process, frontEnd: FrontEnd, randomKey: () => number) {
+  constructor(process: Process, servedClients: ServedClients, randomKey: () => number) {
     const { clock } = process
-    const service = new Service(frontEnd, randomKey, NO_PORTS)
-    const calls = new ClientCalls({
-      frontEnd,
+    const service = new CallTable(servedClients, randomKey, NO_PORTS)
+    const calls = new CallDispatcher({
+      servedClients,
       service,
       credentialRules: { isNameRequired: false, acceptsJwt: false },
     })
@@ -55,7 +55,7 @@ export class Serving {
     })
     const gateway = new CoreLink({ clock, write: (bytes) => core.receive(bytes), onControl: ignore })
     this.process = process
-    this.frontEnd = frontEnd
+    this.servedClients = servedClients
     this.#relay = new CallRelay(
       gateway,
       (owner) => ['certificate', owner!.name, owner!.roles],

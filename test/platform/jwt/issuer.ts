@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type CryptoKey, exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose'
-import type { JwtConfig } from '../../../src/platform/config-schema.js'
+import type { JwtConfig } from '../../../src/platform/config/config-schema.js'
 
 interface Key {
   readonly alg: string

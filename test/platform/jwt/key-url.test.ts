@@ -6,7 +6,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
-import type { JwtConfig } from '../../../src/platform/config-schema.js'
+import type { JwtConfig } from '../../../src/platform/config/config-schema.js'
 import { JwtVerifier } from '../../../src/platform/jwt/verifier.js'
 import { TestIssuer } from './issuer.js'
 

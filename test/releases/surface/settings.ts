@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'yaml'
 import { z } from 'zod'
-import { clusterSchema } from '../../../src/platform/config-schema.js'
+import { clusterSchema } from '../../../src/platform/config/config-schema.js'
 import { ROOT } from '../recordings.js'
 
 /** The keys of the configuration file, and the values of the chart. */

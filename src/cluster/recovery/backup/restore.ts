@@ -1,4 +1,4 @@
-import { firstTokenAt } from '../../../machine/founding.js'
+import { firstTokenAt } from '../../../machine/cluster/founding.js'
 import type { Machine } from '../../../machine/machine.js'
 import { ClockBehindError } from '../../../platform/clock-behind-error.js'
 import { encodeChange } from '../../../replica/record-codec.js'

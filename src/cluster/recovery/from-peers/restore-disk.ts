@@ -1,4 +1,4 @@
-import type { NodeConfig } from '../../../platform/config.js'
+import type { NodeConfig } from '../../../platform/config/config.js'
 import { memberName, numberOf } from '../../../platform/member-id.js'
 import type { IntactParts } from '../../../replica/ports/node-disk.js'
 import { ForeignDataError } from '../../../storage/leveldb/errors.js'

@@ -1,4 +1,4 @@
-import type { LineLogger } from '../../../platform/logger.js'
+import type { LineLogger } from '../../../platform/log/logger.js'
 import {
   ABSENT,
   KEY_LIMITS,

@@ -1,0 +1,56 @@
+import { Socket } from 'node:net'
+import type { Keeper } from '../keeper.js'
+
+const CHECK_MS = 2_000
+/** In a row: Node does not list work in its thread pool. */
+const IDLE_CHECKS = 3
+/** A program with more keepers has not forgotten one, and to look at all of them would delay their renewals. */
+const KEEPERS_MAX = 100
+const WARNING =
+  'only an open keeper keeps this process running, with all locks that it holds; call keeper.close(), or declare it with "await using"'
+
+/** Whether each of them has a background renewer. */
+const keepers = new Map<Keeper, boolean>()
+let timer: NodeJS.Timeout | undefined
+
+/** Warns once if the program seems to have finished without closing its keepers. In doubt it is silent. */
+export function warnIfNeverClosed(keeper: Keeper, hasThread: boolean): void {
+  if (keepers.size === 0) startChecking()
+  keepers.set(keeper, hasThread)
+  // A keeper without a session keeps nothing running, and its program may drop it.
+  const stopListening = keeper.onEvent(({ kind }) => {
+    if (kind !== 'closed' && kind !== 'lost') return
+    stopListening()
+    keepers.delete(keeper)
+    if (keepers.size === 0) clearInterval(timer)
+  })
+}
+
+function startChecking(): void {
+  let idleChecks = 0
+  timer = setInterval(() => {
+    idleChecks = isIdle() ? idleChecks + 1 : 0
+    if (idleChecks < IDLE_CHECKS) return
+    clearInterval(timer)
+    process.emitWarning(WARNING, { code: 'LOCKKEEPER_NOT_CLOSED' })
+  }, CHECK_MS).unref()
+}
+
+function isIdle(): boolean {
+  if (keepers.size > KEEPERS_MAX) return false
+  // Such a program holds its locks until it is asked to end.
+  if (process.listenerCount('SIGTERM') + process.listenerCount('SIGINT') > 0) return false
+  const sessions = [...keepers.keys()].map(({ session }) => session)
+  if (sessions.some(({ isWaiting, address }) => isWaiting || address === undefined)) return false
+  const threads = [...keepers.values()].filter(Boolean).length
+  const outputs = [process.stdout, process.stderr].filter((output) => output instanceof Socket)
+  const terminals = outputs.filter(({ isTTY }) => isTTY).length
+  const expected: Record<string, number> = {
+    Timeout: sessions.length + threads,
+    MessagePort: threads,
+    TCPSocketWrap: new Set(sessions.map(({ address }) => address)).size,
+    TTYWrap: terminals,
+    PipeWrap: outputs.length - terminals,
+  }
+  return process.getActiveResourcesInfo().every((kind) => kind in expected && expected[kind]!-- > 0)
+}

@@ -1,0 +1,113 @@
+import { assertKnown } from '../../known-options.js'
+import type { ClaimInfo } from '../../reading/info.js'
+import { type Subscriber, subscribe } from '../../reading/subscribe.js'
+import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
+import type { ClientContext } from '../../session/context.js'
+import { heldOf } from '../acquire.js'
+import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { type LeadOptions, lead } from './lead.js'
+import { type Candidate, HeldLeadership, type Leadership } from './leadership.js'
+
+export interface CampaignOptions extends Omit<ClaimOptions, 'data'> {
+  /** If this leader is lost, nobody leads for this long, in ms: time for its work in progress to end. */
+  readonly lockDelayMs?: number
+}
+
+/** The leader from now on. */
+export interface LeaderEvent {
+  /** Undefined while there is none. */
+  readonly leader: Candidate | undefined
+  /** Leaders between the event before and this one may have been missed: no node was reached for too long. */
+  readonly gap: boolean
+  /** To continue after this event. */
+  readonly revision: number
+}
+
+/** One candidate leads, the others wait: a lock whose holder has a value that everybody can read. */
+export class Election {
+  readonly name: string
+  readonly #context: ClientContext
+
+  constructor(context: ClientContext, name: string) {
+    this.#context = context
+    this.name = name
+  }
+
+  /** Resolves when this program leads. Rejects as `keeper.lock()` does; it is then not a candidate. */
+  campaign(
+    value: string,
+    options: CampaignOptions & { readonly ifAvailable: true },
+  ): Promise<Leadership | null>
+  campaign(value: string, options?: CampaignOptions & { readonly ifAvailable?: false }): Promise<Leadership>
+  campaign(value: string, options?: CampaignOptions): Promise<Leadership | null>
+  async campaign(value: string, options: CampaignOptions = {}): Promise<Leadership | null> {
+    assertKnown(options, { ...CLAIM_OPTIONS, lockDelayMs: true })
+    const { lockDelayMs = 0 } = options
+    const request = toAcquireRequest(this.name, { ...options, data: value }, { lockDelayMs })
+    return heldOf(await this.#context.acquire(HeldLeadership, request, options))
+  }
+
+  /**
+   * Campaigns, and calls `work` each time this program becomes the leader. It campaigns again after each loss, through outages of any
+   * length, but only when the work has ended.
+   *
+   * The signal of the leadership is aborted when the term ends for any reason: the work must end then. This program keeps leading after
+   * the work has returned, until it resigns. If the work throws, it resigns.
+   *
+   * Resolves when `signal` is aborted or the keeper is closed, and the work has ended. Rejects with a `RefusedError` `INVALID` for invalid
+   * options; without `onError`, also with a refusal of the cluster and with what the work throws while this program leads.
+   */
+  lead(work: (leadership: Leadership) => unknown, options: LeadOptions = {}): Promise<void> {
+    return lead(this.#context, this.name, work, options)
+  }
+
+  /** The candidates that wait to lead, the next one first. */
+  async candidates(): Promise<Candidate[]> {
+    const candidates: Candidate[] = []
+    for await (const claim of this.#context.claims(this.name, 'waiters')) candidates.push(toCandidate(claim))
+    return candidates
+  }
+
+  /** The leader now, if there is one. */
+  async leader(): Promise<Candidate | undefined> {
+    for await (const claim of this.#context.claims(this.name, 'holders')) return toCandidate(claim)
+    return undefined
+  }
+
+  /**
+   * The leader, and then every other one, in order, until the loop is left; `undefined` while there is none. It continues through outages as
+   * `keeper.watch()` does, and sets `gap` if leaders may have been missed.
+   */
+  async *observe(options: WatchOptions = {}): AsyncGenerator<LeaderEvent, void, undefined> {
+    /** Of the leader; undefined as long as only the caller knows who led at `afterRevision`. */
+    let token: number | undefined
+    for await (const event of this.#context.watch(this.name, options)) {
+      const { revision } = event
+      if (event.kind === 'state') {
+        const [holder] = event.state.holders
+        const leader = holder && toCandidate(holder)
+        token = leader?.token ?? 0
+        yield { leader, gap: event.gap, revision }
+      } else if (isOfLeader(event)) {
+        const isOver = event.kind === 'left'
+        if (isOver && token !== undefined && token !== event.claim.token) continue
+        token = isOver ? 0 : event.claim.token
+        yield { leader: isOver ? undefined : toCandidate(event.claim), gap: false, revision }
+      }
+    }
+  }
+
+  /** The same with a callback. Returns a function that ends it. */
+  onLeader(subscriber: Subscriber<LeaderEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
+    return subscribe((signal) => this.observe({ ...options, signal }), subscriber, options.onOutage)
+  }
+}
+
+/** Whether the claim holds the name. Those that wait, and members, do not lead. */
+function isOfLeader({ claim }: ChangeEvent): boolean {
+  return claim.token > 0 && claim.mode !== 'member'
+}
+
+function toCandidate({ id, data, token, sessionId, sessionLabel, label }: ClaimInfo): Candidate {
+  return { id, value: data, token, session: sessionId, label: label === '' ? sessionLabel : label }
+}

@@ -1,0 +1,107 @@
+import { LockLostError } from '../../errors.js'
+import { assertKnown } from '../../known-options.js'
+import { AnySignal } from '../../lifecycle/any-signal.js'
+import { assertFunction } from '../../options.js'
+import type { ClientContext } from '../../session/context.js'
+import { pause, untilAborted } from '../../time/pause.js'
+import { runInLockContext } from '../../work/lock-context.js'
+import { thrownByWork, withOutcome } from '../../work/outcome.js'
+import { heldOf } from '../acquire.js'
+import { type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { callSafely, releaseQuietly } from '../held.js'
+import { isAbort, isOutage, repeat } from '../repeat.js'
+import { HeldLeadership, type Leadership } from './leadership.js'
+
+export interface LeadOptions extends Pick<ClaimOptions, 'label' | 'priority'> {
+  /** What others see while this program leads, such as its address. */
+  readonly value?: string
+  /** If this leader is lost, nobody leads for this long, in ms: time for its work in progress to end. */
+  readonly lockDelayMs?: number
+  /** Ends the campaign, and the term in progress. */
+  readonly signal?: AbortSignal
+  /** Gets losses, outages, refusals and what the work throws; the campaign goes on. Without it, the last two end the campaign. */
+  readonly onError?: (error: unknown) => void
+}
+
+/** Limits work that keeps failing or resigning to one attempt per second. */
+const TERM_MS_MIN = 1_000
+
+/** A leadership whose signal is aborted however it ends, and before this program gives it up. */
+class LeaderTerm extends HeldLeadership {
+  readonly #ending = new AbortController()
+  readonly #signal = AbortSignal.any([super.signal, this.#ending.signal])
+
+  override get signal(): AbortSignal {
+    return this.#signal
+  }
+
+  abort(reason: unknown): void {
+    this.#ending.abort(reason)
+  }
+}
+
+/** See `Election.lead()`. */
+export async function lead(
+  context: ClientContext,
+  name: string,
+  work: (leadership: Leadership) => unknown,
+  options: LeadOptions,
+): Promise<void> {
+  assertFunction('work', work, 'async (leadership) => …')
+  assertKnown(options, {
+    value: true,
+    label: true,
+    priority: true,
+    lockDelayMs: true,
+    signal: true,
+    onError: true,
+  })
+  const { value = '', lockDelayMs = 0, onError } = options
+  if (onError !== undefined) assertFunction('onError', onError, 'console.error')
+  const request = toAcquireRequest(name, { ...options, data: value }, { lockDelayMs })
+  using over = new AnySignal(options.signal, context.closed)
+  const { signal } = over
+  const report = (error: unknown): void => callSafely(() => onError?.(error))
+  let nextTermMs = Number.NEGATIVE_INFINITY
+
+  const campaign = async (): Promise<void> => {
+    const earlyMs = nextTermMs - context.clock.nowMs()
+    if (earlyMs > 0) await pause(context.clock, earlyMs, signal)
+    const term = heldOf(await context.acquire(LeaderTerm, request, { signal }))!
+    nextTermMs = context.clock.nowMs() + TERM_MS_MIN
+    await serve(term, work, signal, report)
+  }
+  await repeat(context, signal, campaign, (error) => {
+    if (onError === undefined && !isOutage(error)) throw error
+    report(error)
+  })
+}
+
+/** Resolves when both the term and its work have ended. Rejects if the work fails while this program leads. */
+async function serve(
+  term: LeaderTerm,
+  work: (leadership: Leadership) => unknown,
+  stopping: AbortSignal,
+  report: (error: unknown) => void,
+): Promise<void> {
+  const stop = (): void => term.abort(stopping.reason)
+  stopping.addEventListener('abort', stop)
+  term.onStateChange((state) => {
+    if (state === 'lost') report(withOutcome(term.signal.reason, 'unknown'))
+    if (state === 'released') term.abort(LockLostError.released(term))
+  })
+  try {
+    if (stopping.aborted || term.signal.aborted) return
+    await runInLockContext(term, work)
+    await untilAborted(term.signal)
+  } catch (error) {
+    if (isAbort(error, term.signal)) return
+    if (term.state === 'lost') return report(thrownByWork(error))
+    // Stops what the work has started, before another candidate leads.
+    term.abort(error)
+    throw thrownByWork(error)
+  } finally {
+    stopping.removeEventListener('abort', stop)
+    await releaseQuietly(term)
+  }
+}

@@ -1,0 +1,56 @@
+import { LockTimeoutError, RefusedError } from '../../errors.js'
+import { AnySignal } from '../../lifecycle/any-signal.js'
+import { toWholeMs } from '../../options.js'
+import type { WatchEvent } from '../../reading/watch.js'
+import type { ClientContext } from '../../session/context.js'
+import type { WaitOptions } from '../wait-options.js'
+
+export type ArrivalOptions = Pick<WaitOptions, 'waitMs' | 'signal'>
+
+/**
+ * Resolves at a moment at which the group has `count` members. `onWatching` is called, and waited for, once nobody can join or leave
+ * unnoticed. Rejects with a `LockTimeoutError` after `waitMs`; with the reason of `signal`; with a `RefusedError` `CONFLICT` if changes
+ * were missed, among which that moment may have been; with what `onWatching` rejects with.
+ */
+export async function untilArrived(
+  context: ClientContext,
+  name: string,
+  count: number,
+  { waitMs, signal }: ArrivalOptions,
+  onWatching: () => Promise<void> = () => Promise.resolve(),
+): Promise<void> {
+  const late = new AbortController()
+  const limitMs = waitMs === undefined ? undefined : toWholeMs('waitMs', waitMs)
+  const timer = limitMs === undefined ? undefined : context.clock.after(limitMs, () => late.abort())
+  using over = new AnySignal(late.signal, signal)
+  try {
+    let memberCount: number | undefined
+    for await (const event of context.watch(name, { signal: over.signal })) {
+      const isFirst = memberCount === undefined
+      memberCount = event.kind === 'state' ? event.state.memberCount : memberCount! + difference(event)
+      if (isFirst) await onWatching()
+      if (memberCount >= count) return
+      if (event.kind === 'state' && event.gap) throw new RefusedError('CONFLICT', missed(name))
+    }
+  } catch (error) {
+    throw late.signal.aborted ? new LockTimeoutError([name], limitMs!) : error
+  } finally {
+    timer?.cancel()
+  }
+}
+
+/** @throws RefusedError `INVALID` unless it is a whole number from 1 on */
+export function assertSize(what: string, size: number): void {
+  if (Number.isSafeInteger(size) && size > 0) return
+  throw new RefusedError('INVALID', `${what} is ${size}; give a whole number, 1 or more`)
+}
+
+/** How the change alters the number of members. */
+function difference({ kind, claim }: Exclude<WatchEvent, { kind: 'state' }>): number {
+  if (claim.mode !== 'member') return 0
+  return kind === 'granted' ? 1 : kind === 'left' ? -1 : 0
+}
+
+function missed(name: string): string {
+  return `changes of '${name}' were missed, and all may have been there meanwhile; wait again, or list the members`
+}

@@ -1,0 +1,55 @@
+import { assertKnown } from '../../known-options.js'
+import { AnySignal } from '../../lifecycle/any-signal.js'
+import type { ClientContext } from '../../session/context.js'
+import { releaseQuietly } from '../held.js'
+import { type ArrivalOptions, assertSize, untilArrived } from './arrivals.js'
+import { Group, type Membership } from './group.js'
+
+export interface EnterOptions extends ArrivalOptions {
+  /** Shown to operators: which client this is. */
+  readonly label?: string
+}
+
+/**
+ * Nobody passes until `size` participants are there. A participant that crashes while it waits no longer counts, so the others wait for
+ * another one. A participant that has passed still counts until it leaves or is lost: participants that arrive until then pass at once.
+ */
+export class Barrier {
+  readonly name: string
+  readonly size: number
+  readonly #context: ClientContext
+
+  /** @throws RefusedError `INVALID` unless `size` is a whole number from 1 on */
+  constructor(context: ClientContext, name: string, size: number) {
+    assertSize('the size', size)
+    this.#context = context
+    this.name = name
+    this.size = size
+  }
+
+  /**
+   * Enters, and resolves when all are there, with the membership to leave afterwards. Rejects as `CountDown.wait()` does, and with a
+   * `LockLostError` if the membership is lost meanwhile. After a rejection this program is not among the participants.
+   */
+  async enter(data = '', options: EnterOptions = {}): Promise<Membership> {
+    assertKnown(options, { label: true, waitMs: true, signal: true })
+    const { label = '', signal } = options
+    const lost = new AbortController()
+    using any = new AnySignal(lost.signal, signal)
+    const over = any.signal
+    let membership: Membership | undefined
+    const join = async (): Promise<void> => {
+      const joined = await new Group(this.#context, this.name).join(data, { label, signal: over })
+      joined.signal.addEventListener('abort', () => lost.abort(joined.signal.reason))
+      membership = joined
+    }
+    try {
+      await untilArrived(this.#context, this.name, this.size, { ...options, signal: over }, join)
+      membership!.assertHeld()
+      return membership!
+    } catch (error) {
+      await releaseQuietly(membership)
+      throw error
+    }
+  }
+}

@@ -1,0 +1,153 @@
+import { ClaimMode } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { ConnectError } from '../../errors.js'
+import { assertKnown } from '../../known-options.js'
+import type { ClaimInfo } from '../../reading/info.js'
+import { type Subscriber, subscribe } from '../../reading/subscribe.js'
+import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
+import type { ClientContext } from '../../session/context.js'
+import { heldOf } from '../acquire.js'
+import { type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { type Held, HeldClaim, type ReleaseOutcome } from '../held.js'
+
+export type JoinOptions = Pick<ClaimOptions, 'label' | 'signal'>
+
+export interface GroupMember {
+  /** Its sequence number, which is also its fencing token: greater than that of every member that joined before it. */
+  readonly token: number
+  readonly data: string
+  readonly session: number
+  readonly label: string
+}
+
+/** All members at first, then each change. */
+export type GroupEvent = MembersEvent | MemberEvent
+
+export interface MembersEvent {
+  readonly kind: 'members'
+  /** In order of their tokens. */
+  readonly members: readonly GroupMember[]
+  /** Changes between the event before and this one may have been missed: no node was reached for too long. */
+  readonly gap: boolean
+  /** To continue after this event. */
+  readonly revision: number
+}
+
+export interface MemberEvent {
+  readonly kind: 'joined' | 'updated' | 'left'
+  /** The member after the change. */
+  readonly member: GroupMember
+  /** Why it left: `released`, `expired`, `closed`, `cancelled` or `forced`; otherwise ''. */
+  readonly reason: ChangeEvent['reason']
+  /** To continue after this event. */
+  readonly revision: number
+}
+
+/** The handle of a member. `release()` and `leave()` are the same. */
+export interface Membership extends Held {
+  /** Replaces the data that others can see. */
+  update(data: string): Promise<void>
+  leave(): Promise<ReleaseOutcome>
+}
+
+/** Shows who has joined, in order of arrival. A member whose session ends has left. Joining never waits. */
+export class Group {
+  readonly name: string
+  readonly #context: ClientContext
+
+  constructor(context: ClientContext, name: string) {
+    this.#context = context
+    this.name = name
+  }
+
+  /** Joins at once, as the last in the order. The membership's `token` is its sequence number. */
+  async join(data = '', options: JoinOptions = {}): Promise<Membership> {
+    assertKnown(options, { label: true, signal: true })
+    const { label = '', signal } = options
+    const request = toAcquireRequest(this.name, { label, data }, { mode: ClaimMode.MEMBER })
+    return heldOf(
+      await this.#context.acquire(HeldMembership, request, signal === undefined ? {} : { signal }),
+    )!
+  }
+
+  /** All members, in order. Read in pages: members that join or leave meanwhile may be included or not. */
+  async members(): Promise<GroupMember[]> {
+    const members: GroupMember[] = []
+    for await (const claim of this.#context.claims(this.name, 'members')) members.push(toMember(claim))
+    return members
+  }
+
+  /** The members that joined before the one with this token and are still there, in order. If there are none, it is the first. */
+  async ahead({ token }: { readonly token: number }): Promise<GroupMember[]> {
+    const members: GroupMember[] = []
+    for await (const claim of this.#context.claims(this.name, 'members')) {
+      if (claim.token >= token) break
+      members.push(toMember(claim))
+    }
+    return members
+  }
+
+  /**
+   * The members, and then each change, in order, until the loop is left; with `afterRevision` only the changes. It continues
+   * through outages as `keeper.watch()` does.
+   */
+  async *watch(options: WatchOptions = {}): AsyncGenerator<GroupEvent, void, undefined> {
+    /** Undefined as long as only the caller knows the members at `afterRevision`. */
+    let known: Set<number> | undefined
+    for await (const event of this.#context.watch(this.name, options)) {
+      if (event.kind === 'state') {
+        const { state, gap, revision } = event
+        const members =
+          state.members.length < state.memberCount
+            ? await this.#allMembers(options)
+            : state.members.map(toMember)
+        known = new Set(members.map(({ token }) => token))
+        yield { kind: 'members', members, gap, revision }
+      } else {
+        const change = toMemberEvent(event)
+        if (change !== undefined && isNews(change, known)) yield change
+      }
+    }
+  }
+
+  /** The same with a callback. Returns a function that ends it. */
+  onChange(subscriber: Subscriber<GroupEvent>, options: Omit<WatchOptions, 'signal'> = {}): () => void {
+    return subscribe((signal) => this.watch({ ...options, signal }), subscriber, options.onOutage)
+  }
+
+  /** An outage in the middle of the list does not end the watch. */
+  async #allMembers({ signal }: WatchOptions): Promise<GroupMember[]> {
+    for (;;) {
+      try {
+        return await this.members()
+      } catch (error) {
+        signal?.throwIfAborted()
+        if (!(error instanceof ConnectError)) throw error
+      }
+    }
+  }
+}
+
+class HeldMembership extends HeldClaim implements Membership {
+  leave(): Promise<ReleaseOutcome> {
+    return this.release()
+  }
+}
+
+function toMemberEvent({ kind, claim, reason, revision }: ChangeEvent): MemberEvent | undefined {
+  if (claim.mode !== 'member' || kind === 'queued') return undefined
+  return { kind: kind === 'granted' ? 'joined' : kind, member: toMember(claim), reason, revision }
+}
+
+/** A list that was read in pages may be newer than the changes that follow. */
+function isNews({ kind, member: { token } }: MemberEvent, known: Set<number> | undefined): boolean {
+  if (known === undefined) return true
+  if (kind === 'left') return known.delete(token)
+  if (kind === 'updated') return known.has(token)
+  const isNew = !known.has(token)
+  known.add(token)
+  return isNew
+}
+
+function toMember({ token, data, sessionId, sessionLabel, label }: ClaimInfo): GroupMember {
+  return { token, data, session: sessionId, label: label === '' ? sessionLabel : label }
+}

@@ -1,0 +1,63 @@
+import { RefusedError } from '../../errors.js'
+
+export interface ExportOptions {
+  /** How long the lock waits to be adopted before it is free, in ms. 60,000 by default. */
+  readonly ttlMs?: number
+}
+
+/** What an adopter needs: the escrow session with its key, and the claim that it holds. */
+export interface EscrowedClaim {
+  readonly clusterId: string
+  readonly id: number
+  readonly key: number
+  readonly token: number
+  readonly names: readonly string[]
+  readonly label: string
+  readonly data: string
+  readonly lockDelayMs: number
+}
+
+/** Has the version of the format, and lets scanners for leaked secrets find it. */
+const PREFIX = 'lockkeeper_lock1_'
+const REDACTED = '[exported lock: call reveal() for its secret]'
+
+/** A lock that waits for `keeper.adopt()`. Logging or serializing this object does not show the secret. */
+export class ExportedLock {
+  readonly #secret: string
+
+  constructor(claim: EscrowedClaim) {
+    this.#secret = PREFIX + Buffer.from(JSON.stringify(claim)).toString('base64url')
+  }
+
+  /** The text for `keeper.adopt()`. Send it as you would a password. */
+  reveal(): string {
+    return this.#secret
+  }
+
+  toString(): string {
+    return REDACTED
+  }
+
+  toJSON(): string {
+    return REDACTED
+  }
+}
+
+/** @throws RefusedError `INVALID`, which quotes nothing of the secret */
+export function parseSecret(secret: string): EscrowedClaim {
+  try {
+    const claim = JSON.parse(
+      Buffer.from(secret.slice(PREFIX.length), 'base64url').toString(),
+    ) as EscrowedClaim
+    const { clusterId, id, key, token, names } = claim
+    const hasNumbers = [id, key, token].every((number) => Number.isSafeInteger(number) && number > 0)
+    if (secret.startsWith(PREFIX) && hasNumbers && typeof clusterId === 'string' && Array.isArray(names))
+      return claim
+  } catch {
+    // The message of the parser would quote its input.
+  }
+  throw new RefusedError(
+    'INVALID',
+    'this is not an exported lock; pass the whole text of (await lock.export()).reveal()',
+  )
+}

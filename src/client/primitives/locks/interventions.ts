@@ -1,0 +1,74 @@
+import { assertKnown } from '../../known-options.js'
+import { toKeptMs } from '../../options.js'
+import type { ClientContext } from '../../session/context.js'
+import { UNNUMBERED } from '../../session/requests.js'
+import { assertText, toCount } from '../claim-options.js'
+
+export interface InterventionOptions {
+  /** Shown to holders and operators: who does this, and why. */
+  readonly note?: string
+}
+
+export interface HolderOptions extends InterventionOptions {
+  /** The token of one holder or member; by default all holders. */
+  readonly token?: number
+}
+
+export interface SuspendOptions extends InterventionOptions {
+  /** For how long, in ms; by default until the name is resumed. */
+  readonly forMs?: number
+}
+
+/** Ends claims that are held. Resolves with their number. */
+export async function forceRelease(
+  context: ClientContext,
+  name: string,
+  options: HolderOptions,
+): Promise<number> {
+  return await context.perform({ $case: 'forceRelease', value: holdersOf(name, options) })
+}
+
+/** Asks holders to release. Resolves with their number. */
+export async function requestRelease(
+  context: ClientContext,
+  name: string,
+  options: HolderOptions,
+): Promise<number> {
+  return await context.perform({ $case: 'requestRelease', value: holdersOf(name, options) })
+}
+
+/** Grants the name to nobody. Resolves with the number of holders asked to release it. */
+export async function suspend(
+  context: ClientContext,
+  name: string,
+  options: SuspendOptions,
+): Promise<number> {
+  assertKnown(options, { forMs: true, note: true })
+  const { forMs, note = '' } = options
+  assertTexts(name, note)
+  const limitMs = forMs === undefined ? 0 : toKeptMs('forMs', forMs)
+  return await context.perform({ $case: 'suspend', value: { ...UNNUMBERED, name, forMs: limitMs, note } })
+}
+
+export async function resume(
+  context: ClientContext,
+  name: string,
+  options: InterventionOptions,
+): Promise<void> {
+  assertKnown(options, { note: true })
+  const { note = '' } = options
+  assertTexts(name, note)
+  await context.perform({ $case: 'resume', value: { ...UNNUMBERED, name, note } })
+}
+
+function holdersOf(name: string, options: HolderOptions) {
+  assertKnown(options, { token: true, note: true })
+  const { token = 0, note = '' } = options
+  assertTexts(name, note)
+  return { ...UNNUMBERED, name, token: toCount('token', token, Number.MAX_SAFE_INTEGER), note }
+}
+
+function assertTexts(name: string, note: string): void {
+  assertText('a name', name)
+  assertText('a note', note)
+}

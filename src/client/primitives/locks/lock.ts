@@ -1,0 +1,157 @@
+import { type AcquireRequest, ClaimMode } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { LockLostError, LockTimeoutError, RefusedError } from '../../errors.js'
+import { assertKnown } from '../../known-options.js'
+import type { ClientContext } from '../../session/context.js'
+import { UNNUMBERED } from '../../session/requests.js'
+import { runInLockContext } from '../../work/lock-context.js'
+import { thrownByWork, withOutcome } from '../../work/outcome.js'
+import { acquire, heldOf } from '../acquire.js'
+import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { type Held, HeldClaim, releaseQuietly } from '../held.js'
+import type { WaitOptions } from '../wait-options.js'
+import type { ExportedLock, ExportOptions } from './exported-lock.js'
+
+export interface LockOptions extends ClaimOptions {
+  /** `shared` locks are held together, as readers do. `exclusive` by default. */
+  readonly mode?: 'exclusive' | 'shared'
+  /** If the owner holds the names already, that claim is held once more, with the same token. Needs an `owner`. */
+  readonly reentrant?: boolean
+  /** Takes the names from their holders, who get a `LockLostError`, and goes to the front of the queue. */
+  readonly steal?: boolean
+  /** If this holder is lost, nobody is granted the names for this long, in ms: time for its work in progress to end. */
+  readonly lockDelayMs?: number
+  /** If the lock ends early, nobody is granted its names, this client included, until this long after the grant, in ms. */
+  readonly minHoldMs?: number
+}
+
+/** For calls that define what happens if the lock is taken. */
+export type WaitingLockOptions = Omit<LockOptions, 'ifAvailable'>
+
+export const LOCK_OPTIONS = {
+  ...CLAIM_OPTIONS,
+  data: true,
+  mode: true,
+  reentrant: true,
+  steal: true,
+  lockDelayMs: true,
+  minHoldMs: true,
+} as const
+
+/** A lock that was granted to this program. */
+export interface Lock extends Held {
+  /** Makes it shared, with the same token. Rejects with a `RefusedError` unless it is exclusive. */
+  downgrade(): Promise<void>
+  /**
+   * Waits until nobody else shares the names, before all others in the queue, and resolves with an exclusive lock. This handle then
+   * becomes `released`. If another holder waits to upgrade already, this one is refused with a `DeadlockError`.
+   *
+   * If the upgrade is refused, also with a `LockTimeoutError`, this lock is held as before. If the signal ends it, or no node replies,
+   * this lock is released as well: it may have been replaced already.
+   */
+  upgrade(options?: UpgradeOptions): Promise<Lock>
+  /**
+   * Gives the lock up for another process to `adopt()`. Nobody else is granted it meanwhile, even if this process ends. This handle
+   * becomes `released`. Needs the permission to read the name.
+   *
+   * Rejects with a `RefusedError` `INVALID` for a lock that is shared, reentrant or has `minHoldMs`; with a `LockLostError`; with a
+   * `ConnectError` after `connectTimeoutMs`; with a `RefusedError` otherwise. `state` then shows whether this program still holds it.
+   */
+  export(options?: ExportOptions): Promise<ExportedLock>
+}
+
+export interface UpgradeOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
+  readonly label?: string
+}
+
+export class HeldLock extends HeldClaim implements Lock {
+  export(options: ExportOptions = {}): Promise<ExportedLock> {
+    return this.session.keeper.export(this, this.request, options)
+  }
+
+  async downgrade(): Promise<void> {
+    this.assertHeld()
+    await this.session.perform({ $case: 'downgrade', value: { ...UNNUMBERED, token: this.token } })
+  }
+
+  async upgrade(options: UpgradeOptions = {}): Promise<Lock> {
+    assertKnown(options, { waitMs: true, signal: true, label: true })
+    this.assertHeld()
+    const { data, owner, priority, lockDelayMs, minHoldMs } = this.request
+    const kind = { upgradeToken: this.token, lockDelayMs, minHoldMs }
+    const request = toAcquireRequest(this.names, { ...options, data, owner, priority }, kind)
+    const onCancelled = (): void => void this.release()
+    return heldOf(await acquire(this.session, HeldLock, request, options, onCancelled))!
+  }
+}
+
+/** @throws RefusedError `INVALID` for invalid options */
+export function toLockRequest(names: string | readonly string[], options: LockOptions): AcquireRequest {
+  assertKnown(options, LOCK_OPTIONS)
+  const { mode = 'exclusive', reentrant = false, steal = false, lockDelayMs = 0, minHoldMs = 0 } = options
+  if (mode !== 'exclusive' && mode !== 'shared')
+    throw new RefusedError('INVALID', `the mode is '${mode}'; give 'exclusive' or 'shared'`)
+  return toAcquireRequest(names, options, {
+    mode: mode === 'shared' ? ClaimMode.SHARED : ClaimMode.EXCLUSIVE,
+    reentrant,
+    steal,
+    lockDelayMs,
+    minHoldMs,
+  })
+}
+
+/** See `Keeper.tryLock()`. */
+export async function tryLock(
+  context: ClientContext,
+  names: string | readonly string[],
+  options: WaitingLockOptions,
+): Promise<Lock | null> {
+  const request = toLockRequest(names, options)
+  request.ifAvailable = request.waitMs === 0
+  try {
+    return heldOf(await context.acquire(HeldLock, request, { ...options, ifAvailable: true }))
+  } catch (error) {
+    // `waitMs` is over by our own clock.
+    if (error instanceof LockTimeoutError) return null
+    throw error
+  }
+}
+
+/** For callers that have no way to report that the lock is taken, other than an error. */
+export function assertWaits({ ifAvailable }: LockOptions): void {
+  if (ifAvailable)
+    throw new RefusedError('INVALID', 'this call does not take ifAvailable; give waitMs: 0, or use tryLock()')
+}
+
+export async function waitForLock(
+  context: ClientContext,
+  names: string | readonly string[],
+  options: LockOptions,
+): Promise<Lock> {
+  const request = toLockRequest(names, options)
+  assertWaits(options)
+  return heldOf(await context.acquire(HeldLock, request, options))!
+}
+
+/** See `Keeper.withLock()`. `onReleasing` is called in the turn in which the release is sent. */
+export async function runAndRelease<T>(
+  lock: Lock,
+  work: (lock: Lock) => T | Promise<T>,
+  onReleasing?: () => void,
+): Promise<T> {
+  let result: T
+  try {
+    result = await runInLockContext(lock, work)
+  } catch (error) {
+    await Promise.all([releaseQuietly(lock), onReleasing?.()])
+    throw thrownByWork(error)
+  }
+  // The work may have released the lock itself. Closing the keeper releases it, too, but aborts the signal.
+  const wasTaken = lock.state === 'released' && lock.signal.aborted
+  const releasing = lock.release()
+  onReleasing?.()
+  const release = await releasing.catch((error: unknown) => {
+    throw withOutcome(error, 'done', result)
+  })
+  if (release === 'released' && !wasTaken) return result
+  throw LockLostError.afterWork(lock, 'before its release was confirmed, though the work had ended', result)
+}

@@ -1,0 +1,112 @@
+import type { AcquireRequest, StoredResult } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { LockkeeperError, RefusedError } from '../../errors.js'
+import { backoffMs } from '../../session/backoff.js'
+import type { ClientContext } from '../../session/context.js'
+import { pause } from '../../time/pause.js'
+import { HeldClaim, releaseQuietly } from '../held.js'
+import type { WaitOptions } from '../wait-options.js'
+import { MARKERS } from './stored-result.js'
+
+type Turn = { readonly held: HeldClaim; readonly stored?: never } | { readonly stored: StoredResult }
+
+/**
+ * The data of the claim, as long as the longest marker. At feature level 1 the cluster reserves nothing for a result, but it counts claims
+ * and results against one limit. So this reserves the room for a marker.
+ */
+const RESERVATION = '(running)'
+const PRIORITY_MAX = 255
+const RETRY_FIRST_MS = 100
+const RETRY_MAX_MS = 5_000
+
+/** Waits until the key is granted with room for a marker, or has a stored result. Rejects as `keeper.lock()` does. */
+export async function takeTurn(
+  context: ClientContext,
+  request: AcquireRequest,
+  waiting: Pick<WaitOptions, 'signal'>,
+): Promise<Turn> {
+  try {
+    return await acquireKey(context, { ...request, data: RESERVATION }, waiting)
+  } catch (error) {
+    if (!hasCode(error, 'LIMIT')) throw error
+    // A result that is already stored needs no room.
+    const turn = await acquireKey(context, { ...request, lockDelayMs: 0 }, waiting)
+    if (turn.stored !== undefined) return turn
+    await releaseQuietly(turn.held)
+    throw error
+  }
+}
+
+/**
+ * Releases the key and stores `data` for it, or a marker if there is no room. It keeps trying through outages and refusals, until the
+ * keeper is closed or the result would have expired. Resolves with false then, or if another holder has stored its result first.
+ *
+ * If the claim is lost, this queues for the key again, ahead of all callers. The lock delay keeps them out meanwhile.
+ */
+export async function storeResult(
+  context: ClientContext,
+  request: AcquireRequest,
+  first: HeldClaim,
+  data: string,
+  ttlMs: number,
+): Promise<boolean> {
+  const { clock, random, closed } = context
+  const again = { ...request, priority: PRIORITY_MAX, waitMs: 0, ifAvailable: false }
+  const untilMs = clock.nowMs() + ttlMs + request.lockDelayMs
+  const tokens = new Set([first.token])
+  let held = first
+  let failures = 0
+  do {
+    try {
+      if (held.signal.aborted || held.state === 'released') {
+        const turn = await acquireKey(context, again, {})
+        // The token is one of ours if only the reply to the release was lost.
+        if (turn.stored !== undefined) return tokens.has(turn.stored.token)
+        held = turn.held
+        tokens.add(held.token)
+      }
+      if (await releaseWithResult(held, data, ttlMs)) return true
+    } catch (error) {
+      if (hasCode(error, 'CONFLICT')) break
+      // A failed connection has taken its time. Without a pause, this request is the first one of the next session.
+      if (hasCode(error, 'NOT_CONNECTED') || hasCode(error, 'SESSION_LOST')) continue
+      await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), closed)
+    }
+  } while (!closed.aborted && clock.nowMs() < untilMs)
+  await releaseQuietly(held)
+  return false
+}
+
+/** Resolves with false if the claim is lost. If it rejects, the claim is still held. */
+async function releaseWithResult(held: HeldClaim, result: string, resultTtlMs: number): Promise<boolean> {
+  try {
+    return (await held.releaseWith({ result, resultTtlMs })) === 'released'
+  } catch (error) {
+    if (!hasCode(error, 'LIMIT') || held.signal.aborted) throw error
+    // Both requests go out in one frame, so that hardly anything can take the room between them.
+    held.update('').catch(() => undefined)
+    const marker = result === MARKERS.unknown ? result : MARKERS.done
+    return (await held.releaseWith({ result: marker, resultTtlMs })) === 'released'
+  }
+}
+
+async function acquireKey(
+  context: ClientContext,
+  request: AcquireRequest,
+  waiting: Pick<WaitOptions, 'signal'>,
+): Promise<Turn> {
+  for (;;) {
+    try {
+      const outcome = await context.acquire(HeldClaim, request, waiting)
+      if (outcome.kind === 'held') return { held: outcome.held }
+      if (outcome.kind === 'storedResult') return { stored: outcome.result }
+      throw new RefusedError('INTERNAL', 'refused as unavailable, although it was to wait')
+    } catch (error) {
+      // There was a stored result, the reply got lost, and the result's TTL passed before the request was repeated.
+      if (!hasCode(error, 'STALE_REQUEST')) throw error
+    }
+  }
+}
+
+function hasCode(error: unknown, code: LockkeeperError['code']): boolean {
+  return error instanceof LockkeeperError && error.code === code
+}

@@ -1,0 +1,161 @@
+import { ScheduleMissedError } from '../../errors.js'
+import { pause } from '../../time/pause.js'
+import { outcomeOf } from '../../work/outcome.js'
+import { once } from '../once/once.js'
+import { NoResultError } from '../once/stored-result.js'
+import { isOutage } from '../repeat.js'
+import type { CronTimes } from './cron-times.js'
+import type { ScheduledJob } from './scheduled-job.js'
+
+/** The wall clock may be set while a host waits for a time of day. */
+const CHECK_WALL_CLOCK_MS = 60_000
+/**
+ * A run that could not start at its time starts up to this much later, unless the next one is due. It must not grow: hosts of version
+ * 0.1 record their runs only for this long and `SKEW_MS_MAX`.
+ */
+const LATE_MS_MAX = 60 * 60_000
+/** How much the wall clocks of the hosts may differ. */
+const SKEW_MS_MAX = 10 * 60_000
+/** A time is announced this long before it, and remembered this long after it, at most. The cluster stores a result for 31 days. */
+const KEPT_MS_MAX = 15 * 24 * 60 * 60_000
+
+/** Frees the key of a time that is still to be run. It hides `problem` from `once`, which would take that for an error of the work. */
+class StillDue extends Error {
+  readonly problem: unknown
+
+  constructor(message: string, problem?: unknown) {
+    super(message)
+    this.problem = problem
+  }
+}
+
+/**
+ * Runs a job at the times of a cron expression. Each time is work that is done once, with the key `name@time`: a host whose clock is
+ * behind finds it done. All versions of the client share these keys.
+ *
+ * A host that waits for a time announces it, under `name@time#due`. A host that starts after a time makes up for it only if it was
+ * announced. So a deployment loses no run, and a new or changed schedule does not repeat what another scheduler has done.
+ */
+export class CronTurns {
+  readonly #job: ScheduledJob
+  readonly #times: CronTimes
+  /** The last time before this host started, until it has checked whether that is still to be run. */
+  #earlierMs: number | undefined
+  #dueMs: number
+  #announcedMs: number | undefined
+  /** When the newest run ended, by the clock of its host. */
+  #busyUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(job: ScheduledJob, times: CronTimes) {
+    const nowMs = job.context.wallMs()
+    this.#job = job
+    this.#times = times
+    this.#earlierMs = times.latest(nowMs - KEPT_MS_MAX, nowMs)
+    this.#dueMs = times.after(nowMs)
+  }
+
+  /** Waits for a while, or handles the time that is due. If it fails, that time stays due. */
+  async step(): Promise<void> {
+    if (this.#earlierMs !== undefined && (await this.#isAnnounced(this.#earlierMs, 0)))
+      this.#dueMs = this.#earlierMs
+    this.#earlierMs = undefined
+    const nowMs = this.#job.context.wallMs()
+    if (nowMs < this.#dueMs) return await this.#wait(this.#dueMs - nowMs)
+    this.#dueMs = this.#times.latest(this.#dueMs, nowMs) ?? this.#dueMs
+    for (const repeatMs of this.#times.repeatsAfter(this.#dueMs))
+      await this.#mark(this.#keyOf(repeatMs), Math.max(0, repeatMs - nowMs) + LATE_MS_MAX + SKEW_MS_MAX)
+    if (await this.#settle(this.#dueMs, nowMs)) this.#dueMs = this.#times.after(this.#dueMs)
+  }
+
+  async #wait(leftMs: number): Promise<void> {
+    const { context, settings } = this.#job
+    const dueMs = this.#dueMs
+    const untilMs = context.clock.nowMs() + Math.min(leftMs, CHECK_WALL_CLOCK_MS)
+    const isToAnnounce = this.#announcedMs !== dueMs && leftMs <= KEPT_MS_MAX
+    if (isToAnnounce && (await this.#isAnnounced(dueMs, leftMs + this.#keptMs(dueMs))))
+      this.#announcedMs = dueMs
+    await pause(context.clock, Math.max(0, untilMs - context.clock.nowMs()), settings.over)
+  }
+
+  /** Announces the time for `ttlMs`; with 0, it only asks. */
+  #isAnnounced(timeMs: number, ttlMs: number): Promise<boolean> {
+    return this.#mark(`${this.#keyOf(timeMs)}#due`, ttlMs)
+  }
+
+  /** Resolves with whether the key is marked. A refusal, as by a full quota, must not keep the job from running. */
+  async #mark(key: string, ttlMs: number): Promise<boolean> {
+    const { context, settings } = this.#job
+    const options = { ttl: Math.max(1, ttlMs), lockDelayMs: 0, signal: settings.over }
+    // A host that marks a key does not wait for another one that is doing the same.
+    const waiting = ttlMs > 0 ? { waitMs: 0 } : {}
+    try {
+      return await once(context, key, () => ttlMs > 0, { ...options, ...waiting })
+    } catch (error) {
+      if (isOutage(error) || settings.over.aborted) throw error
+      return false
+    }
+  }
+
+  /** Runs the job for this time or reports why not, unless another host has. Resolves with false if the time is still due. */
+  async #settle(dueMs: number, nowMs: number): Promise<boolean> {
+    const { context, settings } = this.#job
+    const options = {
+      ttl: this.#keptMs(dueMs) + SKEW_MS_MAX,
+      label: settings.request.label,
+      signal: settings.over,
+    }
+    let endedMs: unknown
+    try {
+      endedMs = await once(context, this.#keyOf(dueMs), () => this.#runOrSkip(dueMs, nowMs), options)
+    } catch (error) {
+      if (error instanceof StillDue) {
+        if (error.problem === undefined) return false
+        throw error.problem
+      }
+      // If the result is done but not yet stored, the keeper goes on trying to store it.
+      if (!(error instanceof NoResultError) && outcomeOf(error) !== 'done') throw error
+      endedMs = (error as NoResultError).result
+    }
+    // Hosts of version 0.1 store no time.
+    this.#busyUntilMs = typeof endedMs === 'number' ? endedMs : context.wallMs()
+    return true
+  }
+
+  /** Resolves with the wall time at which the run ended; with 0 if it was skipped. */
+  async #runOrSkip(dueMs: number, nowMs: number): Promise<number> {
+    const job = this.#job
+    const turn =
+      this.#reasonToSkip(dueMs, nowMs) ??
+      (await (job.settings.whenLate === 'queue' ? job.wait(0) : job.take()).catch((problem: unknown) => {
+        throw new StillDue('the lock was not granted', problem)
+      }))
+    if (typeof turn === 'string') {
+      job.settings.report(new ScheduleMissedError(job.name, new Date(dueMs), turn))
+      return 0
+    }
+    let endedMs = 0
+    const { end } = await job.run(turn, () => {
+      endedMs = job.context.wallMs()
+      return 0
+    })
+    if (end === 'interrupted') throw new StillDue('the run was interrupted')
+    return endedMs
+  }
+
+  #reasonToSkip(dueMs: number, nowMs: number): string | undefined {
+    if (dueMs < this.#busyUntilMs && this.#job.settings.whenLate === 'skip')
+      return `the run before it had not ended; make that end earlier, or give whenLate: 'queue'`
+    if (nowMs - dueMs >= LATE_MS_MAX)
+      return 'no host has recorded a run within an hour; check whether it is done, and start it yourself if not'
+    return undefined
+  }
+
+  /** For how long after a time it is remembered: until the next one. */
+  #keptMs(timeMs: number): number {
+    return Math.min(this.#times.after(timeMs) - timeMs, KEPT_MS_MAX)
+  }
+
+  #keyOf(timeMs: number): string {
+    return `${this.#job.name}@${new Date(timeMs).toISOString()}`
+  }
+}

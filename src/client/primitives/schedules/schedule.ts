@@ -1,0 +1,111 @@
+import { RefusedError } from '../../errors.js'
+import { assertKnown } from '../../known-options.js'
+import { AnySignal } from '../../lifecycle/any-signal.js'
+import { toKeptMs, toWholeMs } from '../../options.js'
+import type { ClientContext } from '../../session/context.js'
+import type { Duration } from '../../time/durations.js'
+import type { CurrentLock } from '../../work/lock-context.js'
+import { toAcquireRequest } from '../claim-options.js'
+import { callSafely } from '../held.js'
+import { repeat } from '../repeat.js'
+import { CronTimes } from './cron-times.js'
+import { CronTurns } from './cron-turns.js'
+import { PeriodTurns } from './period-turns.js'
+import { ScheduledJob } from './scheduled-job.js'
+
+export interface ScheduleOptions {
+  /** From the start of one run to the start of the next; up to 31 days. Give this or `cron`. */
+  readonly every?: Duration
+  /** The times of the runs, such as '0 2 * * *'. With six fields, the first is the second. */
+  readonly cron?: string
+  /** Of `cron`, such as 'Europe/Berlin'. 'UTC' by default, so that all hosts agree. */
+  readonly timeZone?: string
+  /** After this time the run's signal is aborted, and another host may run. By default a run may take any time. */
+  readonly atMost?: Duration
+  /**
+   * For this long after the start of a run nobody starts another one, even if its host is lost. 0 by default. If the host is lost, the time
+   * starts again when the cluster notices that.
+   */
+  readonly atLeast?: Duration
+  /** After a run that lasted beyond the time of the next one: `skip`, by default, waits for the time after that; `queue` runs at once. */
+  readonly whenLate?: 'skip' | 'queue'
+  /** Shown to operators: which client this is. */
+  readonly label?: string
+  /** Shown to other clients, with the claim of this host. */
+  readonly data?: string
+  /** Gets the errors of runs, lost claims, overruns, outages, and the reason for each run that is skipped or held up. The schedule goes on. */
+  readonly onError: (error: unknown) => void
+}
+
+/** One run. `signal` is aborted when the claim is lost, and when the run has taken too long. */
+export type ScheduledRun = CurrentLock
+
+const SCHEDULE_OPTIONS = {
+  every: true,
+  cron: true,
+  timeZone: true,
+  atMost: true,
+  atLeast: true,
+  whenLate: true,
+  label: true,
+  data: true,
+  onError: true,
+} as const
+
+/** Runs something on one of all hosts with the same schedule. A run holds the lock on the name. */
+export class Schedule implements AsyncDisposable {
+  readonly name: string
+  readonly #stopping = new AbortController()
+  readonly #ended: Promise<void>
+
+  /** Starts at once. @throws RefusedError `INVALID` for invalid options */
+  constructor(
+    context: ClientContext,
+    name: string,
+    options: ScheduleOptions,
+    work: (run: ScheduledRun) => unknown,
+  ) {
+    assertKnown(options, SCHEDULE_OPTIONS)
+    const { atMost, atLeast = 0, label = '', data = '', whenLate = 'skip' } = options
+    this.name = name
+    const times = timesOf(options, context.wallMs())
+    const atMostMs = atMost === undefined ? undefined : toKeptMs('atMost', atMost)
+    if (whenLate !== 'skip' && whenLate !== 'queue')
+      throw new RefusedError('INVALID', `whenLate is '${whenLate}'; give 'skip' or 'queue'`)
+    if (typeof options.onError !== 'function')
+      throw new RefusedError('INVALID', 'onError is missing; give a function that gets the errors of runs')
+    const atLeastMs = toWholeMs('atLeast', atLeast)
+    const request = toAcquireRequest(name, { label, data }, { minHoldMs: atLeastMs, lockDelayMs: atLeastMs })
+    const report = (error: unknown): void => callSafely(() => options.onError(error))
+    const over = new AnySignal(this.#stopping.signal, context.closed)
+    const job = new ScheduledJob(context, name, {
+      request,
+      atMostMs,
+      whenLate,
+      work,
+      report,
+      over: over.signal,
+    })
+    const turns = typeof times === 'number' ? new PeriodTurns(job, times) : new CronTurns(job, times)
+    // One run at a time here, even if the work ignores that its signal was aborted.
+    const step = (): Promise<void> => turns.step().finally(() => job.working)
+    this.#ended = repeat(context, over.signal, step, report).finally(() => over[Symbol.dispose]())
+  }
+
+  /** No further run starts here. Resolves when the run in progress has ended. Repeated calls wait for the same run. Never rejects. */
+  stop(): Promise<void> {
+    this.#stopping.abort()
+    return this.#ended
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+}
+
+/** The period in ms, or the times of day. */
+function timesOf({ every, cron, timeZone }: ScheduleOptions, wallMs: number): number | CronTimes {
+  if (cron !== undefined && every === undefined) return new CronTimes(cron, timeZone ?? 'UTC', wallMs)
+  if (every !== undefined && cron === undefined && timeZone === undefined) return toKeptMs('every', every)
+  throw new RefusedError('INVALID', 'a schedule takes either every, or cron with an optional timeZone')
+}

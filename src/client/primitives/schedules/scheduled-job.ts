@@ -1,0 +1,170 @@
+import type { AcquireRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import { LockLostError, RefusedError, ScheduleMissedError, ScheduleOverrunError } from '../../errors.js'
+import { AnySignal } from '../../lifecycle/any-signal.js'
+import type { NameInfo } from '../../reading/info.js'
+import type { ClientContext } from '../../session/context.js'
+import { pause } from '../../time/pause.js'
+import { type CurrentLock, runInLockContext, toCurrentLock } from '../../work/lock-context.js'
+import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../../work/outcome.js'
+import { heldOf } from '../acquire.js'
+import { HeldClaim } from '../held.js'
+import { isAbort } from '../repeat.js'
+
+export interface JobSettings {
+  readonly request: AcquireRequest
+  readonly atMostMs: number | undefined
+  readonly whenLate: 'skip' | 'queue'
+  readonly work: (run: CurrentLock) => unknown
+  /** Never throws. */
+  readonly report: (error: unknown) => void
+  /** Aborted when the schedule is stopped, or the keeper is closed. */
+  readonly over: AbortSignal
+}
+
+/** `interrupted`: the work gave up because its session was lost. That is not its failure, so the run is still to be done. */
+type RunEnd = 'returned' | 'failed' | 'interrupted'
+
+/** A host that waits for its turn reads the state of the name after this long, and then once per period, within these bounds. */
+const LOOK_MS = { first: 1_000, min: 10_000, max: 60 * 60_000 } as const
+
+/** The work of a schedule, and the lock under which it runs. What is due when, `PeriodTurns` and `CronTurns` decide. */
+export class ScheduledJob {
+  readonly context: ClientContext
+  readonly name: string
+  readonly settings: JobSettings
+  /** The work of the newest run, which may ignore that its signal was aborted. Never rejects. */
+  working: Promise<unknown> | undefined
+
+  constructor(context: ClientContext, name: string, settings: JobSettings) {
+    this.context = context
+    this.name = name
+    this.settings = settings
+  }
+
+  /** Waits in the queue of the name. Reports a suspension, and a cooldown that is too long to come from this schedule. */
+  async wait(periodMs: number): Promise<HeldClaim> {
+    const { request, over } = this.settings
+    const decided = new AbortController()
+    using waiting = new AnySignal(over, decided.signal)
+    void this.#reportObstacles(periodMs, waiting.signal)
+    try {
+      return heldOf(await this.context.acquire(HeldClaim, request, { signal: over }))!
+    } finally {
+      decided.abort()
+    }
+  }
+
+  /** Resolves with the lock if it is free, and otherwise with why it is not. */
+  async take(): Promise<HeldClaim | string> {
+    const request = { ...this.settings.request, ifAvailable: true }
+    const waiting = { signal: this.settings.over, ifAvailable: true }
+    const held = heldOf(await this.context.acquire(HeldClaim, request, waiting))
+    if (held !== null) return held
+    // A client may be allowed to acquire a name, but not to read it.
+    const state = await this.context.get(this.name).catch(() => undefined)
+    return (state && obstacleIn(state, 0)) ?? `its lock is taken; give whenLate: 'queue' to wait for it`
+  }
+
+  /**
+   * Runs the work and releases the lock. After an overrun, the work may still be running then. `isCutShort` says that the session was
+   * lost before the cluster confirmed the release, and so perhaps its cooldown.
+   */
+  async run(
+    held: HeldClaim,
+    cooldownMs: () => number,
+  ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
+    const overrun = new AbortController()
+    const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]))
+    this.working = working
+    const end = await this.#atMost(working, overrun)
+    const isLossReported = held.signal.aborted
+    if (await this.release(held, cooldownMs())) return { end, isCutShort: false }
+    if (!isLossReported && !this.context.closed.aborted && end === 'returned')
+      this.settings.report(
+        LockLostError.afterWork(held, 'before the end of its run was confirmed', undefined),
+      )
+    return { end, isCutShort: hasLostSession(held) }
+  }
+
+  /** Resolves with false if the lock was lost. */
+  async release(held: HeldClaim, cooldownMs: number): Promise<boolean> {
+    const outcome = await held.release({ cooldownMs }).catch(async (error: unknown) => {
+      // Without a cooldown, the name is held until the period is over, so that nobody runs earlier.
+      this.settings.report(error)
+      await pause(this.context.clock, cooldownMs, this.settings.over)
+      return await held.release()
+    })
+    return outcome === 'released'
+  }
+
+  /** Reports what the work throws, and the loss of its claim. */
+  async #work(held: HeldClaim, signal: AbortSignal): Promise<RunEnd> {
+    const { work, report } = this.settings
+    const onAbort = (): void => report(withOutcome(signal.reason, 'unknown'))
+    signal.addEventListener('abort', onAbort)
+    try {
+      await runInLockContext(toCurrentLock(held, signal), work)
+      return 'returned'
+    } catch (error) {
+      const isAborted = isAbort(error, signal)
+      const hasGivenUp = (isAborted || outcomeOf(error) === 'notDone') && !mayHaveTakenEffect(error)
+      if (!isAborted) report(thrownByWork(error))
+      return hasGivenUp && hasLostSession(held) ? 'interrupted' : 'failed'
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+    }
+  }
+
+  /** Resolves when the run has ended, or has taken too long. */
+  #atMost(working: Promise<RunEnd>, overrun: AbortController): Promise<RunEnd> {
+    const { atMostMs } = this.settings
+    if (atMostMs === undefined) return working
+    return new Promise((resolve) => {
+      const timer = this.context.clock.after(atMostMs, () => {
+        overrun.abort(new ScheduleOverrunError(this.name, atMostMs))
+        resolve('failed')
+      })
+      working.then((end) => {
+        timer.cancel()
+        resolve(end)
+      })
+    })
+  }
+
+  /** Reports each obstacle once. Never rejects. */
+  async #reportObstacles(periodMs: number, waiting: AbortSignal): Promise<void> {
+    const { clock } = this.context
+    const cooldownMsMax = Math.max(periodMs, this.settings.request.minHoldMs)
+    let isReported = false
+    await pause(clock, LOOK_MS.first, waiting)
+    while (!waiting.aborted) {
+      try {
+        const obstacle = obstacleIn(await this.context.get(this.name), cooldownMsMax)
+        if (obstacle !== undefined && !isReported && !waiting.aborted)
+          this.settings.report(new ScheduleMissedError(this.name, undefined, obstacle))
+        isReported = obstacle !== undefined
+      } catch (error) {
+        // This client may not read the name. An outage is reported by the wait itself.
+        if (error instanceof RefusedError) return
+      }
+      await pause(clock, Math.min(Math.max(periodMs, LOOK_MS.min), LOOK_MS.max), waiting)
+    }
+  }
+}
+
+/** A schedule never ends a cooldown by itself: it cannot tell an earlier period from `atLeast` or from the decision of an operator. */
+function obstacleIn(
+  { name, suspension, cooldownLeftMs }: NameInfo,
+  cooldownMsMax: number,
+): string | undefined {
+  const argument = `'${name.replaceAll("'", "'\\''")}'`
+  if (suspension !== undefined) return `its name is suspended; end that with: lockkeeper resume ${argument}`
+  if (cooldownLeftMs <= cooldownMsMax) return undefined
+  const cause = `its name is in cooldown for another ${cooldownLeftMs} ms, as after a run with a longer every or atLeast`
+  return `${cause}; wait, or end the cooldown with: lockkeeper lock --steal ${argument} -- true`
+}
+
+/** False if the lock was taken by force: whoever did that wants the run neither repeated nor recorded. */
+function hasLostSession({ signal: { reason } }: HeldClaim): boolean {
+  return reason instanceof LockLostError && reason.note === undefined
+}

@@ -1,0 +1,62 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { shareValue } from '../copies.js'
+import { LockkeeperError, quote } from '../errors.js'
+import type { Held } from '../primitives/held.js'
+
+/** What work needs of the lock that protects it. Every handle has this. */
+export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
+
+/** A plain object for the lock, which can be spread and destructured, and cannot release it. */
+export function toCurrentLock(lock: CurrentLock, signal = lock.signal): CurrentLock {
+  const { name, names, token } = lock
+  return { name, names, token, signal, assertHeld: () => lock.assertHeld() }
+}
+
+interface LockScope {
+  readonly lock: CurrentLock
+  isOver: boolean
+}
+
+/** The innermost scope first. */
+const storage = shareValue('lockContext', new AsyncLocalStorage<readonly LockScope[]>())
+
+/**
+ * Runs `work` so that everything it calls finds `lock` with `currentLock()` and `assertHeld()`. It neither acquires nor
+ * releases. `withLock()`, `once()` and `schedule()` do this for their work.
+ */
+export async function runInLockContext<L extends CurrentLock, T>(
+  lock: L,
+  work: (lock: L) => T | Promise<T>,
+): Promise<T> {
+  const scope = { lock, isOver: false }
+  // Work that starts its next round with a timer would otherwise inherit the locks of all earlier rounds.
+  const outer = storage.getStore()?.filter(({ isOver }) => !isOver) ?? []
+  try {
+    return await storage.run([scope, ...outer], work, lock)
+  } finally {
+    scope.isOver = true
+  }
+}
+
+/** The innermost lock that the caller runs under, or the innermost with this name. It may have been lost or released. */
+export function currentLock(name?: string): CurrentLock | undefined {
+  return storage.getStore()?.find(({ lock }) => name === undefined || lock.names.includes(name))?.lock
+}
+
+/**
+ * Checks the lock with this name, or all locks that the caller runs under. Returns `currentLock(name)`.
+ *
+ * @throws LockLostError if one was lost or released
+ * @throws LockkeeperError `NOT_HELD` if the caller runs under no such lock
+ */
+export function assertHeld(name?: string): CurrentLock {
+  const lock = currentLock(name)
+  if (lock === undefined) {
+    const what = name === undefined ? 'a lock' : `the lock on ${quote([name])}`
+    const remedy = 'call it from withLock() or runInLockContext()'
+    throw new LockkeeperError('NOT_HELD', `this code does not run under ${what}; ${remedy}`)
+  }
+  lock.assertHeld()
+  if (name === undefined) for (const scope of storage.getStore()!) if (!scope.isOver) scope.lock.assertHeld()
+  return lock
+}

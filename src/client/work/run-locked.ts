@@ -1,0 +1,34 @@
+import { connect } from '../connect.js'
+import { assertKnown } from '../known-options.js'
+import type { ConnectOptions } from '../options.js'
+import {
+  assertWaits,
+  LOCK_OPTIONS,
+  type Lock,
+  runAndRelease,
+  type WaitingLockOptions,
+} from '../primitives/locks/lock.js'
+
+export interface RunLockedOptions extends WaitingLockOptions {
+  readonly connect?: ConnectOptions
+}
+
+/**
+ * For short processes: connects, runs `work` while holding the lock, releases it and closes the session, in three round trips.
+ * Rejects as `connect()` and `keeper.withLock()` do; it waits for the release only as long as `keeper.close()` does.
+ */
+export async function runLocked<T>(
+  addresses: string | readonly string[],
+  names: string | readonly string[],
+  options: RunLockedOptions,
+  work: (lock: Lock) => T | Promise<T>,
+): Promise<T> {
+  assertKnown(options, { ...LOCK_OPTIONS, connect: true })
+  assertWaits(options)
+  const { connect: connectOptions, ...lockOptions } = options
+  await using keeper = await connect(addresses, {
+    ...(options.signal && { signal: options.signal }),
+    ...connectOptions,
+  })
+  return await runAndRelease(await keeper.lock(names, lockOptions), work, () => void keeper.close())
+}

@@ -1,0 +1,96 @@
+/**
+ * The work of a log entry that no command of it asks for: expiries of sessions and other deadlines, the removal of
+ * leftovers (see `leftovers.ts`), and the grants that follow. Each entry does a bounded part of it.
+ *
+ * Small work does not wait for large. Each kind of work has a share of the budget, a command or an eviction takes at
+ * most half of what is left, the smallest session is removed first, and each of them makes its own grants.
+ */
+
+import { LIMITS } from '../commands/limits.js'
+import { type Deadline, isBefore } from '../deadlines.js'
+import { BacklogSteps } from './backlog-steps.js'
+import * as level1 from './level-1.js'
+
+export class Backlog extends BacklogSteps {
+  /** The half of the commands' budget that the present command leaves to the later ones. */
+  #reserved = 0
+
+  /** Whether the next entry has work to do, whatever its `at`. */
+  get hasWork(): boolean {
+    const { isBehind, claims, recheckedUpTo } = this.lifecycle
+    return isBehind || !claims.grantQueue.isEmpty || recheckedUpTo !== undefined
+  }
+
+  get nextDue(): Deadline | undefined {
+    const [expiry, other] = [this.lifecycle.expiries.first(), this.lifecycle.deadlines.first()]
+    if (expiry === undefined || other === undefined) return expiry ?? other
+    return isBefore(expiry, other) ? expiry : other
+  }
+
+  /** Before the commands of an entry. */
+  beginEntry(): void {
+    const { lifecycle, workMax } = this
+    const { budget, claims, sessions } = lifecycle
+    lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
+    lifecycle.sweepBudget.refill(LIMITS.sweepLooksPerEntryMax)
+    if (lifecycle.level < 2) return level1.beginEntry(this)
+    claims.newWaiters.open()
+    this.share([
+      () => this.expireSessions((session) => this.end(session, 'expired')),
+      () => this.endDeadlines(),
+    ])
+    this.share([
+      () => lifecycle.grantNewWaiters(),
+      () => this.#grantQueuedWaiters(),
+      () => this.removeSessions(sessions.endedBySize),
+      () => this.#continueEvictions(),
+      () => this.removeSessions(sessions.endings),
+    ])
+    claims.newWaiters.close()
+    budget.refill(workMax)
+    budget.allow(workMax)
+  }
+
+  beforeCommand(): void {
+    const { level, budget, claims, at } = this.lifecycle
+    this.lifecycle.unchangedSince = at
+    if (level < 2) return
+    this.#reserved = budget.reserveHalf()
+    claims.newWaiters.open()
+  }
+
+  /** After each command: the grants that follow from it. */
+  afterCommand(): void {
+    const { level, budget, claims } = this.lifecycle
+    budget.allow(1)
+    if (level < 2) return level1.continueGrants(this)
+    // A change of the access policy begins to check the waiters itself.
+    if (this.lifecycle.recheckedUpTo === '') this.lifecycle.recheckWaiters()
+    this.lifecycle.grantNewWaiters()
+    claims.newWaiters.close()
+    budget.allow(this.#reserved)
+  }
+
+  /** The waiters that other work has left, and then those whose permissions are checked again. */
+  #grantQueuedWaiters(): void {
+    const { lifecycle } = this
+    lifecycle.claims.newWaiters.close()
+    lifecycle.grantWaiters()
+    lifecycle.recheckWaiters()
+    lifecycle.grantWaiters()
+    lifecycle.claims.newWaiters.open()
+  }
+
+  /** Evictions take turns. */
+  #continueEvictions(): void {
+    const { budget, evictions } = this.lifecycle
+    for (let next = evictions.first; next !== undefined && !budget.isSpent; next = evictions.first) {
+      const reserved = budget.reserveHalf()
+      const isDone = this.interventionHandler.continueEviction(next)
+      budget.allow(reserved - 1)
+      evictions.delete(next)
+      if (!isDone) evictions.add(next)
+      this.lifecycle.grantNewWaiters()
+    }
+  }
+}

@@ -1,0 +1,447 @@
+/**
+ * The life of a claim, from its queues to its end: `enter`, `wait` or `grant`, then `release`, `expire`, `evict` or
+ * `leave`. Each of these changes queues, session, cooldowns and replies together, and reports the change. The cluster
+ * time is here, and nowhere else in the machine.
+ */
+import { assert } from '../../../raft/assert.js'
+import type { AccessControl } from '../access/access-control.js'
+import { Budget, examinationOf, permissionWorkOf, workOf, workOfName } from '../backlog/budget.js'
+import { Evictions } from '../backlog/evictions.js'
+import { clearNames, waitsOnlyForBacklog } from '../backlog/leftovers.js'
+import type {
+  ClaimOutcome,
+  CommandReply,
+  GrantedReply,
+  Refused,
+  StoredResultReply,
+  Token,
+  WorkResult,
+} from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import * as refusals from '../commands/refusals.js'
+import type { Deadlines } from '../deadlines.js'
+import type { EntryEvents } from '../entry-events.js'
+import { heapBytesOf } from '../held-bytes.js'
+import type { NameAttributes } from '../names/name-attributes.js'
+import type { EndReason } from '../names/name-change.js'
+import type { Claim, NameAttribute } from '../names/queues.js'
+import { ResultQuota } from '../names/result-quota.js'
+import type { Eviction, StoredResultRecord } from '../records/generated.js'
+import type { Session, Sessions } from '../sessions/sessions.js'
+import type { ClaimRequest, Claims } from './claims.js'
+import { isGrantable } from './grant-rule.js'
+import type { InterventionLog } from './intervention-log.js'
+
+export class ClaimLifecycle {
+  readonly resultQuota: ResultQuota
+  readonly budget = new Budget()
+  /** For searches among claims: for deadlocks, and for those that an owner may hold again. */
+  readonly searchBudget = new Budget()
+  /** For searches for leftovers. */
+  readonly sweepBudget = new Budget()
+  readonly evictions = new Evictions()
+  /**
+   * After a change of the access policy, the first waiters of all names are checked again, over several entries. Those
+   * of names up to this one have been; undefined: all.
+   */
+  recheckedUpTo: string | undefined
+  /** The feature level of the cluster. It may rise between two commands of an entry, and only `Machine` raises it. */
+  level = 1
+  /** Nothing has been released after this time: the `at` of the entry before, until the commands of an entry begin. */
+  unchangedSince = 0
+  #at = 0
+
+  constructor(
+    readonly expiries: Deadlines,
+    readonly deadlines: Deadlines,
+    readonly sessions: Sessions,
+    readonly claims: Claims,
+    readonly nameAttributes: NameAttributes,
+    readonly access: AccessControl,
+    readonly interventions: InterventionLog,
+    readonly entryEvents: EntryEvents,
+  ) {
+    this.resultQuota = new ResultQuota(claims, nameAttributes)
+  }
+
+  /** The `at` of the newest entry. */
+  get at(): number {
+    return this.#at
+  }
+
+  /** Whether something has ended, or is due, and is not removed yet. */
+  get isBehind(): boolean {
+    const isDue = this.expiries.isDue(this.at) || this.deadlines.isDue(this.at)
+    return isDue || this.evictions.size + this.sessions.endings.size > 0
+  }
+
+  /** Whether there may be claims that have ended, and that don't count: see `leftovers.ts`. At level 1 they do count. */
+  get mayHaveLeftovers(): boolean {
+    if (this.level < 2) return false
+    return this.evictions.size + this.sessions.endedBySize.size > 0 || this.expiries.isDue(this.at)
+  }
+
+  /** From level 3 on, a token is the revision of its grant: clients of etcd use revisions as tokens. */
+  get #nextToken(): Token {
+    return this.level >= 3 ? this.entryEvents.revision + 1 : this.claims.nextToken
+  }
+
+  advanceTo(at: number): void {
+    const isLater = Number.isSafeInteger(at) && at >= this.#at
+    assert(isLater, 'the clock of the log never goes back', { from: this.#at, to: at })
+    this.unchangedSince = this.#at
+    this.#at = at
+  }
+
+  /** Limits and quotas count what is not removed yet. Until it is, `LIMIT` is not final, and becomes `BUSY`. */
+  unlessBehind(reply: CommandReply): CommandReply {
+    const isLimit = reply.kind === 'refused' && reply.code === 'LIMIT'
+    return isLimit && this.level >= 2 && this.isBehind ? refusals.LEFTOVERS_IN_THE_WAY : reply
+  }
+
+  /** `LIMIT` if the cluster has no room for this much more data. */
+  checkData(data: string): Refused | undefined {
+    const resultBytes = this.level >= 2 ? 0 : this.nameAttributes.dataHeapBytes
+    const bytes = this.claims.dataHeapBytes + resultBytes + heapBytesOf(data)
+    if (bytes <= LIMITS.dataHeapBytesMax) return undefined
+    return refusals.limitReached('bytes of data in the cluster', LIMITS.dataHeapBytesMax)
+  }
+
+  /** Adds the claim to the queues of all its names. The caller then lets it wait, grants it or retracts it. */
+  enter(session: Session, request: ClaimRequest): Claim {
+    const claim = this.claims.enter(session.id, request, this.at)
+    this.sessions.addClaim(claim)
+    return claim
+  }
+
+  /** `waitMs` undefined: as long as its session lives. */
+  wait(claim: Claim, waitMs: number | undefined): CommandReply {
+    if (waitMs !== undefined) this.claims.limitWait(claim, this.at + waitMs)
+    this.claims.waits.add(claim.since)
+    this.entryEvents.change('queued', claim)
+    return { kind: 'queued', claim: claim.id }
+  }
+
+  /** A claim that has just entered. */
+  grant(claim: Claim): GrantedReply {
+    const granted = this.claims.grant(claim, this.#nextToken, this.at)
+    this.#granted(claim, 0)
+    return granted
+  }
+
+  /**
+   * Grants names to waiters that can have them now, as far as the budget goes. Waiters whose session or wait limit has
+   * ended are removed instead.
+   */
+  grantWaiters(): void {
+    const { grantQueue } = this.claims
+    while (!this.budget.isSpent && !grantQueue.isEmpty) {
+      const claim = grantQueue.take()
+      if (claim === undefined) this.budget.spend(LIMITS.skippingWork)
+      else this.#examine(claim)
+    }
+  }
+
+  /** The same for the waiters that the present piece of work has made grantable. */
+  grantNewWaiters(): void {
+    while (!this.budget.isSpent) {
+      const claim = this.claims.newWaiters.take()
+      if (claim === undefined) return
+      this.#examine(claim)
+    }
+  }
+
+  #examine(claim: Claim): void {
+    const result = resultFor(claim)
+    if (this.isOver(claim)) this.expire(claim)
+    else if (this.#isDenied(claim)) return
+    else if (result !== undefined) this.#replyWith(claim, result)
+    else if (isGrantable(claim)) this.#grantWaiting(claim)
+    else {
+      this.budget.spend(examinationOf(claim))
+      clearNames(this, claim.names)
+    }
+  }
+
+  /**
+   * Its client has connected again, perhaps with other roles. Claims beyond the first hundred are checked only when
+   * they could be granted, and so are all if there is a backlog: the grant queue would grow without limit.
+   */
+  recheckWaitersOf({ claims }: Session): void {
+    if (!this.access.policy.isEnabled || claims.size === claims.heldCount || this.budget.isSpent) return
+    if (this.level >= 2 && this.claims.grantQueue.isLong) return
+    let left: number = LIMITS.recheckedAtOnceMax
+    for (const claim of claims) {
+      if (left-- === 0) return
+      if (claim.token === undefined) this.claims.newWaiters.add(claim)
+    }
+  }
+
+  /** Adds the first waiters of more names to the grant queue, as far as the budget goes: see `recheckedUpTo`. */
+  recheckWaiters(): void {
+    if (this.recheckedUpTo === undefined || this.budget.isSpent) return
+    const { queues } = this.claims
+    for (const name of queues.names.from(this.recheckedUpTo)) {
+      if (name === this.recheckedUpTo) continue
+      if (this.budget.isSpent) return
+      this.budget.spend(LIMITS.recheckWork * workOfName(name))
+      this.claims.reconsider(queues.get(name)!)
+      this.recheckedUpTo = name
+    }
+    this.recheckedUpTo = undefined
+  }
+
+  /** Refuses a claim whose session has lost the permission while it waited. */
+  #isDenied(claim: Claim): boolean {
+    const { principal } = this.sessions.get(claim.session)!
+    const { rules } = this.access
+    this.budget.spend(permissionWorkOf(claim, rules.roleCountOf(principal)))
+    const denied = rules.check(principal, 'acquire', claim.names)
+    if (denied === undefined) return false
+    this.budget.spend(workOf(claim))
+    if (claim.keyed !== undefined)
+      this.sessions.recordLoss(this.sessions.get(claim.session)!, { kind: 'lost', token: 0, note: '' })
+    this.endWait(claim, denied, 'cancelled')
+    return true
+  }
+
+  #grantWaiting(claim: Claim): void {
+    this.budget.spend(workOf(claim))
+    const waitedMs = this.at - claim.since
+    this.claims.waits.remove(claim.since)
+    this.#decide(claim, this.claims.grant(claim, this.#nextToken, this.at))
+    this.#granted(claim, waitedMs)
+  }
+
+  #replyWith(claim: Claim, { token, data }: StoredResultRecord): void {
+    this.budget.spend(workOf(claim))
+    this.endWait(claim, { kind: 'storedResult', token, data }, 'storedResult')
+  }
+
+  /** It has ended, or its wait limit has passed. It is not granted anything then, whenever it is removed. */
+  isOver(claim: Claim, at = this.at): boolean {
+    return (claim.waitLimit?.at ?? at + 1) <= at || this.hasEnded(claim, at)
+  }
+
+  /** Its session is over, or it was taken by force. */
+  hasEnded(claim: Claim, at = this.at): boolean {
+    return (
+      (this.level >= 2 && this.evictions.covers(claim)) || this.sessions.get(claim.session)!.expiry.at <= at
+    )
+  }
+
+  /** What passed first is the reason, however late the claim is removed; if both at the same moment, the session. */
+  #reasonToExpire({ session: id, waitLimit }: Claim): 'timeout' | 'expired' | 'closed' {
+    const session = this.sessions.get(id)!
+    const hasTimedOut = waitLimit !== undefined && waitLimit.at < session.expiry.at
+    return hasTimedOut ? 'timeout' : session.ended || 'expired'
+  }
+
+  /** Removes a claim that is over, unless only its wait limit has passed and the backlog was all it waited for. */
+  expire(claim: Claim): void {
+    if (!this.#deservesExtension(claim)) return this.#remove(claim)
+    this.budget.spend(examinationOf(claim))
+    this.claims.extendWait(claim, this.at + LIMITS.waitExtensionMs)
+    // It may have been taken from the grant queue for this.
+    this.claims.newWaiters.add(claim)
+  }
+
+  /** A limit that is handled late must not profit from a release after it. Only leftovers justify the doubt. */
+  #deservesExtension(claim: Claim): boolean {
+    if (this.level < 2 || this.hasEnded(claim)) return false
+    const { at } = claim.waitLimit!
+    return (at > this.unchangedSince || this.mayHaveLeftovers) && waitsOnlyForBacklog(this, claim, at - 1)
+  }
+
+  #remove(claim: Claim): void {
+    this.budget.spend(workOf(claim))
+    const eviction = this.level < 2 ? undefined : this.evictions.of(claim)
+    if (eviction !== undefined) return this.evict(claim, eviction)
+    const reason = this.#reasonToExpire(claim)
+    if (claim.token !== undefined) this.leave(claim, reason)
+    else
+      this.endWait(claim, reason === 'timeout' ? refusals.WAIT_TIMED_OUT : refusals.SESSION_EXPIRED, reason)
+  }
+
+  /** Before a request that refers to this claim, so that the request finds a leftover gone. */
+  removeIfEnded(claim: Claim | undefined): void {
+    if (claim !== undefined && this.mayHaveLeftovers && this.hasEnded(claim)) this.#remove(claim)
+  }
+
+  /** Ends an attribute that is due. A stored result first goes to all who waited for it, one for each call. */
+  expireAttribute(attribute: NameAttribute): void {
+    const isResult = this.level >= 2 && attribute.kind === 'storedResult'
+    const waiter = isResult ? this.claims.queues.get(attribute.name)!.waiting.first?.claim : undefined
+    if (waiter !== undefined && resultFor(waiter) === attribute) return this.#examine(waiter)
+    this.budget.spend(workOfName(attribute.name))
+    this.endAttribute(attribute)
+  }
+
+  /** Removes a claim that waits. `outcome` is the reply to its request. */
+  endWait(claim: Claim, outcome: Refused | StoredResultReply, reason: EndReason): void {
+    this.#decide(claim, outcome)
+    this.leave(claim, reason)
+  }
+
+  release(claim: Claim, cooldownMs: number): void {
+    this.leave(claim, 'released')
+    this.#startCooldowns(claim, this.at + cooldownMs)
+  }
+
+  /**
+   * Removes a claim from its session and its queues, reports it, and starts the cooldowns that it leaves. An upgrade
+   * that waits to replace it is refused.
+   */
+  leave(claim: Claim, reason: EndReason): void {
+    const upgrade = claim.token === undefined ? undefined : upgradeOf(claim)
+    if (upgrade !== undefined) this.#endUpgrade(upgrade)
+    if (claim.token === undefined) this.claims.waits.remove(claim.since)
+    this.sessions.dropClaim(claim)
+    this.claims.leave(claim)
+    this.entryEvents.change('left', claim, reason, this.at - claim.since)
+    this.#startCooldowns(claim, cooldownEndOf(claim, reason, this.at))
+  }
+
+  /**
+   * Refuses the upgrade of a claim on this name, all holders of which are being evicted: it would wait behind those
+   * that steal.
+   */
+  endUpgradeIn(name: string): void {
+    const upgrade = this.upgradeIn(name)
+    if (upgrade !== undefined) this.#endUpgrade(upgrade)
+  }
+
+  /** The upgrade that waits for this name. There is at most one, and it is first. */
+  upgradeIn(name: string): Claim | undefined {
+    const first = this.claims.queues.get(name)?.waiting.first?.claim
+    return first !== undefined && first.options.upgradeToken > 0 ? first : undefined
+  }
+
+  #endUpgrade(upgrade: Claim): void {
+    if (this.isOver(upgrade)) return this.#remove(upgrade)
+    this.budget.spend(workOf(upgrade))
+    this.endWait(upgrade, refusals.BASE_GONE, 'cancelled')
+  }
+
+  /** Takes the claim from its session, which is notified, and records the intervention. Only a key may still be waiting. */
+  evict(claim: Claim, { kind, name, session: by, note }: Omit<Eviction, 'upTo'>): void {
+    const { token = 0 } = claim
+    this.interventions.add({ kind, name, token, session: by, note, at: this.at })
+    const session = this.sessions.get(claim.session)!
+    const notice = { kind: 'lost', token, note } as const
+    this.sessions.recordLoss(session, notice)
+    this.entryEvents.event({ kind: 'noticed', session: session.id, notice })
+    this.leave(claim, 'forced')
+  }
+
+  update(claim: Claim, data: string): void {
+    this.claims.update(claim, data)
+    this.entryEvents.change('updated', claim)
+  }
+
+  downgrade(claim: Claim): void {
+    this.claims.downgrade(claim)
+    this.entryEvents.change('updated', claim)
+  }
+
+  /** Removes a claim that has just entered. Nobody has seen it, so nothing is reported. */
+  retract(claim: Claim): void {
+    this.sessions.dropClaim(claim)
+    this.claims.leave(claim)
+  }
+
+  /** The result of the work that this claim, which is held, was for. */
+  storeResult(claim: Claim, { result, resultTtlMs }: WorkResult): void {
+    const { names, token, options } = claim
+    const queue = this.nameAttributes.set({
+      kind: 'storedResult',
+      id: this.claims.nextId++,
+      name: names[0]!,
+      untilAt: this.at + resultTtlMs,
+      token: token!,
+      fingerprint: options.fingerprint!,
+      data: this.level >= 2 ? this.resultQuota.fit(result) : result,
+      user: this.#userOf(claim),
+    })
+    this.claims.reconsider(queue)
+  }
+
+  suspend(name: string, forMs: number | undefined, note: string): void {
+    const untilAt = forMs === undefined ? undefined : this.at + forMs
+    this.nameAttributes.set({ kind: 'suspension', id: this.claims.nextId++, name, untilAt, note })
+    this.entryEvents.noteAttribute(name)
+  }
+
+  /** The next waiter of the name may be granted it now. */
+  endAttribute(attribute: NameAttribute): void {
+    this.claims.reconsider(this.nameAttributes.remove(attribute))
+    this.entryEvents.noteAttribute(attribute.name)
+  }
+
+  /** `LIMIT` if one more attribute of a name would be one too many. */
+  checkAttributes(): Refused | undefined {
+    const { size, resultCount } = this.nameAttributes
+    const count = this.level >= 2 ? size - resultCount : size
+    return count < LIMITS.nameAttributesMax ? undefined : refusals.TOO_MANY_NAME_ATTRIBUTES
+  }
+
+  #granted(claim: Claim, waitedMs: number): void {
+    this.sessions.startHolding(claim)
+    this.entryEvents.change('granted', claim, '', waitedMs)
+    const { upgradeToken } = claim.options
+    if (upgradeToken === 0) return
+    const base = this.claims.withToken(upgradeToken)!
+    this.budget.spend(workOf(base))
+    this.leave(base, 'upgraded')
+  }
+
+  /** For a restored cluster: the holders in the backup are lost, so their lock delays and minimum holds apply. */
+  startCooldownsOf(backup: ClaimLifecycle): void {
+    for (const claim of backup.claims.values()) {
+      const isClosed = backup.#reasonToExpire(claim) === 'closed' && !backup.evictions.covers(claim)
+      this.#startCooldowns(claim, cooldownEndOf(claim, isClosed ? 'closed' : 'expired', this.at), backup)
+    }
+  }
+
+  /** The names of the claim are granted to nobody until then. A cooldown that lasts longer stays as it is. */
+  #startCooldowns(claim: Claim, untilAt: number, origin: ClaimLifecycle = this): void {
+    if (untilAt <= this.at) return
+    const user = origin.#userOf(claim)
+    for (const name of claim.names)
+      if (untilAt > (this.claims.queues.get(name)?.cooldown?.untilAt ?? 0))
+        this.nameAttributes.set({ kind: 'cooldown', id: this.claims.nextId++, name, untilAt, user })
+  }
+
+  #userOf({ session }: Claim): string {
+    return this.sessions.get(session)!.principal.name
+  }
+
+  /** Stores the outcome as the reply of the request that waits, and reports it. No request waits for a key. */
+  #decide(claim: Claim, outcome: ClaimOutcome): void {
+    if (claim.keyed !== undefined) return
+    const session = this.sessions.get(claim.session)!
+    const slot = session.slots.get(claim.slot)!
+    assert(slot.seq === claim.seq, 'the slot of a waiting claim stays with it', { claim: claim.id })
+    this.sessions.setReply(slot, outcome)
+    this.entryEvents.event({ kind: 'decided', claim: claim.id, outcome })
+  }
+}
+
+/** When the cooldowns end that the options of a claim ask for, if it leaves at `at`; 0 without any. */
+function cooldownEndOf({ token, options, since }: Claim, reason: EndReason, at: number): number {
+  if (token === undefined || reason === 'cancelled') return 0
+  const { lockDelayMs, minHoldMs } = options
+  const isLost = reason === 'expired' || reason === 'forced'
+  return Math.max(minHoldMs > 0 ? since + minHoldMs : 0, isLost && lockDelayMs > 0 ? at + lockDelayMs : 0)
+}
+
+/** The result that a claim for work that is done once waits for. */
+function resultFor({ places, options }: Claim): StoredResultRecord | undefined {
+  return options.fingerprint === undefined ? undefined : places[0]!.queue.storedResult
+}
+
+/** The claim that waits to replace this one, which is held. It is the first waiter of all its names. */
+export function upgradeOf({ places, token }: Claim): Claim | undefined {
+  const first = places[0]!.queue.waiting.first?.claim
+  return first?.options.upgradeToken === token ? first : undefined
+}

@@ -1,0 +1,344 @@
+/**
+ * All claims, and the waiters that may be granted next. When a claim leaves or is granted, the next waiter of each of
+ * its names enters the grant queue. It is examined when all removals of a step are done, so that a claim that is
+ * removed in the same step is not granted first (P4; fault 45: checked at the moment of the grant).
+ */
+
+import { assert } from '../../../raft/assert.js'
+import { IdMap } from '../../collections/id-map.js'
+import { workOf } from '../backlog/budget.js'
+import { GrantQueue, type WaiterGroup } from '../backlog/grant-queue.js'
+import { NewWaiters } from '../backlog/new-waiters.js'
+import type {
+  Acquire,
+  ClaimId,
+  GrantedReply,
+  PermitsMode,
+  Refused,
+  SessionId,
+  Token,
+} from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import { limitReached, otherUse } from '../commands/refusals.js'
+import type { Deadlines } from '../deadlines.js'
+import { BYTES, claimBytes, heapBytesOf, permitsBytes, textBytes } from '../held-bytes.js'
+import { QueueKeys } from '../keys/queue-keys.js'
+import { type Claim, type Queue, type QueuePlace, Queues } from '../names/queues.js'
+import type { ChangeTracker } from '../records/dirty-records.js'
+import type { ClaimRecord, KeyFields } from '../records/generated.js'
+import { forEach, type Steps, sorted, sortedById } from '../steps.js'
+import { isGrantable, useOf } from './grant-rule.js'
+import { PermitNumbers } from './permit-numbers.js'
+import { WaitAges } from './wait-ages.js'
+
+const SHARED = { kind: 'shared' } as const
+/** Greater than all priorities. Successors are ranked from `first` on. */
+const RANK = { first: LIMITS.priorityMax + 1, stealing: Number.MAX_SAFE_INTEGER } as const
+const NOWHERE: readonly QueuePlace[] = []
+
+/** What a claim is made from. */
+export interface ClaimRequest
+  extends Pick<Acquire, 'slot' | 'seq' | 'names' | 'mode' | 'label' | 'data' | 'options'> {
+  readonly keyed?: KeyFields
+}
+
+export class Claims {
+  readonly queues: Queues
+  readonly queueKeys: QueueKeys
+  readonly grantQueue: GrantQueue
+  readonly newWaiters: NewWaiters
+  /** Of claims that were queued. */
+  readonly waits = new WaitAges()
+  nextId: ClaimId = 1
+  /** Greater than all tokens. There is one counter for all names, which is never reset (P2). */
+  nextToken: Token = 1
+
+  readonly #deadlines: Deadlines
+  readonly #dirtyRecords: ChangeTracker<Claim>
+  readonly #byId = new IdMap<Claim>()
+  readonly #byToken = new IdMap<Claim>()
+  #dataHeapBytes = 0
+  #heldBytes = 0
+  #onceCount = 0
+
+  /** `groupMax`: see `GrantQueue`. */
+  constructor(
+    deadlines: Deadlines,
+    dirtyRecords: ChangeTracker<Claim | WaiterGroup>,
+    groupMax: number,
+    hashSeed: number,
+  ) {
+    this.queues = new Queues(hashSeed)
+    this.queueKeys = new QueueKeys(hashSeed)
+    this.grantQueue = new GrantQueue(this, dirtyRecords, groupMax)
+    this.newWaiters = new NewWaiters(this.grantQueue)
+    this.#deadlines = deadlines
+    this.#dirtyRecords = dirtyRecords
+  }
+
+  get size(): number {
+    return this.#byId.size
+  }
+
+  /** The data of all claims: see `heapBytesOf`. */
+  get dataHeapBytes(): number {
+    return this.#dataHeapBytes
+  }
+
+  /** Claims for work that is done once, held and waiting. */
+  get onceCount(): number {
+    return this.#onceCount
+  }
+
+  /** Estimated memory of claims and names: see `BYTES`. */
+  get heldBytes(): number {
+    return this.#heldBytes + this.queues.size * BYTES.queue + this.grantQueue.heldBytes
+  }
+
+  get(id: ClaimId): Claim | undefined {
+    return this.#byId.get(id)
+  }
+
+  withToken(token: Token): Claim | undefined {
+    return this.#byToken.get(token)
+  }
+
+  values(): IterableIterator<Claim> {
+    return this.#byId.values()
+  }
+
+  /** `LIMIT` if there are too many claims, `CONFLICT` if a name is used in another way. */
+  checkRoom({ names, mode, options }: Pick<Acquire, 'names' | 'mode' | 'options'>): Refused | undefined {
+    if (this.#byId.size >= LIMITS.claimsMax) return limitReached('claims in the cluster', LIMITS.claimsMax)
+    for (const name of names) {
+      const queue = this.queues.get(name)
+      if (queue === undefined) continue
+      if (queue.count >= LIMITS.claimsPerNameMax)
+        return limitReached('claims per name', LIMITS.claimsPerNameMax)
+      if (mode.kind === 'member') continue
+      const known = (queue.granted.first ?? queue.waiting.first)?.claim
+      if (known !== undefined && useOf(known) !== useOf({ mode, options }))
+        return otherUse(name, useOf(known))
+    }
+    return undefined
+  }
+
+  /** Enters the queues of all its names, each behind the claims of the same rank. */
+  enter(session: SessionId, request: ClaimRequest, at: number): Claim {
+    const { slot, seq, names, mode, label, data, options, keyed } = request
+    const rank = options.steal ? RANK.stealing : options.upgradeToken > 0 ? RANK.first : options.priority
+    const claim = newClaim({
+      id: this.nextId++,
+      session,
+      slot,
+      seq,
+      names,
+      mode,
+      label,
+      options,
+      data,
+      keyed,
+      rank,
+      holdCount: 1,
+      permitNumbers: undefined,
+      since: at,
+    })
+    this.#dirtyRecords.touch(claim)
+    this.#add(claim)
+    return claim
+  }
+
+  /**
+   * From records in any order. Claims enter in the order of their ids and are granted in the order of their tokens, as
+   * on nodes that never stopped. So a search that looks at a limited number of them finds the same ones on every node.
+   */
+  *restoreAll(
+    records: readonly ClaimRecord[],
+    onEntered: (claim: Claim) => void,
+    onGranted: (claim: Claim) => void,
+  ): Steps<void> {
+    const holders: { readonly claim: Claim; readonly token: Token }[] = []
+    const enter = (record: ClaimRecord): void => {
+      const claim = newClaim(record)
+      claim.isRecorded = true
+      this.#add(claim)
+      if (record.waitLimit !== undefined) this.limitWait(claim, record.waitLimit.at)
+      if (record.token !== undefined) holders.push({ claim, token: record.token })
+      else this.waits.add(claim.since)
+      onEntered(claim)
+    }
+    yield* forEach(yield* sortedById(records), enter, workOf)
+    const hold = ({ claim, token }: (typeof holders)[number]): void => {
+      this.#hold(claim, token)
+      onGranted(claim)
+    }
+    yield* forEach(yield* sorted(holders, (a, b) => a.token - b.token), hold, ({ claim }) => workOf(claim))
+  }
+
+  limitWait(claim: Claim, deadline: number): void {
+    claim.waitLimit = this.#deadlines.add('wait', claim.id, deadline)
+  }
+
+  extendWait(claim: Claim, deadline: number): void {
+    this.#dirtyRecords.touch(claim)
+    this.#deadlines.move(claim.waitLimit!, deadline)
+  }
+
+  grant(claim: Claim, token: Token, at: number): GrantedReply {
+    assert(isGrantable(claim), 'only a grantable claim is granted', { claim: claim.id })
+    this.#dirtyRecords.touch(claim)
+    this.#endWait(claim)
+    assert(token >= this.nextToken, 'P2: a token is greater than all before it', { token })
+    this.nextToken = token + 1
+    claim.since = at
+    this.#hold(claim, token)
+    for (const place of claim.places) this.reconsider(place.queue)
+    return grantOf(claim)
+  }
+
+  /**
+   * Puts a successor before all other waiters, earlier successors included, but behind steals that wait for the last
+   * holder. Its rank is a new one in its queues: among equal ranks, it would have to search for its place.
+   */
+  promote(claim: Claim): void {
+    this.#dirtyRecords.touch(claim)
+    const ranks = claim.places.map(({ queue }) => queue.waiting.firstBelow(RANK.stealing)?.claim.rank ?? 0)
+    for (const place of claim.places) place.queue.waiting.remove(place)
+    claim.rank = Math.max(RANK.first, ...ranks.map((rank) => rank + 1))
+    for (const place of claim.places) place.queue.waiting.enter(place)
+  }
+
+  /** How many times its owner holds it from now on. */
+  setHoldCount(claim: Claim, count: number): void {
+    this.#dirtyRecords.touch(claim)
+    claim.holdCount = count
+  }
+
+  update(claim: Claim, data: string): void {
+    this.#dirtyRecords.touch(claim)
+    this.#dataHeapBytes -= claim.dataHeapBytes
+    claim.dataHeapBytes = heapBytesOf(data)
+    this.#dataHeapBytes += claim.dataHeapBytes
+    this.#heldBytes += textBytes(data) - textBytes(claim.data)
+    claim.data = data
+  }
+
+  /** `keyed` must have the same key as before. */
+  setKeyed(claim: Claim, keyed: KeyFields): void {
+    this.#dirtyRecords.touch(claim)
+    claim.keyed = keyed
+  }
+
+  /** From now on the claim is a shared one. */
+  downgrade(claim: Claim): void {
+    this.#dirtyRecords.touch(claim)
+    claim.mode = SHARED
+    for (const place of claim.places) this.reconsider(place.queue)
+  }
+
+  /** The first waiter of the queue may be grantable now. */
+  reconsider(queue: Queue): void {
+    if (queue.waiting.first !== undefined) this.newWaiters.add(queue.waiting.first.claim)
+  }
+
+  leave(claim: Claim): void {
+    this.#dirtyRecords.remove(claim)
+    this.#endWait(claim)
+    this.#byId.delete(claim.id)
+    this.#dataHeapBytes -= claim.dataHeapBytes
+    this.#heldBytes -= claimBytes(claim)
+    if (claim.options.fingerprint !== undefined) this.#onceCount--
+    if (claim.token !== undefined) this.#byToken.delete(claim.token)
+    this.queueKeys.remove(claim)
+    for (const place of claim.places) {
+      if (claim.mode.kind === 'permits' && claim.token !== undefined) this.#returnPermits(place.queue, claim)
+      this.queues.leave(place)
+      this.reconsider(place.queue)
+    }
+    // Changes and replies may refer to the claim for a while. They do not need its places.
+    claim.places = NOWHERE
+  }
+
+  #add(claim: Claim): void {
+    claim.places = claim.names.map((name) => this.queues.enter(name, claim))
+    this.#byId.add(claim.id, claim)
+    this.queueKeys.add(claim)
+    this.#dataHeapBytes += claim.dataHeapBytes
+    this.#heldBytes += claimBytes(claim)
+    if (claim.options.fingerprint !== undefined) this.#onceCount++
+  }
+
+  #hold(claim: Claim, token: Token): void {
+    for (const place of claim.places) {
+      place.queue.waiting.remove(place)
+      if (claim.mode.kind === 'permits') this.#takePermits(place.queue, claim, claim.mode)
+    }
+    this.#heldBytes += permitsBytes(claim)
+    claim.token = token
+    this.#byToken.add(token, claim)
+    for (const place of claim.places) place.queue.listOf(claim).append(place)
+  }
+
+  /** Takes free permit numbers for the claim, or those that it had before a restart. */
+  #takePermits(queue: Queue, claim: Claim, { permits, capacity }: PermitsMode): void {
+    queue.permitNumbers ??= new PermitNumbers(capacity)
+    if (claim.permitNumbers === undefined) claim.permitNumbers = queue.permitNumbers.take(permits)
+    else queue.permitNumbers.occupy(claim.permitNumbers)
+  }
+
+  #returnPermits(queue: Queue, claim: Claim): void {
+    const numbers = queue.permitNumbers!
+    numbers.giveBack(claim.permitNumbers!)
+    if (numbers.isUnused) queue.permitNumbers = undefined
+  }
+
+  #endWait(claim: Claim): void {
+    if (claim.waitLimit === undefined) return
+    this.#deadlines.remove(claim.waitLimit)
+    claim.waitLimit = undefined
+  }
+}
+
+/** Whether it is a successor, an upgrade or a steal. */
+export function isBeforeAll(claim: Claim | undefined): boolean {
+  return claim !== undefined && claim.rank >= RANK.first
+}
+
+export function grantOf({ id, token, permitNumbers }: Claim): GrantedReply {
+  const granted = { kind: 'granted', claim: id, token: token! } as const
+  return permitNumbers === undefined ? granted : { ...granted, permitNumbers }
+}
+
+/** It is not granted yet. */
+function newClaim(record: Omit<ClaimRecord, 'kind' | 'token' | 'waitLimit'>): Claim {
+  const { id, session, slot, seq, names, mode, label, options, data, rank, holdCount, permitNumbers, since } =
+    record
+  return {
+    kind: 'claim',
+    id,
+    session,
+    slot,
+    seq,
+    names,
+    mode,
+    label,
+    options,
+    data,
+    keyed: record.keyed,
+    dataHeapBytes: heapBytesOf(data),
+    rank,
+    holdCount,
+    permitNumbers,
+    places: NOWHERE,
+    token: undefined,
+    since,
+    waitLimit: undefined,
+    previous: undefined,
+    next: undefined,
+    taskPlace: undefined,
+    isInGrantQueue: false,
+    isRecorded: false,
+    isGone: false,
+    dirty: undefined,
+  }
+}

@@ -1,0 +1,209 @@
+/**
+ * Interventions: steal, force-release, suspend, resume, and requests to release. Holders are notified, and
+ * interventions are recorded. All holders lose a name at once; if they are many, some remain as leftovers for a while.
+ */
+
+import { workOf } from '../backlog/budget.js'
+import { beginSweep, clearNames, countLiveHolders } from '../backlog/leftovers.js'
+import type {
+  Acquire,
+  CommandReply,
+  ForceRelease,
+  Refused,
+  RequestRelease,
+  Resume,
+  SessionId,
+  Suspend,
+} from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import * as refusals from '../commands/refusals.js'
+import type { Claim } from '../names/queues.js'
+import type { Eviction, Intervention } from '../records/generated.js'
+import type { Session } from '../sessions/sessions.js'
+import type { ClaimLifecycle } from './claim-lifecycle.js'
+
+export class InterventionHandler {
+  readonly #lifecycle: ClaimLifecycle
+
+  constructor(lifecycle: ClaimLifecycle) {
+    this.#lifecycle = lifecycle
+  }
+
+  perform(session: Session, command: ForceRelease | RequestRelease | Suspend | Resume): CommandReply {
+    clearNames(this.#lifecycle, [command.name])
+    this.#lifecycle.grantNewWaiters()
+    switch (command.op) {
+      case 'forceRelease':
+        return this.#forceRelease(session, command)
+      case 'requestRelease':
+        return this.#requestRelease(command)
+      case 'suspend':
+        return this.#suspend(session, command)
+      case 'resume':
+        return this.#resume(session, command)
+    }
+  }
+
+  /** Evicts the holders for a claim that is about to enter. Refused if one of the names is suspended. */
+  steal(session: Session, { names, label }: Acquire): Refused | undefined {
+    for (const name of names) {
+      const { suspension } = this.#lifecycle.claims.queues.get(name) ?? {}
+      if (suspension !== undefined) return refusals.suspended(name, suspension.note)
+    }
+    const tooMuch =
+      this.#checkEarlierSteals(names) ?? this.#checkUpgrades(names) ?? this.#checkEvictions(names)
+    if (tooMuch !== undefined) return tooMuch
+    const note =
+      label === '' ? `stolen by session ${session.id}` : `stolen by session ${session.id}, ${label}`
+    for (const name of names) this.#evict('steal', session, name, note)
+    return undefined
+  }
+
+  /** A steal that waits for leftovers gets its names first. Otherwise a later one could not take them from it. */
+  #checkEarlierSteals(names: readonly string[]): Refused | undefined {
+    const { level, claims, evictions } = this.#lifecycle
+    if (level < 2 || (evictions.size === 0 && claims.grantQueue.isEmpty)) return undefined
+    return names.some((name) => this.#isStealFirst(name)) ? refusals.LEFTOVERS_IN_THE_WAY : undefined
+  }
+
+  #isStealFirst(name: string): boolean {
+    return this.#lifecycle.claims.queues.get(name)?.waiting.first?.claim.options.steal === true
+  }
+
+  #forceRelease(session: Session, { name, token, note }: ForceRelease): CommandReply {
+    if (token === 0) {
+      const tooMuch = this.#checkUpgrades([name]) ?? this.#checkEvictions([name])
+      if (tooMuch !== undefined) return tooMuch
+      const queue = this.#lifecycle.claims.queues.get(name)
+      const count = queue === undefined ? 0 : countLiveHolders(this.#lifecycle, queue)
+      this.#evict('forceRelease', session, name, note)
+      return count === 0 ? refusals.NOBODY_HOLDS : { kind: 'done', count }
+    }
+    const claim = this.#withToken(name, token)
+    if (claim === undefined) return refusals.NOBODY_HOLDS
+    this.#lifecycle.evict(claim, { kind: 'forceRelease', session: session.id, name, note })
+    return { kind: 'done', count: 1 }
+  }
+
+  /** Evicts all present holders: as many as the budget allows at once, the others in later entries. */
+  #evict(kind: Eviction['kind'], session: Session, name: string, note: string): void {
+    const upTo = this.#lifecycle.claims.nextToken - 1
+    const eviction: Eviction = { kind, name, upTo, session: session.id, note }
+    if (this.#removeHolders(eviction)) return this.#endCooldown(eviction)
+    this.#lifecycle.evictions.add(eviction)
+    this.#lifecycle.endUpgradeIn(name)
+  }
+
+  /**
+   * An eviction ends a waiting upgrade at once, whatever is left of the budget. So the request is refused if ending all its upgrades
+   * except the first would overdraw the budget.
+   */
+  #checkUpgrades(names: readonly string[]): Refused | undefined {
+    const [first, ...others] = new Set(names.flatMap((name) => this.#lifecycle.upgradeIn(name) ?? []))
+    const work = others.reduce((sum, upgrade) => sum + workOf(upgrade), 0)
+    if (first === undefined || !this.#lifecycle.budget.isOverdrawnAfter(work)) return undefined
+    const remedy = others.length === 0 ? 'try again' : 'try again, or steal fewer names at once'
+    return refusals.refuse('LIMIT', `too many claims would end at this moment; ${remedy}`)
+  }
+
+  /**
+   * The number is limited because all evictions are in one record of a checkpoint. A name without holders needs none.
+   */
+  #checkEvictions(names: readonly string[]): Refused | undefined {
+    const { queues } = this.#lifecycle.claims
+    const held = names.filter((name) => queues.get(name)?.granted.first !== undefined)
+    if (held.length === 0 || this.#lifecycle.evictions.size + held.length <= LIMITS.evictionsMax)
+      return undefined
+    return refusals.limitReached(
+      'names can lose their holders at a time',
+      LIMITS.evictionsMax,
+      'try again in a moment',
+    )
+  }
+
+  /** Continues an eviction as far as the budget goes. Returns true when it is done. */
+  continueEviction(eviction: Eviction): boolean {
+    if (!this.#removeHolders(eviction)) return false
+    // If other work has removed the holders, the steal may have had the name, and left a cooldown of its own.
+    if (this.#lifecycle.level < 2 || this.#isStealFirst(eviction.name)) this.#endCooldown(eviction)
+    return true
+  }
+
+  /** Returns true when none is left. */
+  #removeHolders(eviction: Eviction): boolean {
+    const { claims, budget } = this.#lifecycle
+    const holder = (): Claim | undefined => claims.queues.get(eviction.name)?.granted.first?.claim
+    for (let first = holder(); first !== undefined && first.token! <= eviction.upTo; first = holder()) {
+      if (budget.isSpent) return false
+      budget.spend(workOf(first))
+      this.#lifecycle.evict(first, eviction)
+    }
+    return true
+  }
+
+  #endCooldown({ kind, name }: Eviction): void {
+    const { cooldown } = this.#lifecycle.claims.queues.get(name) ?? {}
+    if (kind === 'steal' && cooldown !== undefined) this.#lifecycle.endAttribute(cooldown)
+  }
+
+  #requestRelease({ name, token, note }: RequestRelease): CommandReply {
+    const count = this.#requestReleaseFrom(this.#claims(name, token), note)
+    if (count === undefined) return refusals.LEFTOVERS_IN_THE_WAY
+    return count === 0 ? refusals.NOBODY_HOLDS : { kind: 'done', count }
+  }
+
+  #suspend(session: Session, { name, forMs, note }: Suspend): CommandReply {
+    const tooMany = this.#lifecycle.checkAttributes()
+    if (tooMany !== undefined) return tooMany
+    this.#lifecycle.suspend(name, forMs, note)
+    this.#record('suspend', session.id, name, 0, note)
+    const count = this.#requestReleaseFrom(this.#claims(name, 0), refusals.withNote('suspended', note))
+    return { kind: 'done', count: count ?? 0 }
+  }
+
+  #resume(session: Session, { name, note }: Resume): CommandReply {
+    const { suspension } = this.#lifecycle.claims.queues.get(name) ?? {}
+    if (suspension === undefined) return refusals.NOT_SUSPENDED
+    this.#lifecycle.endAttribute(suspension)
+    this.#record('resume', session.id, name, 0, note)
+    return { kind: 'done', count: 1 }
+  }
+
+  /**
+   * Asks the oldest holders to release, as many as the budget allows, and at least one. Returns their number, or
+   * undefined if too many leftovers come first.
+   */
+  #requestReleaseFrom(claims: Iterable<Claim>, note: string): number | undefined {
+    const mayLook = beginSweep(this.#lifecycle)
+    let count = 0
+    for (const claim of claims) {
+      if (this.#lifecycle.mayHaveLeftovers && this.#lifecycle.hasEnded(claim)) {
+        if (mayLook(claim)) continue
+        return count === 0 ? undefined : count
+      }
+      const { session, token } = claim
+      const notice = { kind: 'releaseRequested', token: token!, note } as const
+      this.#lifecycle.entryEvents.event({ kind: 'noticed', session, notice })
+      this.#lifecycle.budget.spend(1)
+      count++
+      if (this.#lifecycle.budget.isSpent) break
+    }
+    return count
+  }
+
+  /** The holders of the name, or the claim with this token, which may be a member. */
+  #claims(name: string, token: number): Iterable<Claim> {
+    if (token === 0) return this.#lifecycle.claims.queues.get(name)?.granted ?? []
+    const claim = this.#withToken(name, token)
+    return claim === undefined ? [] : [claim]
+  }
+
+  #withToken(name: string, token: number): Claim | undefined {
+    const claim = this.#lifecycle.claims.withToken(token)
+    return claim?.names.includes(name) ? claim : undefined
+  }
+
+  #record(kind: Intervention['kind'], session: SessionId, name: string, token: number, note: string): void {
+    this.#lifecycle.interventions.add({ kind, name, token, session, note, at: this.#lifecycle.at })
+  }
+}

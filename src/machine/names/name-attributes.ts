@@ -1,0 +1,146 @@
+/** The cooldowns, suspensions and stored results of all names. Each ends by itself at its deadline, if it has one. */
+
+import { IdMap } from '../../collections/id-map.js'
+import type { UserUsages } from '../access/user-usage.js'
+import type { Deadline, Deadlines } from '../deadlines.js'
+import { heapBytesOf, nameAttributeBytes, quotaBytesOf } from '../held-bytes.js'
+import type { ChangeTracker } from '../records/dirty-records.js'
+import type { NameAttribute, NameAttributeRecord, Queue, Queues } from './queues.js'
+
+export class NameAttributes {
+  readonly #deadlines: Deadlines
+  readonly #dirtyRecords: ChangeTracker<NameAttribute>
+  readonly #queues: Queues
+  readonly #usages: UserUsages
+  readonly #byId = new IdMap<NameAttribute>()
+  #dataHeapBytes = 0
+  #heldBytes = 0
+  #resultCount = 0
+  #resultQuotaBytes = 0
+
+  constructor(
+    deadlines: Deadlines,
+    dirtyRecords: ChangeTracker<NameAttribute>,
+    queues: Queues,
+    usages: UserUsages,
+  ) {
+    this.#deadlines = deadlines
+    this.#dirtyRecords = dirtyRecords
+    this.#queues = queues
+    this.#usages = usages
+  }
+
+  get size(): number {
+    return this.#byId.size
+  }
+
+  /** The data of all stored results: see `heapBytesOf`. */
+  get dataHeapBytes(): number {
+    return this.#dataHeapBytes
+  }
+
+  get resultCount(): number {
+    return this.#resultCount
+  }
+
+  /** See `quotaBytesOf`. */
+  get resultQuotaBytes(): number {
+    return this.#resultQuotaBytes
+  }
+
+  /** Estimated memory: see `BYTES`. */
+  get heldBytes(): number {
+    return this.#heldBytes
+  }
+
+  get(id: number): NameAttribute | undefined {
+    return this.#byId.get(id)
+  }
+
+  values(): IterableIterator<NameAttribute> {
+    return this.#byId.values()
+  }
+
+  /** Replaces the one of the same kind that the name has. */
+  set(record: NameAttributeRecord): Queue {
+    const queue = this.#queues.getOrCreate(record.name)
+    const replaced = queue[record.kind]
+    if (replaced !== undefined) this.#drop(replaced)
+    this.#dirtyRecords.touch(this.#add(queue, record))
+    return queue
+  }
+
+  /** As it was recorded, in the order of the ids. */
+  restore(record: NameAttributeRecord): void {
+    this.#add(this.#queues.getOrCreate(record.name), record).isRecorded = true
+  }
+
+  remove(attribute: NameAttribute): Queue {
+    const queue = this.#queues.get(attribute.name)!
+    this.#drop(attribute)
+    queue[attribute.kind] = undefined
+    this.#queues.deleteIfEmpty(queue)
+    return queue
+  }
+
+  #add(queue: Queue, record: NameAttributeRecord): NameAttribute {
+    const { kind, id, untilAt } = record
+    const deadline = untilAt === undefined ? undefined : this.#deadlines.add(kind, id, untilAt)
+    const attribute = newAttribute(record, deadline)
+    if (attribute.kind === 'cooldown') queue.cooldown = attribute
+    else if (attribute.kind === 'suspension') queue.suspension = attribute
+    else queue.storedResult = attribute
+    this.#byId.add(id, attribute)
+    this.#count(attribute, 1)
+    return attribute
+  }
+
+  #drop(attribute: NameAttribute): void {
+    this.#dirtyRecords.remove(attribute)
+    if (attribute.deadline !== undefined) this.#deadlines.remove(attribute.deadline)
+    this.#byId.delete(attribute.id)
+    this.#count(attribute, -1)
+  }
+
+  #count(attribute: NameAttribute, sign: 1 | -1): void {
+    this.#heldBytes += sign * nameAttributeBytes(attribute)
+    if (attribute.kind !== 'suspension') this.#usages.countAttribute(attribute.user, sign)
+    if (attribute.kind !== 'storedResult') return
+    this.#dataHeapBytes += sign * attribute.dataHeapBytes
+    this.#resultCount += sign
+    this.#resultQuotaBytes += sign * quotaBytesOf(attribute.dataHeapBytes)
+  }
+}
+
+/** Field by field: objects that are made with a spread take almost twice the memory. */
+function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefined): NameAttribute {
+  const { id, name } = record
+  switch (record.kind) {
+    case 'cooldown': {
+      const { kind, untilAt, user } = record
+      return { kind, id, name, untilAt, user, deadline, isRecorded: false, isGone: false, dirty: undefined }
+    }
+    case 'suspension': {
+      const { kind, untilAt, note } = record
+      return { kind, id, name, untilAt, note, deadline, isRecorded: false, isGone: false, dirty: undefined }
+    }
+    case 'storedResult': {
+      const { kind, untilAt, token, fingerprint, data, user } = record
+      return {
+        kind,
+        id,
+        name,
+        untilAt,
+        token,
+        fingerprint,
+        data,
+        dataHeapBytes: heapBytesOf(data),
+        user,
+        deadline,
+        isRecorded: false,
+        isGone: false,
+        dirty: undefined,
+      }
+    }
+  }
+}

@@ -1,0 +1,504 @@
+/**
+ * The sessions: their deadlines, and the replies to their requests. A session that is not renewed for its TTL expires,
+ * with all its claims. Each slot stores the reply to its newest request: see `RequestId`.
+ */
+
+import { IdMap } from '../../collections/id-map.js'
+import { LinearHashMap } from '../../collections/linear-hash-map.js'
+import { PagedMap } from '../../collections/paged-map.js'
+import { type UserUsage, UserUsages } from '../access/user-usage.js'
+import { Tasks } from '../backlog/tasks.js'
+import type {
+  CommandReply,
+  Notice,
+  OpenAdapter,
+  OpenSession,
+  Principal,
+  Refused,
+  SessionId,
+  StoredResultReply,
+  UserQuota,
+} from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import {
+  limitReached,
+  PERMITS_GONE,
+  REFUSAL_CODES,
+  refuse,
+  SESSION_EXPIRED,
+  SESSION_FOREIGN,
+  SESSION_UNKNOWN,
+} from '../commands/refusals.js'
+import { type Deadline, Deadlines } from '../deadlines.js'
+import { grantBytes, lossBytes, promisedBytes, sessionBytes, slotBytes } from '../held-bytes.js'
+import type { Claim } from '../names/queues.js'
+import type { Bookkeeping, ChangeTracker } from '../records/dirty-records.js'
+import type { SessionRecord, SlotRecord } from '../records/generated.js'
+import { SessionClaims } from './session-claims.js'
+
+/** The expiry of a key without a TTL. */
+export const NEVER = Number.MAX_SAFE_INTEGER
+/** Adapter sessions count as those of this user, which is not a valid name. */
+const ADAPTERS = '\0'
+
+export interface Session extends Bookkeeping {
+  readonly kind: 'session'
+  readonly id: SessionId
+  /**
+   * `client`: a client has opened it. `adapter`: a node numbers the swaps of one principal in it. `lease`: it has keys,
+   * and nodes renew it for a client that knows its `lease` id. `key`: it is the lifetime of one key, and ends with that.
+   */
+  readonly use: SessionRecord['use']
+  readonly lease: string
+  readonly key: number
+  /** Only that of a `key` changes, and is 0 if it never expires. */
+  ttlMs: number
+  readonly label: string
+  readonly openedAt: number
+  /** The session is over as soon as the cluster time reaches it, at that very millisecond. */
+  readonly expiry: Deadline
+  /** Set when its end is reported. Its claims and slots are removed after that, in steps. */
+  ended: '' | 'expired' | 'closed'
+  /** Its place in `Sessions.endedBySize`. */
+  placeBySize: Deadline | undefined
+  readonly slots: PagedMap<RequestSlot>
+  /** Held and waiting, ordered by id. */
+  readonly claims: SessionClaims
+  /** The client that opened it, or has opened it again since: its name stays the same. */
+  principal: Principal
+  /** Of all sessions of the same user. */
+  readonly usage: UserUsage
+  /** The newest claims that it lost by force. Its client may have been disconnected when that happened. */
+  losses: readonly Notice[]
+}
+
+/** The newest request of a slot and its reply. The reply `queued` is replaced when the claim is decided. */
+export interface RequestSlot extends Bookkeeping {
+  readonly kind: 'slot'
+  readonly session: SessionId
+  readonly number: number
+  seq: number
+  /** Of the request. 0: unknown, and any request with this seq is taken for a repetition. */
+  hash: number
+  reply: CommandReply
+  /** The greatest seq that was refused because this request waits. No request up to it is ever performed. 0: none. */
+  refusedSeq: number
+}
+
+/** Stored instead of a result, which may be large. A repeated request looks for the result again. */
+const FOUND: StoredResultReply = Object.freeze({ kind: 'storedResult', token: 0, data: '' })
+
+/** Stored in high slots instead of a refusal with its own message. Clients use the lowest slots first. */
+const WITHOUT_REASON = new Map(
+  REFUSAL_CODES.map((code) => [
+    code,
+    refuse(code, 'this request was refused before, and the reason is no longer stored'),
+  ]),
+)
+
+export class Sessions {
+  /** Sessions that have ended and still have claims or slots, by the time of their end. */
+  readonly endings = new Deadlines()
+  /** Sessions that have ended and still have claims. Here `at` is the number of these claims. */
+  readonly endedBySize = new Deadlines()
+  nextId: SessionId = 1
+  readonly usages: UserUsages
+  readonly tasks: Tasks
+
+  readonly #deadlines: Deadlines
+  readonly #dirtyRecords: ChangeTracker<Session | RequestSlot>
+  readonly #byId = new IdMap<Session>()
+  /** The sessions of single keys are apart, so that a listing of the others need not skip a million of them. */
+  readonly #ofKeys = new IdMap<Session>()
+  /** By `handleOf`, which is text: clients choose keys, and V8 hashes numbers without a secret. */
+  readonly #byKey: LinearHashMap<Session>
+  #heldBytes = 0
+  #promisedBytes = 0
+
+  constructor(deadlines: Deadlines, dirtyRecords: ChangeTracker<Session | RequestSlot>, hashSeed: number) {
+    this.#byKey = new LinearHashMap(hashSeed)
+    this.usages = new UserUsages(hashSeed)
+    this.tasks = new Tasks(hashSeed)
+    this.#deadlines = deadlines
+    this.#dirtyRecords = dirtyRecords
+  }
+
+  /** Includes sessions that have ended and are being removed. */
+  get size(): number {
+    return this.#byId.size + this.#ofKeys.size
+  }
+
+  /** Sessions that have not ended. */
+  get openCount(): number {
+    return this.size - this.endings.size
+  }
+
+  /** Estimated memory: see `BYTES`. */
+  get heldBytes(): number {
+    return this.#heldBytes + this.#promisedBytes
+  }
+
+  /** The part of `heldBytes` that is not allocated yet: see `promisedBytes` of a claim. */
+  get promisedBytes(): number {
+    return this.#promisedBytes
+  }
+
+  get(id: SessionId): Session | undefined {
+    return this.#byId.get(id) ?? this.#ofKeys.get(id)
+  }
+
+  withKey(key: number): Session | undefined {
+    return this.#byKey.get(String(key))
+  }
+
+  /** It may be over. */
+  withLease(lease: string): Session | undefined {
+    return this.#byKey.get(handleOf({ use: 'lease', lease, key: 0 }))
+  }
+
+  /** The sessions of `listed`, and then those of single keys. */
+  *values(): Generator<Session, void> {
+    yield* this.#byId.values()
+    yield* this.#ofKeys.values()
+  }
+
+  /** All but those of single keys, by id, from `first` on. */
+  listed(first: SessionId): IterableIterator<Session> {
+    return this.#byId.values(first)
+  }
+
+  /**
+   * Repeated with the same key while the session lives, it renews the session and returns it as it was opened: id and
+   * TTL of the first request count. Its credential may have got other roles since.
+   */
+  open(command: OpenSession, at: number, quota: UserQuota, level: number): CommandReply {
+    const known = this.withKey(command.key)
+    const isKnown = known !== undefined && !isOver(known, at)
+    const { key, ttlMs, label, principal } = command
+    const refused = isKnown
+      ? this.#reopen(known, command, at)
+      : this.checkRoom(principal.name, 1, quota, level)
+    if (refused !== undefined) return refused
+    const session = isKnown
+      ? known
+      : this.create({ use: 'client', lease: '', key, ttlMs, label, principal }, at, at + ttlMs)
+    return { kind: 'opened', session: session.id, ttlMs: session.ttlMs }
+  }
+
+  openAdapter({ key, label, principal }: OpenAdapter, at: number): CommandReply {
+    const { adapterTtlMs: ttlMs, adapterSessionsMax: max } = LIMITS
+    const fields = { use: 'adapter', lease: '', key, ttlMs, label, principal } as const
+    const known = this.#byKey.get(handleOf(fields))
+    if (known !== undefined && !isOver(known, at))
+      return known.principal.name === principal.name
+        ? { kind: 'opened', session: known.id, ttlMs }
+        : SESSION_FOREIGN
+    if ((this.usages.get(ADAPTERS)?.sessions ?? 0) >= max)
+      return limitReached('adapter sessions', max, 'use fewer credentials, or try again later')
+    return { kind: 'opened', session: this.create(fields, at, at + ttlMs).id, ttlMs }
+  }
+
+  /** `LIMIT` if the user can't have `count` more sessions. */
+  checkRoom(name: string, count: number, quota: UserQuota, level: number): Refused | undefined {
+    if (this.size + count > LIMITS.sessionsMax)
+      return limitReached('sessions', LIMITS.sessionsMax, 'close some first')
+    const { sessions = 0, endedSessions = 0 } = this.usages.get(name) ?? {}
+    if (quota.sessions === 0 || sessions - (level < 2 ? 0 : endedSessions) + count <= quota.sessions)
+      return undefined
+    return limitReached('sessions of this user', quota.sessions, 'close some first')
+  }
+
+  #reopen(session: Session, { principal }: OpenSession, at: number): Refused | undefined {
+    if (session.principal.name !== principal.name) return SESSION_FOREIGN
+    this.renew(session, at)
+    this.setPrincipal(session, principal)
+    return undefined
+  }
+
+  /** It must have the same name as before. */
+  setPrincipal(session: Session, principal: Principal): void {
+    this.#dirtyRecords.touch(session)
+    this.#heldBytes -= sessionBytes(session)
+    session.principal = principal
+    this.#heldBytes += sessionBytes(session)
+  }
+
+  /** The key of this session expires this long after `at`; 0: never. */
+  setTtl(session: Session, ttlMs: number, at: number): void {
+    this.#dirtyRecords.touch(session)
+    session.ttlMs = ttlMs
+    this.#deadlines.move(session.expiry, ttlMs === 0 ? NEVER : at + ttlMs)
+  }
+
+  /** Renews the session if that is allowed. Returns its TTL then, and otherwise 0. */
+  keepAlive(id: SessionId, key: number, at: number): number {
+    const session = this.#byId.get(id)
+    if (session === undefined || session.key !== key || !isRenewable(session, at)) return 0
+    this.renew(session, at)
+    return session.ttlMs
+  }
+
+  renew(session: Session, at: number): void {
+    this.#dirtyRecords.touch(session)
+    this.#deadlines.move(session.expiry, at + session.ttlMs)
+  }
+
+  recordLoss(session: Session, notice: Notice): void {
+    this.#dirtyRecords.touch(session)
+    const losses = [...session.losses, notice]
+    const forgotten = losses.splice(0, losses.length - LIMITS.lossesPerSessionMax)
+    this.#heldBytes += lossBytes([notice]) - lossBytes(forgotten)
+    session.losses = losses
+  }
+
+  /** Stores the newest request of a slot and its reply. */
+  remember(session: Session, number: number, seq: number, hash: number, reply: CommandReply): void {
+    const slot =
+      session.slots.get(number) ??
+      this.#addSlot(session, { kind: 'slot', session: session.id, number, seq, hash, reply, refusedSeq: 0 })
+    this.setReply(slot, reply)
+    slot.seq = seq
+    slot.hash = hash
+    slot.refusedSeq = 0
+  }
+
+  /** Replaces the reply to the newest request of the slot. */
+  setReply(slot: RequestSlot, reply: CommandReply): void {
+    this.#dirtyRecords.touch(slot)
+    this.#heldBytes -= slotBytes(slot)
+    slot.reply = toStored(reply, slot.number)
+    this.#heldBytes += slotBytes(slot)
+  }
+
+  /** For a request that is refused because the newest one of the slot waits. */
+  refuseUpTo(slot: RequestSlot, seq: number): void {
+    if (seq <= slot.refusedSeq) return
+    this.#dirtyRecords.touch(slot)
+    slot.refusedSeq = seq
+  }
+
+  /** Its requests are refused from now on, and its key may be used for a new session. */
+  end(session: Session, reason: 'expired' | 'closed', at: number): void {
+    this.#dirtyRecords.touch(session)
+    this.#deadlines.remove(session.expiry)
+    // A newer session may have this key by now.
+    const handle = handleOf(session)
+    if (this.#byKey.get(handle) === session) this.#byKey.delete(handle)
+    session.ended = reason
+    session.expiry.at = Math.min(session.expiry.at, at)
+    this.endings.put(session.expiry)
+    session.usage.endedSessions++
+    this.#placeBySize(session)
+  }
+
+  #placeBySize(session: Session): void {
+    if (session.ended === '') return
+    const { id, claims, placeBySize } = session
+    if (placeBySize !== undefined) this.endedBySize.remove(placeBySize)
+    session.placeBySize = claims.size === 0 ? undefined : this.endedBySize.add('session', id, claims.size)
+  }
+
+  /**
+   * For a session that has ended and has no claims any more. Removes some of its slots, and with the last of them the
+   * session. Returns the number of slots removed.
+   */
+  forgetSome(session: Session): number {
+    const slots = session.slots.takeLastPage()
+    for (const slot of slots) {
+      this.#dirtyRecords.remove(slot)
+      this.#heldBytes -= slotBytes(slot)
+    }
+    if (session.slots.size === 0) {
+      this.endings.remove(session.expiry)
+      session.usage.endedSessions--
+      this.#drop(session)
+    }
+    return slots.length
+  }
+
+  #drop(session: Session): void {
+    this.#heldBytes -= sessionBytes(session)
+    this.#dirtyRecords.remove(session)
+    this.#mapOf(session).delete(session.id)
+    this.usages.leave(accountOf(session))
+  }
+
+  #mapOf({ use }: Session): IdMap<Session> {
+    return use === 'key' ? this.#ofKeys : this.#byId
+  }
+
+  /** Undefined if the key is that of the session, and the session is not over. That of a single key can't be used. */
+  authenticate(id: SessionId, key: number, at: number): Refused | undefined {
+    const session = this.#byId.get(id)
+    if (session !== undefined && session.key === key && isOver(session, at)) return SESSION_EXPIRED
+    if (session !== undefined) return session.key === key ? undefined : SESSION_FOREIGN
+    return id < this.nextId ? SESSION_EXPIRED : SESSION_UNKNOWN
+  }
+
+  /** As it was recorded, in the order of the ids. Its slots and claims follow. */
+  restore(record: SessionRecord): void {
+    this.#add(record).isRecorded = true
+  }
+
+  restoreSlot(record: SlotRecord): void {
+    this.#addSlot(this.#byId.get(record.session)!, record).isRecorded = true
+  }
+
+  #addSlot(session: Session, record: SlotRecord): RequestSlot {
+    const slot = newSlot(record)
+    session.slots.set(slot.number, slot)
+    this.#heldBytes += slotBytes(slot)
+    return slot
+  }
+
+  /** Without any check. */
+  create(
+    {
+      use,
+      lease,
+      key,
+      ttlMs,
+      label,
+      principal,
+    }: Pick<Session, 'use' | 'lease' | 'key' | 'ttlMs' | 'label' | 'principal'>,
+    at: number,
+    expiresAt: number,
+  ): Session {
+    const id = this.nextId++
+    const session = this.#add({
+      kind: 'session',
+      id,
+      use,
+      lease,
+      key,
+      ttlMs,
+      label,
+      openedAt: at,
+      expiry: { at: expiresAt },
+      losses: [],
+      ended: '',
+      principal,
+    })
+    this.#dirtyRecords.touch(session)
+    return session
+  }
+
+  /** The claim waits at first. */
+  addClaim(claim: Claim): void {
+    const session = this.get(claim.session)!
+    const { claims, usage, principal } = session
+    claims.append(claim)
+    this.#placeBySize(session)
+    this.#promisedBytes += promisedBytes(claim, principal.name)
+    usage.names += claim.names.length
+    usage.waiters++
+    this.tasks.add(claim)
+  }
+
+  /** The claim has waited, and is held from now on. */
+  startHolding(claim: Claim): void {
+    const { claims, usage } = this.get(claim.session)!
+    claims.onGranted()
+    this.#promisedBytes -= grantBytes(claim)
+    usage.waiters--
+    this.tasks.startHolding(claim)
+  }
+
+  dropClaim(claim: Claim): void {
+    const session = this.get(claim.session)!
+    const { claims, usage, slots, principal } = session
+    if ((claim.permitNumbers?.length ?? 0) > LIMITS.permitsRememberedMax)
+      this.#forgetGrant(slots.get(claim.slot)!, claim)
+    claims.remove(claim)
+    this.#placeBySize(session)
+    this.#promisedBytes -= promisedBytes(claim, principal.name)
+    usage.names -= claim.names.length
+    if (claim.token === undefined) usage.waiters--
+    this.tasks.remove(claim)
+    if (session.use !== 'key' || session.ended !== '') return
+    this.#deadlines.remove(session.expiry)
+    this.#drop(session)
+  }
+
+  /** With the numbers of released permits, the slots of one session could keep 700 MiB. Clients can't use a grant without them. */
+  #forgetGrant(slot: RequestSlot, { seq }: Claim): void {
+    if (slot.seq === seq && slot.reply.kind === 'granted') this.setReply(slot, PERMITS_GONE)
+  }
+
+  #add(record: SessionRecord): Session {
+    const { id, use, lease, key, ttlMs, label, openedAt, expiry, losses, ended, principal } = record
+    const deadlines = ended === '' ? this.#deadlines : this.endings
+    const session: Session = {
+      kind: 'session',
+      id,
+      use,
+      lease,
+      key,
+      ttlMs,
+      label,
+      openedAt,
+      expiry: deadlines.add('session', id, expiry.at),
+      ended,
+      placeBySize: undefined,
+      slots: new PagedMap(),
+      claims: new SessionClaims(),
+      losses,
+      principal,
+      usage: this.usages.join(accountOf(record)),
+      isRecorded: false,
+      isGone: false,
+      dirty: undefined,
+    }
+    this.#mapOf(session).add(id, session)
+    // This takes the key from an older session that is over.
+    if (ended !== '') session.usage.endedSessions++
+    else if (use !== 'key') this.#byKey.set(handleOf(session), session)
+    this.#heldBytes += sessionBytes(session)
+    return session
+  }
+}
+
+/** Whether or not its end has been reported. */
+export function isOver({ ended, expiry }: Pick<SessionRecord, 'ended' | 'expiry'>, at: number): boolean {
+  return ended !== '' || expiry.at <= at
+}
+
+/** The client of a lease notices a lost key only by losing the lease. That runs out, so that its other keys last as long as it expects. */
+export function isRenewable(
+  session: Pick<SessionRecord, 'use' | 'losses' | 'ended' | 'expiry'>,
+  at: number,
+): boolean {
+  return !isOver(session, at) && (session.use !== 'lease' || session.losses.length === 0)
+}
+
+/** The user in whose quota the session counts. */
+export function accountOf({ use, principal }: Pick<Session, 'use' | 'principal'>): string {
+  return use === 'adapter' ? ADAPTERS : principal.name
+}
+
+/** What an open session is found by. A client can find no other kind of session with a key. */
+function handleOf({ use, key, lease }: Pick<Session, 'use' | 'key' | 'lease'>): string {
+  return use === 'client' ? String(key) : `${use} ${use === 'lease' ? lease : key}`
+}
+
+function toStored(reply: CommandReply, slot: number): CommandReply {
+  if (reply.kind === 'storedResult') return FOUND
+  return reply.kind === 'refused' && slot >= LIMITS.slotsWithMessagesMax
+    ? WITHOUT_REASON.get(reply.code)!
+    : reply
+}
+
+function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord): RequestSlot {
+  return {
+    kind: 'slot',
+    session,
+    number,
+    seq,
+    hash,
+    reply: toStored(reply, number),
+    refusedSeq,
+    isRecorded: false,
+    isGone: false,
+    dirty: undefined,
+  }
+}

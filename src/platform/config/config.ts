@@ -1,0 +1,198 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import * as z from 'zod'
+import { InputError } from '../input/input-error.js'
+import { expandPath } from '../input/paths.js'
+import { decodeText } from '../input/text.js'
+import { ConfigError, type ConfigProblem } from './config-error.js'
+import {
+  type AuditConfig,
+  type Clients,
+  type ConfiguredNode,
+  clusterSchema,
+  type JwtConfig,
+  type Storage,
+  sizeProblem,
+  type Timing,
+} from './config-schema.js'
+import { convertValues } from './config-values.js'
+import { type KeyPath, keyText, type LocatedYaml, parseYaml } from './located-yaml.js'
+
+export { type ConfiguredNode, DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING } from './config-schema.js'
+
+/** The configuration of one node. cluster-configs/three.yaml explains every key. */
+export interface NodeConfig {
+  readonly id: number
+  readonly clusterId: string
+  /** 'host:port' at which clients reach this node. */
+  readonly client: string
+  /** 'host:port' at which the other nodes reach it. */
+  readonly peer: string
+  /** 'host:port' where it listens for nodes and clients, if these are other addresses: see `listenAddresses`. */
+  readonly listen?: ConfiguredNode['listen']
+  /** 'host:port' where it listens for HTTP requests of operators: health and metrics. Undefined: nowhere. */
+  readonly admin?: string | undefined
+  /** 'host:port' at which Redis clients reach this node. Undefined: it has no port for them. */
+  readonly redis?: string | undefined
+  /** Absolute path of its data directory. */
+  readonly data: string
+  /** Absolute path of the directory with its certificates; undefined: no TLS. */
+  readonly tls?: string | undefined
+  /** All nodes of the file, including this one: the first voters of a new cluster. */
+  readonly nodes: readonly ConfiguredNode[]
+  /** The node joins a running cluster, and learns the members from it. Only has an effect at the first start. */
+  readonly joins: boolean
+  readonly timing: Timing
+  readonly storage: Storage
+  readonly clients: Clients
+  /** Undefined: clients have no such tokens. `keys` is an absolute path. */
+  readonly jwt?: JwtConfig | undefined
+  /** Undefined: the node writes no audit log. `directory` is the absolute path of its own directory. */
+  readonly audit?: AuditConfig | undefined
+  /** Prefixes of names that have metrics of their own. */
+  readonly metricsPrefixes: readonly string[]
+}
+
+/**
+ * Reads a configuration file and returns the configuration of node `id`. A relative data directory is resolved against the
+ * current one. Throws a `ConfigError` that lists all problems.
+ */
+export function loadNodeConfig(file: string, id: number, joins = false): NodeConfig {
+  const { cluster, nodes, timing, storage, clients, auth, audit, metrics, yaml } = withPaths(
+    file,
+    loadCluster(file),
+    id,
+  )
+  const node = nodeOf(file, nodes, id)
+  // A node that joins, or has data, does not create a cluster, and its file need not list all members.
+  const problem = !joins && isEmpty(node.data) ? sizeProblem(nodes.length) : undefined
+  if (problem !== undefined)
+    throw new ConfigError(file, [{ line: yaml.lineOf(['nodes']), key: 'nodes', text: problem }])
+  const jwt = auth.jwt === undefined ? {} : { jwt: auth.jwt }
+  return {
+    ...node,
+    ...jwt,
+    ...auditOf(audit, id),
+    clusterId: cluster.id,
+    nodes,
+    joins,
+    timing,
+    storage,
+    clients,
+    metricsPrefixes: metrics.prefixes,
+  }
+}
+
+/** Nodes on the same machine have the same file, and each needs its own directory. */
+function auditOf(
+  { directory, ...audit }: z.infer<typeof clusterSchema>['audit'],
+  id: number,
+): Pick<NodeConfig, 'audit'> {
+  return directory === undefined ? {} : { audit: { ...audit, directory: resolve(directory, `${id}`) } }
+}
+
+/** Where a node listens: by default at the addresses at which others reach it. */
+export function listenAddresses({ peer, client, listen }: Pick<NodeConfig, 'peer' | 'client' | 'listen'>): {
+  readonly peer: string
+  readonly client: string
+} {
+  return { peer: listen?.peer ?? peer, client: listen?.client ?? client }
+}
+
+/** A configuration file with its defaults. */
+export type ClusterFile = z.infer<typeof clusterSchema> & { readonly yaml: LocatedYaml }
+
+/** Reads a configuration file, and leaves its paths as they are written. Throws a `ConfigError` that lists all problems. */
+export function loadCluster(file: string): ClusterFile {
+  const yaml = parseYaml(file, readText(file))
+  const problems: ConfigProblem[] = []
+  const schema = z.toJSONSchema(clusterSchema, { io: 'input' })
+  const value = convertValues(yaml, schema, (path, text) => problems.push(problemAt(yaml, path, text)))
+  const checked = clusterSchema.safeParse(value)
+  if (checked.success && problems.length === 0) return { ...checked.data, yaml }
+  const others = (checked.error?.issues ?? [])
+    .flatMap((issue) => problemsOf(issue, yaml))
+    .filter(({ key }) => !problems.some((problem) => problem.key === key))
+  throw new ConfigError(file, [...problems, ...others])
+}
+
+/**
+ * Expands the paths that node `id` uses, or all paths, and makes them absolute. The variables in the paths of another node
+ * may be set only on its machine. Throws a `ConfigError`.
+ */
+export function withPaths(file: string, loaded: ClusterFile, id?: number): ClusterFile {
+  const { nodes, auth, audit, yaml } = loaded
+  const problems: ConfigProblem[] = []
+  const resolved = <Section extends object>(
+    section: Section,
+    at: KeyPath,
+    ...keys: (keyof Section)[]
+  ): Section => {
+    const copy = { ...section }
+    for (const key of keys) {
+      const written = section[key]
+      try {
+        if (typeof written === 'string') Object.assign(copy, { [key]: resolve(expandPath(written)) })
+      } catch (error) {
+        if (!(error instanceof InputError)) throw error
+        problems.push(problemAt(yaml, [...at, key], `is ${JSON.stringify(written)}, but ${error.message}`))
+      }
+    }
+    return copy
+  }
+  const changed = {
+    nodes: nodes.map((node, index) =>
+      id === undefined || id === node.id ? resolved(node, ['nodes', index], 'data', 'tls') : node,
+    ),
+    auth:
+      auth.jwt === undefined
+        ? auth
+        : { ...auth, jwt: resolved(auth.jwt, ['auth', 'jwt'], 'keys', 'keysUrlTokenFile') },
+    audit: resolved(audit, ['audit'], 'directory'),
+  }
+  if (problems.length > 0) throw new ConfigError(file, problems)
+  return { ...loaded, ...changed }
+}
+
+/**
+ * Whether the directory has no entries but the `lost+found` of a new file system. Also true if it does not exist or can't
+ * be read: opening it reports the reason.
+ */
+export function isEmpty(directory: string): boolean {
+  try {
+    return readdirSync(directory).every((name) => name === 'lost+found')
+  } catch {
+    return true
+  }
+}
+
+/** Throws a `ConfigError` if the file has no such node. */
+export function nodeOf(file: string, nodes: readonly ConfiguredNode[], id: number): ConfiguredNode {
+  const found = nodes.find((node) => node.id === id)
+  if (found !== undefined) return found
+  const ids = nodes.map((node) => node.id).join(', ')
+  if (nodes.length === 0)
+    throw new ConfigError(file, [{ line: undefined, key: 'nodes', text: sizeProblem(0)! }])
+  const text = `has no node ${id}, only ${ids}; pass one of these as --node, or add the node to the file of every node`
+  throw new ConfigError(file, [{ line: undefined, key: 'nodes', text }])
+}
+
+function readText(file: string): string {
+  try {
+    return decodeText(readFileSync(file))
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error)
+    const text = `can't be read (${reason}); check the path and its permissions, or start from cluster-configs/three.yaml`
+    throw new ConfigError(file, [{ line: undefined, key: '', text }])
+  }
+}
+
+function problemsOf(issue: z.core.$ZodIssue, yaml: LocatedYaml): ConfigProblem[] {
+  const paths =
+    issue.code === 'unrecognized_keys' ? issue.keys.map((key) => [...issue.path, key]) : [issue.path]
+  return paths.map((path) => problemAt(yaml, path, issue.message))
+}
+
+function problemAt(yaml: LocatedYaml, path: KeyPath, text: string): ConfigProblem {
+  return { line: yaml.lineOf(path), key: keyText(path), text }
+}

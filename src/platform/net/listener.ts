@@ -1,0 +1,274 @@
+import type { Server, Socket } from 'node:net'
+import { createServer, type TLSSocket, type Server as TlsServer } from 'node:tls'
+import type { Clock, Timer } from '../clock.js'
+import type { LineLogger } from '../log/logger.js'
+import type { CredentialFiles, Credentials } from '../tls/credential-files.js'
+import { tlsOptionsOf } from '../tls/tls-options.js'
+import { AcceptedConnection, type ConnectionLimits } from './accepted-connection.js'
+import { listenAt } from './listen.js'
+
+/** The current use of a port, as `status` shows it. */
+export interface ConnectionFigures {
+  readonly connections: number
+  readonly connectionsMax: number
+  readonly connectionsPerAddressMax: number
+  readonly bufferedBytes: number
+  readonly bufferedBytesMax: number
+  readonly bufferedBytesPerConnectionMax: number
+  /** Since the start: connections that were not accepted, and those that were closed because they exceeded a limit. */
+  readonly connectionsRefused: number
+  readonly connectionsClosed: number
+}
+
+export interface ListenerTls {
+  /** The certificates of this node. Each handshake uses the newest. */
+  readonly files: CredentialFiles
+  /** For ALPN, the preferred one first. */
+  readonly protocols?: readonly string[]
+  readonly isCertificateOptional: boolean
+}
+
+export interface ListenerOptions {
+  /** Names those who connect, for messages: "clients". */
+  readonly listensFor: string
+  readonly limits: ConnectionLimits
+  readonly tls: ListenerTls | undefined
+  readonly clock: Pick<Clock, 'nowMs' | 'after'>
+  readonly logger: LineLogger
+  /** With TLS, it is called after the handshake. Errors of the socket are handled, and followed by 'close'. */
+  readonly onConnection: (connection: AcceptedConnection) => void
+}
+
+const SWEEP_MS = 1_000
+/** Buffers can fill the memory between two sweeps. So the next one comes at once when this part of their limit was added. */
+const SWEEP_PART = 1 / 16
+const HANDSHAKE_MS = 10_000
+
+/** A TCP or TLS port with limits. When it is full, a new connection replaces the one that has been unused for longest. */
+export class Listener {
+  readonly #options: ListenerOptions
+  readonly #byKey = new Map<string, AcceptedConnection>()
+  /** This port, and those whose connections count in the same limits. */
+  #group: Listener[] = [this]
+  /** The connections of the group. */
+  #countByAddress = new Map<string, number>()
+  /** Why connections were refused or closed since the last sweep. */
+  readonly #reasons = new Map<string, number>()
+  #tls: { readonly server: TlsServer; credentials: Credentials } | undefined
+  #servers: readonly Server[] = []
+  #sweep: Timer | undefined
+  /** Since the last sweep. */
+  #addedBytes = 0
+  #refused = 0
+  #closed = 0
+
+  constructor(options: ListenerOptions) {
+    this.#options = options
+  }
+
+  get connections(): Iterable<AcceptedConnection> {
+    return this.#byKey.values()
+  }
+
+  /** From now on, the limits and the figures of each port are those of both together. To be called before `listen`. */
+  shareLimitsWith(other: Listener): void {
+    this.#group = other.#group
+    this.#group.push(this)
+    this.#countByAddress = other.#countByAddress
+  }
+
+  get figures(): ConnectionFigures {
+    const { connectionsMax, connectionsPerAddressMax, bufferedBytesMax, bufferedBytesPerConnectionMax } =
+      this.#options.limits
+    return {
+      connections: this.#total((port) => port.#byKey.size),
+      connectionsMax,
+      connectionsPerAddressMax,
+      bufferedBytes: this.#bufferedBytes(),
+      bufferedBytesMax,
+      bufferedBytesPerConnectionMax,
+      connectionsRefused: this.#total((port) => port.#refused),
+      connectionsClosed: this.#total((port) => port.#closed),
+    }
+  }
+
+  /** Rejects with a `ListenError`. */
+  async listen(address: string): Promise<void> {
+    this.#servers = await listenAt(address, this.#options.listensFor, (socket) => this.#accept(socket))
+    // The system could not accept a connection, for example for lack of memory. The server goes on listening.
+    for (const server of this.#servers) server.on('error', ({ message }) => this.#count(message))
+  }
+
+  /** Accepts no more connections, and asks the open ones to end. Resolves when they have, or closes them after this time. */
+  async drain(withinMs: number): Promise<void> {
+    this.#stopListening()
+    const closed = [...this.connections].map(
+      (connection) => new Promise((resolve) => connection.socket.once('close', resolve)),
+    )
+    const timer = this.#options.clock.after(withinMs, () => this.close())
+    for (const connection of [...this.connections]) connection.onDrain()
+    await Promise.all(closed)
+    timer.cancel()
+    this.close()
+  }
+
+  close(): void {
+    this.#stopListening()
+    this.#sweep?.cancel()
+    this.#sweep = undefined
+    for (const { socket } of this.connections) socket.destroy()
+  }
+
+  #stopListening(): void {
+    for (const server of this.#servers) server.close()
+    this.#servers = []
+  }
+
+  #accept(socket: Socket): void {
+    const { clock, tls, onConnection } = this.#options
+    socket.on('error', () => undefined)
+    // A socket without an address is closed already.
+    if (socket.remoteAddress === undefined) return void socket.destroy()
+    const connection: AcceptedConnection = new AcceptedConnection(
+      socket,
+      clock,
+      (reason) => this.#cut(connection, reason),
+      this.#onBuffered,
+    )
+    const { key, address } = connection
+    this.#sweep ??= this.#sweepAfter(SWEEP_MS)
+    // A host name may have several addresses of this machine, to which a client can connect from the same port.
+    if (this.#byKey.has(key) || !this.#makeRoom(address)) {
+      this.#refused++
+      return void socket.destroy()
+    }
+    this.#byKey.set(key, connection)
+    this.#countByAddress.set(address, (this.#countByAddress.get(address) ?? 0) + 1)
+    socket.once('close', () => this.#remove(connection))
+    if (tls === undefined) onConnection(connection)
+    else this.#tlsServer(tls).emit('connection', socket)
+  }
+
+  /** It never listens: connections are passed to it. */
+  #tlsServer({ files, protocols, isCertificateOptional }: ListenerTls): TlsServer {
+    const credentials = files.current()
+    if (this.#tls === undefined) {
+      const server = createServer({
+        ...tlsOptionsOf(credentials),
+        ...(protocols && { ALPNProtocols: [...protocols] }),
+        requestCert: true,
+        rejectUnauthorized: !isCertificateOptional,
+        handshakeTimeout: HANDSHAKE_MS,
+      })
+      server.on('secureConnection', (socket) => this.#onSecure(socket))
+      server.on('tlsClientError', (error: NodeJS.ErrnoException & { reason?: string }, socket) => {
+        socket.destroy()
+        this.#count(`TLS: ${socket.authorizationError ?? error.reason ?? error.code ?? error.message}`)
+      })
+      this.#tls = { server, credentials }
+    } else if (credentials !== this.#tls.credentials) {
+      this.#tls.server.setSecureContext(tlsOptionsOf(credentials))
+      this.#tls.credentials = credentials
+    }
+    return this.#tls.server
+  }
+
+  #onSecure(socket: TLSSocket): void {
+    socket.on('error', () => socket.destroy())
+    const connection = this.#byKey.get(`${socket.remoteAddress}:${socket.remotePort}`)
+    if (connection === undefined) return void socket.destroy()
+    const problem = connection.secure(socket)
+    if (problem === undefined) return this.#options.onConnection(connection)
+    this.#count(`TLS: ${problem}`)
+    socket.destroy()
+  }
+
+  #makeRoom(address: string): boolean {
+    const { connectionsMax, connectionsPerAddressMax } = this.#options.limits
+    const isAddressFull = (this.#countByAddress.get(address) ?? 0) >= connectionsPerAddressMax
+    if (!isAddressFull && this.#total((port) => port.#byKey.size) < connectionsMax) return true
+    const reason = isAddressFull
+      ? `more than ${connectionsPerAddressMax} connections from one address`
+      : `more than ${connectionsMax} connections`
+    let oldest: AcceptedConnection | undefined
+    for (const each of this.#connectionsOfGroup())
+      if (each.unusedSinceMs < (oldest?.unusedSinceMs ?? Number.POSITIVE_INFINITY))
+        oldest = isAddressFull && each.address !== address ? oldest : each
+    if (oldest === undefined) this.#count(reason)
+    else oldest.cut(reason)
+    return oldest !== undefined
+  }
+
+  #total(figureOf: (port: Listener) => number): number {
+    return this.#group.reduce((sum, port) => sum + figureOf(port), 0)
+  }
+
+  *#connectionsOfGroup(): Generator<AcceptedConnection, void> {
+    for (const port of this.#group) yield* port.connections
+  }
+
+  #remove(connection: AcceptedConnection): boolean {
+    const { key, address } = connection
+    if (this.#byKey.get(key) !== connection) return false
+    this.#byKey.delete(key)
+    const count = this.#countByAddress.get(address)! - 1
+    if (count > 0) this.#countByAddress.set(address, count)
+    else this.#countByAddress.delete(address)
+    return true
+  }
+
+  #cut(connection: AcceptedConnection, reason: string): void {
+    if (!this.#remove(connection)) return
+    this.#closed++
+    this.#count(reason)
+    connection.socket.destroy()
+  }
+
+  #count(reason: string): void {
+    this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1)
+  }
+
+  #bufferedBytes(): number {
+    let bytes = 0
+    for (const { bufferedBytes } of this.#connectionsOfGroup()) bytes += bufferedBytes
+    return bytes
+  }
+
+  readonly #onBuffered = (moreBytes: number): void => {
+    const bytesMax = this.#options.limits.bufferedBytesMax * SWEEP_PART
+    if (this.#addedBytes > bytesMax || this.#sweep === undefined) return
+    this.#addedBytes += moreBytes
+    if (this.#addedBytes <= bytesMax) return
+    this.#sweep.cancel()
+    this.#sweep = this.#sweepAfter(0)
+  }
+
+  #sweepAfter(ms: number): Timer {
+    const { clock, limits, logger, listensFor } = this.#options
+    return clock.after(ms, () => {
+      this.#addedBytes = 0
+      for (const connection of [...this.connections]) {
+        const breach = connection.breachOf(limits)
+        if (breach !== undefined) this.#cut(connection, breach)
+      }
+      this.#trim()
+      for (const [reason, count] of this.#reasons)
+        logger.warn({ reason, count }, `connections of ${listensFor} refused or closed`)
+      this.#reasons.clear()
+      this.#sweep = this.#byKey.size > 0 ? this.#sweepAfter(SWEEP_MS) : undefined
+    })
+  }
+
+  /** Closes the connections with the largest buffers, until all together are within the limit. */
+  #trim(): void {
+    const { bufferedBytesMax } = this.#options.limits
+    let bytes = this.#bufferedBytes()
+    if (bytes <= bufferedBytesMax) return
+    const largestFirst = [...this.#connectionsOfGroup()].sort((a, b) => b.bufferedBytes - a.bufferedBytes)
+    for (const connection of largestFirst) {
+      if (bytes <= bufferedBytesMax) return
+      bytes -= connection.bufferedBytes
+      connection.cut(`all ${bufferedBytesMax} bytes of buffers are in use`)
+    }
+  }
+}

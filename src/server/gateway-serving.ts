@@ -1,0 +1,138 @@
+import type { PeerTransport } from '../cluster/transport/index.js'
+import { systemClock } from '../platform/clock.js'
+import type { NodeConfig } from '../platform/config/config.js'
+import { credentialsOf } from '../platform/credentials.js'
+import { type Logger, tailOf } from '../platform/log/logger.js'
+import { randomKey } from '../platform/random.js'
+import type { CredentialFiles } from '../platform/tls/credential-files.js'
+import { version } from '../platform/version.js'
+import type { GetDiagnosticsResponse } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Check } from '../protocol/readiness.js'
+import { RefusalError } from '../protocol/refusal.js'
+import { Audit } from '../service/audit-log/audit.js'
+import { AuditFiles } from '../service/audit-log/audit-files.js'
+import { AuditLog } from '../service/audit-log/audit-log.js'
+import { CallTable } from '../service/calls/call-table.js'
+import type { PortsStatus } from '../service/calls/inspection.js'
+import { CallDispatcher } from '../service/link/call-dispatcher.js'
+import type { ServedClients } from '../service/served-clients.js'
+import type { GatewayProcess } from './gateway-process.js'
+import { addProcessMetrics } from './metrics/process-metrics.js'
+import type { ClientServing, NodeParts } from './node.js'
+import { cpuProfile } from './process/cpu-profile.js'
+import { checksOf } from './readiness.js'
+
+/** What the status of a node says about the sockets of its core. */
+interface CoreSockets {
+  readonly transport: Pick<PeerTransport, 'figures'>
+  /** The certificates for peers; undefined without TLS. */
+  readonly credentials: CredentialFiles | undefined
+  readonly descriptors: number
+}
+
+/** Serves the calls that the gateway passes on, for one run of a node, with what only a real process has. */
+export class GatewayServing {
+  readonly #config: NodeConfig
+  readonly #gateway: GatewayProcess
+  readonly #logger: Logger
+  readonly #auditLog: AuditLog | undefined
+  /** The gateway uses them, and reports invalid ones. The core only shows when they expire. */
+  readonly #credentials: CredentialFiles | undefined
+  #sockets!: CoreSockets
+  #node!: NodeParts
+  #calls!: CallDispatcher
+
+  /** Throws a `CredentialsError`. */
+  constructor(config: NodeConfig, gateway: GatewayProcess, logger: Logger) {
+    const { audit } = config
+    this.#config = config
+    this.#gateway = gateway
+    this.#logger = logger
+    this.#credentials = credentialsOf(config, 'client', logger)
+    this.#auditLog =
+      audit && new AuditLog({ files: new AuditFiles(audit.directory, audit), clock: systemClock, logger })
+  }
+
+  portsFor(servedClients: ServedClients, sockets: CoreSockets): ClientServing {
+    const { tls, jwt } = this.#config
+    const gateway = this.#gateway
+    const audit =
+      this.#auditLog && new Audit(servedClients.context, this.#auditLog, this.#config.audit!.operations)
+    this.#sockets = sockets
+    this.#calls = new CallDispatcher({
+      servedClients,
+      service: new CallTable(servedClients, randomKey, () => this.#portsStatus(), this.#diagnose),
+      credentialRules: { isNameRequired: tls !== undefined, acceptsJwt: jwt !== undefined },
+      audit,
+      admin: { metrics: () => this.#node.metrics.registry.metrics(), readiness: () => this.#readiness() },
+    })
+    return {
+      listen: () => {
+        gateway.calls = this.#calls
+        return gateway.listen()
+      },
+      setServing: (isServing) => gateway.setServing(isServing),
+      stop: async () => {
+        await servedClients.drain(() => gateway.drain())
+        // The admin port stays open. The gateway has passed on its last responses when it has answered once more.
+        await gateway.drain()
+        audit?.stop()
+      },
+    }
+  }
+
+  /** To be called before the node starts. */
+  observe(node: NodeParts): void {
+    this.#node = node
+    addProcessMetrics(node.metrics.registry, () => ({ ...this.#portsStatus(), gateway: this.#gateway }))
+  }
+
+  /** The admin port also shows a node that does not listen for clients, because it is fenced off. */
+  onStarted(): void {
+    this.#gateway.calls = this.#calls
+    // Also shows at once whether the log can be written.
+    this.#auditLog?.record({ event: 'node started', version })
+  }
+
+  async close(): Promise<void> {
+    if (this.#gateway.calls === this.#calls) this.#gateway.calls = undefined
+    await this.#auditLog?.close()
+  }
+
+  #portsStatus(): PortsStatus {
+    const { transport, credentials, descriptors } = this.#sockets
+    const peers = transport.figures
+    return {
+      clientPort: this.#gateway.figures,
+      // Peers make no calls.
+      peerPort: peers && { ...peers, calls: 0, callsMax: 0, callsPerConnectionMax: 0, callsRefused: 0 },
+      descriptorsMax: descriptors,
+      certificateExpiresMs: Math.min(expiryOf(credentials), expiryOf(this.#credentials)),
+    }
+  }
+
+  #readiness(): readonly Check[] {
+    const { replica, reserves, fencing } = this.#node
+    const { certificateExpiresMs } = this.#portsStatus()
+    return checksOf({ replica, reserves, fencedOff: () => fencing.reason, certificateExpiresMs })
+  }
+
+  readonly #diagnose = async (profileMs: number, signal: AbortSignal): Promise<GetDiagnosticsResponse> => ({
+    cpuProfile: profileMs === 0 ? '' : await this.#profileIfAllowed(profileMs, signal),
+    config: JSON.stringify({ version, runtime: process.version, config: this.#config }, undefined, 2),
+    metrics: await this.#node.metrics.registry.metrics(),
+    log: tailOf(this.#logger),
+  })
+
+  /** V8 goes through the whole heap when a profile begins, in one pause. */
+  async #profileIfAllowed(ms: number, signal: AbortSignal): Promise<string> {
+    if (this.#config.clients.mayProfile) return await cpuProfile(ms, signal)
+    const remedy = 'set clients.mayProfile to true in its configuration, and restart it'
+    throw new RefusalError('UNSUPPORTED', `this node takes no CPU profiles, because they pause it; ${remedy}`)
+  }
+}
+
+/** 0 without TLS. */
+function expiryOf(credentials: CredentialFiles | undefined): number {
+  return credentials === undefined ? 0 : credentials.current().chain.expiresMs
+}

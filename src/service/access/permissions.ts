@@ -1,0 +1,110 @@
+import type { PolicyVerb } from '../../machine/commands/policy.js'
+import type { AnyMethod, RequestTo } from '../../protocol/methods.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import type { Replica } from '../../replica/replica.js'
+import { type ClientIdentity, revocationOf } from './client-identity.js'
+
+/** A permission for a name, '' for what concerns none; or any role at all. A holder may have lost its last role. */
+type Need = readonly [verb: PolicyVerb, name: string] | 'a role' | 'a role or a session'
+
+/**
+ * What each call needs. `in the log`: the state machine decides when it applies the command. The others are checked
+ * against the state that they show or change.
+ */
+const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>) => Need) } = {
+  openSession: 'in the log',
+  keepAlive: 'in the log',
+  keepAliveSessions: 'in the log',
+  closeSession: 'in the log',
+  acquire: 'in the log',
+  release: 'in the log',
+  cancel: 'in the log',
+  update: 'in the log',
+  downgrade: 'in the log',
+  forceRelease: 'in the log',
+  requestRelease: 'in the log',
+  suspend: 'in the log',
+  resume: 'in the log',
+  getName: ({ name }) => ['read', name],
+  listClaims: ({ name }) => ['read', name],
+  // It has only the names that the caller may read.
+  listNames: () => 'a role',
+  listSessions: () => ['read', ''],
+  watch: ({ name }) => ['watch', name],
+  backup: () => ['backup', ''],
+  getStatus: () => 'a role',
+  listMembers: () => 'a role',
+  addMember: () => ['members', ''],
+  updateMember: () => ['members', ''],
+  promoteMember: () => ['members', ''],
+  removeMember: () => ['members', ''],
+  transferLeadership: () => ['members', ''],
+  getAccessPolicy: () => ['admin', ''],
+  // Checked before as well: a policy is large, and the log keeps what it refuses.
+  setAccessPolicy: () => ['admin', ''],
+  // Not `force`, which can be denied for some of the names that the session holds.
+  endSession: () => ['admin', ''],
+  setResultQuota: () => ['admin', ''],
+  getDiagnostics: () => ['admin', ''],
+  setLogLevel: () => ['admin', ''],
+  checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),
+  // The names in these are checked one by one: see `KeysQuery`.
+  readKeys: () => 'a role or a session',
+  watchKeys: () => 'a role',
+  getLease: () => 'a role or a session',
+  swap: 'in the log',
+  grantLease: 'in the log',
+  // They need nothing but a lease of the same user.
+  renewLease: 'in the log',
+  revokeLease: 'in the log',
+}
+
+/** A snapshot that is installed while a call waits brings another machine. */
+type CurrentState = Pick<Replica, 'machine'>
+
+/** Whether the access policy allows one call. */
+export class Permission {
+  readonly #replica: CurrentState
+  readonly #principal: ClientIdentity
+  readonly #need: Need | undefined
+  #isChecked: boolean
+
+  private constructor(replica: CurrentState, principal: ClientIdentity, need: Need | undefined) {
+    this.#replica = replica
+    this.#principal = principal
+    this.#need = need
+    this.#isChecked = need === undefined
+  }
+
+  static for<M extends AnyMethod>(
+    method: M,
+    request: RequestTo<M>,
+    principal: ClientIdentity,
+    replica: CurrentState,
+  ): Permission {
+    const need: 'in the log' | ((request: RequestTo<M>) => Need) = NEEDS[method]
+    return new Permission(replica, principal, need === 'in the log' ? undefined : need(request))
+  }
+
+  /** To be called when this node's state is at least as new as the call. @throws RefusalError */
+  check(): void {
+    this.#isChecked = true
+    if (this.#need === undefined) return
+    const { machine } = this.#replica
+    const revocation = revocationOf(this.#principal, machine)
+    if (revocation !== undefined) throw revocation
+    const { rules } = machine.access
+    const refused =
+      this.#need === 'a role'
+        ? rules.checkRole(this.#principal)
+        : this.#need === 'a role or a session'
+          ? machine.checkRoleOrSession(this.#principal)
+          : rules.check(this.#principal, this.#need[0], [this.#need[1]])
+    if (refused !== undefined) throw RefusalError.of(refused)
+  }
+
+  /** To be called before a response leaves: a handler that forgets the check must not reply. */
+  assertChecked(): void {
+    if (!this.#isChecked) throw new Error('this call has not checked its permission')
+  }
+}

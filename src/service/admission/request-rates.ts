@@ -1,0 +1,47 @@
+import type { Clock } from '../../platform/clock.js'
+import { purposeOf } from '../../protocol/call-purpose.js'
+import type { SwapRequest } from '../../protocol/key-calls.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import type { ClientIdentity } from '../access/client-identity.js'
+import type { ServiceContext } from '../service-context.js'
+
+const SECOND_MS = 1_000
+/** The requests of each user in the present second. */
+export class RequestRates {
+  readonly #context: Pick<ServiceContext, 'replica'> & { readonly clock: Pick<Clock, 'nowMs'> }
+  readonly #countByUser = new Map<string, number>()
+  #sinceMs = 0
+  /** Requests that were refused. */
+  refused = 0
+
+  constructor(context: Pick<ServiceContext, 'clock' | 'replica'>) {
+    this.#context = context
+  }
+
+  /**
+   * `BUSY` if the quota of the user does not allow this request now. `name`: of a call, or of an operation. A call that stands for
+   * several `requests` is not counted if it is refused: they then come one by one.
+   */
+  refusalOf(name: string, principal: ClientIdentity, request?: object): RefusalError | undefined {
+    const { policy, rules } = this.#context.replica.machine.access
+    if (!policy.isEnabled || purposeOf(name, request) === 'keeps') return undefined
+    const { requestsPerSecond: max } = rules.quotaOf(principal)
+    if (max === 0) return undefined
+    const nowMs = this.#context.clock.nowMs()
+    if (nowMs - this.#sinceMs >= SECOND_MS) {
+      this.#sinceMs = nowMs
+      this.#countByUser.clear()
+    }
+    const { requests = 1 } = name === 'swap' ? (request as SwapRequest) : {}
+    const count = (this.#countByUser.get(principal.name) ?? 0) + requests
+    if (count <= max) {
+      this.#countByUser.set(principal.name, count)
+      return undefined
+    }
+    if (requests === 1) this.refused++
+    return new RefusalError(
+      'BUSY',
+      `at most ${max} requests of this user per second on one node; repeat it later`,
+    )
+  }
+}

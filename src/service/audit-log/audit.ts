@@ -1,0 +1,250 @@
+import type { ClaimId, Policy } from '../../machine/commands/command.js'
+import { LIMITS } from '../../machine/commands/limits.js'
+import type { PolicyVerb } from '../../machine/commands/policy.js'
+import type { NameChange } from '../../machine/names/name-change.js'
+import type { KeyId } from '../../protocol/key-calls.js'
+import type { AccessPolicy, SetAccessPolicyRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { METHODS } from '../../protocol/methods.js'
+import type { CodeName } from '../../protocol/refusal.js'
+import type { ClientIdentity } from '../access/client-identity.js'
+import { toPolicy } from '../messages/policy-messages.js'
+import type { ServiceContext } from '../service-context.js'
+import { AttemptLimit } from './attempt-limit.js'
+import type { AuditLog } from './audit-log.js'
+import { policyChanges } from './policy-changes.js'
+
+export type AuditedMethod = keyof typeof METHODS
+export type AuditedResult = CodeName | 'OK'
+
+export interface EndAudit {
+  /** To be called once, when the call has ended. `response`: of the contract, encoded or not. */
+  (result: AuditedResult, response?: unknown): void
+  /** The request waits as this claim. Its names replace those of the request, which no limit would count. */
+  readonly onQueued: (claim: ClaimId) => void
+}
+/** To be called for each call of a client, and each operation in its Attach stream. */
+export type BeginAudit = (method: AuditedMethod, request: object) => EndAudit
+
+/** Besides interventions and refused attempts: nothing else, or everything that changes a lock. */
+export type AuditedOperations = 'interventions' | 'all'
+
+/**
+ * What is recorded of each call. Interventions always are; they are named by the permission that they need. The others
+ * are recorded with `operations: all`, or only if they are refused for want of a permission.
+ */
+const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if refused' } = {
+  attach: 'if refused',
+  openSession: 'if refused',
+  keepAlive: 'if refused',
+  keepAliveSessions: 'if refused',
+  closeSession: 'with all',
+  // With `steal` it is an intervention.
+  acquire: 'with all',
+  release: 'with all',
+  cancel: 'with all',
+  update: 'with all',
+  downgrade: 'with all',
+  forceRelease: 'force',
+  requestRelease: 'release-others',
+  suspend: 'force',
+  resume: 'force',
+  getName: 'if refused',
+  listNames: 'if refused',
+  listClaims: 'if refused',
+  listSessions: 'if refused',
+  watch: 'if refused',
+  getStatus: 'if refused',
+  backup: 'backup',
+  addMember: 'members',
+  updateMember: 'members',
+  promoteMember: 'members',
+  removeMember: 'members',
+  transferLeadership: 'members',
+  listMembers: 'if refused',
+  getAccessPolicy: 'if refused',
+  setAccessPolicy: 'admin',
+  endSession: 'admin',
+  setResultQuota: 'admin',
+  getDiagnostics: 'admin',
+  setLogLevel: 'admin',
+  checkAccess: 'if refused',
+  readKeys: 'if refused',
+  watchKeys: 'if refused',
+  // A write to another user's key is also recorded as a `forceRelease`.
+  swap: 'with all',
+  grantLease: 'if refused',
+  renewLease: 'if refused',
+  getLease: 'if refused',
+  revokeLease: 'with all',
+}
+
+const NO_PERMISSION: ReadonlySet<AuditedResult> = new Set([
+  'PERMISSION_DENIED',
+  'UNAUTHENTICATED',
+  'SESSION_FOREIGN',
+])
+/** The client knows of no effect, but there may be one. */
+const UNCERTAIN: ReadonlySet<AuditedResult> = new Set([
+  'CANCELLED',
+  'TIMEOUT',
+  'NO_LEADER',
+  'STOPPING',
+  'INTERNAL',
+])
+
+/**
+ * Fields that are recorded unless they have their default value. No others: they may be secret, or large. A text among them must only
+ * take effect if it is no longer than a name: see `isTooLarge`.
+ */
+const REQUEST_FIELDS = [
+  'steal',
+  'token',
+  'note',
+  'forMs',
+  'id',
+  'peerAddress',
+  'clientAddress',
+  'level',
+  'quotaBytes',
+  'lease',
+]
+const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome']
+
+/** Characters. Nothing has checked how long the texts of a refused request are. */
+const REFUSED_DETAILS_MAX = 1_000
+
+/** Why a lock is no longer held although its holder has not released it. */
+const LOSSES: ReadonlySet<NameChange['reason']> = new Set(['expired', 'closed', 'forced'])
+
+/** Without the request, which may be large: it is kept for as long as its claim waits. */
+interface AuditedCall {
+  readonly client: ClientIdentity
+  readonly address: string
+  readonly method: AuditedMethod
+  readonly details: { names: readonly string[]; readonly steal?: boolean }
+  /** Of a call that sets it: the policy when the call began, and the one in the request. */
+  readonly policy: { readonly before: Policy; readonly after: AccessPolicy } | undefined
+}
+
+/** Records in the audit log what the clients of this node do. */
+export class Audit {
+  readonly #context: ServiceContext
+  readonly #log: Pick<AuditLog, 'record'>
+  readonly #recordsAll: boolean
+  readonly #attempts: AttemptLimit
+
+  constructor(context: ServiceContext, log: Pick<AuditLog, 'record'>, operations: AuditedOperations) {
+    this.#context = context
+    this.#log = log
+    this.#recordsAll = operations === 'all'
+    this.#attempts = new AttemptLimit(context.clock, (client, attempts) =>
+      log.record({ event: 'attempts not recorded', client, attempts }),
+    )
+    if (this.#recordsAll) context.attachments.onEachChange((change) => this.#onChange(change))
+  }
+
+  /** Records what is still to be said of the attempts that were too many. */
+  stop(): void {
+    this.#attempts.stop()
+  }
+
+  /** `address`: of the client, with its port. */
+  of(client: ClientIdentity, address: string): BeginAudit {
+    return (method, request) => {
+      const { policy: before } = this.#context.replica.machine.access
+      const { policy: after } = request as Partial<SetAccessPolicyRequest>
+      const details = { names: this.#namesIn(request), ...fieldsOf(request, REQUEST_FIELDS) }
+      const call = { client, address, method, details, policy: after && { before, after } }
+      const onQueued = (claim: ClaimId): void => {
+        details.names = this.#context.replica.machine.claims.get(claim)?.names ?? details.names
+      }
+      const end = (result: AuditedResult, response?: unknown): void => this.#end(call, result, response)
+      return Object.assign(end, { onQueued })
+    }
+  }
+
+  #end(call: AuditedCall, result: AuditedResult, response: unknown): void {
+    const { client, address, method, details, policy } = call
+    const kind = details.steal ? 'force' : RECORDED[method]
+    const isRecorded = kind === 'with all' ? this.#recordsAll : kind !== 'if refused'
+    if (!isRecorded && !NO_PERMISSION.has(result)) return
+    const mayHaveEffect = result === 'OK' || (UNCERTAIN.has(result) && this.#mayBePerformed(call, kind))
+    if (!mayHaveEffect && !this.#attempts.admit(client.name)) return
+    const fields = {
+      client: client.name,
+      roles: client.roles,
+      address,
+      call: method,
+      ...(mayHaveEffect ? details : shortened(details)),
+      ...(mayHaveEffect && policy && { changes: policyChanges(policy.before, toPolicy(policy.after)) }),
+      result,
+      ...fieldsOf(decoded(method, response), RESPONSE_FIELDS),
+      applied: this.#context.replica.appliedIndex,
+    }
+    this.#log.record(fields, kind === 'with all' && mayHaveEffect ? 'routine' : 'important')
+  }
+
+  /** Otherwise it is refused in any case, although the client may not wait for the reply. */
+  #mayBePerformed(
+    { client, method, details, policy }: AuditedCall,
+    kind: (typeof RECORDED)[AuditedMethod],
+  ): boolean {
+    const namesMax = method === 'swap' ? LIMITS.swapKeysMax : LIMITS.namesPerClaimMax
+    if (isTooLarge(details, namesMax) || (method === 'setAccessPolicy' && policy === undefined)) return false
+    if (kind === 'with all' || kind === 'if refused') return true
+    const { rules } = this.#context.replica.machine.access
+    return rules.check(client, kind, details.names.length === 0 ? [''] : details.names) === undefined
+  }
+
+  /** A claim that is released or changed is named by its token. */
+  #namesIn(request: {
+    names?: readonly string[]
+    name?: string
+    token?: number
+    keys?: readonly KeyId[]
+  }): readonly string[] {
+    const { names, name, token, keys } = request
+    if (keys !== undefined) return keys.map((key) => key.name)
+    if (names !== undefined) return names
+    if (name !== undefined) return [name]
+    return (token && this.#context.replica.machine.claims.withToken(token)?.names) || []
+  }
+
+  #onChange({ kind, name, claim: { token, names }, reason }: NameChange): void {
+    // A claim has a change for each of its names, and gets one line.
+    if (kind !== 'left' || token === undefined || !LOSSES.has(reason) || name !== names[0]) return
+    const applied = this.#context.replica.appliedIndex
+    this.#log.record({ event: 'lock lost', names, token, reason, applied }, 'routine')
+  }
+}
+
+function decoded(method: AuditedMethod, response: unknown): object {
+  if (Buffer.isBuffer(response)) return METHODS[method].responseDeserialize(response)
+  return (response as object | undefined) ?? {}
+}
+
+/**
+ * A call may end before anything else has checked its size. This runs for hundreds of replies in a turn, so it only looks at lengths:
+ * a search for unprintable characters takes 0.3 ms for the names of one claim.
+ */
+function isTooLarge({ names, ...fields }: AuditedCall['details'], namesMax: number): boolean {
+  const isTooLong = (value: unknown): boolean =>
+    typeof value === 'string' && value.length > LIMITS.nameBytesMax
+  return names.length > namesMax || names.some(isTooLong) || Object.values(fields).some(isTooLong)
+}
+
+function shortened(details: object): object {
+  const text = JSON.stringify(details)
+  if (text.length <= REFUSED_DETAILS_MAX) return details
+  // A copy: a slice would keep the whole text in memory until the line is written.
+  return { incomplete: structuredClone(text.slice(0, REFUSED_DETAILS_MAX)) }
+}
+
+function fieldsOf(message: object, names: readonly string[]): object {
+  const fields: Record<string, unknown> = {}
+  for (const name of names) {
+    const value: unknown = Reflect.get(message, name)
+    if (value) fields[name] = value
+  }
+  return fields
+}

@@ -1,0 +1,235 @@
+import { workOfNames } from '../../machine/backlog/budget.js'
+import {
+  type ClaimListKind,
+  type ClaimView,
+  emptyView,
+  type NameView,
+  type ViewPage,
+} from '../../machine/inspection/views.js'
+import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
+import {
+  ClaimRole,
+  type GetNameRequest,
+  type GetStatusRequest,
+  type GetStatusResponse,
+  HiddenNames,
+  type ListClaimsRequest,
+  ListClaimsResponse,
+  type ListNamesRequest,
+  ListNamesResponse,
+  type ListSessionsRequest,
+  ListSessionsResponse,
+  LockkeeperService,
+  type NameState,
+  NodeRole,
+  ResourceKind,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import type { Caller } from '../access/caller.js'
+import { claimState, nameState, sessionState } from '../messages/state-messages.js'
+import { encodedInStep } from '../requests/call-step.js'
+import type { StateReads } from '../requests/state-reads.js'
+import type { ServedClients } from '../served-clients.js'
+import { encodedPage } from './pages.js'
+
+const PAGE_SIZE_DEFAULT = 100
+/** To convert this many permit numbers to JSON takes as long as one name. */
+const PERMITS_PER_ITEM = 32
+/** Even a claim with one name has many fields to encode, and slow pages make a follower fall behind its log. */
+const CLAIM_ITEMS_MIN = 3
+const CLAIM_LISTS: ReadonlyMap<ClaimRole, ClaimListKind> = new Map([
+  [ClaimRole.HOLDER, 'holders'],
+  [ClaimRole.WAITER, 'waiters'],
+  [ClaimRole.MEMBER, 'members'],
+])
+const ROLES = { follower: NodeRole.FOLLOWER, candidate: NodeRole.CANDIDATE, leader: NodeRole.LEADER } as const
+const HIDDEN = { none: HiddenNames.UNSPECIFIED, some: HiddenNames.SOME, all: HiddenNames.ALL } as const
+const RESOURCES = { disk: ResourceKind.DISK, memory: ResourceKind.MEMORY } as const
+
+/** What the process may have open, and what its ports have. */
+export type PortsStatus = Pick<
+  GetStatusResponse,
+  'clientPort' | 'peerPort' | 'descriptorsMax' | 'certificateExpiresMs'
+>
+
+/** The calls that change nothing, by name. Those about the state are linearizable; the status is this node's own view. */
+export class Inspection {
+  readonly #servedClients: ServedClients
+  readonly #reads: StateReads
+  readonly #portsStatus: () => PortsStatus
+
+  constructor(servedClients: ServedClients, reads: StateReads, portsStatus: () => PortsStatus) {
+    this.#servedClients = servedClients
+    this.#reads = reads
+    this.#portsStatus = portsStatus
+  }
+
+  readonly getName = ({ name }: GetNameRequest, caller: Caller): Promise<Buffer> =>
+    this.#reads.read(caller, () => {
+      const view = this.#servedClients.context.replica.machine.name(name)
+      const state = this.#nameState(view ?? emptyView(name), caller)
+      return LockkeeperService.getName.responseSerialize({ name: state })
+    })
+
+  /** A page is empty only if no readable name follows, because its last name is where the next one begins. */
+  readonly listNames = async (request: ListNamesRequest, caller: Caller): Promise<Buffer> => {
+    const query = { prefix: request.prefix, limit: pageSizeOf(request), principal: caller.principal }
+    let after: string | undefined = request.after
+    const pageIn = (machine: ReadonlyMachine): ViewPage<NameView> => {
+      const page = machine.names({ ...query, after: after! })
+      after = page.skippedTo
+      return page
+    }
+    for (;;) {
+      const response = await this.#pageOfNames(caller, request.prefix, pageIn)
+      if (after === undefined) return response
+    }
+  }
+
+  readonly listClaims = async (request: ListClaimsRequest, caller: Caller): Promise<Buffer> => {
+    const { name, after } = request
+    const list = CLAIM_LISTS.get(request.role)
+    if (list === undefined)
+      throw new RefusalError(
+        'INVALID',
+        'role must be CLAIM_ROLE_HOLDER, CLAIM_ROLE_WAITER or CLAIM_ROLE_MEMBER',
+      )
+    const pageIn = (machine: ReadonlyMachine): ViewPage<ClaimView> => {
+      const page = machine.listClaims(name, list, after, pageSizeOf(request))
+      if (page !== undefined) return page
+      const message = `claim ${after} is no longer one of the ${list} of '${name}'; start again at the first page`
+      throw new RefusalError('NOT_HELD', message)
+    }
+    return await this.#page(
+      caller,
+      pageIn,
+      (views, hasMore) => {
+        const now = this.#servedClients.context.replica.clusterNow()
+        const isShown = this.#namesShownTo(caller)
+        const claims = views.map((view) => claimState(view, now, isShown))
+        return ListClaimsResponse.encode({ claims, hasMore })
+      },
+      (claim) => itemsOf(claim) - 1,
+    )
+  }
+
+  readonly listSessions = (request: ListSessionsRequest, caller: Caller): Promise<Buffer> =>
+    this.#page(
+      caller,
+      (machine) => {
+        const page = machine.listSessions(request.after, pageSizeOf(request))
+        if (page !== undefined) return page
+        const message = 'many sessions have just expired, and are being removed; try again in a moment'
+        throw new RefusalError('BUSY', message)
+      },
+      (views, hasMore) => {
+        const now = this.#servedClients.context.replica.clusterNow()
+        return ListSessionsResponse.encode({
+          sessions: views.map((view) => sessionState(view, now)),
+          hasMore,
+        })
+      },
+    )
+
+  readonly getStatus = async (_: GetStatusRequest, caller: Caller): Promise<Buffer> => {
+    const { readQueue } = this.#servedClients.context
+    return await encodedInStep(readQueue, caller, LockkeeperService.getStatus, () => this.#statusFor(caller))
+  }
+
+  #statusFor({ permission }: Caller): GetStatusResponse {
+    permission.check()
+    const { clusterId, nodeId, replica, reserves, version, fencedOff } = this.#servedClients.context
+    const { role, term, commitIndex, config } = replica.status
+    const { count, usedBytes, quotaBytes } = replica.machine.resultQuota
+    return {
+      clusterId,
+      nodeId,
+      version,
+      role: config.learners.includes(nodeId) ? NodeRole.LEARNER : ROLES[role],
+      term,
+      topology: this.#servedClients.topology(),
+      commitIndex,
+      appliedIndex: replica.appliedIndex,
+      sessionCount: replica.machine.sessions.openCount,
+      nameCount: replica.machine.claims.queues.size,
+      results: { count, usedBytes, quotaBytes },
+      featureLevel: replica.machine.level,
+      fenceReason: fencedOff(),
+      shortage: reserves.shortage ?? '',
+      reserves: reserves.readings.map(({ resource, freeBytes, reserveBytes }) => ({
+        resource: RESOURCES[resource],
+        freeBytes,
+        reserveBytes,
+      })),
+      ...this.#portsStatus(),
+    }
+  }
+
+  /** Responses to list are made an item at a time, and so already encoded. */
+  #page<View>(
+    caller: Caller,
+    pageIn: (machine: ReadonlyMachine) => ViewPage<View>,
+    encode: (shown: readonly View[], more: boolean) => { finish(): Uint8Array },
+    itemsIn: (view: View) => number = () => 0,
+  ): Promise<Buffer> {
+    const { replica } = this.#servedClients.context
+    return this.#reads.read(caller, () =>
+      encodedPage(pageIn(replica.machine), (shown, more) => encode(shown, more).finish(), itemsIn),
+    )
+  }
+
+  #pageOfNames(
+    caller: Caller,
+    prefix: string,
+    pageIn: (machine: ReadonlyMachine) => ViewPage<NameView>,
+  ): Promise<Buffer> {
+    return this.#page(
+      caller,
+      pageIn,
+      (views, hasMore) => {
+        const { rules } = this.#servedClients.context.replica.machine.access
+        // Only the last part of a page has no names.
+        const hidden = HIDDEN[views.length === 0 ? rules.hiddenFrom(caller.principal, prefix) : 'none']
+        return ListNamesResponse.encode({
+          names: views.map((view) => this.#nameState(view, caller)),
+          hasMore,
+          hidden,
+        })
+      },
+      itemsInName,
+    )
+  }
+
+  #nameState(view: NameView, caller: Caller): NameState {
+    const { replica, attachments } = this.#servedClients.context
+    const isShown = this.#namesShownTo(caller)
+    return nameState(view, replica.machine, attachments.usage, replica.clusterNow(), isShown)
+  }
+
+  #namesShownTo({ principal }: Caller): (name: string) => boolean {
+    const { rules } = this.#servedClients.context.replica.machine.access
+    return (name) => rules.authorize(principal, 'read', name).isAllowed
+  }
+}
+
+/** How many items of a page its claims and attributes count as. */
+function itemsInName({
+  holders,
+  waiters,
+  members,
+  cooldownUntil,
+  suspension,
+  storedResult,
+}: NameView): number {
+  const attributes = [cooldownUntil, suspension, storedResult].filter((each) => each !== undefined).length
+  return [holders, waiters, members].flat().reduce((sum, claim) => sum + itemsOf(claim), attributes)
+}
+
+/** How many items of a page the claim counts as. */
+function itemsOf({ names, permitNumbers }: ClaimView): number {
+  return Math.max(CLAIM_ITEMS_MIN, workOfNames(names) + (permitNumbers?.length ?? 0) / PERMITS_PER_ITEM)
+}
+
+function pageSizeOf({ pageSize }: { readonly pageSize: number }): number {
+  return pageSize === 0 ? PAGE_SIZE_DEFAULT : pageSize
+}

@@ -1,0 +1,220 @@
+import type { ClaimId, Command, Notice, RequestId, SessionId, Token } from '../../machine/commands/command.js'
+import { SESSION_EXPIRED } from '../../machine/commands/refusals.js'
+import { validateCommand } from '../../machine/commands/validate.js'
+import {
+  type EndSessionRequest,
+  type KeepAliveRequest,
+  LockkeeperService,
+  type OpenSessionRequest,
+  type SessionCredentials,
+  type SetAccessPolicyRequest,
+  type SetResultQuotaRequest,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { noLeader, RefusalError } from '../../protocol/refusal.js'
+import type { Caller } from '../access/caller.js'
+import { principalOf } from '../access/client-identity.js'
+import { boundKey } from '../access/session-key.js'
+import { submit } from '../admission/submit.js'
+import {
+  type FinalReply,
+  OPERATION_NAMES,
+  type OperationName,
+  type OperationRequests,
+  type OperationResponses,
+  refusalIn,
+  toClaimNotice,
+  toCommand,
+  toResponse,
+} from '../messages/operations.js'
+import { toPolicy } from '../messages/policy-messages.js'
+import { PendingRequest } from '../requests/pending-request.js'
+import { LEADER_TIMEOUT_MS } from '../requests/proposal.js'
+import { openingOf, resumptionOf } from '../requests/session-commands.js'
+import type { StateReads } from '../requests/state-reads.js'
+import { TimedCall } from '../requests/timed-call.js'
+import type { ServedClients } from '../served-clients.js'
+
+/** Copies of an acquire that may wait on one node, with the first. A grant notifies all of them at once, but counts as the work of one. */
+export const REQUESTS_PER_CLAIM_MAX = 4
+const NOTHING = Buffer.alloc(0)
+
+/** Each resolves with the encoded response. */
+type Handlers = {
+  readonly [N in OperationName]: (request: OperationRequests[N], caller: Caller) => Promise<Buffer>
+} & {
+  readonly openSession: (request: OpenSessionRequest, caller: Caller) => Promise<Buffer>
+  readonly endSession: (request: EndSessionRequest, caller: Caller) => Promise<Buffer>
+  readonly setResultQuota: (request: SetResultQuotaRequest, caller: Caller) => Promise<Buffer>
+  readonly setAccessPolicy: (request: SetAccessPolicyRequest, caller: Caller) => Promise<Buffer>
+}
+
+/** The unary calls that change something, by name. Each rejects with a `RefusalError`. */
+export class WriteCalls {
+  readonly #servedClients: ServedClients
+  readonly #reads: StateReads
+  readonly #randomKey: () => number
+
+  /** `randomKey` gives secrets from 1 to 2^53 - 1. */
+  constructor(servedClients: ServedClients, reads: StateReads, randomKey: () => number) {
+    this.#servedClients = servedClients
+    this.#reads = reads
+    this.#randomKey = randomKey
+  }
+
+  /** Each operation of an Attach stream is a call of its own, too. */
+  get handlers(): Handlers {
+    const operations = OPERATION_NAMES.map((name) => [
+      name,
+      (request: OperationRequests[typeof name], caller: Caller) => this.#perform(name, request, caller),
+    ])
+    return {
+      ...(Object.fromEntries(operations) as Handlers),
+      openSession: (request, caller) => this.#openSession(request, caller),
+      keepAlive: (request, caller) => this.#keepAlive(request, caller),
+      endSession: (request, caller) => this.#endSession(request, caller),
+      setResultQuota: (request, caller) => this.#setResultQuota(request, caller),
+      setAccessPolicy: (request, caller) => this.#setAccessPolicy(request, caller),
+    }
+  }
+
+  async #openSession(request: OpenSessionRequest, caller: Caller): Promise<Buffer> {
+    const { ttlMs, label } = request
+    const key = request.key === 0 ? this.#randomKey() : request.key
+    const command = openingOf({ key, ttlMs, label }, caller.principal)
+    return await this.#respond(command, caller, (reply) => {
+      if (reply.kind !== 'opened') throw refusalIn(reply)
+      const session = { id: reply.session, key }
+      return LockkeeperService.openSession.responseSerialize({ session, ttlMs: reply.ttlMs })
+    })
+  }
+
+  async #endSession({ id }: EndSessionRequest, caller: Caller): Promise<Buffer> {
+    await this.#reads.confirm(caller)
+    return await this.#respond(
+      { op: 'endSession', id, by: principalOf(caller.principal) },
+      caller,
+      (reply) => {
+        if (reply.kind !== 'done') throw refusalIn(reply)
+        return LockkeeperService.endSession.responseSerialize({ wasOpen: reply.count > 0 })
+      },
+    )
+  }
+
+  async #setResultQuota({ quotaBytes }: SetResultQuotaRequest, caller: Caller): Promise<Buffer> {
+    await this.#reads.confirm(caller)
+    const command: Command = { op: 'setResultQuota', quotaBytes, by: principalOf(caller.principal) }
+    return await this.#respond(command, caller, (reply) => {
+      if (reply.kind !== 'accepted') throw refusalIn(reply)
+      return LockkeeperService.setResultQuota.responseSerialize({})
+    })
+  }
+
+  /** This node's state is at least as new as the call: see `PolicyRequests`. */
+  async #setAccessPolicy({ ifRevision, policy }: SetAccessPolicyRequest, caller: Caller): Promise<Buffer> {
+    caller.permission.check()
+    const by = principalOf(caller.principal)
+    const command: Command = { op: 'setAccessPolicy', by, ifRevision, policy: toPolicy(policy) }
+    return await this.#respond(command, caller, (reply) => {
+      if (reply.kind !== 'done') throw refusalIn(reply)
+      return LockkeeperService.setAccessPolicy.responseSerialize({ revision: reply.count })
+    })
+  }
+
+  async #keepAlive(request: KeepAliveRequest, caller: Caller): Promise<Buffer> {
+    return await this.#perform('keepAlive', request, caller, ({ ttlMs }) => ({
+      ttlMs,
+      notices: this.#noticesTo(request.session!.id).map(toClaimNotice),
+    }))
+  }
+
+  #noticesTo(session: SessionId): readonly Notice[] {
+    const { replica, attachments } = this.#servedClients.context
+    const { sessions, claims } = replica.machine
+    const isHeld = (token: Token): boolean => claims.withToken(token)?.session === session
+    const losses = sessions.get(session)?.losses ?? []
+    return [...losses, ...attachments.releaseRequests.next(session, isHeld)]
+  }
+
+  async #perform<N extends OperationName>(
+    name: N,
+    request: OperationRequests[N],
+    caller: Caller,
+    complete = (response: OperationResponses[N]) => response,
+  ): Promise<Buffer> {
+    if (request.session !== undefined) await this.#updateRoles(request.session, caller)
+    const command = toCommand(name, numbersOf(request, caller), request)
+    const encode = LockkeeperService[name].responseSerialize as (response: OperationResponses[N]) => Buffer
+    return await this.#respond(command, caller, (reply) => encode(complete(toResponse(name, reply))))
+  }
+
+  /**
+   * Gives a session the roles that the credential of its client has now. They may have changed since it was opened. A
+   * node that does not know the session yet waits for it.
+   */
+  async #updateRoles(session: SessionCredentials, caller: Caller): Promise<void> {
+    const { replica } = this.#servedClients.context
+    while (replica.machine.access.policy.isEnabled) {
+      const isKnown = replica.machine.sessions.get(session.id) !== undefined
+      const command = resumptionOf(session, caller.principal, replica.machine)
+      if (isKnown && command.op === 'keepAlive') return
+      await this.#respond(command, caller, (reply) => {
+        if (reply.kind === 'opened' && reply.session !== session.id) throw refusalIn(SESSION_EXPIRED)
+        if (reply.kind !== 'opened' && reply.kind !== 'renewed') throw refusalIn(reply)
+        return NOTHING
+      })
+    }
+  }
+
+  /**
+   * `encode` makes the response from the reply, or throws a `RefusalError`. Waits for the log as long as the caller's
+   * deadline leaves time to say so, and for the queue as long as it takes.
+   */
+  #respond(command: Command, caller: Caller, encode: (reply: FinalReply) => Buffer): Promise<Buffer> {
+    const problem = validateCommand(command)
+    if (problem !== undefined) throw refusalIn(problem)
+    const { context } = this.#servedClients
+    return new Promise((resolve, reject) => {
+      const source = {
+        isGone: false,
+        onQueued: (_: PendingRequest, claim: ClaimId): void => {
+          call.removeTimeout()
+          call.isBrief = false
+          const refusal = this.#servedClients.refusalOf(call)
+          if (refusal !== undefined) return call.refuse(refusal)
+          if (context.attachments.waitingFor(claim) <= REQUESTS_PER_CLAIM_MAX) return
+          request.leave()
+          call.respond(context.replyQueue, refuseRepetition, resolve)
+        },
+        onReply: (_: PendingRequest, reply: FinalReply): void => {
+          call.removeTimeout()
+          call.respond(context.replyQueue, () => encode(reply), resolve)
+        },
+      }
+      const request = new PendingRequest(context.attachments, source)
+      const call = new TimedCall(this.#servedClients, caller, LEADER_TIMEOUT_MS, noLeader, (error) => {
+        request.leave()
+        reject(error)
+      })
+      const refusal = submit(context, command, request)
+      if (refusal !== undefined) call.refuse(refusal)
+    })
+  }
+}
+
+function refuseRepetition(): never {
+  const message = `${REQUESTS_PER_CLAIM_MAX} earlier calls with this slot and seq wait on this node; cancel them, or repeat this one later`
+  throw new RefusalError('BUSY', message)
+}
+
+/** Renewals and the end of a session have neither slot nor seq. */
+function numbersOf(
+  request: {
+    readonly session: SessionCredentials | undefined
+    readonly slot?: number
+    readonly seq?: number
+  },
+  { principal }: Caller,
+): RequestId {
+  const { session, slot = 0, seq = 0 } = request
+  return { session: session?.id ?? 0, key: boundKey(session?.key ?? 0, principal.name), slot, seq }
+}

@@ -1,0 +1,55 @@
+import { LIMITS } from '../../machine/commands/limits.js'
+import { copyIfSmallView } from '../../platform/small-views.js'
+import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type AnyMethod, METHODS } from '../../protocol/methods.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
+import { RequestReader } from './request-reader.js'
+
+/** The limit of a policy is in bytes of JSON. There, every field takes at least ten bytes, except for a role of a user. */
+const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)
+
+/** Three for each session, and room for more sessions than are allowed, so that the refusal can name the limit. */
+const RENEWAL_FIELDS_MAX = 4 * LIMITS.renewalsMax
+const FIELDS_MAX: { readonly [M in AnyMethod]?: number } = {
+  setAccessPolicy: POLICY_FIELDS_MAX,
+  keepAliveSessions: RENEWAL_FIELDS_MAX,
+}
+
+/** Decodes a received request. @throws RefusalError if the bytes are not that message */
+export type Undecoded<Request> = () => Request
+
+export function malformedRefusal(): RefusalError {
+  const hint = `whole numbers are at most 2^53 - 1 and never negative; a request has at most ${REQUEST_LIMITS.fieldsMax} fields`
+  return new RefusalError('INVALID', `the message can't be read; check it against lockkeeper.proto (${hint})`)
+}
+
+/**
+ * Returns a function that decodes the request once, in bounded time, and throws a `RefusalError` if it can't. The gateway
+ * itself has encoded the requests of calls that are not in the contract.
+ */
+export function decodedLater(method: AnyMethod, received: Buffer): () => never {
+  // Only a policy waits before it is decoded.
+  let bytes: Buffer | undefined = method === 'setAccessPolicy' ? copyIfSmallView(received) : received
+  return () => {
+    const request = bytes!
+    bytes = undefined
+    if (!(method in LockkeeperService)) return METHODS[method].requestDeserialize(request) as never
+    try {
+      return decodeBounded(method, request) as never
+    } catch {
+      throw malformedRefusal()
+    }
+  }
+}
+
+function decodeBounded(method: AnyMethod, bytes: Buffer): unknown {
+  const reader = new RequestReader(bytes)
+  const fieldsMax = FIELDS_MAX[method] ?? REQUEST_LIMITS.fieldsMax
+  // The generated functions also take a reader.
+  const request = reader.limited(fieldsMax, () =>
+    METHODS[method].requestDeserialize(reader as unknown as Buffer),
+  )
+  if (reader.pos !== reader.len) throw new RangeError('more than a message')
+  return request
+}

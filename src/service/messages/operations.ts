@@ -1,0 +1,215 @@
+/**
+ * The operations that change something: converts requests of clients to commands, and replies of the machine to responses.
+ * Unary calls and Attach streams share them.
+ */
+import type {
+  AcquireOptions,
+  Command,
+  CommandReply,
+  Mode,
+  Notice,
+  Refused,
+  RequestId,
+} from '../../machine/commands/command.js'
+import { DEFAULT_ACQUIRE_OPTIONS, isDefaultAcquireOptions } from '../../machine/commands/generated.js'
+import { refuse } from '../../machine/commands/refusals.js'
+import {
+  type AcquireRequest,
+  type AcquireResponse,
+  ClaimMode,
+  type ClaimNotice,
+  NoticeKind,
+  type ReleaseRequest,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Operation, OperationResponse, OperationResult } from '../../protocol/operations.js'
+import { RefusalError, toRefusal } from '../../protocol/refusal.js'
+
+/** By the names of the operations. */
+export type OperationRequests = { readonly [O in Operation as O['$case']]: O['value'] }
+export type OperationResponses = {
+  readonly [R in OperationResponse as R['$case']]: R['value']
+}
+
+/** The reply to a command, after it has waited in a queue if it had to. */
+export type FinalReply = Exclude<CommandReply, { kind: 'queued' }>
+
+export type OperationName = keyof OperationRequests
+
+interface Conversion<Request, Response> {
+  /** The numbers are those of the session and its slot; the ones in the request itself are ignored. */
+  readonly toCommand: (numbers: RequestId, request: Request) => Command
+  /** Undefined if the reply is to another kind of request, which the slot remembers. */
+  readonly toResponse: (reply: FinalReply) => Response | undefined
+}
+
+/** One entry for each operation. Apart from the contract, this is all that the front end knows of an operation. */
+const CONVERSIONS: {
+  readonly [N in OperationName]: Conversion<OperationRequests[N], OperationResponses[N]>
+} = {
+  acquire: { toCommand: toAcquire, toResponse: toAcquireResponse },
+  release: { toCommand: toRelease, toResponse: (reply) => emptyIf(reply, 'released') },
+  cancel: {
+    toCommand: (numbers) => ({ op: 'cancel', ...numbers }),
+    toResponse: (reply) => emptyIf(reply, 'cancelled'),
+  },
+  keepAlive: {
+    toCommand: ({ session, key }) => ({ op: 'keepAlive', session, key }),
+    toResponse: (reply) => (reply.kind === 'renewed' ? { ttlMs: reply.ttlMs, notices: [] } : undefined),
+  },
+  closeSession: {
+    toCommand: ({ session, key }) => ({ op: 'closeSession', session, key }),
+    toResponse: (reply) => emptyIf(reply, 'closed'),
+  },
+  update: {
+    toCommand: (numbers, { token, data }) => ({ op: 'update', ...numbers, token, data }),
+    toResponse: (reply) => emptyIf(reply, 'done'),
+  },
+  downgrade: {
+    toCommand: (numbers, { token }) => ({ op: 'downgrade', ...numbers, token }),
+    toResponse: (reply) => emptyIf(reply, 'done'),
+  },
+  forceRelease: {
+    toCommand: (numbers, { name, token, note }) => ({ op: 'forceRelease', ...numbers, name, token, note }),
+    toResponse: toCount,
+  },
+  requestRelease: {
+    toCommand: (numbers, { name, token, note }) => ({ op: 'requestRelease', ...numbers, name, token, note }),
+    toResponse: toCount,
+  },
+  suspend: {
+    toCommand: (numbers, { name, forMs, note }) => ({
+      op: 'suspend',
+      ...numbers,
+      name,
+      forMs: forMs === 0 ? undefined : forMs,
+      note,
+    }),
+    toResponse: toCount,
+  },
+  resume: {
+    toCommand: (numbers, { name, note }) => ({ op: 'resume', ...numbers, name, note }),
+    toResponse: (reply) => emptyIf(reply, 'done'),
+  },
+}
+
+export const OPERATION_NAMES = Object.keys(CONVERSIONS) as readonly OperationName[]
+
+export function toCommand<N extends OperationName>(
+  name: N,
+  numbers: RequestId,
+  request: OperationRequests[N],
+): Command {
+  return CONVERSIONS[name].toCommand(numbers, request)
+}
+
+const OTHER_REPLY = refuse('STALE_REQUEST', 'another request had this slot and seq; use the next seq')
+
+/** What a call returns. @throws RefusalError */
+export function toResponse<N extends OperationName>(name: N, reply: FinalReply): OperationResponses[N] {
+  const response = CONVERSIONS[name].toResponse(reply)
+  if (response === undefined) throw refusalIn(reply)
+  return response
+}
+
+/** What a stream sends. */
+export function toResult(name: OperationName, reply: FinalReply): OperationResult {
+  const value = CONVERSIONS[name].toResponse(reply)
+  if (value !== undefined) return { $case: name, value } as OperationResult
+  // Without an error: its stack takes longer than all the rest, and thousands of waits may end together.
+  return { $case: 'refusal', value: toRefusal(refusedOf(reply)) }
+}
+
+export function refusalIn(reply: FinalReply): RefusalError {
+  return RefusalError.of(refusedOf(reply))
+}
+
+/** A reply that is not for this request is refused: the slot may remember another request. */
+function refusedOf(reply: FinalReply): Refused {
+  return reply.kind === 'refused' ? reply : OTHER_REPLY
+}
+
+/**
+ * Field by field, as in `toRelease()`: object spread is slow in V8. Three of them on this path took a quarter of the CPU time of a busy
+ * leader.
+ */
+function toAcquire({ session, key, slot, seq }: RequestId, request: AcquireRequest): Command {
+  const { names, ifAvailable, label, data } = request
+  const mode = toMode(request)
+  if (mode === undefined) return { op: 'unknown' }
+  const waitMs = ifAvailable ? 0 : request.waitMs === 0 ? undefined : request.waitMs
+  return {
+    op: 'acquire',
+    session,
+    key,
+    slot,
+    seq,
+    names,
+    waitMs,
+    label,
+    data,
+    mode,
+    options: toOptions(request),
+  }
+}
+
+/** Returns the shared constant if all are defaults: codecs and validation recognize it, and skip the options. */
+function toOptions(request: AcquireRequest): AcquireOptions {
+  const options: AcquireOptions = {
+    owner: request.owner,
+    reentrant: request.reentrant,
+    priority: request.priority,
+    steal: request.steal,
+    upgradeToken: request.upgradeToken,
+    lockDelayMs: request.lockDelayMs,
+    minHoldMs: request.minHoldMs,
+    fingerprint: request.mode === ClaimMode.ONCE ? request.fingerprint : undefined,
+    traceParent: request.traceParent,
+  }
+  return isDefaultAcquireOptions(options) ? DEFAULT_ACQUIRE_OPTIONS : options
+}
+
+/** Undefined for one of a later version. */
+function toMode({ mode, permits, capacity }: AcquireRequest): Mode | undefined {
+  switch (mode) {
+    case ClaimMode.UNSPECIFIED:
+    case ClaimMode.EXCLUSIVE:
+    case ClaimMode.ONCE:
+      return EXCLUSIVE
+    case ClaimMode.SHARED:
+      return { kind: 'shared' }
+    case ClaimMode.PERMITS:
+      return { kind: 'permits', permits, capacity }
+    case ClaimMode.MEMBER:
+      return { kind: 'member' }
+    default:
+      return undefined
+  }
+}
+
+const EXCLUSIVE: Mode = { kind: 'exclusive' }
+
+function toAcquireResponse(reply: FinalReply): AcquireResponse | undefined {
+  if (reply.kind === 'granted')
+    return { token: reply.token, permitNumbers: [...(reply.permitNumbers ?? [])], storedResult: undefined }
+  if (reply.kind !== 'storedResult') return undefined
+  return { token: 0, permitNumbers: [], storedResult: { token: reply.token, data: reply.data } }
+}
+
+function toRelease({ session, key, slot, seq }: RequestId, request: ReleaseRequest): Command {
+  const { token, successor, cooldownMs, result: data, resultTtlMs } = request
+  // A result without a TTL is kept here, and validation refuses it: if it were dropped silently, the work would be done again.
+  const result = data === '' && resultTtlMs === 0 ? undefined : { result: data, resultTtlMs }
+  return { op: 'release', session, key, slot, seq, token, successor, cooldownMs, result }
+}
+
+function emptyIf(reply: FinalReply, kind: FinalReply['kind']): Record<string, never> | undefined {
+  return reply.kind === kind ? {} : undefined
+}
+
+function toCount(reply: FinalReply): { count: number } | undefined {
+  return reply.kind === 'done' ? { count: reply.count } : undefined
+}
+
+export function toClaimNotice({ kind, token, note }: Notice): ClaimNotice {
+  return { kind: kind === 'lost' ? NoticeKind.LOST : NoticeKind.RELEASE_REQUESTED, token, note }
+}

@@ -1,0 +1,73 @@
+/** The access policy as the contract has it, and as the state machine does. */
+import type { Policy, PolicyRule, UserQuota } from '../../machine/commands/command.js'
+import { checkCount } from '../../machine/commands/fields.js'
+import { DEFAULT_USER_QUOTA, isDefaultUserQuota } from '../../machine/commands/generated.js'
+import { LIMITS } from '../../machine/commands/limits.js'
+import { ACCESS_VERBS, nameOfVerb } from '../../protocol/access-verbs.js'
+import {
+  AccessEffect,
+  type AccessPolicy,
+  type AccessQuota,
+  type AccessRule,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../../protocol/refusal.js'
+
+/** No more fit into a policy: as JSON, each has over 40 bytes. */
+const RULES_MAX = Math.floor(LIMITS.policyBytesMax / 40)
+
+/** @throws RefusalError if its lists are too long, or it has values that this version does not know */
+export function toPolicy(message: AccessPolicy | undefined): Policy {
+  if (message === undefined) throw new RefusalError('INVALID', 'policy is missing')
+  const { enabled, roles, users, tokens } = message
+  // To copy 50,000 empty ones would take longer than to decode them.
+  const tooMany =
+    checkCount('roles', roles.length, 0, LIMITS.rolesMax) ??
+    checkCount('users', users.length, 0, LIMITS.usersMax) ??
+    checkCount('tokens', tokens.length, 0, LIMITS.accessTokensMax) ??
+    checkCount(
+      'rules of all roles',
+      roles.reduce((sum, { rules }) => sum + rules.length, 0),
+      0,
+      RULES_MAX,
+    )
+  if (tooMany !== undefined) throw RefusalError.of(tooMany)
+  return {
+    isEnabled: enabled,
+    roles: roles.map(({ name, rules, quota }) => ({ name, rules: rules.map(toRule), quota: toQuota(quota) })),
+    users: users.map((user) => ({ name: user.name, roles: user.roles })),
+    tokens: tokens.map(({ hash, user }) => ({ hash, user })),
+  }
+}
+
+/** Codecs recognize the constant for a role without limits. */
+function toQuota(quota: AccessQuota | undefined): UserQuota {
+  return quota === undefined || isDefaultUserQuota(quota) ? DEFAULT_USER_QUOTA : quota
+}
+
+function toRule({ effect, verb: number, prefix }: AccessRule): PolicyRule {
+  const verb = nameOfVerb(number)
+  if (verb === undefined || (effect !== AccessEffect.ALLOW && effect !== AccessEffect.DENY))
+    throw new RefusalError('INVALID', 'each rule needs an effect and a verb')
+  return { effect: effect === AccessEffect.ALLOW ? 'allow' : 'deny', verb, prefix }
+}
+
+export function policyMessage({ isEnabled, roles, users, tokens }: Policy): AccessPolicy {
+  return {
+    enabled: isEnabled,
+    roles: roles.map(({ name, rules, quota }) => ({
+      name,
+      rules: rules.map(ruleMessage),
+      quota: isDefaultUserQuota(quota) ? undefined : quota,
+    })),
+    users: users.map((user) => ({ name: user.name, roles: [...user.roles] })),
+    tokens: [...tokens],
+  }
+}
+
+export function ruleMessage({ effect, verb, prefix }: PolicyRule): AccessRule {
+  return {
+    effect: effect === 'allow' ? AccessEffect.ALLOW : AccessEffect.DENY,
+    verb: ACCESS_VERBS[verb],
+    prefix,
+  }
+}

@@ -1,0 +1,111 @@
+import type { Timer } from '../../platform/clock.js'
+import type { QueuedWork, WorkQueue } from '../../platform/work-queue.js'
+import { CALLER_LEFT, type RefusalError } from '../../protocol/refusal.js'
+import { type Caller, listenWhileWaiting } from '../access/caller.js'
+import type { ClientIdentity } from '../access/client-identity.js'
+import type { OpenCall, ServedClients } from '../served-clients.js'
+import { charged } from './call-step.js'
+import { queuedTimer } from './queued-timer.js'
+
+/** The part of the caller's time after which a refusal still reaches it. */
+const TIMEOUT_SHARE = 0.8
+/** gRPC needs up to 300 µs to end a call, later in the turn. */
+const STEPS_PER_ENDED_CALL = 4
+
+interface WaitingCall {
+  readonly leave: () => void
+  readonly stopListening: () => void
+  readonly timeout: Timer
+  readonly onFailed: (error: unknown) => void
+  responding: QueuedWork | undefined
+}
+
+/** A call that waits for the cluster, as long as its caller's deadline leaves time to refuse it. */
+export class TimedCall implements OpenCall {
+  readonly needsLeader = true
+  isBrief = true
+  readonly principal: ClientIdentity
+  readonly #connection: unknown
+  readonly #replyQueue: WorkQueue
+  /** Undefined when the call is over: a set that it has left can keep it until the next full collection, but not its request. */
+  #waiting: WaitingCall | undefined
+
+  /**
+   * `onFailed` is called once if the node can't serve the call, the caller leaves, the time is over, or `respond` fails; `late` returns
+   * the refusal for a call that has run out of time. Without a deadline the call waits `timeoutMs`. @throws RefusalError
+   */
+  constructor(
+    servedClients: ServedClients,
+    caller: Caller,
+    timeoutMs: number,
+    late: (waitedMs: number) => RefusalError,
+    onFailed: (error: unknown) => void,
+  ) {
+    this.principal = caller.principal
+    this.#connection = caller.connection
+    this.#replyQueue = servedClients.context.replyQueue
+    const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
+    this.#waiting = {
+      leave: servedClients.enter(this),
+      timeout: queuedTimer(servedClients.context, caller.connection, limitMs, () =>
+        this.refuse(late(limitMs)),
+      ),
+      stopListening: listenWhileWaiting(caller, () => this.refuse(CALLER_LEFT)),
+      onFailed,
+      responding: undefined,
+    }
+  }
+
+  /** From now on it waits as long as it takes. */
+  removeTimeout(): void {
+    this.#waiting?.timeout.cancel()
+  }
+
+  /**
+   * Ends the call in a step of its connection, unless it is refused before. So the queue measures `make`, which returns the encoded
+   * response. If that throws, the call fails.
+   */
+  respond(queue: WorkQueue, make: () => Buffer, onResponse: (response: Buffer) => void): void {
+    this.#endInStep(queue, ({ onFailed }) => {
+      queue.spend(STEPS_PER_ENDED_CALL)
+      try {
+        onResponse(charged(queue, make()))
+      } catch (error) {
+        onFailed(error)
+      }
+    })
+  }
+
+  /** As `respond`, for a handler that goes on to make a small response. That is an ordinary step of the reply queue. */
+  resume(action: () => void): void {
+    this.#endInStep(this.#replyQueue, action)
+  }
+
+  refuse(refusal: RefusalError): void {
+    const waiting = this.#waiting
+    if (waiting === undefined) return
+    this.end()
+    this.#replyQueue.spend(STEPS_PER_ENDED_CALL)
+    waiting.responding?.cancel()
+    waiting.onFailed(refusal)
+  }
+
+  /** The call has its response. */
+  end(): void {
+    const waiting = this.#waiting
+    this.#waiting = undefined
+    waiting?.timeout.cancel()
+    waiting?.stopListening()
+    waiting?.leave()
+  }
+
+  #endInStep(queue: WorkQueue, action: (waiting: WaitingCall) => void): void {
+    const waiting = this.#waiting
+    if (waiting === undefined) return
+    waiting.responding = queue.add(this.#connection, () => {
+      this.end()
+      action(waiting)
+      return false
+    })
+  }
+}

@@ -1,0 +1,245 @@
+import type { ClusterMember } from '../cluster/membership/directory.js'
+import type { Topology } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../protocol/refusal.js'
+import { type ClientIdentity, revocationOf } from './access/client-identity.js'
+import { NodeBuffer } from './admission/buffered-bytes.js'
+import { LeaderOutlook } from './admission/leader-outlook.js'
+import { API_LIMITS } from './admission/limits.js'
+import { OpenCalls } from './admission/open-calls.js'
+import { RequestRates } from './admission/request-rates.js'
+import type { ServiceContext } from './service-context.js'
+import { AttachedStream, type StreamParts } from './stream/attached-stream.js'
+import type { ClientStream } from './stream/client-stream.js'
+import { SessionStreams } from './stream/session-streams.js'
+import { TopologyUpdates } from './stream/topology-updates.js'
+
+/** After its ports have closed, a stopping node waits this long for the calls that are still in progress. */
+const LAST_CALLS_MS = 2_000
+const POLL_MS = 10
+
+/** A call in progress. */
+export interface OpenCall {
+  readonly principal: ClientIdentity
+  /** It needs a leader to continue. */
+  readonly needsLeader: boolean
+  /** It waits only for the log or the leader, so a stopping node completes it. */
+  readonly isBrief?: boolean
+  /** It goes on under a permission that was checked when it began. */
+  readonly isWatch?: boolean
+  /** A watch that has this checks its permission again by itself, and goes on. */
+  readonly onPolicyChanged?: () => void
+  refuse(refusal: RefusalError): void
+}
+
+/**
+ * The clients of one node: their streams and the calls that wait. It sends them the topology of the cluster, and sends them away when the
+ * node can't serve them. It decides nothing about locks.
+ */
+export class ServedClients {
+  readonly rates: RequestRates
+  /** Watches that the quota of a user did not allow. */
+  refusedWatches = 0
+  readonly #streamParts: StreamParts
+  readonly #streams: OpenCalls<AttachedStream>
+  readonly #calls: OpenCalls<OpenCall>
+  readonly #leaderOutlook: LeaderOutlook
+  readonly #topologyUpdates: TopologyUpdates
+  #policyRevision = 0
+  #phase: 'serving' | 'draining' | 'stopped' = 'serving'
+
+  constructor(readonly context: ServiceContext) {
+    const topology = (): Topology => this.#routes()
+    this.#streams = new OpenCalls(context.replyQueue)
+    this.#calls = new OpenCalls(context.replyQueue)
+    this.#topologyUpdates = new TopologyUpdates(this.#streams, context.replyQueue)
+    this.rates = new RequestRates(context)
+    const sessionStreams = new SessionStreams(context.replica.machine.hashSeed)
+    context.attachments.onEachSessionEvent((event) => sessionStreams.onEvent(event))
+    this.#streamParts = {
+      service: context,
+      topology,
+      sessionStreams,
+      rates: this.rates,
+      outgoing: new NodeBuffer(),
+      openingRefusal: () => this.#openingRefusal(),
+      onOver: (stream) => this.#streams.delete(stream),
+    }
+    this.#leaderOutlook = new LeaderOutlook(context, (refusal) =>
+      this.#calls.refuse(({ needsLeader }) => (needsLeader ? refusal : undefined)),
+    )
+  }
+
+  /** Watches that are open. */
+  get watches(): number {
+    return [...this.#calls].filter(({ isWatch }) => isWatch).length
+  }
+
+  /** Streams that are served. One that only waits for its refusal to be sent is not. */
+  get servedStreams(): number {
+    return [...this.#streams].filter(({ isGone }) => !isGone).length
+  }
+
+  /** False if this node has no leader, or has applied nothing of its term. It may then have missed changes of the access policy. */
+  get isUpToDate(): boolean {
+    const { status, hasAppliedTerm } = this.context.replica
+    return status.leader !== 0 && hasAppliedTerm
+  }
+
+  /** A call begins to wait, and may be refused from now on. Returns how to end that. @throws RefusalError */
+  enter(call: OpenCall): () => void {
+    const refusal =
+      this.refusalOf(call) ??
+      revocationOf(call.principal, this.context.replica.machine) ??
+      (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
+    if (refusal !== undefined) throw refusal
+    this.#calls.add(call)
+    return () => this.#calls.delete(call)
+  }
+
+  /** A client has opened a stream; its frames go to the result. `client.end` may be called from within. */
+  attach(client: ClientStream): AttachedStream {
+    const stream = new AttachedStream(this.#streamParts, client)
+    this.#streams.add(stream)
+    const refusal = this.refusalOf({})
+    if (refusal !== undefined) stream.refuse(refusal)
+    else if (this.#streams.size > this.context.streamsMax) {
+      const message = `this node serves ${this.context.streamsMax} streams already; try another node`
+      stream.refuse(new RefusalError('BUSY', message))
+    }
+    return stream
+  }
+
+  topology(): Topology {
+    return this.#topologyOf(this.context.directory.members())
+  }
+
+  /**
+   * For clients, which may go to any of these nodes. A voter has shown that it has the log. At the address of a learner there may be
+   * anything, even another cluster that was started there by mistake.
+   */
+  #routes(): Topology {
+    return this.#topologyOf(this.context.directory.members().filter(({ isVoter }) => isVoter))
+  }
+
+  #topologyOf(members: readonly ClusterMember[]): Topology {
+    const { nodeId, replica, connected, foundingId } = this.context
+    const peers = connected()
+    return {
+      leaderId: replica.status.leader,
+      foundingId: foundingId() || undefined,
+      members: members.map(({ id, client, peer }) => ({
+        id,
+        clientAddress: client,
+        peerAddress: peer,
+        connected: id === nodeId || peers.has(id),
+      })),
+    }
+  }
+
+  /** There is another leader, or it is ready now, or there is none. */
+  onStatus(): void {
+    this.#leaderOutlook.onStatus()
+    this.#topologyUpdates.send(this.#routes())
+  }
+
+  /** The members or their addresses have changed. A node that is no longer a member sends its clients away. */
+  onMembers(): void {
+    this.onStatus()
+    const { clock, directory, nodeId } = this.context
+    // The call that removed this node is answered first: that takes a promise, and so the end of this turn.
+    clock.after(0, () => {
+      if (!directory.isMember) this.#refuseAll(notMemberRefusal(nodeId))
+    })
+  }
+
+  /**
+   * If the access policy has changed, the permission of each watch is checked again, and clients
+   * whose token was revoked are refused.
+   */
+  onApplied(): void {
+    const { machine } = this.context.replica
+    if (machine.access.revision === this.#policyRevision) return
+    this.#policyRevision = machine.access.revision
+    const changed = new RefusalError('NO_LEADER', 'the access policy has changed; repeat the request')
+    this.#calls.refuse(({ principal, isWatch = false, onPolicyChanged }) => {
+      onPolicyChanged?.()
+      return revocationOf(principal, machine) ?? (isWatch && !onPolicyChanged ? changed : undefined)
+    })
+    this.#refuseStreams(({ principal }) => revocationOf(principal, machine))
+  }
+
+  /** This node has installed a snapshot: what its clients wait for may have taken effect unseen, so they repeat their requests. */
+  onRestored(): void {
+    this.#refuseAll(
+      new RefusalError('NO_LEADER', 'this node has caught up by a snapshot; repeat the request'),
+    )
+  }
+
+  /** Resolves when all streams have left, as clients do when another node leads; or after this time. */
+  untilDrained(withinMs: number): Promise<void> {
+    return this.#untilEmpty(this.#streams, withinMs)
+  }
+
+  /**
+   * An orderly stop. Streams and calls that wait are sent to another node at once, and all other calls are completed. New
+   * ones are accepted until the ports have closed, because one command of an adapter takes several calls.
+   */
+  async drain(closePorts: () => Promise<void>): Promise<void> {
+    const refusal = stoppingRefusal()
+    this.#phase = 'draining'
+    this.#refuseStreams(() => refusal)
+    this.#calls.refuse(({ isBrief }) => (isBrief ? undefined : refusal))
+    await closePorts()
+    this.#phase = 'stopped'
+    await this.#untilEmpty(this.#calls, LAST_CALLS_MS)
+    this.stop()
+  }
+
+  /** Sends all clients to another node. */
+  stop(): void {
+    this.#phase = 'stopped'
+    this.#leaderOutlook.stop()
+    this.#refuseAll(stoppingRefusal())
+  }
+
+  /** Why this node does not serve such a call now; undefined if it does. */
+  refusalOf({ isBrief }: Pick<OpenCall, 'isBrief'>): RefusalError | undefined {
+    if (this.#phase === 'stopped' || (this.#phase === 'draining' && !isBrief)) return stoppingRefusal()
+    const { directory, nodeId } = this.context
+    return directory.isMember ? undefined : notMemberRefusal(nodeId)
+  }
+
+  async #untilEmpty(open: { readonly size: number }, withinMs: number): Promise<void> {
+    const { clock } = this.context
+    for (const endMs = clock.nowMs() + withinMs; open.size > 0 && clock.nowMs() < endMs; )
+      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve))
+  }
+
+  #openingRefusal(): RefusalError | undefined {
+    const max = Math.floor(this.context.streamsMax * API_LIMITS.openingStreamsShare)
+    if (this.#streams.size <= max) return undefined
+    return new RefusalError(
+      'BUSY',
+      `this node serves ${max} streams, and opens no further session; try another node`,
+    )
+  }
+
+  #refuseAll(refusal: RefusalError): void {
+    this.#refuseStreams(() => refusal)
+    this.#calls.refuse(() => refusal)
+  }
+
+  /** They process no request from now on. */
+  #refuseStreams(refusalOf: (stream: AttachedStream) => RefusalError | undefined): void {
+    for (const stream of this.#streams.refuse(refusalOf)) stream.halt()
+  }
+}
+
+function stoppingRefusal(): RefusalError {
+  return new RefusalError('STOPPING', 'this node is stopping; repeat the request at another node')
+}
+
+function notMemberRefusal(node: number): RefusalError {
+  const message = `node ${node} is not a member of the cluster, as far as it knows; repeat the request at another node`
+  return new RefusalError('NO_LEADER', message)
+}

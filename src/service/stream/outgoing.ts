@@ -1,0 +1,168 @@
+import { Fifo } from '../../collections/fifo.js'
+import { LinearHashMap } from '../../collections/linear-hash-map.js'
+import {
+  AttachResponse,
+  type ClaimNotice,
+  type NumberedReply,
+  SessionEndReason,
+  type Topology,
+  type Welcome,
+} from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { OperationResult } from '../../protocol/operations.js'
+import type { StreamBuffer } from '../admission/buffered-bytes.js'
+
+/** A frame with more than this is full: it takes a fraction of a millisecond to encode. */
+const FRAME_BYTES = 128 * 1024
+/** What a reply or a notice takes in memory, in addition to its texts. */
+const REST_BYTES = 128
+/** Half of the claims that a session may have. */
+const NOTICES_MAX = 65_536
+const EMPTY: AttachResponse = {
+  welcome: undefined,
+  replies: [],
+  topology: undefined,
+  sessionEnded: undefined,
+  notices: [],
+}
+
+/** The newest notice of a kind and token replaces the one before it. Not a Map: those of many streams could grow in one turn. */
+interface UnsentNotices {
+  /** In the order in which they are sent. */
+  readonly keys: Fifo<string>
+  readonly byKey: LinearHashMap<ClaimNotice>
+}
+
+/**
+ * What is still to be sent to one client. It is encoded a frame at a time, when the frame before has been written: until then it is mostly
+ * text that the machine has in memory anyway.
+ *
+ * Replies come before notices: if a claim was granted and lost in one turn, the grant is sent first.
+ */
+export class Outgoing {
+  readonly #buffer: StreamBuffer
+  #replies = new Fifo<NumberedReply>()
+  readonly #hashSeed: number
+  /** Undefined while there are none, as on most streams. */
+  #notices: UnsentNotices | undefined
+  #welcome: Welcome | undefined
+  #topology: Uint8Array | undefined
+
+  /** `hashSeed`: see `LinearHashMap`. */
+  constructor(buffer: StreamBuffer, hashSeed: number) {
+    this.#buffer = buffer
+    this.#hashSeed = hashSeed
+  }
+
+  get isEmpty(): boolean {
+    const { first } = this.#replies
+    const isIdle = this.#welcome === undefined && this.#topology === undefined
+    return first === undefined && isIdle && this.#notices === undefined
+  }
+
+  /** Unlike replies, notices are caused by others, and still come when the requests of the client are no longer read. */
+  get hasRoomForNotice(): boolean {
+    return (this.#notices?.byKey.size ?? 0) < NOTICES_MAX && !this.#buffer.isOverflowing
+  }
+
+  /** Sent before everything else. */
+  welcome(welcome: Welcome): void {
+    this.#welcome = welcome
+  }
+
+  reply(reply: NumberedReply): void {
+    this.#replies.push(reply)
+    this.#buffer.bytes += bytesOf(reply.result)
+  }
+
+  notice(notice: ClaimNotice): void {
+    const key = `${notice.kind} ${notice.token}`
+    this.#notices ??= { keys: new Fifo(), byKey: new LinearHashMap(this.#hashSeed) }
+    const { keys, byKey } = this.#notices
+    const before = byKey.get(key)
+    byKey.set(key, notice)
+    if (before === undefined) keys.push(key)
+    this.#buffer.bytes += bytesOfNotice(notice) - (before === undefined ? 0 : bytesOfNotice(before))
+  }
+
+  /** A frame that `topologyFrame` has encoded. It replaces one that has yet to be sent. */
+  topology(frame: Uint8Array): void {
+    this.#topology = frame
+  }
+
+  /** Undefined if there is nothing to send. */
+  nextFrame(): Uint8Array | undefined {
+    if (this.isEmpty) return undefined
+    const welcome = this.#welcome
+    this.#welcome = undefined
+    if (welcome !== undefined) return AttachResponse.encode({ ...EMPTY, welcome }).finish()
+    const bytesBefore = this.#buffer.bytes
+    const isFull = (): boolean => bytesBefore - this.#buffer.bytes > FRAME_BYTES
+    const replies = this.#takeReplies(isFull)
+    const notices = this.#takeNotices(isFull)
+    const frame = AttachResponse.encode({ ...EMPTY, replies, notices }).finish()
+    const topology = this.#topology
+    if (topology === undefined || isFull()) return frame
+    this.#topology = undefined
+    // Two encoded messages in a row are the encoding of both together.
+    return frame.length === 0 ? topology : Buffer.concat([frame, topology])
+  }
+
+  clear(): void {
+    this.#replies = new Fifo()
+    this.#notices = undefined
+    this.#topology = undefined
+    this.#buffer.bytes = 0
+  }
+
+  #takeReplies(isFull: () => boolean): NumberedReply[] {
+    const replies: NumberedReply[] = []
+    while (!isFull()) {
+      const reply = this.#replies.shift()
+      if (reply === undefined) break
+      this.#buffer.bytes -= bytesOf(reply.result)
+      replies.push(reply)
+    }
+    return replies
+  }
+
+  #takeNotices(isFull: () => boolean): ClaimNotice[] {
+    const notices: ClaimNotice[] = []
+    while (this.#notices !== undefined && !isFull()) {
+      const { keys, byKey } = this.#notices
+      const key = keys.shift()!
+      const notice = byKey.get(key)!
+      byKey.delete(key)
+      if (byKey.size === 0) this.#notices = undefined
+      this.#buffer.bytes -= bytesOfNotice(notice)
+      notices.push(notice)
+    }
+    return notices
+  }
+}
+
+/** Encoded once for all streams of a node. */
+export function topologyFrame(topology: Topology): Uint8Array {
+  return AttachResponse.encode({ ...EMPTY, topology }).finish()
+}
+
+export function sessionEndedFrame(reason: 'expired' | 'closed'): Uint8Array {
+  const sessionEnded = { reason: reason === 'expired' ? SessionEndReason.EXPIRED : SessionEndReason.CLOSED }
+  return AttachResponse.encode({ ...EMPTY, sessionEnded }).finish()
+}
+
+function bytesOf(result: OperationResult | undefined): number {
+  switch (result?.$case) {
+    case 'acquire': {
+      const { permitNumbers, storedResult } = result.value
+      return REST_BYTES + 8 * permitNumbers.length + (storedResult?.data.length ?? 0)
+    }
+    case 'refusal':
+      return REST_BYTES + result.value.message.length
+    default:
+      return REST_BYTES
+  }
+}
+
+function bytesOfNotice({ note }: ClaimNotice): number {
+  return REST_BYTES + note.length
+}

@@ -1,0 +1,54 @@
+import { LinkedList } from '../../collections/linked-list.js'
+import { PagedMap } from '../../collections/paged-map.js'
+import type { ClaimId } from '../../machine/commands/command.js'
+import type { PendingRequest } from '../requests/pending-request.js'
+
+/** The requests of a stream that have no reply yet. Not in Sets: one log entry could make those of all streams grow. */
+export class StreamRequests {
+  readonly #all = new LinkedList<PendingRequest>()
+  /** The claims that wait in a queue, by slot. Undefined until one does, as on most streams. */
+  #queued: PagedMap<ClaimId> | undefined
+  #renewals = 0
+
+  get size(): number {
+    return this.#all.size
+  }
+
+  /** The number of those that don't wait in a queue. */
+  get inProgress(): number {
+    return this.#all.size - (this.#queued?.size ?? 0)
+  }
+
+  get renewals(): number {
+    return this.#renewals
+  }
+
+  get oldest(): PendingRequest | undefined {
+    return this.#all.oldest
+  }
+
+  add(request: PendingRequest): void {
+    this.#all.append(request)
+    if (request.operation === 'keepAlive') this.#renewals++
+  }
+
+  /** If it is a copy of a request that waits already, it is dropped: one reply is enough. */
+  onQueued(request: PendingRequest, claim: ClaimId): void {
+    this.#queued ??= new PagedMap()
+    if (this.#queued.get(request.slot) !== claim) return this.#queued.set(request.slot, claim)
+    request.leave()
+    this.#unlink(request)
+  }
+
+  remove(request: PendingRequest): void {
+    const { slot, claim } = request
+    if (claim !== undefined && this.#queued?.get(slot) === claim) this.#queued.delete(slot)
+    this.#unlink(request)
+  }
+
+  #unlink(request: PendingRequest): void {
+    if (!this.#all.has(request)) return
+    this.#all.remove(request)
+    if (request.operation === 'keepAlive') this.#renewals--
+  }
+}
