@@ -7,7 +7,7 @@ import type { Deployment, LockService } from '../system.js'
 import { deploymentOf, lockkeeper } from './lockkeeper.js'
 
 /** Where Debian installs the sources of Go libraries. */
-export const GO_ENVIRONMENT = { GO111MODULE: 'off', GOPATH: '/usr/share/gocode' }
+const GO_ENVIRONMENT = { GO111MODULE: 'off', GOPATH: '/usr/share/gocode' }
 
 export const etcd: LockService = {
   packages: ['etcd-server', 'golang-go', 'golang-etcd-server-dev'],
