@@ -167,7 +167,7 @@ async function openPorts(
     random,
     disk,
     identity: await IdentityFile.open(data, disk.identity.disk),
-    directoryCheck: await DirectoryCheck.of(data),
+    directoryCheck: await DirectoryCheck.of(data, disk.log),
     freeDiskBytes: () => freeBytes(data),
     heap: new Heap(),
     transport,

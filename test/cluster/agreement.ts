@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import type { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
-import { openLevelLog } from '../../src/storage/log/index.js'
+import { openLog } from '../../src/storage/log/index.js'
 import { eventually } from './eventually.js'
 
 const SOON_MS = 10_000
@@ -27,7 +27,7 @@ export async function assertSameLogs(cluster: LocalCluster): Promise<void> {
   const logs = await Promise.all(
     cluster.nodes.map(async ({ id }) => {
       const identity = { clusterId: 'local', nodeId: id }
-      const { log: store } = await openLevelLog(cluster.dataDirectory(id), identity)
+      const { log: store } = await openLog(cluster.dataDirectory(id), identity)
       const { entries } = await store.load()
       await store.close()
       return entries

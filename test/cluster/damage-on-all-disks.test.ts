@@ -6,7 +6,7 @@ import { connect, type Lock } from '../../src/client/index.js'
 import { effort, soakTest } from '../soak.js'
 import { agree } from './agreement.js'
 import { runCli } from './cli.js'
-import { flipByteOf, flipByteOfCheckpoint, flipByteOfLog, flipBytesOfTable, zeroTailOfLog } from './damage.js'
+import { flipByteOf, flipByteOfCheckpoint, flipByteOfLog, zeroTailOfLog } from './damage.js'
 import { eventually } from './eventually.js'
 import { assertHeld, hold } from './held-locks.js'
 import { assertNothingLost, Load } from './load.js'
@@ -78,7 +78,7 @@ function endLost(_: readonly string[], directory: string): Promise<void> {
 }
 
 soakTest(
-  'a checkpoint, a table and a log damaged on one node each, under load, are restored from each other (fault 31)',
+  'a checkpoint and two records damaged on one node each, under load, are restored from each other (fault 31)',
   {
     timeout: 240_000,
   },
@@ -87,11 +87,12 @@ soakTest(
     await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
     const held = await hold(keeper, HELD)
     await using load = await Load.start(cluster, [], TTL_MS)
-    const damages = [flipByteOfCheckpoint, flipBytesOfTable, flipByteOfLog]
+    const damages = [
+      flipByteOfCheckpoint,
+      (directory: string) => flipByteOfLog(directory, 0.9),
+      flipByteOfLog,
+    ]
     await churn(keeper, MIB_BEYOND)
-    // LevelDB makes a table of its log when it is opened.
-    await cluster.node(2).stop()
-    await cluster.node(2).start()
     await load.progress()
     await Promise.all(cluster.nodes.map((node) => node.kill()))
     for (const [k, damage] of damages.entries()) await damage(cluster.dataDirectory(k + 1))

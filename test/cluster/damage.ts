@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Segment } from '../../src/storage/log/segment.js'
 
-/** In the log of LevelDB, which contains the newest data uncompressed. */
+/** Flips the first occurrence of the text in the log. */
 export async function flipByteOf(text: string, directory: string): Promise<void> {
-  const { path, bytes } = await largest(directory, '.log')
-  const at = bytes.indexOf(text)
-  assert.ok(at >= 0, `${text} is in ${path}`)
-  await flip(path, bytes, at)
+  const found = (await segmentsIn(directory)).find(({ bytes }) => bytes.includes(text))
+  assert.ok(found, `${text} is in the log of ${directory}`)
+  await flip(found.path, found.bytes, found.bytes.indexOf(text))
 }
 
 /** In the middle of the file. */
@@ -16,43 +16,52 @@ export async function flipByteOfFile(path: string): Promise<void> {
   await flip(path, bytes, bytes.length >> 1)
 }
 
-/** In the middle of the newest log. */
-export async function flipByteOfLog(directory: string): Promise<void> {
-  const { path, bytes } = await largest(directory, '.log')
-  await flip(path, bytes, bytes.length >> 1)
-}
-
-/** Several bytes, because one alone may make no difference: tables are compressed. */
-export async function flipBytesOfTable(directory: string): Promise<void> {
-  const { path, bytes } = await largest(directory, '.ldb')
-  await flip(path, bytes, bytes.length >> 1, 64)
+/** Flips a byte of the record that comes after this share of all records. */
+export async function flipByteOfLog(directory: string, share = 0.5): Promise<void> {
+  const records = await recordsOfLog(directory)
+  const { path, bytes, at } = records[Math.floor(share * (records.length - 1))]!
+  await flip(path, bytes, at + 20)
 }
 
 /** In the middle of the newest checkpoint. */
 export async function flipByteOfCheckpoint(directory: string): Promise<void> {
   const [records] = (await readdir(directory)).filter((name) => name.startsWith('records-'))
-  const { path, bytes } = await largest(directory, '', records)
+  const { path, bytes } = await largest(join(directory, records!))
   await flip(path, bytes, bytes.length >> 1)
 }
 
-/** The second half of the newest log reads as zeros. */
+/** The second half of the records reads as zeros. */
 export async function zeroTailOfLog(directory: string): Promise<void> {
-  const { path, bytes } = await largest(directory, '.log')
-  await writeFile(path, bytes.fill(0, bytes.length >> 1))
+  const records = await recordsOfLog(directory)
+  const lost = records.slice(records.length >> 1)
+  for (const [k, { path, bytes, at }] of lost.entries())
+    if (path !== lost[k - 1]?.path) await writeFile(path, bytes.fill(0, at))
 }
 
-async function largest(
-  directory: string,
-  extension: string,
-  database = 'db',
-): Promise<{ path: string; bytes: Buffer }> {
-  const names = (await readdir(join(directory, database))).filter((name) => name.endsWith(extension))
-  const paths = names.map((name) => join(directory, database, name))
+/** Where each record begins, oldest first. */
+export async function recordsOfLog(directory: string) {
+  return (await segmentsIn(directory)).flatMap(({ path, bytes, marker }) => {
+    const records = []
+    for (let at = bytes.indexOf(marker); at >= 0; at = bytes.indexOf(marker, at + 1))
+      records.push({ path, bytes, at })
+    return records
+  })
+}
+
+export async function segmentsIn(directory: string) {
+  const segments = await Segment.list(join(directory, 'db'))
+  return await Promise.all(
+    segments.map(async ({ path, marker }) => ({ path, marker, bytes: await readFile(path) })),
+  )
+}
+
+async function largest(location: string): Promise<{ path: string; bytes: Buffer }> {
+  const paths = (await readdir(location)).map((name) => join(location, name))
   const files = await Promise.all(paths.map(async (path) => ({ path, bytes: await readFile(path) })))
   return files.reduce((most, file) => (file.bytes.length > most.bytes.length ? file : most))
 }
 
-async function flip(path: string, bytes: Buffer, at: number, count = 1): Promise<void> {
-  for (let k = at; k < at + count; k++) bytes[k]! ^= 1
+async function flip(path: string, bytes: Buffer, at: number): Promise<void> {
+  bytes[at]! ^= 1
   await writeFile(path, bytes)
 }

@@ -107,10 +107,10 @@ test('a node whose disk is completely full stops with an error, and follows agai
   assert.deepEqual(await ended, { code: EXIT_FATAL, signal: null })
   assert.match(
     node.output(),
-    /stopped itself: the disk failed .*No space left.*check the disk and its free space/,
+    /stopped itself: the disk failed .*[Nn]o space left.*check the disk and its free space/,
   )
   // It can't start either.
-  await assert.rejects(node.start(), /can't be used .*No space left on device.*: make room on its disk/)
+  await assert.rejects(node.start(), /can't be used .*[Nn]o space left on device.*: make room on its disk/)
 
   await disk.makeRoom()
   await node.start()

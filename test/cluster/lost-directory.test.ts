@@ -34,12 +34,12 @@ const LOSSES: readonly [what: string, loss: (directory: string) => Promise<void>
     /write-counter has been removed since/,
   ],
   [
-    'loses the log of its database',
+    'loses its segments',
     async (directory) => {
-      const names = (await readdir(join(directory, 'db'))).filter((name) => name.endsWith('.log'))
+      const names = (await readdir(join(directory, 'db'))).filter((name) => name.endsWith('.segment'))
       for (const name of names) await rm(join(directory, 'db', name))
     },
-    /db\/\*\.log has been removed since/,
+    /\.segment has been removed since/,
   ],
   [
     'loses the files of its database',

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -8,6 +8,7 @@ import { openNodeDisk, RecoverableDisk } from '../../src/storage/node-disk/index
 import { writeCheckpoint } from '../suites/checkpoint.js'
 import { run, startAt, write } from '../suites/log-store-suite.js'
 import { put, recover } from '../suites/node-disk-suite.js'
+import { flipByteOf } from './damage.js'
 import { NO_POWER_DISKS, PowerDisk } from './mounts.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1, disk: 77 }
@@ -41,7 +42,7 @@ async function restoreAndCut(root: string): Promise<void> {
   await cp(directory, join(root, 'peer'), { recursive: true, filter: (path) => !path.endsWith('lost+found') })
   const peer = await openNodeDisk(join(root, 'peer'), IDENTITY)
   const held = await recover(peer)
-  await damage(join(directory, 'db'))
+  await flipByteOf(LOST, directory)
 
   const recoverable = await RecoverableDisk.open(directory)
   await restoreDisk({ data: directory, clusterId: 'blue', id: 1 }, recoverable, [peer])
@@ -57,12 +58,4 @@ async function restoreAndCut(root: string): Promise<void> {
     [hardState, held.checkpoint, held.records],
   )
   assert.deepEqual(found.entries, held.entries.slice(20))
-}
-
-/** In the log of LevelDB. */
-async function damage(database: string): Promise<void> {
-  const name = (await readdir(database)).find((each) => each.endsWith('.log'))!
-  const bytes = await readFile(join(database, name))
-  bytes[bytes.indexOf(LOST)]! ^= 1
-  await writeFile(join(database, name), bytes)
 }

@@ -22,7 +22,7 @@ type Damage = (directory: string, cluster: LocalCluster) => Promise<void>
 
 const LOSSES: readonly [what: string, damage: Damage, says: RegExp][] = [
   ['its directory is empty', empty, /the cluster knows this node on another disk/],
-  ['a byte has changed', flipByteOfLog, /the log on disk is damaged at key/],
+  ['a byte has changed', (directory) => flipByteOfLog(directory), /the log on disk is damaged: write/],
   ['its end reads as zeros', zeroTailOfLog, /the log on disk is damaged at key/],
   ['its database is an earlier copy', rollBack, /the newest one found is write \d+: later writes are lost/],
   ['its directory is empty again', empty, /the cluster knows this node on another disk/],
@@ -45,7 +45,10 @@ test('a node that has lost acknowledged data is rebuilt while the cluster serves
   await using load = await Load.start(cluster, [cluster.node(1), cluster.node(2)])
   for (const [k, [what, damage, says]] of LOSSES.entries()) {
     await load.progress()
-    await cp(directory, join(cluster.directory, 'earlier'), { recursive: true, force: true })
+    // The running node may rename an unfinished file at any moment.
+    const filter = (path: string): boolean => !path.endsWith('.unfinished')
+    if (damage === rollBack)
+      await cp(directory, join(cluster.directory, 'earlier'), { recursive: true, filter })
     await load.progress()
     await node.kill()
     await damage(directory, cluster)

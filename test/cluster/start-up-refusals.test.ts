@@ -10,11 +10,11 @@ import { connect } from '../../src/client/index.js'
 import { parseAddress } from '../../src/platform/net/address.js'
 import { IDENTITY_FILE, IdentityFile } from '../../src/storage/node-disk/identity-file.js'
 import { runCli } from './cli.js'
-import { flipByteOf, flipByteOfCheckpoint, flipByteOfFile, flipBytesOfTable } from './damage.js'
+import { flipByteOf, flipByteOfCheckpoint, flipByteOfFile, flipByteOfLog } from './damage.js'
 
 const LOCKS = 1_000
 const LOCKS_AT_ONCE = 50
-const DAMAGED = /the log on disk is damaged at key '.*': .*this node must not vote/
+const DAMAGED = /the log on disk is damaged( at key '.*')?: .*this node must not vote/
 
 function nameOf(k: number): string {
   return `stored/${String(k).padStart(6, '0')}`
@@ -155,11 +155,11 @@ describe('a node that cannot start says why, and what to do, if', { timeout: 120
     assert.match(stderr, /the file 'identity' is damaged/)
   })
 
-  it('it has no peers, and some bytes have changed in a table, and in the checkpoint with the same data', async () => {
+  it('it has no peers, and a byte has changed in the log, and in the checkpoint with the same data', async () => {
     await cluster.node(1).start()
     await cluster.node(1).stop()
     const { code, stderr } = await startDamaged(async (directory) => {
-      await flipBytesOfTable(directory)
+      await flipByteOfLog(directory)
       await flipByteOfCheckpoint(directory)
     }, cluster.dataDirectory(1))
     assert.equal(code, EXIT.fatal, stderr)

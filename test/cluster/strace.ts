@@ -3,8 +3,8 @@ import { reaper } from '../../src/cli/local-cluster/reaper.js'
 import { within } from './eventually.js'
 
 const ATTACH_MS_MAX = 10_000
-/** The system calls that make written bytes durable. */
-const SYNCS = 'fdatasync,fsync,msync,sync_file_range'
+/** The system calls that make written bytes durable. The log is opened with O_DSYNC, and written with `pwritev`. */
+const SYNCS = 'fdatasync,fsync,msync,sync_file_range,pwritev'
 /** Longer than any test. */
 const FOR_EVER_US = 3_600 * 1_000_000
 

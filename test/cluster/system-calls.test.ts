@@ -12,7 +12,7 @@ const ROUNDS = 100
  * on the scheduler or the garbage collector are not counted.
  */
 const BUDGETS = [
-  { calls: 'fdatasync|fsync', perRound: 2.5, perSecond: 15 },
+  { calls: 'fdatasync|fsync|pwritev', perRound: 2.5, perSecond: 15 },
   { calls: 'write|writev|pwrite64', perRound: 22, perSecond: 100 },
   { calls: 'read|readv', perRound: 14, perSecond: 100 },
 ]

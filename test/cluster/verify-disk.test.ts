@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
+import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { EXIT } from '../../src/cli/exit-codes.js'
@@ -7,6 +7,7 @@ import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
 import { openReadOnlyCopy } from '../../src/storage/node-disk/index.js'
 import { runCli } from './cli.js'
+import { flipByteOf } from './damage.js'
 
 const LOCKS = 100
 
@@ -50,7 +51,7 @@ describe('lockkeeper verify, on the data of a real node,', { timeout: 120_000 },
     await flipByteOf('held/50', copy)
     const { code, stdout, stderr } = await runCli(['verify', '--data', copy, '--json'])
     assert.equal(code, EXIT.damaged, stderr)
-    assert.match(stderr, /damaged is damaged: the log on disk is damaged at key '.*': .*must not vote/)
+    assert.match(stderr, /damaged is damaged: the log on disk is damaged( at key '.*')?: .*must not vote/)
     assert.equal(JSON.parse(stdout).sound, false)
   })
 
@@ -80,16 +81,3 @@ describe('lockkeeper verify, on the data of a real node,', { timeout: 120_000 },
     assert.ok((await keeper.withLock('after', async ({ token }) => token)) > lastToken)
   })
 })
-
-/** In the log of LevelDB, which contains the newest data uncompressed. */
-async function flipByteOf(text: string, directory: string): Promise<void> {
-  for (const name of await readdir(join(directory, 'db'))) {
-    const path = join(directory, 'db', name)
-    const bytes = await readFile(path)
-    const at = bytes.indexOf(text)
-    if (!name.endsWith('.log') || at < 0) continue
-    bytes[at]! ^= 1
-    return await writeFile(path, bytes)
-  }
-  assert.fail(`${text} is in no log in ${directory}`)
-}

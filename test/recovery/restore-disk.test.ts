@@ -10,6 +10,7 @@ import { DamagedLogError, DamagedRecordsError } from '../../src/replica/ports/di
 import type { IntactParts } from '../../src/replica/ports/node-disk.js'
 import { ForeignDataError } from '../../src/storage/leveldb/errors.js'
 import { type LevelNodeDisk, openNodeDisk, RecoverableDisk } from '../../src/storage/node-disk/index.js'
+import { flipByteOf } from '../cluster/damage.js'
 import { writeCheckpoint } from '../suites/checkpoint.js'
 import { run, startAt, write } from '../suites/log-store-suite.js'
 import { put, type Recovered, recover } from '../suites/node-disk-suite.js'
@@ -46,7 +47,7 @@ describe('restoring a damaged disk', () => {
 
   afterEach(() => rm(directory, { recursive: true }))
 
-  /** Checkpoints, a table, a truncation, and a log file of LevelDB with several blocks after them. */
+  /** Checkpoints, a restart, a compaction and a truncation, in several segments. */
   async function fill(at: string): Promise<void> {
     let disk = await openNodeDisk(at, IDENTITY)
     await recover(disk)
@@ -147,20 +148,20 @@ describe('restoring a damaged disk', () => {
 
   it('needs no peer if only a truncated entry is damaged', async () => {
     // In a write that a later one truncated: entry 239 of term 6.
-    await flip(Buffer.from('239 239 239'))
+    await flipByteOf('239 239 239', directory)
     await assert.rejects(loaded(), DamagedLogError)
     await restore([])
     await assertRestored('alone')
   })
 
   it('changes nothing if the last write is lost', async () => {
-    await flip(Buffer.from(`${LAST}`), 'last')
+    await flipByteOf(`payload ${LAST}`, directory)
     await assert.rejects(restore(), /the last write of this node is lost/)
   })
 
   it('changes nothing if the last write is lost, although an old write counter does not include it', async () => {
-    await flip(Buffer.from(`${LAST}`), 'last')
-    await flip(Buffer.from('200 200 200'))
+    await flipByteOf(`payload ${LAST}`, directory)
+    await flipByteOf('200 200 200', directory)
     await writeFile(join(directory, 'write-counter'), await earlyWriteCounter())
     await assert.rejects(restore(), /the last write of this node is lost/)
   })
@@ -179,18 +180,18 @@ describe('restoring a damaged disk', () => {
   })
 
   it('changes nothing if no node has what is lost', async () => {
-    await flip(Buffer.from('230 230 230'))
+    await flipByteOf('230 230 230', directory)
     await assert.rejects(restore([]), /no node that responds has entry 230 of term 6/)
   })
 
   it('changes nothing if the disk belongs to another node or cluster', async () => {
-    await flip(Buffer.from('230 230 230'))
+    await flipByteOf('230 230 230', directory)
     await assert.rejects(restore([peer], { clusterId: 'red', id: 1 }), ForeignDataError)
     await assert.rejects(restore([peer], { clusterId: 'blue', id: 2 }), ForeignDataError)
   })
 
   it('is finished by the next start after a crash at any moment of the replacement (fault 19)', async () => {
-    await flip(Buffer.from('230 230 230'))
+    await flipByteOf('230 230 230', directory)
     const damaged = join(root, 'damaged')
     await cp(directory, damaged, { recursive: true })
     await restore()
@@ -227,7 +228,7 @@ describe('restoring a damaged disk', () => {
   }
 
   it('can be repeated after a crash before the replacement', async () => {
-    await flip(Buffer.from('230 230 230'))
+    await flipByteOf('230 230 230', directory)
     await cp(join(root, 'peer'), join(directory, 'unfinished'), { recursive: true })
     await assert.rejects(loaded(), DamagedLogError)
     await restore()
@@ -250,17 +251,6 @@ describe('restoring a damaged disk', () => {
     await restore()
     await assertRestored('the second time')
   })
-
-  /** In the log of LevelDB. */
-  async function flip(text: Buffer, which: 'first' | 'last' = 'first'): Promise<void> {
-    const name = (await readdir(join(directory, 'db'))).find((each) => each.endsWith('.log'))!
-    const path = join(directory, 'db', name)
-    const bytes = await readFile(path)
-    const at = which === 'first' ? bytes.indexOf(text) : bytes.lastIndexOf(text)
-    assert.ok(at > 0)
-    bytes[at]! ^= 1
-    await writeFile(path, bytes)
-  }
 
   /** Of a disk without any write. */
   async function earlyWriteCounter(): Promise<Buffer> {

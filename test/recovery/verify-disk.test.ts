@@ -14,6 +14,7 @@ import { encodeCommands, encodePayload } from '../../src/replica/payload.js'
 import type { NodeDisk } from '../../src/replica/ports/node-disk.js'
 import { encodeChange } from '../../src/replica/record-codec.js'
 import { openNodeDisk } from '../../src/storage/node-disk/index.js'
+import { flipByteOfLog } from '../cluster/damage.js'
 import { acquire as claim } from '../machine/commands.js'
 import { writeCheckpoint } from '../suites/checkpoint.js'
 import { startAt, write } from '../suites/log-store-suite.js'
@@ -155,16 +156,9 @@ describe('the disk of a stopped node', () => {
   })
 
   it('is not changed if it is damaged, either', async () => {
-    const path = join(
-      directory,
-      'db',
-      (await readdir(join(directory, 'db'))).find((name) => /\.log$/.test(name))!,
-    )
-    const bytes = await readFile(path)
-    bytes[bytes.length >> 1]! ^= 1
-    await writeFile(path, bytes)
+    await flipByteOfLog(directory)
     const before = await traces(directory)
-    await damaged(/log on disk is damaged at key .* must not vote/)
+    await damaged(/log on disk is damaged: write .* must not vote/)
     assert.deepEqual(await traces(directory), before)
   })
 

@@ -44,8 +44,8 @@ async function withDisk(directory, use) {
 }
 
 function asLater(key, value) {
-  value[0] = 3
-  value.writeUInt32BE(crc32(value.subarray(5), crc32(key, 3)), 1)
+  value[0] = 4
+  value.writeUInt32BE(crc32(value.subarray(5), crc32(key, 4)), 1)
   return value
 }
 
@@ -83,7 +83,7 @@ describe('data of a later version', () => {
     for (const change of [
       rewriteCounter,
       (directory) => rewrite(join(directory, 'db'), 'identity'),
-      (directory) => rewrite(join(directory, 'db'), 'hard-state'),
+      (directory) => rewrite(join(directory, 'db'), 'marker'),
       (directory) => rewrite(join(directory, 'records-1'), 'checkpoint'),
     ]) {
       const directory = await directoryWith()

@@ -31,6 +31,11 @@ const LOSSES: readonly [what: string, loss: (directory: string) => Promise<void>
     /db\/\*\.log has been removed/,
   ],
   [
+    'the segment that takes the writes is removed',
+    (directory) => removeAll(join(directory, 'db'), /^0+2-/),
+    /segment has been removed/,
+  ],
+  [
     'the manifest is removed',
     (directory) => removeAll(join(directory, 'db'), /^MANIFEST/),
     /db\/MANIFEST-\* has been removed/,
@@ -64,7 +69,7 @@ describe('the data directory of a running node', () => {
     disk = await openNodeDisk(directory, { clusterId: 'blue', nodeId: 1 })
     await disk.load(() => {})
     lost = undefined
-    stop = (await DirectoryCheck.of(directory)).watch(clock, (error) => {
+    stop = (await DirectoryCheck.of(directory, disk.log)).watch(clock, (error) => {
       lost = error
     })
   })

@@ -11,7 +11,7 @@ import { openRecords } from '../../src/storage/checkpoints/directories.js'
 import { rowKey } from '../../src/storage/checkpoints/format.js'
 import { LevelRecordStore } from '../../src/storage/checkpoints/index.js'
 import { LevelSnapshotSource } from '../../src/storage/checkpoints/snapshot.js'
-import { openLevelLog } from '../../src/storage/log/index.js'
+import { openLog } from '../../src/storage/log/index.js'
 import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { writeCheckpoint } from '../suites/checkpoint.js'
 import { run, startAt, write } from '../suites/log-store-suite.js'
@@ -33,7 +33,7 @@ describe('installing a snapshot', () => {
   afterEach(() => rm(root, { recursive: true }))
 
   it('leaves the old disk or the new one after each step (fault 19)', async () => {
-    const { log, generation } = await openLevelLog(directory, IDENTITY)
+    const { log, generation } = await openLog(directory, IDENTITY)
     const records = await LevelRecordStore.open(directory, generation)
     await log.load()
     const outcomes: Record<string, string> = {}

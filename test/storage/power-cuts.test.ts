@@ -75,6 +75,30 @@ describe('after a power cut', () => {
     }
   })
 
+  it('while segments are created, packed and removed, every acknowledged write is there', async () => {
+    const disk = await use(directory)
+    let acknowledged = 0
+    const appendUpTo = async (last: number): Promise<void> => {
+      for (; acknowledged < last; acknowledged++) {
+        const entries = run(acknowledged + 1, acknowledged + 1, 1)
+        await disk.log.write(write({ hardState: { term: 1, vote: 3 }, entries }))
+      }
+    }
+    await appendUpTo(15)
+    const work = async (): Promise<void> => {
+      await appendUpTo(36)
+      await writeCheckpoint(disk.records, startAt(35, 1), [put('a', 'x')])
+      await disk.log.compact(startAt(35, 1))
+      await open.pop()!.close()
+    }
+    const cuts = await powerCuts(directory, work, () => acknowledged)
+    assert.ok(
+      cuts.some(({ name }) => /rename to db.0+2-/.test(name)),
+      'a segment is packed',
+    )
+    for (const cut of cuts) assert.ok(found(await next(cut), cut).last >= cut.progress, cut.name)
+  })
+
   it('at any time, the write counter is at most a tenth of a second behind', async () => {
     const cuts = await powerCuts(directory, async () => {
       const disk = await use(directory)

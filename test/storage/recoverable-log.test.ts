@@ -3,13 +3,12 @@ import { copyFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
-import { openLevelLog, RecoverableLog } from '../../src/storage/log/index.js'
-import { run, write } from '../suites/log-store-suite.js'
-
-const IDENTITY = { clusterId: 'blue', nodeId: 1 }
+import { RecoverableLog } from '../../src/storage/log/index.js'
+import { run } from '../suites/log-store-suite.js'
+import { appendToOldLog } from './old-log.js'
 
 /** Faults 25, 31: a node continues as the same member only if its last write is known. */
-describe('a recoverable log in tables', () => {
+describe('a recoverable log of format 1 in tables', () => {
   let directory: string
   let older: string
   let newest: string
@@ -17,6 +16,7 @@ describe('a recoverable log in tables', () => {
   /** Tables, of which the newest has the last write. The write counter is behind by one, as after a power cut. */
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'recoverable-'))
+    await appendToOldLog(directory, [])
     await append(1)
     await copyFile(join(directory, 'write-counter'), join(directory, 'write-counter.earlier'))
     await append(2)
@@ -58,10 +58,7 @@ describe('a recoverable log in tables', () => {
 
   /** Opening the log makes a table of what was appended before. */
   async function append(term: number): Promise<void> {
-    const { log } = await openLevelLog(directory, IDENTITY)
-    await log.load()
-    if (term <= 2) await log.write(write({ hardState: { term, vote: 1 }, entries: run(term, term, term) }))
-    await log.close()
+    await appendToOldLog(directory, term <= 2 ? run(term, term, term) : [], term - 1)
   }
 
   /** As left by a crash in a compaction of older tables: it has a greater number, and older rows. */

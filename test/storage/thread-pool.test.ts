@@ -11,7 +11,7 @@ import { CHECKPOINT_KEY } from '../../src/storage/checkpoints/format.js'
 import { LevelRecordStore } from '../../src/storage/checkpoints/index.js'
 import { LevelSnapshotSource } from '../../src/storage/checkpoints/snapshot.js'
 import type { Database } from '../../src/storage/leveldb/database.js'
-import { openLevelLog } from '../../src/storage/log/index.js'
+import { openLog } from '../../src/storage/log/index.js'
 import { within } from '../cluster/eventually.js'
 import { writeCheckpoint } from '../suites/checkpoint.js'
 import { run, startAt, write } from '../suites/log-store-suite.js'
@@ -24,7 +24,7 @@ const SOON_MS = 20_000
 it('the log is written while many snapshots are in a read that does not end', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
   t.after(() => rm(directory, { recursive: true }))
-  const { log } = await openLevelLog(join(directory, 'data'), { clusterId: 'blue', nodeId: 1 })
+  const { log } = await openLog(join(directory, 'data'), { clusterId: 'blue', nodeId: 1 })
   await log.load()
   const { database, pipe } = await recordsBehindPipe(directory)
   const sources = await Promise.all(Array.from({ length: READERS }, () => LevelSnapshotSource.open(database)))

@@ -6,12 +6,12 @@ import { afterEach, beforeEach, describe, it } from 'node:test'
 import type { Write } from '../../raft/index.js'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
 import type { LogStore, RecoveredLog } from '../../src/replica/ports/log-store.js'
-import { openLevelLog } from '../../src/storage/log/index.js'
+import { openLog } from '../../src/storage/log/index.js'
 import { run, write } from '../suites/log-store-suite.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }
 
-/** Fault 26: the number of acknowledged writes is also kept outside LevelDB. */
+/** Fault 26: the number of acknowledged writes is also kept outside the log. */
 describe('a log and its write counter', () => {
   let directory: string
 
@@ -23,7 +23,7 @@ describe('a log and its write counter', () => {
   afterEach(() => rm(directory, { recursive: true }))
 
   async function onLog<T>(act: (log: LogStore, found: RecoveredLog) => Promise<T>): Promise<T> {
-    const { log } = await openLevelLog(directory, IDENTITY)
+    const { log } = await openLog(directory, IDENTITY)
     try {
       return await act(log, await log.load())
     } finally {
@@ -68,7 +68,7 @@ describe('a log and its write counter', () => {
     await append({ hardState: { term: 10, vote: 2 } })
     await rm(join(directory, 'db'), { recursive: true })
     await cp(join(directory, 'earlier'), join(directory, 'db'), { recursive: true })
-    await assert.rejects(load(), /acknowledged write 2, and the newest one found is write 1/)
+    await assert.rejects(load(), /acknowledged write 3, and the newest one found is write 2/)
   })
 
   it('are loaded when a power cut lost or tore the last note', async () => {

@@ -1,5 +1,5 @@
-import { existsSync, renameSync } from 'node:fs'
-import fs from 'node:fs/promises'
+import { constants, existsSync, renameSync } from 'node:fs'
+import fs, { type FileHandle } from 'node:fs/promises'
 import { createRequire, syncBuiltinESMExports } from 'node:module'
 import { basename, dirname, join, relative } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -13,11 +13,15 @@ export interface Cut {
   readonly directory: string
   /** The work was complete: its effects must be there. */
   readonly isAfterwards: boolean
+  /** What `progress` returned just before the cut. */
+  readonly progress: number
 }
 
 interface Rename {
   readonly from: string
   readonly to: string
+  /** The durable content of the segment that had this name. */
+  readonly replaced: Buffer | undefined
 }
 
 /** A value that was put without `sync`. LevelDB may lose it, and keep later ones. */
@@ -41,8 +45,12 @@ const CHAINED_BATCH: { _write(options: Options): Promise<void> } = createRequire
  * journal. LevelDB itself syncs its tables and manifests, and the part of its logs that is written with `sync`. Removals are
  * taken to be durable.
  */
-export async function powerCuts(directory: string, work: () => Promise<void>): Promise<Cut[]> {
-  const recorder = new Recorder(directory)
+export async function powerCuts(
+  directory: string,
+  work: () => Promise<void>,
+  progress = () => 0,
+): Promise<Cut[]> {
+  const recorder = new Recorder(directory, progress)
   await recorder.begin()
   try {
     await work()
@@ -59,6 +67,8 @@ class Recorder {
   /** The durable content of LevelDB's logs, and of the files that Node.js writes. */
   #synced = new Map<string, Buffer>()
   #renames: Rename[] = []
+  /** New segments whose directory was not synced. */
+  #created: string[] = []
   #losable: LosablePut[] = []
   /** Open files, with their present paths. */
   readonly #opened: { path: string }[] = []
@@ -66,12 +76,16 @@ class Recorder {
   #step = 0
   #cutting = Promise.resolve()
 
-  constructor(directory: string) {
+  constructor(
+    directory: string,
+    readonly progress: () => number,
+  ) {
     this.#directory = directory
   }
 
   async begin(): Promise<void> {
     for (const file of await filesIn(this.#directory)) this.#synced.set(file, await fs.readFile(file))
+    await this.#recordSyncedWrites()
     this.#recordFiles()
     this.#recordDatabases()
   }
@@ -83,12 +97,15 @@ class Recorder {
 
   /** One at a time, also after steps that overlap. */
   cut(step: string, isAfterwards = false): Promise<void> {
+    // No start looks into a disk that is being built. What it has not synced is still lost in the later cuts.
+    if (step.includes(' unfinished/')) return this.#cutting
     this.#cutting = this.#cutting.then(() => this.#cut(step, isAfterwards))
     return this.#cutting
   }
 
   async #cut(step: string, isAfterwards: boolean): Promise<void> {
     const renames = this.#renames
+    const progress = this.progress()
     const variants: [lost: string, lostRenames: readonly Rename[], lostPuts: readonly LosablePut[]][] = [
       ['nothing', [], []],
     ]
@@ -100,15 +117,41 @@ class Recorder {
     for (const [lost, lostRenames, lostPuts] of variants) {
       const directory = join(`${this.#directory}.cuts`, String(this.cuts.length))
       await this.#leave(directory, lostRenames, lostPuts)
-      this.cuts.push({ name: `step ${this.#step}, ${step}, lost: ${lost}`, directory, isAfterwards })
+      this.cuts.push({
+        name: `step ${this.#step}, ${step}, lost: ${lost}`,
+        directory,
+        isAfterwards,
+        progress,
+      })
     }
   }
 
+  /** The file may have been opened before the recording began, so the kernel is asked for its path and its flags. */
+  async #recordSyncedWrites(): Promise<void> {
+    const recorder = this
+    await using some = await fs.open('.')
+    const { writev } = some
+    this.#replace(
+      Object.getPrototypeOf(some),
+      'writev',
+      async function (this: FileHandle, parts: Buffer[], at: number) {
+        const result = await writev.call(this, parts, at)
+        const flags = /flags:\s+(\d+)/.exec(await fs.readFile(`/proc/self/fdinfo/${this.fd}`, 'utf8'))![1]!
+        if (Number.parseInt(flags, 8) & constants.O_DSYNC)
+          await recorder.#hasSynced(await fs.readlink(`/proc/self/fd/${this.fd}`))
+        return result
+      },
+    )
+  }
+
   #recordFiles(): void {
-    const { rename, rm, copyFile, open } = fs
+    const { rm, copyFile, open } = fs
     this.#replace(fs, 'rename', async (from: string, to: string) => {
-      await rename(from, to)
-      await this.#hasRenamed({ from, to })
+      // The log renames in the background, while the cut after another step may be in progress.
+      for (let awaited: unknown; awaited !== this.#cutting; await awaited) awaited = this.#cutting
+      const replaced = to.endsWith('.segment') && existsSync(to) ? this.#synced.get(to) : undefined
+      renameSync(from, to)
+      await this.#hasRenamed({ from, to, replaced })
     })
     this.#replace(fs, 'rm', async (path: string, options: object) => {
       await rm(path, options)
@@ -118,9 +161,11 @@ class Recorder {
       await copyFile(from, to, mode)
       this.#synced.set(to, NOTHING)
     })
-    this.#replace(fs, 'open', async (path: string, flags?: string) => {
+    this.#replace(fs, 'open', async (path: string, flags?: string | number) => {
       const handle = await open(path, flags)
-      if (flags?.startsWith('w')) this.#synced.set(path, NOTHING)
+      const has = (flag: number): boolean => typeof flags === 'number' && (flags & flag) !== 0
+      if (String(flags).startsWith('w') || has(constants.O_TRUNC)) this.#synced.set(path, NOTHING)
+      if (has(constants.O_CREAT) && path.endsWith('.segment')) this.#created.push(path)
       const opened = { path }
       this.#opened.push(opened)
       const { sync, datasync } = handle
@@ -179,15 +224,17 @@ class Recorder {
 
   async #hasSynced(path: string): Promise<void> {
     if (!this.#isInside(path)) return
+    this.#created = this.#created.filter((file) => dirname(file) !== path)
     if ((await fs.stat(path)).isDirectory())
       this.#renames = this.#renames.filter(({ from, to }) => dirname(from) !== path && dirname(to) !== path)
     else this.#synced.set(path, await fs.readFile(path))
     await this.cut(`sync of ${this.#nameOf(path)}`)
   }
 
-  async #hasRenamed({ from, to }: Rename): Promise<void> {
+  async #hasRenamed({ from, to, replaced }: Rename): Promise<void> {
     if (!this.#isInside(from)) return
-    this.#renames.push({ from, to })
+    this.#renames.push({ from, to, replaced })
+    this.#synced.delete(to)
     const moved = (path: string) => (isWithin(path, from) ? join(to, relative(from, path)) : path)
     this.#synced = new Map([...this.#synced].map(([path, bytes]) => [moved(path), bytes]))
     for (const each of this.#opened) each.path = moved(each.path)
@@ -199,10 +246,11 @@ class Recorder {
     const copyOf = (path: string): string => join(at, relative(this.#directory, path))
     for (const { location, key, before } of puts) await takeBack(copyOf(location), key, before)
     if (puts.length === 0) await this.#loseUnsynced(at)
-    for (const { from, to } of [...renames].reverse()) {
+    for (const { from, to, replaced } of [...renames].reverse()) {
       if (existsSync(copyOf(from)) || !existsSync(copyOf(to))) continue
       await fs.mkdir(dirname(copyOf(from)), { recursive: true })
       renameSync(copyOf(to), copyOf(from))
+      if (replaced !== undefined) await fs.writeFile(copyOf(to), replaced)
     }
   }
 
@@ -221,6 +269,7 @@ class Recorder {
       const file = join(this.#directory, relative(at, copy))
       const synced = this.#synced.get(file) ?? (isLog(file) ? NOTHING : undefined)
       if (synced !== undefined && isLosable(file)) await fs.writeFile(copy, synced)
+      if (this.#created.includes(file)) await fs.unlink(copy)
     }
   }
 
@@ -251,7 +300,7 @@ const NOTHING = Buffer.alloc(0)
 
 /** LevelDB syncs its other files by itself. */
 function isLosable(file: string): boolean {
-  return isLog(file) || /\/write-counter(\.unfinished)?$/.test(file)
+  return isLog(file) || /(write-counter|segment)(\.unfinished)?$/.test(file)
 }
 
 function isLog(file: string): boolean {

@@ -9,7 +9,7 @@ import { Applier } from '../../../src/replica/applier.js'
 import { Proposals } from '../../../src/replica/proposals/proposals.js'
 import { Replica } from '../../../src/replica/replica.js'
 import { GatewayLink, LinkedCall } from '../../../src/service/link/gateway-link.js'
-import { LevelLogStore } from '../../../src/storage/log/level-log-store.js'
+import { SegmentLogStore } from '../../../src/storage/log/segment-log-store.js'
 import { isTraced, mark, observe, saveMarksAtExit, tracedIn } from './marks.js'
 
 /** On the leader: the acquire in progress, and its log entry. */
@@ -26,7 +26,7 @@ observe(GatewayLink.prototype, 'receive', (piece) => {
 })
 observe(Proposals.prototype, 'submit', (command) => void mark(nameOf(command), 'decoded'))
 observe(Replica.prototype, 'propose', ({ commands }) => void mark(tracedIn(commands), 'in a proposal batch'))
-observe(LevelLogStore.prototype, 'write', ({ entries }) => {
+observe(SegmentLogStore.prototype, 'write', ({ entries }) => {
   const entry = entries.find(({ payload }) => tracedIn(payload) !== undefined)
   if (entry === undefined) return
   const name = tracedIn(entry.payload)

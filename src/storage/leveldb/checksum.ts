@@ -3,14 +3,14 @@ import { laterFormat } from '../../platform/other-format-error.js'
 
 /**
  * Every value on disk begins with a format version (1 byte) and a CRC-32. The checksum also covers the key and the version, so
- * a value is valid under its own key only. Format 0 has used the byte 2, so the next format must not.
+ * a value is valid under its own key only. Format 0 has used the byte 2, and the write counter of format 2 has the byte 3.
  */
 const FORMAT = 1
 export const CHECKSUM_BYTES = 5
 
 /** Fills in the first `CHECKSUM_BYTES` of `value`, and returns it. */
-export function withChecksum(key: string, value: Buffer): Buffer {
-  value[0] = FORMAT
+export function withChecksum(key: string, value: Buffer, firstByte = FORMAT): Buffer {
+  value[0] = firstByte
   value.writeUInt32BE(computeChecksum(key, value), 1)
   return value
 }
@@ -27,8 +27,7 @@ export function faultOf(key: string, value: Buffer, bytesMin: number): string | 
 export function damageOf(key: string, value: Buffer, bytesMin: number): string | undefined {
   const fault = faultOf(key, value, bytesMin)
   const format = fault === undefined ? FORMAT : (formatOf(key, value) ?? FORMAT)
-  if (format > FORMAT)
-    throw laterFormat(`'${key}' has format ${format}, and this version reads format ${FORMAT}`)
+  if (format > FORMAT) throw laterFormat(`'${key}' has the unknown format byte ${format}`)
   return fault
 }
 

@@ -17,8 +17,6 @@ export interface DatabaseSpec {
   /** What is in it when it is created. */
   readonly first: readonly (readonly [string, Buffer])[]
   readonly damaged: (key: string, what: string, options?: ErrorOptions) => Error
-  /** LevelDB has two buffers of this size, and blocks writes while both wait to become tables. 4 MiB by default. */
-  readonly writeBufferSize?: number | undefined
 }
 
 /**
@@ -26,14 +24,14 @@ export interface DatabaseSpec {
  * `UnusableDirectoryError`, or what `damaged` gives.
  */
 export async function openDatabase(spec: DatabaseSpec): Promise<Database> {
-  const { directory, name, damaged, writeBufferSize } = spec
+  const { directory, name, damaged } = spec
   const location = join(directory, name)
   try {
     if (!(await exists(location))) await create(spec)
     const fault = (await faultInTables(location)) ?? (await faultInLogs(location))
     if (fault !== undefined) throw damaged('files', fault)
     // LevelDB would take files without its CURRENT for an empty database, and this node for a new one.
-    return await openLevel(location, { createIfMissing: false, writeBufferSize })
+    return await openLevel(location, { createIfMissing: false })
   } catch (error) {
     if (isDamage(error)) throw damaged('CURRENT', textOf(error), { cause: error })
     throw unusable(directory, error)
@@ -59,19 +57,13 @@ async function create({ directory, name, first }: DatabaseSpec): Promise<void> {
 
 /** The least that LevelDB accepts: 64 tables, most of 2 to 4 MiB. It maps them into memory, and would keep 990. */
 const OPEN_FILES_MAX = 74
-/** That of LevelDB. It must be given: for an option that is undefined, `level` reads uninitialised memory. */
-const DEFAULT_WRITE_BUFFER_BYTES = 4 * 1024 * 1024
 
 export async function openLevel(
   location: string,
-  {
-    createIfMissing,
-    writeBufferSize = DEFAULT_WRITE_BUFFER_BYTES,
-  }: Pick<DatabaseSpec, 'writeBufferSize'> & { createIfMissing: boolean },
+  { createIfMissing }: { createIfMissing: boolean },
 ): Promise<Database> {
   const database = new Level<string, Buffer>(location, {
     createIfMissing,
-    writeBufferSize,
     keyEncoding: 'utf8',
     valueEncoding: 'buffer',
     // So that `faultInTables` can read them.

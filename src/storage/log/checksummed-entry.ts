@@ -1,13 +1,13 @@
+import type { LogIndex } from '../../../raft/index.js'
 import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 import type { LogPosition } from '../../replica/ports/log-store.js'
-import type { Database } from '../leveldb/database.js'
-import { failedRead } from '../leveldb/errors.js'
-import { readRows } from '../leveldb/read-rows.js'
-import { damaged, decodeEntry, LOG_PREFIX, type LoggedEntry, logKey } from './format.js'
+import { codeOf, failedDisk } from '../leveldb/errors.js'
+import { decodeEntry, type LoggedEntry, logKey } from './format.js'
+import { firstIndexOf } from './log-record.js'
+import type { Segment } from './segment.js'
 
 /** About how many bytes of entries `IntactParts.logUpTo` gives at a time. */
 export const PART_BYTES = 256 * 1024
-const ROWS_PER_READ = 256
 
 /** Peers send each other entries as they are on disk. Throws a `DamagedLogError` if the bytes are not the entry at this position. */
 export function decodeChecksummed(checksummed: Uint8Array, { index, term }: LogPosition): LoggedEntry {
@@ -25,26 +25,36 @@ export function before({ entry, previousTerm }: LoggedEntry): LogPosition {
 }
 
 /** As `IntactParts.logUpTo`, of a log that is intact. Rejects with a `DamagedLogError` or a `FailedDiskError`. */
-export async function checksummedUpTo(database: Database, last: LogPosition): Promise<Buffer[]> {
-  const iterator = readRows(database, { gt: LOG_PREFIX, lte: logKey(last.index), reverse: true }, PART_BYTES)
-  try {
-    const entries: Buffer[] = []
-    let at = last
-    for (let bytes = 0; bytes < PART_BYTES; ) {
-      const rows = await iterator.nextv(ROWS_PER_READ)
-      if (rows.length === 0) break
-      for (const [key, checksummed] of rows) {
-        const logged = decodeEntry(key, checksummed)
-        if (key !== logKey(at.index) || logged.entry.term !== at.term) return entries
-        entries.push(checksummed)
-        bytes += checksummed.length
-        at = before(logged)
-      }
+export async function checksummedUpTo(
+  segments: readonly Segment[],
+  startIndex: LogIndex,
+  last: LogPosition,
+): Promise<Buffer[]> {
+  const entries: Buffer[] = []
+  let [at, bytes] = [last, 0]
+  for (const segment of [...segments].reverse()) {
+    if (at.index < segment.lowestIndex || at.index > segment.highestIndex) continue
+    for (const [index, checksummed] of (await entriesIn(segment)).reverse()) {
+      if (index !== at.index) continue
+      const logged = decodeEntry(logKey(index), checksummed)
+      if (index <= startIndex || logged.entry.term !== at.term || bytes >= PART_BYTES) return entries
+      entries.push(checksummed)
+      bytes += checksummed.length
+      at = before(logged)
     }
-    return entries
+  }
+  return entries
+}
+
+/** Resolves with none if a compaction has just removed the segment. */
+async function entriesIn(segment: Segment): Promise<(readonly [LogIndex, Buffer])[]> {
+  try {
+    const { records } = await segment.read()
+    return records.flatMap((record) =>
+      record.entries.map((value, k) => [firstIndexOf(record) + k, value] as const),
+    )
   } catch (error) {
-    throw failedRead(error, (what, options) => damaged(logKey(last.index), what, options))
-  } finally {
-    await iterator.close()
+    if (codeOf(error) === 'ENOENT') return []
+    throw failedDisk(error)
   }
 }

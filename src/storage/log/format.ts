@@ -3,24 +3,27 @@ import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 
 /**
- * Keys and values on disk. Each value begins with a checksum (`checksum.ts`): LevelDB does not verify what it reads from its
- * tables, and drops what it can't read from its own log.
+ * The values of the log. Each begins with a checksum that also covers its key (`checksum.ts`). The identity and the marker are
+ * rows in LevelDB. The others are parts of records (`log-record.ts`); in format 1 they were rows, too.
  *
  *     hard-state              term, vote, then the log's head: last index, last term, number of the write
  *     identity                {"clusterId": …, "nodeId": …, "votes": …, "disk": …} as JSON
- *     log-start               {"generation": …, "start": …} as JSON; absent while nothing was compacted
+ *     log-start               {"generation": …, "start": …, "firstWrite": …} as JSON
  *     log/<index, 16 digits>  index, term, term of the entry before, bytes of the configuration, that as JSON, payload
+ *     marker                  {"marker": …} as JSON; absent in format 1
  *
  * Numbers are big-endian, 48 bits.
  */
 const NUMBER_BYTES = 6
-const HARD_STATE_BYTES = CHECKSUM_BYTES + 5 * NUMBER_BYTES
+export const HARD_STATE_BYTES = CHECKSUM_BYTES + 5 * NUMBER_BYTES
 const CONFIG_AT = CHECKSUM_BYTES + 4 * NUMBER_BYTES
 
 export const IDENTITY_KEY = 'identity'
 export const HARD_STATE_KEY = 'hard-state'
 export const LOG_START_KEY = 'log-start'
 export const LOG_PREFIX = 'log/'
+export const MARKER_KEY = 'marker'
+const CONVERTED = ' (written by a later version of Lockkeeper)'
 const INDEX_DIGITS = 16
 
 export interface Identity {
@@ -36,11 +39,11 @@ export interface DiskIdentity extends Identity {
   readonly disk: number
 }
 
-/** Where the log ends, written with every batch: entries missing from its end are noticed. */
+/** Where the log ends, written with every record: entries missing from its end are noticed. */
 export interface Head {
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
-  /** The number of batches ever written in this directory. */
+  /** The number of records ever written in this directory. */
   readonly writes: number
 }
 
@@ -49,6 +52,8 @@ export interface LogBase {
   readonly generation: number
   /** Undefined: nothing was compacted yet. */
   readonly start: LogStart | undefined
+  /** The records before this one are not needed any more. Format 1 does not have it. */
+  readonly firstWrite?: number
 }
 
 export const FIRST_BASE: LogBase = { generation: 1, start: undefined }
@@ -113,15 +118,34 @@ export function encodeIdentity({ clusterId, nodeId, votes, disk }: DiskIdentity)
 }
 
 export function decodeIdentity(value: Buffer): DiskIdentity {
-  return decodeJson(IDENTITY_KEY, value) as DiskIdentity
+  const identity = decodeJson(IDENTITY_KEY, value) as DiskIdentity
+  return { ...identity, clusterId: identity.clusterId.replace(CONVERTED, '') }
 }
 
-export function encodeBase({ generation, start }: LogBase): Buffer {
-  return encodeJson(LOG_START_KEY, { generation, start })
+/** Release 0.1.0 takes any unknown format for damage, and would repair it. It does leave the directory of another cluster alone. */
+export function encodeConvertedIdentity(identity: DiskIdentity): Buffer {
+  return encodeIdentity({ ...identity, clusterId: identity.clusterId + CONVERTED })
+}
+
+export function encodeBase({ generation, start, firstWrite }: LogBase): Buffer {
+  return encodeJson(LOG_START_KEY, { generation, start, firstWrite })
 }
 
 export function decodeBase(value: Buffer): LogBase {
   return decodeJson(LOG_START_KEY, value) as LogBase
+}
+
+export function encodeMarker(marker: Buffer): Buffer {
+  return encodeJson(MARKER_KEY, { marker: marker.toString('hex') })
+}
+
+export function decodeMarker(value: Buffer): Buffer {
+  return Buffer.from((decodeJson(MARKER_KEY, value) as { marker: string }).marker, 'hex')
+}
+
+/** True if the node has never had a term or an entry. It has acknowledged nothing, so its write counter stays at 0. */
+export function isBlank({ hardState, head }: { hardState: HardState; head: Head }): boolean {
+  return hardState.term === 0 && head.lastIndex === 0
 }
 
 export function damaged(key: string, what: string, options?: ErrorOptions): DamagedLogError {

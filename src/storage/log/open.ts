@@ -8,34 +8,34 @@ import { exists, makeDirectory } from '../leveldb/files.js'
 import {
   type DiskIdentity,
   damaged,
-  decodeBase,
   decodeIdentity,
+  decodeMarker,
   encodeHardState,
   encodeIdentity,
-  FIRST_BASE,
   HARD_STATE_KEY,
   IDENTITY_KEY,
   type Identity,
-  LOG_START_KEY,
+  isBlank,
+  MARKER_KEY,
   missingFile,
 } from './format.js'
-import { LevelLogStore } from './level-log-store.js'
+import { convertLog, removeOldLog } from './format-1.js'
+import { replaySegments } from './replay.js'
+import { SegmentLogStore } from './segment-log-store.js'
+import { SegmentWriter } from './segment-writer.js'
 import { WRITE_COUNTER, WriteCounter } from './write-counter.js'
 
-/** In the data directory; its lock is the lock of the directory. */
+/**
+ * In the data directory: the segments, and a LevelDB that says whose they are. They share a folder, so that one rename replaces
+ * both. Every version takes the lock of this LevelDB as the lock of the directory.
+ */
 export const LOG_DATABASE = 'db'
 const FIRST_HARD_STATE = { term: 0, vote: NOBODY }
 const FIRST_HEAD = { lastIndex: 0, lastTerm: 0, writes: 0 }
 const DISKS = 2 ** 48 - 1
-/**
- * All databases of a process share one thread, which turns full write buffers into tables and compacts tables. So the log must be able
- * to continue for as long as a compaction of the checkpoints takes: some 50 MiB, during which clients can add a third as much to the
- * log. A write that waits for 600 ms makes a leader step down.
- */
-const WRITE_BUFFER_BYTES = 16 * 1024 * 1024
 
 export interface OpenedLog {
-  readonly log: LevelLogStore
+  readonly log: SegmentLogStore
   /** Of the `records-<generation>` in force. */
   readonly generation: number
   /** Its `nodeId` may be a later incarnation of the node that was asked for: see `member-id.ts`. */
@@ -47,7 +47,7 @@ export interface OpenedLog {
  * cluster. A new directory gets a disk number of its own, unless `identity` has one. Rejects with a `ForeignDataError`,
  * `LockedDirectoryError`, `UnusableDirectoryError` or `DamagedLogError`.
  */
-export async function openLevelLog(
+export async function openLog(
   directory: string,
   identity: Identity & Partial<DiskIdentity>,
 ): Promise<OpenedLog> {
@@ -57,21 +57,42 @@ export async function openLevelLog(
     database = await openDatabase({
       directory,
       name: LOG_DATABASE,
+      // A new log begins as an empty one of format 1, so that segments come into force in only one way.
       first: [
         [IDENTITY_KEY, encodeIdentity({ disk: randomInt(1, DISKS), ...identity })],
         [HARD_STATE_KEY, encodeHardState(FIRST_HARD_STATE, FIRST_HEAD)],
       ],
       damaged,
-      writeBufferSize: WRITE_BUFFER_BYTES,
     })
     const found = await identityIn(database)
     checkIdentity(found, directory, identity)
-    const base = await get(database, LOG_START_KEY)
-    const { generation } = base === undefined ? FIRST_BASE : decodeBase(base)
-    return { log: new LevelLogStore(database, writeCounter), generation, identity: found }
+    return { ...(await openSegments(database, writeCounter, found)), identity: found }
   } catch (error) {
     await database?.close()
     await writeCounter.close()
+    throw unusable(directory, error)
+  }
+}
+
+/** Changes no segment unless the log is intact. */
+async function openSegments(
+  database: Database,
+  writeCounter: WriteCounter,
+  identity: DiskIdentity,
+): Promise<Omit<OpenedLog, 'identity'>> {
+  const stored = await get(database, MARKER_KEY)
+  const marker =
+    stored === undefined ? await convertLog(database, writeCounter, identity) : decodeMarker(stored)
+  const { log, found } = await replaySegments(database.location, marker)
+  writeCounter.check(log.head.writes)
+  await removeOldLog(database)
+  const writer = await SegmentWriter.after(found)
+  try {
+    // From now on the node acts on all that it has found, whether it had acknowledged it or not.
+    if (!isBlank(log)) await writeCounter.store(log.head.writes)
+    return { log: new SegmentLogStore(database, writeCounter, writer, log), generation: log.generation }
+  } catch (error) {
+    await writer.close()
     throw error
   }
 }

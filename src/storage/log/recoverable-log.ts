@@ -12,14 +12,18 @@ import {
   decodeEntry,
   decodeHardState,
   decodeIdentity,
+  decodeMarker,
   HARD_STATE_KEY,
   type Head,
   IDENTITY_KEY,
   LOG_PREFIX,
   LOG_START_KEY,
   logKey,
+  MARKER_KEY,
 } from './format.js'
+import { firstIndexOf } from './log-record.js'
 import { LOG_DATABASE } from './open.js'
+import { Segment } from './segment.js'
 import { WriteCounter } from './write-counter.js'
 
 /** Where a log ended, and the hard state that was written with its end. */
@@ -28,9 +32,11 @@ export interface LogEnd {
   readonly last: LogPosition
 }
 
-/** What can still be read of a damaged log. Reading changes nothing on disk. */
+/** What can still be read of a damaged log of format 1 or 2. Reading changes nothing on disk. */
 export class RecoverableLog {
   #identity: DiskIdentity | undefined
+  /** Undefined in format 1. */
+  #marker: Buffer | undefined
   #head: (Head & { readonly hardState: HardState }) | undefined
   /** Something that can't be read may have been a newer head. */
   #mayHideHead = false
@@ -51,6 +57,7 @@ export class RecoverableLog {
       if (row === GAP) log.#mayHideHead = true
       else log.#take(...row)
     }
+    await log.#readSegments(location)
     return log
   }
 
@@ -88,9 +95,30 @@ export class RecoverableLog {
     return entries
   }
 
+  /**
+   * Without a marker, the segments are those of an unfinished conversion, or the marker is damaged. Then their entries are still
+   * right, but they do not show where the log ends.
+   */
+  async #readSegments(location: string): Promise<void> {
+    const marker = this.#marker
+    if (marker !== undefined) this.#head = undefined
+    for (const segment of await Segment.list(location)) {
+      if (marker?.equals(segment.marker) === false) continue
+      const { records, hasUnreadableEnd, newestWrite } = await segment.read()
+      for (const record of records) {
+        if (record.base !== undefined) this.#take(LOG_START_KEY, record.base)
+        for (const [k, value] of record.entries.entries()) this.#take(logKey(firstIndexOf(record) + k), value)
+      }
+      if (marker === undefined) continue
+      for (const record of records) this.#takeHead(record)
+      this.#mayHideHead ||= hasUnreadableEnd || newestWrite > (this.#head?.writes ?? 0)
+    }
+  }
+
   #take(key: string, value: Buffer): void {
     try {
-      if (key === HARD_STATE_KEY) this.#takeHead(value)
+      if (key === HARD_STATE_KEY) this.#takeHead(decodeHardState(value))
+      else if (key === MARKER_KEY) this.#marker = decodeMarker(value)
       else if (key === IDENTITY_KEY) this.#identity = decodeIdentity(value)
       else if (key === LOG_START_KEY) this.#takeStart(value)
       else if (key.startsWith(LOG_PREFIX)) this.#takeEntry(key, value)
@@ -101,8 +129,7 @@ export class RecoverableLog {
   }
 
   /** Heads come in no particular order: the newest is the one with the most writes. */
-  #takeHead(value: Buffer): void {
-    const { hardState, head } = decodeHardState(value)
+  #takeHead({ hardState, head }: { hardState: HardState; head: Head }): void {
     if (head.writes < (this.#head?.writes ?? 0)) return
     this.#head = { ...head, hardState }
     this.#mayHideHead = false

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { DataError } from '../../platform/data-error.js'
 import { codeOf, isDiskError } from '../leveldb/errors.js'
-import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
+import { LOG_DATABASE, type SegmentLogStore, WRITE_COUNTER } from '../log/index.js'
 
 const INTERVAL_MS = 1_000
 
@@ -34,18 +34,20 @@ const PRESENT: readonly (readonly [files: string, kind: RegExp])[] = [
  */
 export class DirectoryCheck {
   readonly #directory: string
+  readonly #log: SegmentLogStore
   readonly #opened: ReadonlyMap<string, string>
 
-  private constructor(directory: string, opened: ReadonlyMap<string, string>) {
+  private constructor(directory: string, log: SegmentLogStore, opened: ReadonlyMap<string, string>) {
     this.#directory = directory
+    this.#log = log
     this.#opened = opened
   }
 
   /** To be called when the directory has just been opened. */
-  static async of(directory: string): Promise<DirectoryCheck> {
+  static async of(directory: string, log: SegmentLogStore): Promise<DirectoryCheck> {
     const opened = new Map<string, string>()
     for (const name of PERMANENT) opened.set(name, (await fileIdOf(join(directory, name))) ?? '')
-    return new DirectoryCheck(directory, opened)
+    return new DirectoryCheck(directory, log, opened)
   }
 
   /** Checks every second, until `onLost` has been called, or the function that this returns. */
@@ -77,11 +79,14 @@ export class DirectoryCheck {
       const isThere = (await readdir(dirname(path))).some((name) => kind.test(name))
       if (!isThere) return new LostDirectoryError(path, 'has been removed')
     }
-    return undefined
+    const { activeFile } = this.#log
+    // The log may move on to its next segment meanwhile, and remove this one.
+    const isLost = (await fileIdOf(activeFile)) === undefined && activeFile === this.#log.activeFile
+    return isLost ? new LostDirectoryError(activeFile, 'has been removed') : undefined
   }
 }
 
-/** A directory that can't be read at the moment is not lost. If its disk has failed, LevelDB notices that. */
+/** A directory that can't be read at the moment is not lost. If its disk has failed, the next write notices that. */
 function unlessDiskError(error: unknown): unknown {
   return isDiskError(error) ? undefined : error
 }

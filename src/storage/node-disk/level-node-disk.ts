@@ -5,7 +5,7 @@ import type { SnapshotSource, Staging } from '../../replica/ports/snapshot.js'
 import type { StateRecord } from '../../replica/ports/state-record.js'
 import { LevelRecordStore, LevelStaging } from '../checkpoints/index.js'
 import { inDirectory } from '../leveldb/errors.js'
-import { type DiskIdentity, type Identity, type LevelLogStore, openLevelLog } from '../log/index.js'
+import { type DiskIdentity, type Identity, openLog, type SegmentLogStore } from '../log/index.js'
 import { checkConsistency } from './consistency-check.js'
 import { finishReplacement } from './replace.js'
 
@@ -20,7 +20,7 @@ export function openNodeDisk(
 ): Promise<LevelNodeDisk> {
   return inDirectory(directory, async () => {
     await finishReplacement(directory)
-    const { log, generation, identity } = await openLevelLog(directory, owner)
+    const { log, generation, identity } = await openLog(directory, owner)
     try {
       return new LevelNodeDisk(identity, log, await LevelRecordStore.open(directory, generation))
     } catch (error) {
@@ -30,13 +30,13 @@ export function openNodeDisk(
   })
 }
 
-/** The log's database says which generation of the records is in force; its lock is the lock of the directory. */
+/** The log says which generation of the records is in force; its lock is the lock of the directory. */
 export class LevelNodeDisk implements NodeDisk, IntactParts {
   readonly identity: DiskIdentity
-  readonly log: LevelLogStore
+  readonly log: SegmentLogStore
   readonly records: LevelRecordStore
 
-  constructor(identity: DiskIdentity, log: LevelLogStore, records: LevelRecordStore) {
+  constructor(identity: DiskIdentity, log: SegmentLogStore, records: LevelRecordStore) {
     this.identity = identity
     this.log = log
     this.records = records

@@ -5,12 +5,12 @@ import { isRecordsName } from '../checkpoints/index.js'
 import { type Database, openLevel } from '../leveldb/database.js'
 import { inDirectory, unusable } from '../leveldb/errors.js'
 import { exists } from '../leveldb/files.js'
-import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
+import { LOG_DATABASE, SEGMENT_NAME, WRITE_COUNTER } from '../log/index.js'
 
 const LOCK = 'LOCK'
 /** The names of copies begin with this. */
 const COPY = 'lockkeeper-copy-'
-/** LevelDB creates and removes tables, and never changes them: a link is enough. */
+/** LevelDB creates and removes tables, and never changes them: a link is enough. The same is true of the segments of an earlier process. */
 const TABLE = /^\d+\.(ldb|sst)$/
 /** The other files that LevelDB needs. Not its lock: a process that closes this file anywhere releases the lock. */
 const COPIED = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/
@@ -84,7 +84,7 @@ async function copyDirectory(from: string, to: string): Promise<void> {
 async function copyDatabase(from: string, to: string): Promise<void> {
   await mkdir(to)
   for (const name of await readdir(from)) {
-    if (TABLE.test(name)) await symlink(join(from, name), join(to, name))
+    if (TABLE.test(name) || SEGMENT_NAME.test(name)) await symlink(join(from, name), join(to, name))
     else if (COPIED.test(name)) await copyFile(join(from, name), join(to, name))
   }
 }

@@ -1,4 +1,4 @@
-import { type Identity, openLevelLog } from '../log/index.js'
+import { type Identity, openLog } from '../log/index.js'
 import { contactsIn, IdentityFile } from './identity-file.js'
 import { replaceNodeDisk } from './replace.js'
 
@@ -9,7 +9,7 @@ import { replaceNodeDisk } from './replace.js'
 export async function reinitialiseNodeDisk(directory: string, identity: Identity): Promise<void> {
   const contacts = await contactsIn(directory)
   await replaceNodeDisk(directory, async (unfinished) => {
-    const opened = await openLevelLog(unfinished, identity)
+    const opened = await openLog(unfinished, identity)
     await opened.log.close()
     const file = await IdentityFile.open(unfinished, opened.identity.disk)
     await file.save({ ...file.facts, contacts })

@@ -5,14 +5,7 @@ import type { StateRecordChange } from '../../replica/ports/state-record.js'
 import { isRecordsName, LevelRecordStore } from '../checkpoints/index.js'
 import { inDirectory, notEmpty } from '../leveldb/errors.js'
 import { makeDirectory } from '../leveldb/files.js'
-import {
-  type Identity,
-  LOG_DATABASE,
-  openLevelLog,
-  ownerOf,
-  WRITE_COUNTER,
-  WriteCounter,
-} from '../log/index.js'
+import { type Identity, LOG_DATABASE, openLog, ownerOf, WRITE_COUNTER, WriteCounter } from '../log/index.js'
 import { IDENTITY_FILE } from './identity-file.js'
 import { openNodeDisk } from './level-node-disk.js'
 import { QUARANTINE } from './quarantine.js'
@@ -85,7 +78,7 @@ async function write(
   start: LogStart,
   changes: readonly StateRecordChange[],
 ): Promise<void> {
-  const { log, generation } = await openLevelLog(directory, identity)
+  const { log, generation } = await openLog(directory, identity)
   try {
     const records = await LevelRecordStore.open(directory, generation)
     try {

@@ -1,8 +1,5 @@
 import type { Entry, HardState, LogIndex, Term } from '../../../raft/index.js'
 import type { RecoveredLog } from '../../replica/ports/log-store.js'
-import type { Database } from '../leveldb/database.js'
-import { failedRead } from '../leveldb/errors.js'
-import { readRows } from '../leveldb/read-rows.js'
 import {
   damaged,
   decodeBase,
@@ -14,38 +11,15 @@ import {
   IDENTITY_KEY,
   LOG_PREFIX,
   LOG_START_KEY,
+  type LogBase,
   logKey,
 } from './format.js'
 
-const READ_AHEAD_BYTES = 4 * 1024 * 1024
-const ROWS_PER_READ = 4096
-
-export interface LoadedLog extends RecoveredLog {
-  readonly generation: number
+export interface LoadedLog extends RecoveredLog, LogBase {
   readonly head: Head
 }
 
-/**
- * Reads the whole database in one pass and verifies all of it: LevelDB opens without complaint although entries are missing
- * from the middle. Rejects with a `DamagedLogError`; never returns part of a log.
- */
-export async function loadLog(database: Database): Promise<LoadedLog> {
-  const reader = new LogReader()
-  const iterator = readRows(database, {}, READ_AHEAD_BYTES)
-  try {
-    for (;;) {
-      const rows = await iterator.nextv(ROWS_PER_READ)
-      if (rows.length === 0) return reader.finish()
-      for (const [key, value] of rows) reader.take(key, value)
-    }
-  } catch (error) {
-    throw failedRead(error, (what, options) => damaged(reader.nextKey, what, options))
-  } finally {
-    await iterator.close()
-  }
-}
-
-/** Takes the rows in the order of their keys: what the entries are checked against comes before them. */
+/** Verifies a log. Takes its values in the order of their keys: what the entries are checked against comes before them. */
 export class LogReader {
   #hardState: HardState | undefined
   #head: Head | undefined
@@ -112,7 +86,7 @@ export class LogReader {
     this.#lastTerm = entry.term
   }
 
-  /** A compaction was interrupted after it had moved the start of the log. The next one deletes these entries, too. */
+  /** In LevelDB, a compaction may have been interrupted after it had moved the start of the log. */
   #isCompacted(key: string): boolean {
     const start = this.#base.start
     return start !== undefined && key.startsWith(LOG_PREFIX) && key <= logKey(start.index)

@@ -1,0 +1,95 @@
+/**
+ * Each write of the log is one record in a segment file:
+ *
+ *     marker    8 bytes
+ *     checksum  CRC-32 of all that follows
+ *     length    of the whole record
+ *     head      the hard state, the end of the log after this write, and the number of the write
+ *     base      its length and its value; empty unless the write moves the start of the log
+ *     entries   the length and the value of each; the last one is the last of the log
+ *
+ * Lengths are big-endian, 32 bits; `format.ts` has the values. A truncation needs no field, because the head says where the log
+ * ends. The marker is drawn at random for each log and never leaves its node. So a reader can search for the next record after
+ * padding or damage, and no client can send bytes that look like one.
+ */
+import { crc32 } from 'node:zlib'
+import type { HardState, LogIndex } from '../../../raft/index.js'
+import { damageOf } from '../leveldb/checksum.js'
+import { decodeHardState, encodeHardState, HARD_STATE_BYTES, HARD_STATE_KEY, type Head } from './format.js'
+import { bytesOf } from './synced-file.js'
+
+export const MARKER_BYTES = 8
+const FIELD_BYTES = 4
+const LENGTH_AT = MARKER_BYTES + FIELD_BYTES
+const HEAD_AT = LENGTH_AT + FIELD_BYTES
+const VALUES_AT = HEAD_AT + HARD_STATE_BYTES
+const NO_BASE = Buffer.alloc(0)
+
+export interface LogRecord {
+  readonly hardState: HardState
+  readonly head: Head
+  readonly base: Buffer | undefined
+  readonly entries: readonly Buffer[]
+}
+
+export interface SegmentContent {
+  /** The intact records, in the order of the file. */
+  readonly records: readonly LogRecord[]
+  /** The greatest number of a write that was begun in the file, even if only its head is intact. */
+  readonly newestWrite: number
+  /** True if something other than zeros follows the last intact record. */
+  readonly hasUnreadableEnd: boolean
+  /** True if packing would free most of the file. */
+  readonly isSparse: boolean
+}
+
+export function encodeLogRecord(marker: Buffer, { hardState, head, base, entries }: LogRecord): Buffer {
+  const values = [base ?? NO_BASE, ...entries]
+  const bytes = Buffer.allocUnsafe(VALUES_AT + FIELD_BYTES * values.length + bytesOf(values))
+  bytes.set(marker)
+  bytes.writeUInt32BE(bytes.length, LENGTH_AT)
+  bytes.set(encodeHardState(hardState, head), HEAD_AT)
+  let at = VALUES_AT
+  for (const value of values) {
+    bytes.set(value, bytes.writeUInt32BE(value.length, at))
+    at += FIELD_BYTES + value.length
+  }
+  bytes.writeUInt32BE(crc32(bytes.subarray(LENGTH_AT)), MARKER_BYTES)
+  return bytes
+}
+
+/** Skips whatever can't be read: the numbers of the writes show whether something is missing. The values are views of `file`. */
+export function decodeSegment(marker: Buffer, file: Buffer): SegmentContent {
+  const records: LogRecord[] = []
+  let [newestWrite, end, usedBytes] = [0, 0, 0]
+  for (let at = file.indexOf(marker); at >= 0; at = file.indexOf(marker, Math.max(at + 1, end))) {
+    const value = file.subarray(at + HEAD_AT, at + VALUES_AT)
+    if (damageOf(HARD_STATE_KEY, value, HARD_STATE_BYTES) !== undefined) continue
+    const { hardState, head } = decodeHardState(value)
+    newestWrite = Math.max(newestWrite, head.writes)
+    const bytes = file.subarray(at, at + file.readUInt32BE(at + LENGTH_AT))
+    if (bytes.length <= VALUES_AT || crc32(bytes.subarray(LENGTH_AT)) !== bytes.readUInt32BE(MARKER_BYTES))
+      continue
+    const [base, ...entries] = valuesIn(bytes)
+    records.push({ hardState, head, base: base?.length === 0 ? undefined : base, entries })
+    end = at + bytes.length
+    usedBytes += bytes.length
+  }
+  const hasUnreadableEnd = !file.subarray(end).equals(Buffer.alloc(file.length - end))
+  return { records, newestWrite, hasUnreadableEnd, isSparse: usedBytes <= file.length / 2 }
+}
+
+/** The record replaces the log from this index on. */
+export function firstIndexOf({ head, entries }: LogRecord): LogIndex {
+  return head.lastIndex - entries.length + 1
+}
+
+function valuesIn(record: Buffer): Buffer[] {
+  const values: Buffer[] = []
+  for (let at = VALUES_AT; at < record.length; ) {
+    const end = at + FIELD_BYTES + record.readUInt32BE(at)
+    values.push(record.subarray(at + FIELD_BYTES, end))
+    at = end
+  }
+  return values
+}

@@ -1,0 +1,146 @@
+import { assert, type LogIndex, type LogStart, type Write } from '../../../raft/index.js'
+import type { LogPosition, LogStore, RecoveredLog } from '../../replica/ports/log-store.js'
+import type { Database } from '../leveldb/database.js'
+import { failedDisk } from '../leveldb/errors.js'
+import { checksummedUpTo } from './checksummed-entry.js'
+import { encodeBase, encodeEntry, isBlank, type LogBase } from './format.js'
+import type { LoadedLog } from './log-reader.js'
+import { LogTermIndex } from './log-term-index.js'
+import { replaySegments } from './replay.js'
+import type { SegmentWriter } from './segment-writer.js'
+import type { WriteCounter } from './write-counter.js'
+
+/** The log in segment files: one synced record for each write, compaction and snapshot. */
+export class SegmentLogStore implements LogStore {
+  /** It stays open only because it locks the data directory. */
+  readonly #database: Database
+  readonly #writeCounter: WriteCounter
+  readonly #writer: SegmentWriter
+  readonly #termIndex: LogTermIndex
+  /** What was read when the log was opened, until it is loaded or outdated. */
+  #opened: LoadedLog | undefined
+  #generation: number
+  #startIndex: LogIndex
+  #firstWrite: number
+  #writes: number
+  #writing = false
+  #compacting = false
+  /** The newest change. Once one has failed, all later ones reject with its error and write nothing. */
+  #changed: Promise<void> = Promise.resolve()
+
+  constructor(database: Database, writeCounter: WriteCounter, writer: SegmentWriter, log: LoadedLog) {
+    this.#database = database
+    this.#writeCounter = writeCounter
+    this.#writer = writer
+    this.#termIndex = new LogTermIndex(log.hardState, log.start, log.entries)
+    this.#opened = log
+    this.#generation = log.generation
+    this.#startIndex = log.start?.index ?? 0
+    this.#firstWrite = log.firstWrite ?? 0
+    this.#writes = log.head.writes
+  }
+
+  /** The path of the segment that takes the writes. */
+  get activeFile(): string {
+    return this.#writer.active.path
+  }
+
+  async load(): Promise<RecoveredLog> {
+    const { location, marker } = this.#writer.active
+    const { hardState, start, entries } = this.#opened ?? (await replaySegments(location, marker)).log
+    this.#opened = undefined
+    return { hardState, start, entries }
+  }
+
+  async write(write: Write): Promise<void> {
+    assert(!this.#writing, 'one write at a time', { id: write.id })
+    this.#writing = true
+    try {
+      await this.#inOrder(() => {
+        const entries: Buffer[] = []
+        this.#termIndex.apply(write, (entry, previousTerm) => entries.push(encodeEntry(entry, previousTerm)))
+        return this.#append(undefined, entries)
+      })
+    } finally {
+      this.#writing = false
+    }
+  }
+
+  async compact(start: LogStart): Promise<void> {
+    assert(!this.#compacting, 'one compaction at a time', { start })
+    this.#compacting = true
+    try {
+      await this.#inOrder(() => {
+        this.#termIndex.compact(start)
+        const oldest = this.#writer.segments.find(({ highestIndex }) => highestIndex > start.index)
+        return this.#appendBase(start, oldest?.firstWrite)
+      })
+      await this.#removeUnneeded()
+    } finally {
+      this.#compacting = false
+    }
+  }
+
+  /**
+   * In one record, makes the log an empty one that starts after `start`, and puts `records-<generation>` in force. Neither
+   * a write nor a compaction may be in progress.
+   */
+  async install({ generation, start }: LogBase & { readonly start: LogStart }): Promise<void> {
+    assert(!this.#writing && !this.#compacting, 'nothing is written while a snapshot is installed', { start })
+    await this.#inOrder(() => {
+      this.#termIndex.restart(start)
+      this.#generation = generation
+      return this.#appendBase(start)
+    })
+    await this.#removeUnneeded()
+  }
+
+  /** As `IntactParts.logUpTo`. */
+  async upTo(last: LogPosition): Promise<Uint8Array[]> {
+    if (last.index > this.#termIndex.lastIndex) return []
+    return await checksummedUpTo(this.#writer.segments, this.#startIndex, last)
+  }
+
+  async close(): Promise<void> {
+    // The caller of the change gets its error.
+    await this.#changed.catch(() => undefined)
+    try {
+      await this.#writer.close().finally(() => this.#writeCounter.close())
+    } finally {
+      await this.#database.close()
+    }
+  }
+
+  /** A change never begins in the caller's turn, so a leader has sent its entries to the peers before it encodes them for its disk. */
+  #inOrder(change: () => Promise<void>): Promise<void> {
+    this.#changed = this.#changed.then(change)
+    return this.#changed
+  }
+
+  /** By default, no record before this one is needed any more. */
+  #appendBase(start: LogStart, firstWrite = this.#writes + 1): Promise<void> {
+    this.#startIndex = start.index
+    this.#firstWrite = Math.max(this.#firstWrite, firstWrite)
+    return this.#append(encodeBase({ generation: this.#generation, start, firstWrite: this.#firstWrite }), [])
+  }
+
+  async #append(base: Buffer | undefined, entries: readonly Buffer[]): Promise<void> {
+    const { hardState, lastIndex, lastTerm } = this.#termIndex
+    const record = { hardState, head: { lastIndex, lastTerm, writes: ++this.#writes }, base, entries }
+    this.#opened = undefined
+    try {
+      await Promise.all([this.#writer.append(record), this.#writeCounter.sync()])
+      if (!isBlank(record)) this.#writeCounter.note(record.head.writes)
+    } catch (error) {
+      throw failedDisk(error)
+    }
+  }
+
+  async #removeUnneeded(): Promise<void> {
+    try {
+      await this.#writer.removeBefore(this.#firstWrite)
+    } catch (error) {
+      throw failedDisk(error)
+    }
+  }
+}

@@ -1,0 +1,83 @@
+import { readdir, readFile, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { LogIndex } from '../../../raft/index.js'
+import {
+  decodeSegment,
+  encodeLogRecord,
+  firstIndexOf,
+  type LogRecord,
+  type SegmentContent,
+} from './log-record.js'
+import { SyncedFile } from './synced-file.js'
+
+/** The name has the marker of the records, so that they can be found whatever else is damaged. */
+export const SEGMENT_NAME = /^(\d{12})-([0-9a-f]{16})\.segment$/
+const NUMBER_DIGITS = 12
+const UNFINISHED = 'segment.unfinished'
+
+/** One file of the log, and the range of what it contains. */
+export class Segment {
+  readonly path: string
+  firstWrite = Number.POSITIVE_INFINITY
+  lastWrite = 0
+  lowestIndex: LogIndex = Number.POSITIVE_INFINITY
+  highestIndex: LogIndex = 0
+
+  constructor(
+    readonly location: string,
+    readonly marker: Buffer,
+    readonly number: number,
+  ) {
+    this.path = join(
+      location,
+      `${String(number).padStart(NUMBER_DIGITS, '0')}-${marker.toString('hex')}.segment`,
+    )
+  }
+
+  /** Lists the segments in `location`, oldest first. Their ranges are empty until their records are included. */
+  static async list(location: string): Promise<Segment[]> {
+    return (await readdir(location)).sort().flatMap((name) => {
+      const match = SEGMENT_NAME.exec(name)
+      return match === null ? [] : new Segment(location, Buffer.from(match[2]!, 'hex'), Number(match[1]))
+    })
+  }
+
+  next(): Segment {
+    return new Segment(this.location, this.marker, this.number + 1)
+  }
+
+  include(record: LogRecord): void {
+    this.firstWrite = Math.min(this.firstWrite, record.head.writes)
+    this.lastWrite = record.head.writes
+    this.lowestIndex = Math.min(this.lowestIndex, firstIndexOf(record))
+    this.highestIndex = Math.max(this.highestIndex, record.head.lastIndex)
+  }
+
+  async read(): Promise<SegmentContent> {
+    return decodeSegment(this.marker, await readFile(this.path))
+  }
+
+  /** Replaces the file by one with these records and no padding. */
+  pack(records: readonly LogRecord[]): Promise<void> {
+    return this.replace(Buffer.concat(records.map((record) => encodeLogRecord(this.marker, record))))
+  }
+
+  /** Until the directory is synced, a power cut leaves the old file or the new one. Only one segment is replaced at a time. */
+  async replace(bytes: Buffer): Promise<void> {
+    const unfinished = join(this.location, UNFINISHED)
+    const file = await SyncedFile.create(unfinished)
+    try {
+      await file.write([bytes], 0)
+    } catch (error) {
+      await rm(unfinished, { force: true })
+      throw error
+    } finally {
+      await file.close()
+    }
+    await rename(unfinished, this.path)
+  }
+
+  remove(): Promise<void> {
+    return rm(this.path, { force: true })
+  }
+}
