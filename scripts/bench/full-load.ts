@@ -1,8 +1,6 @@
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { type LoadOptions, ownLocks, runLoad, withKeepers } from './load.js'
 import { NodeWatch, startWatched } from './node-watch.js'
-import { whyNoPerf } from './perf.js'
-import { sampledTurns, sampleNodes } from './sampled-turns.js'
 
 export interface FullLoadOptions extends LoadOptions {
   readonly connections: number
@@ -21,27 +19,10 @@ export async function measureFullLoad(options: FullLoadOptions) {
   process.env.LOCKKEEPER_TLS = cluster.tls
   return await withKeepers(cluster.addresses, connections, async (keepers) => {
     const watch = stalls ? new NodeWatch(cluster) : undefined
-    const isSampled = stalls && !whyNoPerf()
-    const [{ figures, watched }, samples] = await Promise.all([
-      // Reading the samples takes a while, which is not watched.
-      runLoad(options, ownLocks(keepers)).then(({ figures }) => ({
-        figures,
-        watched: watch && ended(watch),
-      })),
-      isSampled ? sampleNodes(cluster, options.warmUpMs + options.measuredMs) : undefined,
-    ])
+    const { figures } = await runLoad(options, ownLocks(keepers))
     const load = { workers, connections, nodes, isSecure, ...figures }
-    if (watched === undefined) return { loads: [load] }
-    return {
-      loads: [{ ...load, elections: watched.elections }],
-      nodes: watched.nodes.map((node, k) => ({
-        ...node,
-        ...(samples && sampledTurns(watched.stalls[k]!, samples[k]!)),
-      })),
-    }
+    if (watch === undefined) return { loads: [load] }
+    const watched = watch.stop()
+    return { loads: [{ ...load, elections: watch.elections() }], nodes: watched }
   })
-}
-
-function ended(watch: NodeWatch) {
-  return { nodes: watch.stop(), stalls: watch.stalls(), elections: watch.elections() }
 }

@@ -4,19 +4,15 @@ import { join } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { countOption, parseCount } from './count-option.js'
 import { measureFullLoad } from './full-load.js'
-import { fewLocks, sessionsFor } from './held-locks.js'
 import { measureLargeState } from './large-state.js'
 import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
 import { comparisonReport } from './peers/report.js'
-import { stepsOf, WORKLOADS } from './peers/workloads.js'
-import { whyNoPerf } from './perf.js'
-import { traceReport } from './stages/report.js'
-import { type TracedWorkload, traceStages } from './stages/trace.js'
+import { WORKLOADS } from './peers/workloads.js'
 import { measureTwoBuilds } from './two-builds.js'
 
 interface BenchOptions {
-  readonly stages?: boolean
+  readonly warmUp: number
   readonly peers?: readonly string[]
   readonly workloads?: readonly string[]
   readonly sessions: readonly number[]
@@ -34,9 +30,8 @@ interface BenchOptions {
 }
 
 const WARM_UP_MS = 3_000
-/** For traces and for two builds: V8 takes this long to optimize new processes. */
+/** For two builds: V8 takes this long to optimize new processes. */
 const LONG_WARM_UP_MS = 15_000
-const TRACED_BY_DEFAULT = ['1', '256']
 const SESSION_STEPS = [2_000, 10_000, 20_000, 35_000, 100_000]
 
 const program = new Command('npm run bench --')
@@ -63,10 +58,7 @@ const program = new Command('npm run bench --')
         'the effect of checkpoints, and how long a follower takes to restart and to catch up',
     ).conflicts(['secure', 'stalls', 'workloads']),
   )
-  .option(
-    '--stalls',
-    "also show the longest turn of each node's event loop, how much of it the node has really run (with perf), and count elections",
-  )
+  .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
   .addOption(
     new Option(
@@ -74,13 +66,7 @@ const program = new Command('npm run bench --')
       'show the speed relative to the build in this directory, from slices of load that the two take in turn',
     )
       .argParser(parseCheckout)
-      .conflicts(['connections', 'nodes', 'held', 'stalls', 'stages', 'peers']),
-  )
-  .addOption(
-    new Option(
-      '--stages',
-      'show where the time of an acquire goes, and the CPU of each process: for --workloads, --sessions or --held',
-    ).conflicts(['workers', 'connections', 'nodes', 'secure', 'stalls', 'rounds', 'chart']),
+      .conflicts(['connections', 'nodes', 'held', 'stalls', 'peers']),
   )
   .addOption(
     listOption('--peers <names>', 'compare with other lock services', SERVICES).conflicts([
@@ -93,11 +79,7 @@ const program = new Command('npm run bench --')
     ]),
   )
   .addOption(
-    listOption(
-      '--workloads <names>',
-      `of the comparison (all by default), or of --stages (${TRACED_BY_DEFAULT} by default)`,
-      WORKLOADS,
-    ).implies({
+    listOption('--workloads <names>', 'of the comparison (all by default)', WORKLOADS).implies({
       peers: [],
     }),
   )
@@ -109,6 +91,13 @@ const program = new Command('npm run bench --')
       .default(SESSION_STEPS)
       .argParser((text) => text.split(',').map(parseCount))
       .implies({ peers: [], workloads: ['sessions'] }),
+  )
+  .addOption(
+    countOption(
+      '--warm-up <cycles>',
+      'of the comparison: the least for each service and workload, before the first round',
+      10_000,
+    ).implies({ peers: [] }),
   )
   .addOption(countOption('--rounds <n>', 'of the comparison', 3).implies({ peers: [] }))
   .addOption(new Option('--chart <file>', 'draw the comparison, as SVG').implies({ peers: [] }))
@@ -132,9 +121,9 @@ function parseCheckout(directory: string): string {
 }
 
 async function bench(options: BenchOptions): Promise<void> {
-  const { stages, peers, seconds, json } = options
+  const { peers, seconds, json } = options
   const timed = { ...options, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
-  const figures = await (stages ? benchStages(timed) : peers ? benchPeers(timed, peers) : benchAlone(timed))
+  const figures = await (peers ? benchPeers(timed, peers) : benchAlone(timed))
   if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, undefined, 2)}\n`)
 }
 
@@ -142,42 +131,19 @@ async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly st
   const { workloads = Object.keys(WORKLOADS), chart } = options
   // The ratios are those of the first service.
   const services = [...new Set([peers.includes('lockkeeper-go') ? 'lockkeeper-go' : 'lockkeeper', ...peers])]
-  const rows = await compare({ ...options, services, workloads, onProgress: console.error })
+  const rows = await compare({
+    ...options,
+    services,
+    workloads,
+    warmUpCycles: options.warmUp,
+    onProgress: console.error,
+  })
   // The library for charts is large, and in other benchmarks this process is the client.
   const { comparisonChart } = await import('./peers/chart.js')
   console.log(comparisonReport(rows))
   if (chart !== undefined) await writeFile(chart, comparisonChart(rows))
   if (rows.some(({ failure }) => failure !== undefined)) process.exitCode = 1
   return rows
-}
-
-async function benchStages(options: BenchOptions & BenchTimes) {
-  if (options.peers?.length) throw new Error('--stages traces only Lockkeeper; leave out --peers')
-  if (whyNoPerf()) console.error(`The table of CPU ${whyNoPerf()}.`)
-  const times = { ...options, warmUpMs: LONG_WARM_UP_MS }
-  const traces = []
-  try {
-    for (const workload of tracedWorkloads(options)) {
-      console.error(workload.title)
-      traces.push(await traceStages(workload, times))
-    }
-  } finally {
-    // A workload may overload the cluster, which says nothing about those before it.
-    if (traces.length > 0) console.log(traceReport(traces))
-  }
-  return traces
-}
-
-function tracedWorkloads({ workloads = TRACED_BY_DEFAULT, sessions, held }: BenchOptions): TracedWorkload[] {
-  if (held !== undefined)
-    return [fewLocks(held, WORKLOADS['256']!.workers), held].map((count) => {
-      const title = `${count.toLocaleString('en-US')} locks held`
-      return { ...WORKLOADS['256']!, title, clients: sessionsFor(held), held: count }
-    })
-  if (workloads.includes('handover')) throw new Error('--stages traces only TypeScript; leave out "handover"')
-  const failover = workloads.find((name) => WORKLOADS[name]!.killsLeader)
-  if (failover !== undefined) throw new Error(`--stages needs a leader that stays; leave out "${failover}"`)
-  return workloads.flatMap((name) => stepsOf(WORKLOADS[name]!, sessions))
 }
 
 async function benchAlone(options: BenchOptions & BenchTimes) {

@@ -86,11 +86,6 @@ export class NodeWatch {
     }))
   }
 
-  /** By node, since this watch began. */
-  stalls(): Stall[][] {
-    return this.#nodes.map(({ node, from }) => [...linesOf(node, from)].flatMap(({ stall }) => stall ?? []))
-  }
-
   /** How often a node has become leader since this watch began. */
   elections(): number {
     return this.#nodes.reduce((sum, { node, terms }) => sum + termsLedBy(node) - terms, 0)

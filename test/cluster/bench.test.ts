@@ -6,13 +6,9 @@ import { withKeepers } from '../../scripts/bench/load.js'
 import { comparisonChart } from '../../scripts/bench/peers/chart.js'
 import { compare } from '../../scripts/bench/peers/compare.js'
 import { type CycleTimes, isSustained, summarize } from '../../scripts/bench/peers/figures.js'
+import { RunningDriver } from '../../scripts/bench/peers/measure.js'
 import { comparisonReport } from '../../scripts/bench/peers/report.js'
 import { WORKLOADS } from '../../scripts/bench/peers/workloads.js'
-import { whyNoPerf } from '../../scripts/bench/perf.js'
-import { sampledTurns } from '../../scripts/bench/sampled-turns.js'
-import { STAGES } from '../../scripts/bench/stages/marks.js'
-import { traceReport } from '../../scripts/bench/stages/report.js'
-import { traceStages } from '../../scripts/bench/stages/trace.js'
 import { measureTwoBuilds } from '../../scripts/bench/two-builds.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { NO_REDIS } from '../guards/database-server.js'
@@ -20,30 +16,7 @@ import { NO_REDIS } from '../guards/database-server.js'
 const TIMES = { warmUpMs: 0, measuredMs: 3_000 }
 /** A slow machine may finish no cycle in this time. */
 const BRIEFLY = { warmUpMs: 0, measuredMs: 500 }
-const ONE_ROUND = { ...BRIEFLY, sessions: [100], rounds: 1, onProgress: () => undefined }
-
-for (const [what, workload] of Object.entries({
-  'on a stream': { ...WORKLOADS['16']!, clients: 2 },
-  'of a unary call': WORKLOADS['unary-1']!,
-  'of a short session': { ...WORKLOADS.churn!, workers: 2 },
-  'among held locks': { ...WORKLOADS['16']!, held: 100 },
-}))
-  test(`the trace of the benchmark finds an acquire ${what} at every stage, in order`, async () => {
-    const { acquires, stages, measurement } = await traceStages(workload, { ...TIMES, measuredMs: 2_000 })
-    assert.ok(acquires > 0)
-    assert.equal(measurement.failed, 0)
-    for (const { stage, p50Us } of stages.slice(0, STAGES.length))
-      assert.ok(p50Us >= 0, `${stage}: ${p50Us} µs`)
-  })
-
-test('the trace assigns the CPU of each process to its parts', { skip: whyNoPerf() }, async () => {
-  const trace = await traceStages(WORKLOADS['16']!, TIMES)
-  assert.deepEqual(
-    trace.cpu.map((parts) => ['client library', 'state machine', 'disk'].map((part) => part in parts)),
-    [[true, false, false], ...Array(3).fill([false, true, true])],
-  )
-  assert.match(traceReport([trace]), /follower has synced +\| [\d.]+ \/ .*state machine +\| [\d.]+ \/ /s)
-})
+const ONE_ROUND = { ...BRIEFLY, sessions: [100], rounds: 1, warmUpCycles: 0, onProgress: () => undefined }
 
 test('the comparison runs each workload on the services that can run it', { skip: NO_REDIS }, async () => {
   const chosen = { services: ['lockkeeper', 'redis'], workloads: ['16', 'semaphore'] }
@@ -62,16 +35,26 @@ test('the comparison runs each workload on the services that can run it', { skip
 })
 
 test('the comparison reports handovers, churn, unary calls, sessions and a failover', async () => {
-  const workloads = ['hot', 'churn', 'bare-churn', 'unary-1', 'idle', 'sessions', 'failover']
-  const rows = await compare({ ...ONE_ROUND, services: ['lockkeeper', 'grpc-js'], workloads })
+  const workloads = ['hot', 'churn', 'unary-1', 'idle', 'sessions', 'failover']
+  const rows = await compare({ ...ONE_ROUND, services: ['lockkeeper'], workloads })
   assert.deepEqual(
     rows.map(({ failure, rounds }) => [failure, rounds[0]?.failed, rounds[0]?.liveSessions]),
-    [0, 0, 0, 0, 0, 50, 100, 0].map((live) => [undefined, 0, live]),
+    [0, 0, 0, 50, 100, 0].map((live) => [undefined, 0, live]),
   )
-  assert.match(
-    comparisonReport(rows),
-    /grpc-js.*next holder.*100 sessions.*leader killed.*Capacity of lockkeeper/s,
-  )
+  assert.match(comparisonReport(rows), /next holder.*100 sessions.*leader killed.*Capacity of lockkeeper/s)
+})
+
+test('a driver is warmed up until it has had its cycles and has stopped getting faster', async () => {
+  const script =
+    'for n in 2 2 4 8 8 7; do read l || exit; echo begin; echo end 0; read l; yes 1 2 3 | head -$n; echo done; done'
+  const servers = [{ address: '', pid: process.pid }]
+  await using driver = new RunningDriver(['sh', '-c', script], servers, WORKLOADS['1']!, {
+    warmUpMs: 0,
+    measuredMs: 1_000,
+  })
+  await driver.warmUp(5)
+  assert.equal((await driver.measure()).cyclesPerSecond, 7)
+  await assert.rejects(driver.measure(), /the driver ended/)
 })
 
 test('cycles that fail, are slow or never run count against a fixed rate', () => {
@@ -114,16 +97,6 @@ test('a full load reports elections and the longest turn of each node', async ()
   assert.ok('elections' in loads[0]!)
   assert.equal(loads[0].failed, 0)
   assert.ok(nodes![0]!.longestTurnMs >= 0)
-  assert.equal('longestRanMs' in nodes![0]!, !whyNoPerf())
-})
-
-test('the samples of a turn show how much of it the thread has run', () => {
-  const stalls = [
-    { atMs: 100, ms: 90, ownMs: 90 },
-    { atMs: 200, ms: 30, ownMs: 10 },
-  ]
-  const samplesMs = [50, 101, 189, 195, 202, 204, 206, 208, 210, 240]
-  assert.deepEqual(sampledTurns(stalls, samplesMs), { ofWhichRanMs: 4, longestRanMs: 10 })
 })
 
 test('a run with many locks reports their memory, a restart and a catch-up', async () => {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setFlagsFromString } from 'node:v8'
 import { ownLocks } from '../../scripts/bench/load.js'
-import { observe } from '../../scripts/bench/stages/marks.js'
 import { encodeItems } from '../../src/cluster/transport/codec.js'
 import { AttachedStream } from '../../src/service/stream/attached-stream.js'
 import { Outgoing } from '../../src/service/stream/outgoing.js'
@@ -10,6 +9,7 @@ import { testCluster } from '../../src/testing/index.js'
 import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { SimulatedTransport } from '../../src/testing/simulated/simulated-transport.js'
 import { allocatedBytes } from '../heap-bytes.js'
+import { observe } from './observe.js'
 
 // The optimizing compilers remove allocations, at moments that depend on the machine.
 setFlagsFromString('--max-optimized-bytecode-size=0')

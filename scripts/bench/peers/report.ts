@@ -115,7 +115,7 @@ function capacities(rows: readonly ComparisonRow[]): string[] {
   })
 }
 
-export function markdown(head: readonly string[], lines: readonly string[][]): string {
+function markdown(head: readonly string[], lines: readonly string[][]): string {
   const widths = head.map((title, k) => Math.max(title.length, ...lines.map((line) => line[k]!.length)))
   return [head, widths.map((width) => '-'.repeat(width)), ...lines]
     .map((line) => `| ${line.map((cell, k) => cell.padEnd(widths[k]!)).join(' | ')} |`)

@@ -56,7 +56,7 @@ export class ServerProcesses {
 
   /** `leads` may reject while a server starts. */
   deployment(driver: Deployment['driver'], leads: (address: string) => Promise<boolean>): Deployment {
-    return { driver, servers: () => this.#leaderFirst(leads), [Symbol.asyncDispose]: () => this.#stop() }
+    return { driver, servers: () => this.#leaderFirst(leads), [Symbol.asyncDispose]: () => this.stop() }
   }
 
   async #leaderFirst(leads: (address: string) => Promise<boolean>): Promise<BenchServer[]> {
@@ -71,7 +71,7 @@ export class ServerProcesses {
     throw new Error(`no leader after ${LEADER_MS_MAX} ms:\n${readFileSync(this.#log, 'utf8').slice(-2_000)}`)
   }
 
-  async #stop(): Promise<void> {
+  async stop(): Promise<void> {
     for (const { child } of this.#started) child.kill('SIGKILL')
     await Promise.all(this.#started.map(({ ended }) => ended))
     process.off('exit', this.#removeDirectory)

@@ -10,11 +10,12 @@ export interface LockService {
   readonly isReplicated: boolean
   /** The most that its driver can hold. Greater steps are left out. */
   readonly idleSessionsMax?: number
-  /** How many warm-ups its servers need after their start. One by default. */
-  readonly warmUps?: number
-  /** Starts the servers on this machine, with fsync on. */
-  start(): Promise<Deployment>
+  /** Starts the servers on this machine, with fsync on. A replicated service connects its nodes through `route`. */
+  start(route: PeerRoute): Promise<Deployment>
 }
+
+/** Gives the address at which the other nodes reach the one that listens for peers at `address`. */
+export type PeerRoute = (address: string) => string
 
 export interface BenchServer {
   /** 'host:port' for clients. */
@@ -31,12 +32,14 @@ export interface Deployment extends AsyncDisposable {
    *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS RATE WARM_UP_MS MEASURED_MS
    *
    * 1. It connects the clients, and opens as many of the idle sessions as it can in three minutes. It need not close those.
-   * 2. It runs the workers. If RATE is 0, a cycle is due when the one before has ended. Otherwise, the workers take turns:
+   * 2. When it reads a line, it runs the workers.
+   *    If RATE is 0, a cycle is due when the one before has ended. Otherwise, the workers take turns:
    *    cycle k is due k / RATE seconds into the warm-up, and is skipped if it can't begin by a second after the measured time.
    *    A worker whose cycle has failed continues with another name.
    * 3. It prints `begin` after the warm-up, and `end LIVE_IDLE_SESSIONS` after the measured time.
-   * 4. Once its input is closed, it prints `DUE GRANTED ENDED` for each cycle that ended after the warm-up, in ms since
+   * 4. When it reads another line, it prints `DUE GRANTED ENDED` for each cycle that ended after the warm-up, in ms since
    *    then. GRANTED is `NaN` if the cycle failed.
+   * 5. It prints `done`, and continues with step 2. It ends when its input is closed.
    */
   readonly driver: readonly [program: string, ...args: string[]]
   /** Warms up the servers after their start. By default, `driver` does. */

@@ -7,18 +7,9 @@
  * - `read-write`: one lock, which every eighth worker takes exclusively, and the others shared.
  * - `semaphore`: one of four permits.
  * - `churn`: opens a session, acquires a lock, and closes the session.
- * - `bare-churn`: the same without a client library, to show the limit of the servers.
  * - `unary`: like `own`, with unary calls of a stock gRPC client.
  */
-export type CycleKind =
-  | 'own'
-  | 'hot'
-  | 'handover'
-  | 'read-write'
-  | 'semaphore'
-  | 'churn'
-  | 'bare-churn'
-  | 'unary'
+export type CycleKind = 'own' | 'hot' | 'handover' | 'read-write' | 'semaphore' | 'churn' | 'unary'
 
 export interface Workload {
   readonly title: string
@@ -32,6 +23,8 @@ export interface Workload {
   readonly hasSteps?: boolean
   /** Sessions with a TTL of 10 s and one lock each, which are only renewed. */
   readonly idleSessions?: number
+  /** Added to each round trip between two nodes. Clients stay next to the leader. */
+  readonly roundTripMs?: number
   /** The leader is killed when measuring begins. */
   readonly killsLeader?: boolean
 }
@@ -47,11 +40,17 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   '256x64': { title: '256 workers, 64 clients', cycle: 'own', workers: 256, clients: 64 },
   '256x256': { title: '256 workers, 256 clients', cycle: 'own', workers: 256, clients: 256 },
   hot: { title: 'one lock, 16 clients', cycle: 'hot', workers: 16, clients: 16 },
+  '1-distant': {
+    title: '1 worker, 1 ms between nodes',
+    cycle: 'own',
+    workers: 1,
+    clients: 1,
+    roundTripMs: 1,
+  },
   handover: { title: 'handover to one waiter', cycle: 'handover', workers: 2, clients: 2 },
   'read-write': { title: '14 readers, 2 writers', cycle: 'read-write', workers: 16, clients: 16 },
   semaphore: { title: '4 permits, 16 clients', cycle: 'semaphore', workers: 16, clients: 16 },
   churn: { title: 'a session per cycle, 64 workers', cycle: 'churn', workers: 64, clients: 1 },
-  'bare-churn': { title: 'a session per cycle, no library', cycle: 'bare-churn', workers: 64, clients: 1 },
   'unary-1': { title: 'unary calls, 1 caller', cycle: 'unary', workers: 1, clients: 1 },
   'unary-64': { title: 'unary calls, 64 callers', cycle: 'unary', workers: 64, clients: 1 },
   idle: { title: 'idle, 50 sessions', cycle: 'own', workers: 0, clients: 0, rate: 0, idleSessions: 50 },

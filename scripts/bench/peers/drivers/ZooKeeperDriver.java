@@ -139,23 +139,28 @@ public class ZooKeeperDriver {
     List<ZooKeeper> clients = openSessions("client", count);
     if (clients.size() < count) throw new IllegalStateException("only " + clients.size() + " clients could connect");
     List<ZooKeeper> idle = openSessions("idle", Integer.parseInt(args[4]));
+    while (System.in.read() >= 0) runRound(clients, idle);
+    clients.forEach(ZooKeeperDriver::close);
+    finish(closing, 5);
+    System.exit(0);
+  }
+
+  static void runRound(List<ZooKeeper> clients, List<ZooKeeper> idle) throws Exception {
+    cycles.clear();
     ExecutorService working = Executors.newCachedThreadPool();
     startedNs = System.nanoTime();
     for (int k = 0; k < workers; k++) {
       int worker = k;
-      working.execute(() -> work(worker, clients.get(worker % count)));
+      working.execute(() -> work(worker, clients.get(worker % clients.size())));
     }
     sleepUntil(0);
     System.out.println("begin");
     sleepUntil(measuredMs);
     System.out.println("end " + idle.stream().filter(client -> client.getState().isConnected()).count());
-    System.in.readAllBytes();
+    System.in.read();
     finish(working, 5);
-    clients.forEach(ZooKeeperDriver::close);
-    finish(closing, 5);
     StringBuilder lines = new StringBuilder();
     for (double[] times : cycles) if (times[2] >= 0) lines.append(times[0] + " " + times[1] + " " + times[2] + "\n");
-    System.out.print(lines);
-    System.exit(0);
+    System.out.println(lines + "done");
   }
 }

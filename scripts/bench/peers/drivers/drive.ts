@@ -1,4 +1,4 @@
-import { text } from 'node:stream/consumers'
+import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LOST_MS } from '../figures.js'
 import type { CycleKind } from '../workloads.js'
@@ -8,15 +8,14 @@ const [addresses = '', cycle = '', ...numbers] = process.argv.slice(2)
 const [workers = 0, clients = 0, idleSessions = 0, rate = 0, warmUpMs = 0, measuredMs = 0] =
   numbers.map(Number)
 
-export const ARGUMENTS = { addresses, cycle: cycle as CycleKind, workers, rate }
+export const ARGUMENTS = { addresses, cycle: cycle as CycleKind }
+export const TTL_MS = 10_000
 
 /** For the last cycles, and again for closing. */
 const FINISH_MS_MAX = 5_000
 
 export interface DrivenClient<Client> {
   connect(): Promise<Client>
-  /** Runs before the warm-up. */
-  prepare?(clients: readonly Client[]): Promise<void>
   /** The first half of a cycle. Resolves with the second. */
   acquire(client: Client, name: string, worker: number): Promise<() => Promise<unknown>>
   close(client: Client): Promise<unknown>
@@ -31,8 +30,27 @@ export function isReader(worker: number): boolean {
 /** Ends the process when it is done. */
 export async function drive<Client>(driven: DrivenClient<Client>): Promise<void> {
   const connected = await Promise.all(Array.from({ length: clients }, driven.connect))
-  await driven.prepare?.(connected)
   const countLive = await driven.openIdleSessions?.(idleSessions)
+  const input = createInterface(process.stdin)[Symbol.asyncIterator]()
+  while (!(await input.next()).done) {
+    const { working, times } = await runRound(driven, connected)
+    console.log(`end ${countLive?.() ?? 0}`)
+    await input.next()
+    await finish(working)
+    const lines = []
+    for (let k = 0; k < times.length; k += 3)
+      if (times[k + 2]! >= 0) lines.push(times.slice(k, k + 3).join(' '))
+    console.log([...lines, 'done'].join('\n'))
+  }
+  await finish(connected.map(driven.close))
+  process.exit()
+}
+
+/** Resolves at the end of the measured time, when the last cycles are still in progress. */
+async function runRound<Client>(
+  driven: DrivenClient<Client>,
+  connected: readonly Client[],
+): Promise<{ working: Promise<void>[]; times: number[] }> {
   const beginMs = performance.now() + warmUpMs
   const nowMs = (): number => performance.now() - beginMs
   const until = async (atMs: number): Promise<void> => {
@@ -63,14 +81,7 @@ export async function drive<Client>(driven: DrivenClient<Client>): Promise<void>
   await until(0)
   console.log('begin')
   await until(measuredMs)
-  console.log(`end ${countLive?.() ?? 0}`)
-  await text(process.stdin)
-  await finish(working)
-  await finish(connected.map(driven.close))
-  const lines = []
-  for (let k = 0; k < times.length; k += 3)
-    if (times[k + 2]! >= 0) lines.push(times.slice(k, k + 3).join(' '))
-  process.stdout.write(lines.join('\n'), () => process.exit())
+  return { working, times }
 }
 
 async function finish(tasks: readonly Promise<unknown>[]): Promise<void> {

@@ -5,7 +5,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"strconv"
@@ -135,6 +134,13 @@ func main() {
 	sessions := make([]*concurrency.Session, clients)
 	inParallel(clients, func(k int) { sessions[k] = must(open(must(clientv3.New(config)))) }).Wait()
 	live := openIdleSessions(argument(5))
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		runRound(input, sessions, live)
+	}
+	inParallel(clients, func(k int) { sessions[k].Close() }).Wait()
+}
+
+func runRound(input *bufio.Scanner, sessions []*concurrency.Session, live *atomic.Int64) {
 	cycles := make([][][3]float64, workers)
 	started = time.Now()
 	working := inParallel(workers, func(k int) { cycles[k] = work(k, sessions[k%clients]) })
@@ -142,14 +148,14 @@ func main() {
 	fmt.Println("begin")
 	sleepUntil(measuredMs)
 	fmt.Println("end", live.Load())
-	must(io.ReadAll(os.Stdin))
+	input.Scan()
 	working.Wait()
-	inParallel(clients, func(k int) { sessions[k].Close() }).Wait()
 	output := bufio.NewWriter(os.Stdout)
 	for _, ofWorker := range cycles {
 		for _, times := range ofWorker {
 			fmt.Fprintln(output, times[0], times[1], times[2])
 		}
 	}
+	fmt.Fprintln(output, "done")
 	must(0, output.Flush())
 }

@@ -1,5 +1,5 @@
 import { connect, type Keeper } from '../../../../src/client/index.js'
-import { TTL_MS } from './bare-session.js'
+import { TTL_MS } from './drive.js'
 
 const OPENERS = 256
 const OPENING_MS_MAX = 180_000

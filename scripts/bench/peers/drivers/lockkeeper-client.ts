@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
-import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect, type Keeper } from '../../../../src/client/index.js'
 import { connectAlone } from '../../own-connection.js'
-import { BareSession, TTL_MS } from './bare-session.js'
-import { ARGUMENTS, type DrivenClient, isReader } from './drive.js'
+import { ARGUMENTS, type DrivenClient, isReader, TTL_MS } from './drive.js'
 import { openIdleSessions } from './idle-sessions.js'
 import { UnaryClient } from './unary-client.js'
 
@@ -14,19 +12,6 @@ const UNARY: DrivenClient<UnaryClient> = {
   connect: () => new UnaryClient(addresses).open(),
   acquire: (client, name, worker) => client.lock(name, worker),
   close: (client) => client.close(),
-}
-
-const BARE_CHURN: DrivenClient<ClientHttp2Session> = {
-  connect: async () =>
-    connectHttp2(`http://${addresses}`, { settings: { initialWindowSize: 2 ** 24 } }).on(
-      'error',
-      () => undefined,
-    ),
-  async acquire(connection, name) {
-    const session = await BareSession.holding(connection, name)
-    return () => session.close()
-  },
-  close: async (connection) => connection.close(),
 }
 
 const CHURN: DrivenClient<Keeper> = {
@@ -55,6 +40,5 @@ const LIBRARY: DrivenClient<Keeper> = {
 /** The client for the cycle of this run. */
 export function lockkeeperClient(): DrivenClient<unknown> {
   if (cycle === 'unary') return UNARY
-  if (cycle === 'bare-churn') return BARE_CHURN
   return cycle === 'churn' ? CHURN : LIBRARY
 }

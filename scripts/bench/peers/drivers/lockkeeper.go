@@ -5,7 +5,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"strconv"
 	"time"
@@ -42,6 +41,12 @@ func main() {
 		keepers[k] = must(lockkeeper.Connect(context.Background(), lockkeeper.Config{Addresses: os.Args[1]}))
 		defer keepers[k].Close()
 	}
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		runRound(input, keepers, workers)
+	}
+}
+
+func runRound(input *bufio.Scanner, keepers []*lockkeeper.Keeper, workers int) {
 	begin := time.Now().Add(time.Duration(argument(7)) * time.Millisecond)
 	end := begin.Add(time.Duration(argument(8)) * time.Millisecond)
 	cycles := make(chan [][3]float64)
@@ -56,12 +61,13 @@ func main() {
 	fmt.Println("begin")
 	time.Sleep(time.Until(end))
 	fmt.Println("end 0")
-	must(io.ReadAll(os.Stdin))
+	input.Scan()
 	output := bufio.NewWriter(os.Stdout)
 	for range workers {
 		for _, times := range <-cycles {
 			fmt.Fprintln(output, times[0], times[1], times[2])
 		}
 	}
+	fmt.Fprintln(output, "done")
 	must(0, output.Flush())
 }

@@ -29,7 +29,7 @@ def connect() -> Callable[[], AbstractContextManager[object]]:
 
 
 holder, waiter = connect(), connect()
-begin = time.monotonic() + int(warm_up_ms) / 1000
+begin = 0.0
 
 
 def now_ms() -> float:
@@ -47,17 +47,20 @@ def mark_time() -> None:
         print(line, flush=True)
 
 
-threading.Thread(target=mark_time).start()
-cycles = []
-with ThreadPoolExecutor(1) as pool:
-    while now_ms() < int(measured_ms):
-        with holder():
-            granted = pool.submit(wait)
-            # The release falls anywhere between two polls.
-            time.sleep(random.uniform(0.01, 0.11))
-            released_ms = now_ms()
-        cycles.append((released_ms, granted.result()))
-sys.stdin.read()
-for released_ms, granted_ms in cycles:
-    if granted_ms >= 0:
-        print(released_ms, granted_ms, granted_ms)
+while sys.stdin.readline():
+    begin = time.monotonic() + int(warm_up_ms) / 1000
+    threading.Thread(target=mark_time).start()
+    cycles = []
+    with ThreadPoolExecutor(1) as pool:
+        while now_ms() < int(measured_ms):
+            with holder():
+                granted = pool.submit(wait)
+                # The release falls anywhere between two polls.
+                time.sleep(random.uniform(0.01, 0.11))
+                released_ms = now_ms()
+            cycles.append((released_ms, granted.result()))
+    sys.stdin.readline()
+    for released_ms, granted_ms in cycles:
+        if granted_ms >= 0:
+            print(released_ms, granted_ms, granted_ms)
+    print("done", flush=True)

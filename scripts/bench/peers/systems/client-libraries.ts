@@ -24,10 +24,10 @@ function withDriver(
     packages: [...service.packages, 'golang-go', 'python3-venv'],
     cycles,
     isReplicated: false,
-    async start() {
+    async start(route) {
       execFileSync(join(CLIENTS, 'install'), { stdio: ['ignore', process.stderr, process.stderr] })
       const driver = prepare()
-      const deployment = await service.start()
+      const deployment = await service.start(route)
       return { ...deployment, driver, warmUpDriver: deployment.driver }
     },
   }

@@ -13,16 +13,17 @@ export const etcd: LockService = {
   packages: ['etcd-server', 'golang-go', 'golang-etcd-server-dev'],
   cycles: ['own', 'hot', 'churn'],
   isReplicated: true,
-  async start() {
+  async start(route) {
     const servers = new ServerProcesses()
     const driver = builtDriver(servers.directory)
     const clients = await freeAddresses(6)
-    const peers = clients.splice(3).map((address) => `http://${address}`)
+    const listening = clients.splice(3)
+    const peers = listening.map((address) => `http://${route(address)}`)
     const cluster = peers.map((peer, k) => `node${k}=${peer}`).join(',')
     for (const [k, address] of clients.entries()) {
       await servers.start(address, 'etcd', [
         ...[`--name=node${k}`, `--initial-cluster=${cluster}`, '--logger=zap', '--log-level=error'],
-        ...[`--listen-peer-urls=${peers[k]}`, `--initial-advertise-peer-urls=${peers[k]}`],
+        ...[`--listen-peer-urls=http://${listening[k]}`, `--initial-advertise-peer-urls=${peers[k]}`],
         ...[`--listen-client-urls=http://${address}`, `--advertise-client-urls=http://${address}`],
       ])
     }
@@ -38,8 +39,8 @@ export const lockkeeperEtcd: LockService = {
   ...lockkeeper,
   packages: ['golang-go', 'golang-etcd-server-dev'],
   cycles: etcd.cycles,
-  async start() {
-    const cluster = await LocalCluster.start()
+  async start(route) {
+    const cluster = await LocalCluster.start({ peerAddressSeenBy: (_, __, address) => route(address) })
     try {
       return deploymentOf(cluster, builtDriver(cluster.directory))
     } catch (error) {

@@ -4,19 +4,24 @@ import type { Deployment, LockService } from '../system.js'
 
 export const lockkeeper: LockService = {
   packages: [],
-  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'bare-churn', 'unary'],
+  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'unary'],
   isReplicated: true,
-  // On two cores, V8 takes some 15 s to optimize three nodes, which are a third slower until then.
-  warmUps: 10,
-  start: async () => deploymentOf(await LocalCluster.start(), nodeDriver('lockkeeper')),
+  start: async (route) =>
+    deploymentOf(
+      await LocalCluster.start({ peerAddressSeenBy: (_, __, address) => route(address) }),
+      nodeDriver('lockkeeper'),
+    ),
 }
 
 /** With TLS and certificates of clients, also between the nodes. The other services run without. */
 export const lockkeeperTls: LockService = {
   ...lockkeeper,
   cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
-  async start() {
-    const cluster = await LocalCluster.start({ isSecure: true })
+  async start(route) {
+    const cluster = await LocalCluster.start({
+      isSecure: true,
+      peerAddressSeenBy: (_, __, address) => route(address),
+    })
     return deploymentOf(cluster, ['env', `LOCKKEEPER_TLS=${cluster.tls}`, ...nodeDriver('lockkeeper')])
   },
 }

@@ -16,15 +16,17 @@ export const zookeeper: LockService = {
   isReplicated: true,
   // Each session takes two threads and three descriptors in the client.
   idleSessionsMax: 2_000,
-  // On two cores, the optimizing compiler of the leader is still busy after half a minute of load.
-  warmUps: 20,
-  async start() {
+  async start(route) {
     const servers = new ServerProcesses()
     const java = ['-cp', `${JARS}:${servers.directory}`]
     servers.prepare('javac', [...java, '-d', '.', driverSource('ZooKeeperDriver.java')])
     const clients = await freeAddresses(9)
     const [elections, peers] = [clients.splice(6), clients.splice(3)]
-    const members = peers.map((peer, k) => `server.${k + 1}=${peer}:${portOf(elections[k]!)};${clients[k]}`)
+    const membersFor = (self: number): string[] =>
+      peers.map(
+        (peer, k) =>
+          `server.${k + 1}=${k === self ? peer : route(peer)}:${portOf(elections[k]!)};${clients[k]}`,
+      )
     const settings = [
       'tickTime=2000',
       'initLimit=10',
@@ -37,7 +39,7 @@ export const zookeeper: LockService = {
       const data = join(servers.directory, `node${k}`)
       mkdirSync(data)
       writeFileSync(join(data, 'myid'), String(k + 1))
-      writeFileSync(`${data}.cfg`, [`dataDir=${data}`, ...settings, ...members].join('\n'))
+      writeFileSync(`${data}.cfg`, [`dataDir=${data}`, ...settings, ...membersFor(k)].join('\n'))
       await servers.start(address, 'java', [
         ...java,
         'org.apache.zookeeper.server.quorum.QuorumPeerMain',
