@@ -139,8 +139,27 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
       assert.match(await client.call('SETNX', key, value), /^-ERR the command was not done/)
   })
 
+  it('lets a holder release on a new connection, beyond its rate and without its permission', async () => {
+    await lockkeeper('role', 'set', 'slow', '--allow', 'acquire:orders/', '--limit', 'requests=1')
+    await lockkeeper('user', 'set', 'shipping', '--role', 'slow')
+    using taker = await redis('shipping')
+    assert.equal(await taker.line('MSETNX orders/7 v orders/8 v'), ':1')
+    async function release(key: string): Promise<void> {
+      using client = await redis('shipping', 2)
+      const lines = [`WATCH ${key}`, `GET ${key}`, `PTTL ${key}`, 'MULTI', `DEL ${key}`, 'EXEC']
+      const replies = await Promise.all(lines.map((line) => client.line(line)))
+      assert.deepEqual(replies, ['+OK', '$1 v', ':-1', '+OK', '+QUEUED', '*1 :1'])
+    }
+    await release('orders/7')
+    await lockkeeper('role', 'set', 'slow', '--allow', 'acquire:invoices/')
+    await release('orders/8')
+  })
+
   it('on a leader that is cut off, replies with errors, closes connections, and is not named as the master', async () => {
     const { id } = await network.cluster.settled()
+    using subscriber = await redis('billing', (id % 3) + 1)
+    await subscriber.line('SUBSCRIBE +switch-master')
+    const switches = Promise.all([subscriber.send(''), subscriber.send('')])
     const clients = await Promise.all([1, 2, 3].map(() => redis('billing', id)))
     assert.equal(await clients[0].line('SET orders/5 v NX'), '+OK')
     network.isolate(id)
@@ -154,6 +173,10 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
     await network.cluster.leader(network.cluster.others(id))
     using elsewhere = await redis('billing', (id % 3) + 1)
     assert.equal(await elsewhere.line('GET orders/5'), '$1 v')
+    const [from, to] = [id - 1, id % 3].map((k) => network.cluster.redisAddresses[k].replace(':', ' '))
+    assert.match((await switches)[0], new RegExp(`switch-master .* lockkeeper ${from} ${to}$`))
+    using balancer = await redis(undefined, id)
+    assert.match(await balancer.line('PING'), /^-TRYAGAIN/)
     network.heal()
   })
 

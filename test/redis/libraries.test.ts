@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -14,7 +16,7 @@ import { Program } from '../cluster/program.js'
 import { needs } from '../needs.js'
 import { PageProject } from '../page-project.js'
 import { NODE_LIBRARIES } from './node-libraries.js'
-import { needsLaravel, needsRedisPy, PYTHON } from './programs.js'
+import { CURRENT, needsCurrentClients, needsLaravel, needsRedisPy, PYTHON } from './programs.js'
 
 const WITHIN_MS = 90_000
 const LEADERS_KILLED = 2
@@ -26,6 +28,7 @@ const WORKERS = resolve('test/redis/workers')
 class SharedCounter {
   readonly file: string
   lastError: unknown
+  hasReleased = false
 
   constructor(
     readonly name: string,
@@ -70,7 +73,7 @@ class SharedCounter {
 }
 
 describe('unmodified Redis libraries', {
-  skip: needs('redis-cli') || needsRedisPy() || needsLaravel(),
+  skip: needs('redis-cli') || needsRedisPy() || needsLaravel() || needsCurrentClients(),
   timeout: 400_000,
 }, () => {
   let cluster: LocalCluster
@@ -85,12 +88,20 @@ describe('unmodified Redis libraries', {
     const addresses = [id, ...cluster.others(id).map((node) => node.id)].map(
       (each) => cluster.redisAddresses[each - 1],
     )
+    const worker = (file: string) => join(WORKERS, file)
+    // These print a line after each release.
+    const current = {
+      redsync: [CURRENT.redsync, addresses],
+      jedis: [CURRENT.jedis, addresses],
+      'redlock:pottery': [[...CURRENT.python, worker('pottery_worker.py')], addresses],
+    }
     const programs = {
-      'redis-py': [PYTHON, 'worker.py', addresses],
-      'redis-py-by-url': [PYTHON, 'worker.py', addresses[1]],
-      'laravel-predis': ['php', 'worker.php', addresses],
-      'laravel-phpredis': ['php', 'worker.php', addresses[2]],
-      'redis-cli': ['bash', 'worker.sh', addresses],
+      'redis-py': [[PYTHON, worker('worker.py')], addresses],
+      'redis-py-by-url': [[...CURRENT.python, worker('worker.py')], addresses[1]],
+      'laravel-predis': [['php', worker('worker.php')], addresses],
+      'laravel-phpredis': [['php', worker('worker.php')], addresses[2]],
+      'redis-cli': [['bash', worker('worker.sh')], addresses],
+      ...current,
     }
     const counters = Object.keys({ ...NODE_LIBRARIES, ...programs }).map(
       (name) => new SharedCounter(name, cluster.directory),
@@ -100,15 +111,11 @@ describe('unmodified Redis libraries', {
 
     async function runLibrary(counter: SharedCounter): Promise<void> {
       if (counter.name in programs) {
-        const [command, script, nodes] = programs[counter.name]
-        await using program = new Program(command, [
-          join(WORKERS, script),
-          counter.name,
-          counter.file,
-          `${nodes}`,
-        ])
+        const [[command, ...args], nodes] = programs[counter.name]
+        await using program = new Program(command, [...args, counter.name, counter.file, `${nodes}`])
         return await counter.repeat(over.signal, async () => {
           counter.lastError = program.stderr
+          counter.hasReleased = program.lines.some(({ text }) => text === 'released')
         })
       }
       const client = await NODE_LIBRARIES[counter.name](addresses.map(parseAddress), counter.name)
@@ -134,7 +141,7 @@ describe('unmodified Redis libraries', {
         const leader = await cluster.settled()
         await leader.kill()
         // A worker with a single URL has to wait for its node.
-        const isStranded = ({ name }) => programs[name]?.[2] === cluster.redisAddresses[leader.id - 1]
+        const isStranded = ({ name }) => programs[name]?.[1] === cluster.redisAddresses[leader.id - 1]
         await Promise.all(counters.map((counter) => isStranded(counter) || counter.untilBothHaveCounted()))
         await leader.restart()
       }
@@ -144,8 +151,9 @@ describe('unmodified Redis libraries', {
       await Promise.all(running)
       await keeper.close()
     }
-    for (const { name, lines } of counters)
+    for (const { name, lines, hasReleased } of counters)
       await t.test(name, () => {
+        if (name in current) assert.ok(hasReleased)
         for (const [index, [read, token]] of lines.entries()) {
           assert.equal(
             Number(read),
@@ -179,14 +187,17 @@ describe('unmodified Redis libraries', {
     project.write('boot.php', `<?php require '${WORKERS}/laravel.php'; boot('${first}');`)
     project.write('lock.php', `<?php ${project.files.get('lock.php')}`)
     const commands = {
-      py: [PYTHON],
+      py: CURRENT.python,
       mjs: [process.execPath],
       php: ['php', '-d', 'auto_prepend_file=boot.php'],
       sh: ['bash', '-e'],
     }
-    // The first Sentinel is down.
-    const [down] = await freeAddresses(1)
-    const env = { REDIS_URL: `redis://${first}`, REDIS_NODES: `${down},${cluster.redisAddresses}` }
+    // The first Sentinel is down, and the second is frozen: it accepts connections, and never replies.
+    const [down, frozen] = await freeAddresses(2)
+    const silent = createServer({ allowHalfOpen: true }, (socket) => t.after(() => socket.destroy()))
+    await once(silent.listen(parseAddress(frozen)), 'listening')
+    t.after(() => silent.close())
+    const env = { REDIS_URL: `redis://${first}`, REDIS_NODES: `${down},${frozen},${cluster.redisAddresses}` }
     await using keeper = await connect(cluster.addresses)
     assert.equal(project.files.size, 6)
     for (const file of project.files.keys())

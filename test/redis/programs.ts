@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { needs } from '../needs.js'
 
 /** Only Debian's own Python sees the modules that Debian installs. */
@@ -8,6 +9,19 @@ export const PYTHON = existsSync('/usr/lib/python3/dist-packages/redis') ? '/usr
 /** For the option `skip` of a test. */
 export function needsRedisPy(): string | false {
   return spawnSync(PYTHON, ['-c', 'import redis']).status !== 0 && 'needs redis-py'
+}
+
+const INSTALLED = resolve('node_modules/.cache/redis-clients')
+
+/** The commands that use what test/redis/install has installed. */
+export const CURRENT = {
+  python: ['env', `PYTHONPATH=${INSTALLED}/python`, 'python3'],
+  redsync: [`${INSTALLED}/redsync`],
+  jedis: ['java', '-XX:TieredStopAtLevel=1', '-cp', `${INSTALLED}/java:${INSTALLED}/java/*`, 'Worker'],
+}
+
+export function needsCurrentClients(): string | false {
+  return !existsSync(`${INSTALLED}/installed`) && 'needs the clients of test/redis/install'
 }
 
 export function needsLaravel(): string | false {
