@@ -15,7 +15,7 @@ import { ClientPort } from './client-port.js'
 import { CoreLink } from './core-link.js'
 import { gatewayParts } from './gateway-parts.js'
 import { GATEWAY_LIMITS } from './limits.js'
-import { NodeHealth } from './node-health.js'
+import { ServingHealth } from './node-health.js'
 
 /** In one interval between reports. Further lines are dropped: clients can cause some of them. */
 const LOG_LINES_MAX = 100
@@ -28,7 +28,7 @@ const CORE_IS_HUNG = new RefusalError(
 export class Gateway {
   readonly #link: CoreLink
   readonly #logger: LineLogger
-  readonly #health = new NodeHealth(systemClock)
+  readonly #health = new ServingHealth(systemClock)
   #clientPort: ClientPort | undefined
   /** The ports that are open only while the core serves clients. */
   readonly #ports: { readonly listener: Listener; readonly address: string }[] = []

@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../platform/clock.js'
 export const ELECTION_GRACE_MS = 2_000
 
 /** Whether this node has a leader, for health checks that must not fail during an ordinary election. */
-export class NodeHealth {
+export class ServingHealth {
   readonly #clock: Pick<Clock, 'after'>
   #isServing = false
   #election: { readonly timer: Timer; readonly end: (isHealthy: boolean) => void } | undefined

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import type { LineLogger } from '../../platform/log/logger.js'
-import type { NodeHealth } from '../node-health.js'
+import type { ServingHealth } from '../node-health.js'
 import { NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
 import { scriptOperationOf } from './keys/compound-operations.js'
@@ -31,7 +31,7 @@ export interface RedisConnectionOptions {
   readonly buffers: { heldBytes: number }
   readonly scripts: ScriptCache
   readonly addresses: RedisAddresses
-  readonly health: Pick<NodeHealth, 'isHealthy'>
+  readonly health: Pick<ServingHealth, 'isHealthy'>
   readonly monitor: Pick<NodeMonitor, 'subscribe' | 'unsubscribe'>
   readonly logger: LineLogger
 }

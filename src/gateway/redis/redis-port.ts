@@ -9,14 +9,14 @@ import { Listener } from '../../platform/net/listener.js'
 import { ClientConnection } from '../client-connection.js'
 import type { GatewayParts } from '../gateway-parts.js'
 import { clientLimits } from '../limits.js'
-import type { NodeHealth } from '../node-health.js'
+import type { ServingHealth } from '../node-health.js'
 import { REDIS_LIMITS } from './limits.js'
 import { NodeMonitor } from './node-monitor.js'
 import { RedisConnection } from './redis-connection.js'
 import { ScriptCache } from './script-cache.js'
 
 /** @param own the address at which clients reach this port */
-export function redisListener(parts: GatewayParts, own: string, health: NodeHealth): Listener {
+export function redisListener(parts: GatewayParts, own: string, health: ServingHealth): Listener {
   const { config, relay, credentials: files, connectionsMax, logger } = parts
   const others = config.nodes.flatMap(({ id, redis }) => (id === config.id ? [] : (redis ?? [])))
   const monitor = new NodeMonitor(others, files)

@@ -1,4 +1,4 @@
-/** Who may see and write a key. A holder that has lost its permissions can still find its key and release it. */
+/** The permissions for keys. A holder that has lost its permissions can still find its key and release it. */
 import type { AccessRules } from '../access/access-rules.js'
 import type { KeyStep, Principal, Refused } from '../commands/command.js'
 import type { KeyViews } from './key-views.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { NodeHealth } from '../../../src/gateway/node-health.js'
+import { ServingHealth } from '../../../src/gateway/node-health.js'
 import { NodeMonitor } from '../../../src/gateway/redis/node-monitor.js'
 import { RefusalError } from '../../../src/protocol/refusal.js'
 import { eventually } from '../../cluster/eventually.js'
@@ -12,7 +12,7 @@ describe('a health check of the Redis port', { timeout: 60_000 }, () => {
   it('waits for an election, and fails if that finds no leader', async () => {
     const timers = new Set<() => void>()
     const after = (_, action) => timers.add(action) && { cancel: () => timers.delete(action) }
-    const health = new NodeHealth({ after })
+    const health = new ServingHealth({ after })
     const [elect, timeOut] = [() => health.setServing(true), () => [...timers][0]!()]
     for (const end of [elect, elect, timeOut]) {
       health.setServing(false)
