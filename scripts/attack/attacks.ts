@@ -2,6 +2,7 @@ import type { Attack } from './attack.js'
 import { cancelledBackups, cancelledCalls, earlyCancels, endedCalls } from './attacks/abandoned-calls.js'
 import {
   crowdedWatch,
+  largeFrames,
   largeSessions,
   renewingStreams,
   updateFlood,
@@ -31,6 +32,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'crowded-watch': crowdedWatch,
   'renewing-streams': renewingStreams,
   'update-flood': updateFlood,
+  'large-frames': largeFrames,
   'wide-claims': wideClaims,
   'large-sessions': largeSessions,
 }

@@ -46,15 +46,6 @@ export class FairQueue<T> {
     return this.#bytes
   }
 
-  /**
-   * Whether the flow would have its share if the queue held only `bytesMax`. Never with less than it may take in a turn, so a
-   * flow that stops at this still gets as much through as the others.
-   */
-  hasShareOf(id: unknown, bytesMax: number): boolean {
-    if (2 * this.#bytes < bytesMax) return false
-    return (this.#flows.get(id)?.bytes ?? 0) >= Math.max(QUANTUM_BYTES, bytesMax - this.#bytes)
-  }
-
   /** Returns false, and does not add the item, if the flow already has its share. `bytes`: a whole number, at least 1. */
   push(id: unknown, item: T, bytes: number): boolean {
     let flow = this.#flows.get(id)

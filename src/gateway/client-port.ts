@@ -3,9 +3,9 @@ import type { PortFigures } from '../platform/gateway-control.js'
 import type { AcceptedConnection } from '../platform/net/accepted-connection.js'
 import { Listener } from '../platform/net/listener.js'
 import { NATIVE_ALPN, PREFACE } from '../protocol/frames.js'
-import type { GatewayParts } from './gateway-parts.js'
+import { NODE_LIMITS } from '../protocol/node-limits.js'
+import { clientLimits, type GatewayParts } from './gateway-parts.js'
 import type { GrpcServer } from './grpc/grpc-server.js'
-import { clientLimits, GATEWAY_LIMITS } from './limits.js'
 import { NativeConnection } from './native/native-connection.js'
 
 /** The port for clients. The first byte of a connection shows whether it speaks the native protocol or gRPC. */
@@ -17,11 +17,11 @@ export class ClientPort {
   #isServing = false
 
   constructor(parts: GatewayParts) {
-    const { credentials: files, connectionsMax, logger } = parts
+    const { credentials: files, logger } = parts
     this.#parts = parts
     this.listener = new Listener({
       listensFor: 'clients',
-      limits: clientLimits(connectionsMax.clients, parts.memoryBytesMax),
+      limits: clientLimits(parts),
       tls: files && { files, protocols: [NATIVE_ALPN, 'h2'], isCertificateOptional: true },
       clock: systemClock,
       logger,
@@ -31,7 +31,7 @@ export class ClientPort {
 
   get figures(): PortFigures {
     const { calls, callsMax, callsRefused } = this.#parts.relay
-    const callsPerConnectionMax = GATEWAY_LIMITS.grpcCallsMax
+    const callsPerConnectionMax = NODE_LIMITS.grpcCallsMax
     return { ...this.listener.figures, calls, callsMax, callsPerConnectionMax, callsRefused }
   }
 

@@ -2,13 +2,14 @@ import type { NodeConfig } from '../platform/config/config.js'
 import { credentialsOf } from '../platform/credentials.js'
 import type { GatewaySetup } from '../platform/gateway-control.js'
 import type { LineLogger } from '../platform/log/logger.js'
+import type { ConnectionLimits } from '../platform/net/accepted-connection.js'
 import { type ConnectionsByPort, connectionLimits, descriptorsMax } from '../platform/net/descriptors.js'
 import type { CredentialFiles } from '../platform/tls/credential-files.js'
-import type { CoreLink } from './core-link.js'
+import { type GatewayLimits, gatewayLimitsOf } from '../protocol/node-limits.js'
+import type { CoreLink } from './admission/core-link.js'
+import { CallRelay } from './admission/relay.js'
 import { credentialReader } from './credentials.js'
 import { closeFilesIn } from './inherited-files.js'
-import { callsMaxWithin } from './limits.js'
-import { CallRelay } from './relay.js'
 
 /** What all ports of a gateway share. */
 export interface GatewayParts {
@@ -17,8 +18,7 @@ export interface GatewayParts {
   /** The certificates that this node shows to clients; undefined without TLS. */
   readonly credentials: CredentialFiles | undefined
   readonly connectionsMax: ConnectionsByPort
-  /** The core restarts a gateway whose resident memory exceeds this. */
-  readonly memoryBytesMax: number
+  readonly limits: GatewayLimits
   readonly logger: LineLogger
   /** Runs a dynamic import. Meanwhile, the core does not take a silent gateway for hung. */
   readonly load: <Code>(load: () => Promise<Code>) => Promise<Code>
@@ -32,13 +32,23 @@ export async function gatewayParts(
 ): Promise<GatewayParts> {
   if (inheritedDirectory !== undefined) closeFilesIn(inheritedDirectory)
   const jwt = config.jwt && new (await import('../platform/jwt/verifier.js')).JwtVerifier(config.jwt, logger)
+  const limits = gatewayLimitsOf(memoryBytesMax)
   return {
     config,
-    relay: new CallRelay(link, credentialReader(jwt, logger), callsMaxWithin(memoryBytesMax)),
+    relay: new CallRelay(link, credentialReader(jwt, logger), limits),
     credentials: credentialsOf(config, 'client', logger),
     connectionsMax: connectionLimits(descriptorsMax(), config.clients.connectionsMax),
-    memoryBytesMax,
+    limits,
     logger,
     load,
+  }
+}
+
+/** One address may have three quarters of the connections of clients. */
+export function clientLimits({ limits, connectionsMax: { clients } }: GatewayParts): ConnectionLimits {
+  return {
+    ...limits.clients,
+    connectionsMax: clients,
+    connectionsPerAddressMax: Math.ceil(clients * (3 / 4)),
   }
 }

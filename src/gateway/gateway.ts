@@ -10,11 +10,11 @@ import {
 import type { LineLogger } from '../platform/log/logger.js'
 import type { Listener } from '../platform/net/listener.js'
 import { version } from '../platform/version.js'
+import { NODE_LIMITS } from '../protocol/node-limits.js'
 import { RefusalError } from '../protocol/refusal.js'
+import { CoreLink } from './admission/core-link.js'
 import { ClientPort } from './client-port.js'
-import { CoreLink } from './core-link.js'
 import { gatewayParts } from './gateway-parts.js'
-import { GATEWAY_LIMITS } from './limits.js'
 import { ServingHealth } from './node-health.js'
 
 /** In one interval between reports. Further lines are dropped: clients can cause some of them. */
@@ -76,7 +76,7 @@ export class Gateway {
     if (setup !== undefined) await this.#load(() => this.#setUp(setup))
     if (isListening === this.#isListening) return
     if (isListening) await this.#listen()
-    else await Promise.all(this.#ports.map(({ listener }) => listener.drain(GATEWAY_LIMITS.drainMs)))
+    else await Promise.all(this.#ports.map(({ listener }) => listener.drain(NODE_LIMITS.drainMs)))
     this.#isListening = isListening
     this.#report()
   }

@@ -57,7 +57,6 @@ export class WorkQueue {
   readonly #byOwner = new Map<unknown, OwnerWork>()
   readonly #order = new FairScheduler<OwnerWork>()
   #isScheduled = false
-  #steps = 0
 
   /** Each turn does at least one step, even if `budgetMs` is 0. */
   constructor(clock: TurnClock, budgetMs = TURN_BUDGET_MS) {
@@ -96,11 +95,6 @@ export class WorkQueue {
     })
   }
 
-  /** Makes the current step count as `steps` more, because of the work that it causes later in this turn. */
-  spend(steps: number): void {
-    this.#steps += steps
-  }
-
   #addOwner(owner: unknown): OwnerWork {
     const work: OwnerWork = { owner, steps: new LinkedList(), scheduled: undefined }
     this.#byOwner.set(owner, work)
@@ -125,14 +119,14 @@ export class WorkQueue {
   readonly #run = (): void => {
     let nowMs = this.#clock.nowMs()
     const endMs = nowMs + this.#budgetMs
-    this.#steps = 0
+    let steps = 0
     try {
       for (let work = this.#order.take(); work !== undefined; work = this.#order.take()) {
-        const [beganMs, stepsBefore] = [nowMs, this.#steps++]
+        const beganMs = nowMs
         this.#runStep(work)
         nowMs = this.#clock.nowMs()
-        this.#order.charge(Math.max(nowMs - beganMs, (this.#steps - stepsBefore) * MS_PER_STEP))
-        if (this.#steps >= STEPS_PER_TURN_MAX || nowMs >= endMs) break
+        this.#order.charge(Math.max(nowMs - beganMs, MS_PER_STEP))
+        if (++steps >= STEPS_PER_TURN_MAX || nowMs >= endMs) break
       }
     } finally {
       this.#isScheduled = this.#byOwner.size > 0

@@ -14,6 +14,9 @@ const KEEPING_CALLS: ReadonlySet<string> = new Set([
   'closeSession',
   'release',
   'cancel',
+  // A full node must not be taken for a dead one.
+  'readiness',
+  'metrics',
 ])
 
 /**

@@ -11,10 +11,11 @@ export const FRAME = {
   resume: 4,
   ping: 5,
   pong: 6,
-  // These three are used only between the gateway and the core.
+  // These four are used only between the gateway and the core.
   pause: 7,
   credit: 8,
   control: 9,
+  charge: 10,
 } as const
 
 /** Each end sends this before its first frame. Servers for HTTP/1 and HTTP/2 refuse it at once. */

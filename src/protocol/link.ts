@@ -3,31 +3,40 @@
  *
  * | frame   | from the gateway                         | from the core                                           |
  * | ------- | ---------------------------------------- | ------------------------------------------------------- |
+ * | charge  | the account and weight of the next frame |                                                         |
  * | open    | begins a call: `LinkedStart`             |                                                         |
- * | message | a further request of `Attach`            | a response                                              |
+ * | message | a few further requests of `Attach`       | a response                                              |
  * | end     | the client has left                      | the call is over: nothing, or a `Refusal`               |
- * | pause   | the client of this `Attach` reads slowly | the connection with this number has sent too much       |
- * | resume  | ends a pause, or asks for a response     | ends the pause of that connection                       |
- * | credit  |                                          | in place of a call: the cost of frames that it has read |
+ * | pause   | the client of this `Attach` reads slowly |                                                         |
+ * | resume  | ends a pause, or asks for a response     |                                                         |
+ * | credit  |                                          | an account, and the weight that was answered or queued  |
  * | control | JSON: see `platform/gateway-control.ts`  | the same                                                |
  */
 import { Packr } from 'msgpackr/pack'
+import type { CallPurpose } from './call-purpose.js'
 import type { METHODS } from './methods.js'
 import type { CodeName } from './refusal.js'
 
-/**
- * The cost of the frames that the gateway has sent and the core has not credited. It bounds the work of the core in one
- * turn of its event loop, and how long a frame waits behind those of other clients.
- */
-export const LINK_WINDOW = 256 * 1024
 /** The largest response is a few MiB. */
 export const LINK_FRAME_BYTES_MAX = 64 * 1024 * 1024
 
-/** A small frame takes about as long to handle as this many bytes. */
-const FRAME_COST = 512
+/** Each connection has two accounts of credit. In `charge` and `credit`, their number stands in place of a call. */
+export function accountOf(connection: number, purpose: CallPurpose): number {
+  return 2 * connection + Number(purpose === 'keeps')
+}
 
-export function costOf(payload: Uint8Array): number {
-  return FRAME_COST + payload.length
+export function purposeOfAccount(account: number): CallPurpose {
+  return account % 2 === 1 ? 'keeps' : 'takes'
+}
+
+export function connectionOfAccount(account: number): number {
+  return account >>> 1
+}
+
+export function encodeWeight(weight: number): Uint8Array {
+  const bytes = Buffer.allocUnsafe(4)
+  bytes.writeUInt32BE(weight)
+  return bytes
 }
 
 /** What the gateway has found out about a client. The core decides whether that is enough. */
@@ -44,14 +53,13 @@ export type ShownCredential =
 export type LinkedMethod = keyof typeof METHODS | 'metrics' | 'readiness'
 
 export type LinkedStart = readonly [
-  connection: number,
-  /** With its port. */
+  /** The address of the client, with its port. */
   address: string,
   credential: ShownCredential,
   method: LinkedMethod,
   /** 0 if the client waits as long as it takes. */
   timeoutMs: number,
-  /** Only `Attach` may begin without one. */
+  /** `Attach` has none. */
   request: Uint8Array | undefined,
 ]
 

@@ -16,15 +16,13 @@ import type { Logger } from '../platform/log/logger.js'
 import { ListenError } from '../platform/net/listen.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
 import { version } from '../platform/version.js'
-import { RefusalError } from '../protocol/refusal.js'
+import { CEILING_BYTES, NODE_LIMITS } from '../protocol/node-limits.js'
 import type { CallDispatcher } from '../service/link/call-dispatcher.js'
 import { GatewayLink } from '../service/link/gateway-link.js'
 import { heapLimitBytes } from './process/heap.js'
 
 const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
 const MIB = 1024 * 1024
-/** The ceiling for the resident memory of the gateway stays within these bounds. */
-const MEMORY_BYTES = { min: 192 * MIB, max: 1024 * MIB } as const
 /** A process that loads its code on a busy machine may be silent for this many intervals. */
 const STARTING_REPORTS_MAX = 60
 /** A gateway that ends again within this time is restarted only after it. */
@@ -34,9 +32,6 @@ const RESTART_MS = 1_000
  * however soon it ends: otherwise clients could end the core.
  */
 const FAILED_STARTS_MAX = { count: 3, ms: 10_000 } as const
-/** While the gateway has this much to read, streams get no further responses. */
-const UNREAD_BYTES_MAX = 1 * MIB
-const LOADING = new RefusalError('BUSY', 'this node loads its data, or is being repaired by its peers')
 
 interface StateWaiter {
   readonly sequence: number
@@ -158,8 +153,8 @@ export class GatewayProcess {
     nodeStderr.forward(child.stderr!)
     const link = new GatewayLink({
       clock: systemClock,
-      write: (bytes) => socket.write(bytes) || socket.writableLength < UNREAD_BYTES_MAX,
-      onCall: (call, start) => (this.calls === undefined ? call.end(LOADING) : this.calls.open(call, start)),
+      write: (bytes) => socket.write(bytes) || socket.writableLength < NODE_LIMITS.linkUnreadBytesMax,
+      server: () => this.calls,
       onControl: (message) => this.#onMessage(message as GatewayMessage),
     })
     socket.on('data', (piece: Buffer) => link.receive(piece))
@@ -245,7 +240,7 @@ export class GatewayProcess {
 function memoryCeiling(): number {
   const containerBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY
   return Math.floor(
-    Math.max(MEMORY_BYTES.min, Math.min(MEMORY_BYTES.max, heapLimitBytes() / 2, containerBytes / 4)),
+    Math.max(CEILING_BYTES.min, Math.min(CEILING_BYTES.max, heapLimitBytes() / 2, containerBytes / 4)),
   )
 }
 

@@ -16,6 +16,7 @@ import type { Logger } from '../platform/log/logger.js'
 import { incarnationOf } from '../platform/member-id.js'
 import { version } from '../platform/version.js'
 import { WorkQueue } from '../platform/work-queue.js'
+import { streamsMaxOf } from '../protocol/node-limits.js'
 import type { ApplyBudget } from '../replica/applier.js'
 import type { ReplicaHandlers } from '../replica/handlers.js'
 import { LoggedDisks } from '../replica/logged-disks.js'
@@ -25,7 +26,6 @@ import { type ProposalLimits, Proposals } from '../replica/proposals/proposals.j
 import { recover } from '../replica/recover.js'
 import { Replica } from '../replica/replica.js'
 import { LateRenewals } from '../service/admission/late-renewals.js'
-import { streamsMaxOf } from '../service/admission/limits.js'
 import { Attachments } from '../service/attachments/attachments.js'
 import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
 import { Reserves } from '../service/reserves/reserves.js'
@@ -116,7 +116,7 @@ export async function createNode(settings: NodeSettings, ports: NodePorts): Prom
   const members = createMembership(settings, ports, consensus, proposals, firstNumber)
   const reserves = createReserves(settings, ports, replica)
   const served = { replica, proposals, attachments, reserves }
-  const servedClients = createFrontEnd(settings, ports, served, members)
+  const servedClients = createServedClients(settings, ports, served, members)
   const reconciler = new MembershipReconciler({
     ...members,
     self,
@@ -437,7 +437,7 @@ function createMetrics(
 
 // ---- clients
 
-function createFrontEnd(
+function createServedClients(
   { clusterId, self, workBudgetMs }: NodeSettings,
   { clock, transport, identity, heap, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
@@ -453,8 +453,6 @@ function createFrontEnd(
     clock,
     workQueue: new WorkQueue(clock, workBudgetMs),
     replyQueue: new WorkQueue(clock, workBudgetMs),
-    readQueue: new WorkQueue(clock, workBudgetMs),
-    watchQueue: new WorkQueue(clock, workBudgetMs),
     streamsMax: streamsMaxOf(heap.limitBytes),
     lateRenewals: new LateRenewals(served.replica),
     connected: () => transport.connected(),

@@ -1,10 +1,10 @@
 import type { ClusterMember } from '../cluster/membership/directory.js'
 import type { Topology } from '../protocol/lockkeeper/v1/lockkeeper.js'
+import { NODE_LIMITS } from '../protocol/node-limits.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { type ClientIdentity, revocationOf } from './access/client-identity.js'
 import { NodeBuffer } from './admission/buffered-bytes.js'
 import { LeaderOutlook } from './admission/leader-outlook.js'
-import { API_LIMITS } from './admission/limits.js'
 import { OpenCalls } from './admission/open-calls.js'
 import { RequestRates } from './admission/request-rates.js'
 import type { ServiceContext } from './service-context.js'
@@ -216,7 +216,7 @@ export class ServedClients {
   }
 
   #openingRefusal(): RefusalError | undefined {
-    const max = Math.floor(this.context.streamsMax * API_LIMITS.openingStreamsShare)
+    const max = Math.floor(this.context.streamsMax * NODE_LIMITS.openingStreamsShare)
     if (this.#streams.size <= max) return undefined
     return new RefusalError(
       'BUSY',

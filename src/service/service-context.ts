@@ -21,14 +21,10 @@ export interface ServiceContext {
   readonly attachments: Attachments
   readonly reserves: Reserves
   readonly clock: Clock
-  /** For requests. */
+  /** Requests that take, pages and watches take turns here. */
   readonly workQueue: WorkQueue
-  /** For replies, refusals, timeouts and hellos. Sessions depend on them, so they do not wait behind the requests of all other connections. */
+  /** Sessions depend on replies, timeouts and the requests that keep, so those do not wait behind the other queue. */
   readonly replyQueue: WorkQueue
-  /** For pages, whose steps take longer: requests do not wait behind them. */
-  readonly readQueue: WorkQueue
-  /** For watches. One client may have thousands, each of which gets its turn: pages do not wait behind them. */
-  readonly watchQueue: WorkQueue
   readonly streamsMax: number
   readonly lateRenewals: LateRenewals
   /** Peers with a live stream. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { ClientConnection } from '../../src/gateway/client-connection.js'
+import type { ClientConnection } from '../../src/gateway/admission/client-connection.js'
+import { CallRelay } from '../../src/gateway/admission/relay.js'
 import { admitStream } from '../../src/gateway/etcd/stream-room.js'
-import { CallRelay } from '../../src/gateway/relay.js'
 
 it('idle streams of etcd leave the room for renewals, and make way for a stream that renews', () => {
   const relay = new CallRelay(undefined as never, undefined as never, 32)

@@ -1,23 +1,22 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ClientConnection } from '../../src/gateway/client-connection.js'
-import { CoreLink } from '../../src/gateway/core-link.js'
-import { GATEWAY_LIMITS } from '../../src/gateway/limits.js'
-import { CallRelay } from '../../src/gateway/relay.js'
-import { costOf, LINK_WINDOW } from '../../src/protocol/link.js'
+import { ClientConnection } from '../../src/gateway/admission/client-connection.js'
+import { CoreLink } from '../../src/gateway/admission/core-link.js'
+import { CallRelay } from '../../src/gateway/admission/relay.js'
+import { WorkQueue } from '../../src/platform/work-queue.js'
+import { CEILING_BYTES, gatewayLimitsOf, NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import { API_LIMITS } from '../../src/service/admission/limits.js'
 import { GatewayLink } from '../../src/service/link/gateway-link.js'
 import { FakeClock } from '../fake-clock.js'
 
 const EMPTY = new Uint8Array()
-const FRAMES_PER_WINDOW = LINK_WINDOW / costOf(EMPTY)
 
 /** Both ends of a link. The core reads only in `read`, and the test serves the calls. */
 function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
   const clock = new FakeClock()
   const unread: Buffer[] = []
   const calls = []
+  const queue = new WorkQueue(clock)
   const state = { isGatewayReading: true }
   const core = new GatewayLink({
     clock,
@@ -25,15 +24,18 @@ function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
       gateway.receive(bytes)
       return state.isGatewayReading
     },
-    onCall: (call, [, address, credential, method]) => {
-      const served = { call, address, credential, method, received: [], isGone: false }
-      call.receiver = { receive: (request) => served.received.push(request) }
-      call.onGone(() => Object.assign(served, { isGone: true }))
-      calls.push(served)
-    },
+    server: () => ({
+      queues: { keeps: queue, takes: queue },
+      open: (call, [address, credential, method]) => {
+        const served = { call, address, credential, method, received: [], isGone: false }
+        call.receiver = { receive: (request) => served.received.push(request) }
+        call.onGone(() => Object.assign(served, { isGone: true }))
+        calls.push(served)
+      },
+    }),
   })
   const gateway = new CoreLink({ clock, write: (bytes) => unread.push(bytes) })
-  const relay = new CallRelay(gateway, readCredential, callsMax)
+  const relay = new CallRelay(gateway, readCredential, { ...gatewayLimitsOf(CEILING_BYTES.max), callsMax })
   const read = async () => {
     await clock.turn()
     for (const bytes of unread.splice(0)) core.receive(bytes)
@@ -53,39 +55,6 @@ function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
 }
 
 describe('the link between the gateway and the core', () => {
-  it('gives the core one window at a time, and another client does not wait behind a flood', async () => {
-    const { calls, read, connect } = linked()
-    const [greedy, other] = [connect('a'), connect('b')]
-    const stream = greedy.open()
-    for (let k = 0; k < 10 * FRAMES_PER_WINDOW; k++) stream.send(EMPTY)
-    other.open('keepAlive')
-    await read()
-    assert.ok(calls[0].received.length <= FRAMES_PER_WINDOW)
-    assert.deepEqual([greedy.isPaused, other.isPaused], [true, false])
-    await read()
-    assert.equal(calls[1].method, 'keepAlive')
-    for (let k = 0; k < 10; k++) await read()
-    assert.equal(calls[0].received.length, 10 * FRAMES_PER_WINDOW)
-    assert.deepEqual([greedy.isPaused, greedy.socket.heldBytes], [false, 0])
-  })
-
-  it('pauses a connection of which the core holds too much, until the stream ends', async () => {
-    const { calls, read, connect } = linked()
-    const [client, other] = [connect('a'), connect('b')]
-    const stream = client.open()
-    other.open()
-    await read()
-    calls[0].call.hold(API_LIMITS.connectionHeldBytesMax / 2)
-    await read()
-    assert.deepEqual([client.isPaused, ...calls.map(({ call }) => call.isCrowded)], [false, true, false])
-    calls[0].call.hold(API_LIMITS.connectionHeldBytesMax)
-    await read()
-    assert.deepEqual([client.isPaused, other.isPaused], [true, false])
-    stream.cancel()
-    await read()
-    assert.equal(client.isPaused, false)
-  })
-
   it('asks for no further response while a client or the gateway does not read', async () => {
     const { core, calls, state, read, connect } = linked()
     const stream = connect('a').open()
@@ -114,6 +83,8 @@ describe('the link between the gateway and the core', () => {
       calls.map(({ credential, received }) => [credential[1], [...Buffer.concat(received)]]),
       [['anna', [1, 2]]],
     )
+    kept.cancel()
+    await read()
     assert.equal(client.socket.heldBytes, 0)
   })
 
@@ -157,7 +128,7 @@ describe('the limits on calls', () => {
     const { relay, read, connect } = linked({ callsMax: 100 })
     const [greedy, modest] = [connect('a'), connect('b')]
     for (let k = 0; k < 100; k++) greedy.open('acquire')
-    for (let k = 0; k < GATEWAY_LIMITS.fewCalls; k++) modest.open('acquire')
+    for (let k = 0; k < NODE_LIMITS.callParts.fewCalls; k++) modest.open('acquire')
     await read()
     assert.deepEqual([greedy.endings.length, modest.endings.length, relay.callsRefused], [25, 0, 25])
   })

@@ -5,8 +5,8 @@ import { utf8Bytes } from '../../src/machine/commands/fields.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { permissionDenied, quoted } from '../../src/machine/commands/refusals.js'
 import { validateCommand } from '../../src/machine/commands/validate.js'
+import { NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import { MESSAGE_BYTES_MAX, REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
-import { API_LIMITS } from '../../src/service/admission/limits.js'
 import fc from '../fast-check.js'
 import { effort, soakTest } from '../soak.js'
 import {
@@ -100,7 +100,7 @@ describe('limits', () => {
     const largestRequest = LIMITS.namesPerClaimMax * LIMITS.nameBytesMax + LIMITS.labelBytesMax
     assert.ok(largestRequest < REQUEST_LIMITS.bytesMax)
     assert.ok(REQUEST_LIMITS.bytesMax < MESSAGE_BYTES_MAX.attach)
-    assert.ok(MESSAGE_BYTES_MAX.attach < API_LIMITS.streamBufferBytesMax)
+    assert.ok(MESSAGE_BYTES_MAX.attach < NODE_LIMITS.unread.shareBytesMax)
     assert.ok(LIMITS.slotsPerSessionMax <= LIMITS.claimsPerSessionMax)
     assert.ok(LIMITS.claimsPerNameMax <= LIMITS.claimsMax)
   })

@@ -40,17 +40,6 @@ describe('a work queue', () => {
     assert.equal(done.length, 256)
   })
 
-  it('counts a step with `spend` as several steps', async () => {
-    const { clock, queue, done, add } = queueOn(0)
-    queue.add('heavy', () => {
-      queue.spend(200)
-      return false
-    })
-    add('a', 1_000)
-    await clock.turn()
-    assert.equal(done.length, 55)
-  })
-
   it('takes one step of each owner in turn, however much each has added', async () => {
     const { clock, done, add } = queueOn(1)
     add('greedy', 5)
@@ -60,24 +49,22 @@ describe('a work queue', () => {
     assert.deepEqual(done, ['greedy', 'modest', 'greedy', 'modest'])
   })
 
-  for (const cost of ['time', 'steps'])
-    it(`gives a user with one connection a quarter of the time, next to one with many slow ones, counted by ${cost}`, async () => {
-      const { clock, queue } = queueOn(0)
-      const used = { many: 0, one: 0 }
-      const add = (user: keyof typeof used, steps: number): void =>
-        void queue.add(new UserConnection(user), () => {
-          if (cost === 'time') clock.stall(steps / 32)
-          else queue.spend(steps - 1)
-          const goesOn = used.many + used.one < 10_000
-          if (goesOn) used[user] += steps
-          return goesOn
-        })
-      for (let k = 0; k < 1_000; k++) add('many', 32)
-      add('one', 1)
-      for (let turn = 0; turn < 100; turn++) await clock.nextTurn()
-      assert.ok(used.many + used.one >= 10_000)
-      assert.ok(Math.abs(used.one - 2_500) < 100, JSON.stringify(used))
-    })
+  it('gives a user with one connection a quarter of the time, next to one with many slow ones', async () => {
+    const { clock, queue } = queueOn(0)
+    const used = { many: 0, one: 0 }
+    const add = (user: keyof typeof used, steps: number): void =>
+      void queue.add(new UserConnection(user), () => {
+        clock.stall(steps / 32)
+        const goesOn = used.many + used.one < 10_000
+        if (goesOn) used[user] += steps
+        return goesOn
+      })
+    for (let k = 0; k < 1_000; k++) add('many', 32)
+    add('one', 1)
+    for (let turn = 0; turn < 100; turn++) await clock.nextTurn()
+    assert.ok(used.many + used.one >= 10_000)
+    assert.ok(Math.abs(used.one - 2_500) < 100, JSON.stringify(used))
+  })
 
   it('counts a connection for its new user after its next step', async () => {
     const { clock, queue, done } = queueOn(0)

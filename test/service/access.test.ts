@@ -6,7 +6,6 @@ import type { PolicyVerb } from '../../src/machine/commands/policy.js'
 import { Machine } from '../../src/machine/machine.js'
 import {
   AccessVerb,
-  AttachRequest,
   CheckAccessResponse,
   ClaimMode,
   ClaimRole,
@@ -35,6 +34,7 @@ import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE } from './plain.js'
 import { KEEP_ALIVE } from './raw-stream.js'
+import { deliver } from './stream-by-hand.js'
 
 const ROOT: ClientIdentity = { ...ANONYMOUS, name: 'root', roles: ['admin'] }
 const ANN: ClientIdentity = { ...ANONYMOUS, name: 'ann' }
@@ -188,11 +188,9 @@ class GuardedNode {
       principal,
       send: (_, onWritten) => onWritten(),
       end: (refusal) => void ends.push(refusal?.code),
-      isCrowded: false,
-      hold: () => undefined,
     })
     const hello = { session, ttlMs: 60_000, label: '', clusterId: '' }
-    stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
+    deliver(stream, { hello, requests: [] })
     return stream
   }
 
@@ -480,12 +478,10 @@ describe('the access policy', () => {
     assert.ok(mock.callCount() < 1_000)
     assert.ok(last.isGone, 'its requests in progress get no reply')
     const submitted = t.mock.method(Proposals.prototype, 'submit')
-    last.receive(
-      AttachRequest.encode({
-        hello: undefined,
-        requests: [{ slot: 0, seq: 0, operation: KEEP_ALIVE }],
-      }).finish(),
-    )
+    deliver(last, {
+      hello: undefined,
+      requests: [{ slot: 0, seq: 0, operation: KEEP_ALIVE }],
+    })
     while (mock.callCount() < 1_000) await node.turn()
     assert.equal(submitted.mock.callCount(), 0)
   })

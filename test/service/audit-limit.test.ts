@@ -12,6 +12,7 @@ import { acquire } from '../machine/commands.js'
 import { HandDrivenNode } from '../replica/hand-driven.js'
 import { operation } from './plain.js'
 import { helloOf, newKey } from './raw-stream.js'
+import { deliver } from './stream-by-hand.js'
 
 const ANN: ClientIdentity = { ...ANONYMOUS, name: 'ann' }
 const ROOT: ClientIdentity = { ...ANONYMOUS, name: 'root', roles: ['admin'] }
@@ -172,12 +173,10 @@ describe('the audit log is not flooded', () => {
       connection: {},
       principal,
       audit: audit.of(principal, 'host:1'),
-      isCrowded: false,
       send: (_, onWritten) => onWritten(),
       end: () => undefined,
-      hold: () => undefined,
     })
-    const send = (frame: AttachRequest): void => stream.receive(AttachRequest.encode(frame).finish())
+    const send = (frame: AttachRequest): void => deliver(stream, frame)
     send(helloOf({ id: 0, key: newKey() }))
     await node.clock.pass(100)
     node.diskStalled = true

@@ -4,8 +4,8 @@ import { type ClientReadableStream, type StatusObject, status } from '@grpc/grpc
 import type { Command } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { BackupResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
-import { API_LIMITS } from '../../src/service/admission/limits.js'
 import { Backups } from '../../src/service/calls/backups.js'
 import { StateReads } from '../../src/service/requests/state-reads.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
@@ -64,10 +64,10 @@ describe('a backup', { timeout: 120_000 }, () => {
   it('is refused with BUSY while as many as allowed are in progress, until a reader leaves', async () => {
     const bytes = await sizeOf(node.client.backup({}))
     assert.ok(bytes > SESSIONS * LIMITS.labelBytesMax)
-    const slow = await Promise.all(Array.from({ length: API_LIMITS.backupsMax }, stuck))
+    const slow = await Promise.all(Array.from({ length: NODE_LIMITS.backupsMax }, stuck))
     const { code, message } = await refusalOf(node.client.backup({}))
     assert.equal(code, 'BUSY')
-    assert.match(message, new RegExp(`${API_LIMITS.backupsMax} backups are in progress`))
+    assert.match(message, new RegExp(`${NODE_LIMITS.backupsMax} backups are in progress`))
 
     slow.pop()?.cancel()
     await until(async () => (await sizeOf(node.client.backup({})).catch(() => 0)) >= bytes)
@@ -136,7 +136,7 @@ describe('a slow reader of a backup', () => {
   })
 
   it('gets all of it at the lowest rate, also after a pause', async () => {
-    const msPerByte = 1_000 / API_LIMITS.backupBytesPerSecondMin
+    const msPerByte = 1_000 / NODE_LIMITS.backupBytesPerSecondMin
     const [end, parts] = await readWith(({ offset, data }) =>
       offset === 0 ? 29_000 : data.length * msPerByte,
     )
@@ -157,7 +157,7 @@ describe('a slow reader of a backup', () => {
     })
     await clock.pass(1_000)
     assert.deepEqual([taken.length, end], [2, undefined])
-    await clock.pass(API_LIMITS.backupLagMsMax)
+    await clock.pass(NODE_LIMITS.backupLagMsMax)
     await sent
     assert.ok(end instanceof RefusalError)
     assert.deepEqual([end.code, taken.length], ['BUSY', 2])

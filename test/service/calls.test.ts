@@ -9,7 +9,7 @@ import {
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { grpcStatus } from '../../src/protocol/refusal.js'
 import { Proposals } from '../../src/replica/proposals/proposals.js'
-import { REQUESTS_PER_CLAIM_MAX } from '../../src/service/calls/write-calls.js'
+import { REQUESTS_PER_CLAIM_MAX } from '../../src/service/requests/proposal.js'
 import { type CallTypes, type Ending, OneNode, refusalOf, until } from './one-node.js'
 import { PLAIN_CLAIM, PLAIN_RELEASE, waiting as waitLimit } from './plain.js'
 import { acquire, KEEP_ALIVE, RawStream } from './raw-stream.js'

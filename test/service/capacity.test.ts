@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../src/machine/commands/command.js'
-import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { ANONYMOUS } from '../../src/service/access/client-identity.js'
 import { submit } from '../../src/service/admission/submit.js'
 import { heapBytes } from '../heap-bytes.js'
 import { HandDrivenNode, keepAlive, open } from '../replica/hand-driven.js'
 import { helloOf } from './raw-stream.js'
-import { streamByHand } from './stream-by-hand.js'
+import { deliver, streamByHand } from './stream-by-hand.js'
 
 describe('a node at its capacity', () => {
   it('opens no session with the last quarter of its streams, but takes one that moves here', async () => {
@@ -51,11 +50,10 @@ describe('a node at its capacity', () => {
 it('an attached stream takes less than 1.5 KiB of the heap', async () => {
   const node = await HandDrivenNode.leading()
   const ignore = () => undefined
-  const client = { connection: {}, principal: ANONYMOUS, isCrowded: false, end: ignore, hold: ignore }
+  const client = { connection: {}, principal: ANONYMOUS, end: ignore }
   const reading = { ...client, send: (_, onWritten) => onWritten() }
   const streams = Array.from({ length: 2_000 }, () => node.servedClients.attach(reading))
-  for (const [k, stream] of streams.entries())
-    stream.receive(AttachRequest.encode(helloOf({ id: 0, key: k + 1 })).finish())
+  for (const [k, stream] of streams.entries()) deliver(stream, helloOf({ id: 0, key: k + 1 }))
   await node.clock.pass(200)
   assert.equal(node.replica.machine.sessions.size, 2_000)
   const before = heapBytes()

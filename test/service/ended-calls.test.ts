@@ -1,10 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  AccessPolicy,
-  AttachRequest,
-  ListMembersResponse,
-} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { AccessPolicy, ListMembersResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { atExpiry } from '../../src/service/access/authentication.js'
 import type { ConnectedClient } from '../../src/service/access/caller.js'
 import { ANONYMOUS } from '../../src/service/access/client-identity.js'
@@ -13,17 +9,19 @@ import type { AttachedStream } from '../../src/service/stream/attached-stream.js
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { heapBytes } from '../heap-bytes.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
+import { deliver } from './stream-by-hand.js'
 
 const TURNS = 20
+const BUSY_CONNECTION = {}
 const session = { id: 1, key: 7 }
 const CLIENT: ConnectedClient = {
-  connection: 'a',
+  connection: BUSY_CONNECTION,
   principal: ANONYMOUS,
   remainingMs: Number.POSITIVE_INFINITY,
   onGone: () => undefined,
 }
 
-const crowd = (queue: 'workQueue' | 'replyQueue' | 'readQueue') => (node: HandDrivenNode) => {
+const crowd = (queue: 'workQueue' | 'replyQueue' | 'workQueue') => (node: HandDrivenNode) => {
   for (let owner = 0; owner < 100 * TURNS; owner++) node.servedClients.context[queue].add(owner, () => true)
 }
 const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
@@ -32,7 +30,7 @@ const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
   },
   'the work queue': crowd('workQueue'),
   'the reply queue': crowd('replyQueue'),
-  'the read queue': crowd('readQueue'),
+  'the read queue': crowd('workQueue'),
 }
 
 /** `connection` stands for all that the port keeps of a call. Returns how to end the call. */
@@ -97,19 +95,19 @@ for (const [delay, cause] of Object.entries(DELAYS))
       })
   })
 
-/** Later steps of the connection 'a' wait forever. */
+/** Later steps of `BUSY_CONNECTION` wait forever. */
 function occupyConnection(node: HandDrivenNode): void {
   const { workQueue, replyQueue } = node.servedClients.context
-  for (const queue of [workQueue, replyQueue]) queue.add('a', () => true)
+  for (const queue of [workQueue, replyQueue]) queue.add(BUSY_CONNECTION, () => true)
 }
 
-/** On the connection 'a'. `call` becomes the stream of the client. */
+/** On `BUSY_CONNECTION`. `call` becomes the stream of the client. */
 function streamWithHello({ servedClients }: HandDrivenNode, call: object): AttachedStream {
   const ignore = (): void => undefined
-  const client = { principal: ANONYMOUS, isCrowded: false, send: ignore, end: ignore, hold: ignore }
-  const stream = servedClients.attach(Object.assign(call, client, { connection: 'a' }))
+  const client = { principal: ANONYMOUS, send: ignore, end: ignore }
+  const stream = servedClients.attach(Object.assign(call, client, { connection: BUSY_CONNECTION }))
   const hello = { session, ttlMs: 0, label: '', clusterId: '' }
-  stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
+  deliver(stream, { hello, requests: [] })
   return stream
 }
 
@@ -135,24 +133,13 @@ it('a closed stream is not kept by its welcome, which waits for other steps of i
   })
 })
 
-it('a closed stream is not kept by requests that wait for other steps of its connection', async () => {
-  const node = await nodeWithSession()
-  node.servedClients.context.workQueue.add('a', () => true)
-  await assertReleased(node, (_, connection) => {
-    const stream = streamWithHello(node, connection)
-    return () => {
-      const requests = [{ slot: 0, seq: 1, operation: undefined }]
-      stream.receive(AttachRequest.encode({ hello: undefined, requests }).finish())
-      stream.onClosed()
-    }
-  })
-})
-
 it('a closed stream is not kept by the expiry of its token', async () => {
   const node = await nodeWithSession()
   occupyConnection(node)
   await assertReleased(node, ({ servedClients }, connection) =>
-    atExpiry(servedClients.context, 'a', ['jwt', 'anna', [], 0], { end: () => assert.fail(`${connection}`) }),
+    atExpiry(servedClients.context, BUSY_CONNECTION, ['jwt', 'anna', [], 0], {
+      end: () => assert.fail(`${connection}`),
+    }),
   )
 })
 
@@ -161,7 +148,7 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
   const diagnose = async () => ({ cpuProfile: '', config: '', metrics: '', log: '' })
   const service = new CallTable(node.servedClients, () => 9, NO_PORTS, diagnose)
   const call = () => service.call('getDiagnostics', () => ({ nodeId: 0, profileMs: 0 }), CLIENT)
-  const other = node.servedClients.context.readQueue.add('a', () => true)
+  const other = node.servedClients.context.workQueue.add(BUSY_CONNECTION, () => true)
   const first = call()
   await passTurns(node)
   const refused = assert.rejects(call(), { code: 'BUSY' })
@@ -173,7 +160,7 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
 
 it('calls that wait to list the members keep only the list that was asked for last', async () => {
   const node = await nodeWithSession()
-  const { leaderRequests, readQueue } = node.servedClients.context
+  const { leaderRequests, workQueue } = node.servedClients.context
   const lists: WeakRef<object>[] = []
   let arrive = (): void => undefined
   const ask = leaderRequests.ask.bind(leaderRequests)
@@ -187,7 +174,7 @@ it('calls that wait to list the members keep only the list that was asked for la
       })
     return reply
   }
-  const other = readQueue.add('a', () => true)
+  const other = workQueue.add(BUSY_CONNECTION, () => true)
   const service = serviceOf(node)
   const calls = Array.from({ length: 5 }, () => service.call('listMembers', () => ({}), CLIENT))
   await passTurns(node)

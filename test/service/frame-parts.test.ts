@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REQUEST_LIMITS } from '../../src/protocol/request-limits.js'
+import { RequestReader } from '../../src/protocol/request-reader.js'
 import { decodedLater } from '../../src/service/messages/malformed.js'
-import { ClientFrames } from '../../src/service/stream/client-frames.js'
+import { nextPart } from '../../src/service/stream/frame-parts.js'
 
 /** A field with this number that is a message, text or bytes. */
 function field(number: number, bytes: Uint8Array): Buffer {
@@ -22,13 +23,10 @@ function frameWith(acquire: Buffer): Buffer {
 }
 
 function kindsIn(frame: Uint8Array): string[] {
-  const frames = new ClientFrames()
-  frames.push(frame, false)
+  const reader = new RequestReader(frame)
   const kinds: string[] = []
-  for (let part = frames.next(); part !== undefined; part = frames.next()) {
-    kinds.push(part.kind)
-    if (part.kind === 'unreadable') break
-  }
+  do kinds.push(nextPart(reader).kind)
+  while (reader.pos < frame.length && kinds.at(-1) !== 'unreadable')
   return kinds
 }
 
@@ -53,12 +51,6 @@ describe('the parts of a frame', () => {
     assert.deepEqual(kindsIn(field(1, field(2, Buffer.alloc(REQUEST_LIMITS.bytesMax, 'x')))), ['unreadable'])
   })
 
-  it('are skipped if they are unknown, but not a million of them', () => {
-    const unknown = (count: number): Buffer => Buffer.alloc(2 * count, Buffer.from([0x78, 1]))
-    assert.deepEqual(kindsIn(unknown(500)), ['end'])
-    assert.deepEqual(kindsIn(unknown(1_000_000)), ['unreadable'])
-  })
-
   it('are not skipped if they are longer than their frame', () => {
     const unknown = field(15, Buffer.alloc(10))
     assert.deepEqual([kindsIn(unknown), kindsIn(unknown.subarray(0, -1))], [['end'], ['unreadable']])
@@ -72,36 +64,6 @@ describe('the parts of a frame', () => {
     assert.deepEqual(kindsIn(field(2, Buffer.from([0x7c, 0x78, 1]))), ['unreadable'], 'the end of one')
     assert.deepEqual([kindsIn(number(10)), kindsIn(number(11))], [['end'], ['unreadable']])
   })
-
-  it('are searched for a renewal only as far as that takes no time', () => {
-    const renewal = field(2, Buffer.from([0x32, 0]))
-    const found = (before: number): boolean => {
-      const frames = new ClientFrames()
-      const frame = Buffer.concat([Buffer.alloc(2 * before, Buffer.from([0x12, 0])), renewal])
-      return frames.push(frame, true) !== undefined
-    }
-    assert.deepEqual([found(100), found(1_000_000)], [true, false])
-  })
-
-  it('include a renewal only if it was not taken when the frame came', () => {
-    const frame = field(2, Buffer.from([0x32, 0]))
-    for (const isTaken of [false, true]) {
-      const frames = new ClientFrames()
-      assert.equal(frames.push(frame, isTaken) !== undefined, isTaken)
-      assert.equal(frames.next()?.kind, isTaken ? 'end' : 'request')
-      assert.equal(frames.bytes, 0, 'the frame is dropped with its last part')
-    }
-  })
-})
-
-it('a small frame that waits behind others does not keep the rest of its buffer in memory', () => {
-  const frames = new ClientFrames()
-  const frame = frameWith(names(1))
-  const pool = Buffer.alloc(8_192, frame)
-  for (const _ of [1, 2]) frames.push(pool.subarray(0, frame.length), false)
-  frames.next()
-  pool.fill(0xff)
-  assert.equal(frames.next()?.kind, 'request')
 })
 
 it('a text that is longer than its request is not decoded', (t) => {
@@ -110,9 +72,7 @@ it('a text that is longer than its request is not decoded', (t) => {
   const frame = frameWith(names(1, name.length))
   const read = () => {
     decode.mock.resetCalls()
-    const frames = new ClientFrames()
-    frames.push(frame, true)
-    return [frames.next()?.kind, decode.mock.calls.some(({ result }) => result === name)]
+    return [kindsIn(frame)[0], decode.mock.calls.some(({ result }) => result === name)]
   }
   assert.deepEqual(read(), ['request', true])
   // The length of the request becomes 20, still in two bytes.

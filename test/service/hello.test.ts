@@ -182,8 +182,10 @@ describe('hello', () => {
 
   it('is refused if requests follow before the welcome', async () => {
     const stream = new RawStream(node.client)
-    stream.send(helloOf({ id: 0, key: newKey() }))
-    stream.ask(1, 1, acquire('too-soon'))
+    stream.send({
+      ...helloOf({ id: 0, key: newKey() }),
+      requests: [{ slot: 1, seq: 1, operation: acquire('too-soon') }],
+    })
     const { status, code } = await stream.end()
     assert.deepEqual([status, code], ['INVALID_ARGUMENT', 'INVALID'])
     const { name } = await node.call('getName', { name: 'too-soon' })

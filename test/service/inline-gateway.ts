@@ -1,17 +1,15 @@
+import { CoreLink } from '../../src/gateway/admission/core-link.js'
 import { ClientPort } from '../../src/gateway/client-port.js'
-import { CoreLink } from '../../src/gateway/core-link.js'
 import { gatewayParts } from '../../src/gateway/gateway-parts.js'
-import { GATEWAY_LIMITS } from '../../src/gateway/limits.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
 import type { NodeConfig } from '../../src/platform/config/config.js'
 import type { Logger } from '../../src/platform/log/logger.js'
 import { version } from '../../src/platform/version.js'
-import { RefusalError } from '../../src/protocol/refusal.js'
+import { NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import type { CallDispatcher } from '../../src/service/link/call-dispatcher.js'
 import { GatewayLink } from '../../src/service/link/gateway-link.js'
 
 const MEMORY_BYTES_MAX = 1024 ** 3
-const NOT_SERVING = new RefusalError('BUSY', 'the node does not run')
 
 /** Stands in for `GatewayProcess`: the real client port and both ends of the real link, in the process of the test. */
 export class InlineGateway {
@@ -30,7 +28,7 @@ export class InlineGateway {
         link.receive(bytes)
         return true
       },
-      onCall: (call, start) => (this.calls ? this.calls.open(call, start) : call.end(NOT_SERVING)),
+      server: () => this.calls,
       onControl,
     })
     const link = new CoreLink({ clock, write: (bytes) => core.receive(bytes), onControl })
@@ -55,7 +53,7 @@ export class InlineGateway {
 
   async drain(): Promise<void> {
     this.setServing(false)
-    await this.#port?.listener.drain(GATEWAY_LIMITS.drainMs)
+    await this.#port?.listener.drain(NODE_LIMITS.drainMs)
   }
 
   async close(): Promise<void> {

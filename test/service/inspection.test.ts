@@ -11,8 +11,8 @@ import {
   NodeRole,
   type SessionCredentials,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import type { Operation } from '../../src/protocol/operations.js'
-import { API_LIMITS } from '../../src/service/admission/limits.js'
 import { UNUSED } from '../../src/service/attachments/usage.js'
 import { effort } from '../soak.js'
 import { OneNode } from './one-node.js'
@@ -177,12 +177,12 @@ describe('inspection', () => {
     assert.deepEqual([name?.holderCount, name?.waiterCount], [100, 100])
     assert.ok(name!.holders.length >= 1 && name!.holders.length < 100)
     const bytes = GetNameResponse.encode({ name }).finish().length
-    assert.ok(bytes <= API_LIMITS.pageBytesMax, `${bytes} bytes`)
+    assert.ok(bytes <= NODE_LIMITS.pageBytesMax, `${bytes} bytes`)
     const ids: number[] = []
     for (let more = true; more; ) {
       const request = { name: names[0]!, role: ClaimRole.WAITER, after: ids.at(-1) ?? 0, pageSize: 1_000 }
       const page = await node.call('listClaims', request)
-      assert.ok(ListClaimsResponse.encode(page).finish().length <= API_LIMITS.pageBytesMax)
+      assert.ok(ListClaimsResponse.encode(page).finish().length <= NODE_LIMITS.pageBytesMax)
       ids.push(...page.claims.map(({ id }) => id))
       more = page.hasMore
     }
@@ -232,7 +232,7 @@ describe('inspection', () => {
       assert.ok(page.hasMore && page.names.length < 1_000)
       const bytes = ListNamesResponse.encode(page).finish().length
       assert.ok(
-        bytes <= API_LIMITS.pageBytesMax && bytes > API_LIMITS.pageBytesMax - 10_000,
+        bytes <= NODE_LIMITS.pageBytesMax && bytes > NODE_LIMITS.pageBytesMax - 10_000,
         `${bytes} bytes`,
       )
     }

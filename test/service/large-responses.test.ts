@@ -51,7 +51,7 @@ describe('unary calls that end together', () => {
     'a stop of the node': (node) => node.servedClients.stop(),
   }
   for (const [cause, end] of Object.entries(ENDINGS))
-    it(`are refused a few in each turn after ${cause}`, async () => {
+    it(`are refused over several turns after ${cause}`, async () => {
       const node = await holding(1, '')
       const service = new CallTable(node.servedClients, () => 1, NO_PORTS)
       let ended = 0
@@ -62,7 +62,7 @@ describe('unary calls that end together', () => {
       for (let turns = 0; turns < 20; turns++) {
         const before = ended
         await node.clock.nextTurn()
-        assert.ok(ended - before <= 64, `${ended - before} in one turn`)
+        assert.ok(ended - before <= 256, `${ended - before} in one turn`)
       }
       assert.equal(ended, 300)
     })
@@ -95,11 +95,11 @@ describe('large responses', () => {
       const notice = { kind: 'releaseRequested', token, note } as const
       node.attachments.onEvents([{ kind: 'noticed', session: 1, notice }])
     }
-    const { first, all } = await responsesTo(node, 250, (service) =>
+    const { first, all } = await responsesTo(node, 400, (service) =>
       service.call('keepAlive', () => ({ session: { id: 1, key: KEY } }), CALLER),
     )
     assert.ok(all[0]!.length > 64 * note.length)
-    assert.ok(first.length < 200, `${first.length} in one turn`)
-    assert.equal(all.length, 250)
+    assert.ok(Buffer.concat(first).length < 5 * 1024 * 1024, `${first.length} in one turn`)
+    assert.equal(all.length, 400)
   })
 })

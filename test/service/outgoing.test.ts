@@ -6,7 +6,7 @@ import { Outgoing } from '../../src/service/stream/outgoing.js'
 import { largestMapIn } from '../collections/largest-map.js'
 
 it('unsent notices are in no large Map, and the newest of each token is sent in the place of its first', () => {
-  const buffer = new StreamBuffer(new NodeBuffer())
+  const buffer = new StreamBuffer(new NodeBuffer().shareOf({}))
   const outgoing = new Outgoing(buffer, 1)
   const tokens = Array.from({ length: 5_000 }, (_, k) => k + 1)
   const notifyAll = (all: readonly number[], note: string): void => {

@@ -7,7 +7,7 @@ import {
   ListNamesResponse,
   WatchResponse,
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { API_LIMITS } from '../../src/service/admission/limits.js'
+import { NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import { Inspection } from '../../src/service/calls/inspection.js'
 import { StateReads } from '../../src/service/requests/state-reads.js'
 import { WatchedName } from '../../src/service/watch/watched-name.js'
@@ -172,10 +172,10 @@ describe('a page', () => {
     const bytes = await asked
     const { claims, hasMore: more } = ListClaimsResponse.decode(bytes)
     assert.deepEqual(
-      [bytes.length <= API_LIMITS.pageBytesMax, more],
+      [bytes.length <= NODE_LIMITS.pageBytesMax, more],
       [true, true],
       `${bytes.length} bytes, ${claims.length} claims`,
     )
-    assert.ok(claims.length >= API_LIMITS.pageBytesMax / LIMITS.dataBytesMax - 2)
+    assert.ok(claims.length >= NODE_LIMITS.pageBytesMax / LIMITS.dataBytesMax - 2)
   })
 })

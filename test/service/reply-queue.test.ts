@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
-import { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { atExpiry } from '../../src/service/access/authentication.js'
 import { ANONYMOUS } from '../../src/service/access/client-identity.js'
 import { CallTable } from '../../src/service/calls/call-table.js'
 import { queuedTimer } from '../../src/service/requests/queued-timer.js'
 import { NO_PORTS } from '../../src/testing/simulated/serving.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
-import { KEEP_ALIVE } from './raw-stream.js'
 
 const TURNS = 20
 const session = { id: 1, key: 7 }
@@ -28,33 +26,6 @@ describe('while thousands of other connections have requests waiting', () => {
   async function passTurns(): Promise<void> {
     for (let k = 0; k < TURNS; k++) await node.clock.nextTurn()
   }
-
-  it('a stream is welcomed and its renewal is answered, but its other requests wait', async () => {
-    const frames: AttachResponse[] = []
-    const stream = node.servedClients.attach({
-      connection: 'a',
-      principal: ANONYMOUS,
-      isCrowded: false,
-      send: (frame, onWritten) => {
-        frames.push(AttachResponse.decode(frame))
-        queueMicrotask(onWritten)
-      },
-      end: ignore,
-      hold: ignore,
-    })
-    const hello = { session, ttlMs: 0, label: '', clusterId: '' }
-    stream.receive(AttachRequest.encode({ hello, requests: [] }).finish())
-    await passTurns()
-    assert.deepEqual(frames[0]?.welcome?.session, session)
-    const requests = [
-      { slot: 1, seq: 1, operation: undefined },
-      { slot: 0, seq: 1, operation: KEEP_ALIVE },
-    ]
-    stream.receive(AttachRequest.encode({ hello: undefined, requests }).finish())
-    await passTurns()
-    const results = frames.flatMap(({ replies }) => replies.map(({ result }) => result?.$case))
-    assert.deepEqual(results, ['keepAlive'])
-  })
 
   it('a timer of a call runs, after the replies of its connection that were due before', async () => {
     const { context } = node.servedClients

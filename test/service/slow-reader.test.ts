@@ -2,11 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { connect } from '../../src/client/index.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
-import {
-  AttachRequest,
-  AttachResponse,
-  type NumberedRequest,
-} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { AttachResponse, type NumberedRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusalError } from '../../src/protocol/refusal.js'
 import { ANONYMOUS } from '../../src/service/access/client-identity.js'
 import { Outgoing } from '../../src/service/stream/outgoing.js'
@@ -14,9 +10,9 @@ import { TOPOLOGIES_PER_STEP } from '../../src/service/stream/topology-updates.j
 import { acquire, options } from '../machine/commands.js'
 import { HandDrivenNode, open } from '../replica/hand-driven.js'
 import { OneNode, until } from './one-node.js'
-import { operation, PLAIN_CLAIM } from './plain.js'
+import { PLAIN_CLAIM } from './plain.js'
 import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from './raw-stream.js'
-import { frameOf, streamByHand } from './stream-by-hand.js'
+import { deliver, frameOf, streamByHand } from './stream-by-hand.js'
 
 /** Refused by the front end itself. Ten bytes, with a reply of about sixty. */
 const REFUSED = { slot: LIMITS.slotsPerSessionMax, seq: 1, operation: CANCEL }
@@ -87,27 +83,16 @@ describe('stored results that are large together', () => {
 })
 
 describe('a stream whose client reads nothing', () => {
-  /** Sends requests until the stream leaves some unprocessed. Returns how many. */
+  /** Sends requests until the stream keeps their credit. Returns how many. */
   async function fill(node: HandDrivenNode, { state, send }): Promise<number> {
     let asked = 0
-    for (; state.held < 1_000_000; asked += 10_000) {
-      assert.ok(asked < 5_000_000, 'it stops processing')
+    for (; state.held === 0; asked += 10_000) {
+      assert.ok(asked < 100_000, 'it keeps the credit')
       send(frameOf(Array<NumberedRequest>(10_000).fill(REFUSED)))
       await node.clock.pass(10)
     }
     return asked
   }
-
-  it('stops processing requests, and counts even empty frames for its connection', async () => {
-    const node = await HandDrivenNode.leading()
-    const { state, send, sent } = await streamByHand(node)
-    const before = sent.length
-    await fill(node, { state, send })
-    assert.equal(sent.length, before + 1, 'one frame is in flight')
-    const { held } = state
-    for (let k = 0; k < 1_000; k++) send(frameOf([]))
-    assert.equal(state.held - held, 512_000)
-  })
 
   it('continues when the client reads again, and loses no reply', async () => {
     const node = await HandDrivenNode.leading()
@@ -146,31 +131,25 @@ describe('a stream whose client reads nothing', () => {
     assert.equal(ended(), streams.length)
   })
 
-  for (const [what, streams, note] of [
-    ['many notices wait for it', 1, ''],
-    ['too many bytes of notices wait on the node', 4, 'n'.repeat(LIMITS.labelBytesMax)],
-  ] as const)
-    it(`is ended when ${what}, but not while the entry is applied`, async () => {
-      const node = await HandDrivenNode.leading()
-      const states: { ending?: RefusalError | undefined }[] = []
-      for (let k = 0; k < streams; k++) states.push((await streamByHand(node)).state)
-      const notices = streams === 1 ? 70_000 : 50_000
-      for (let token = 1; token <= notices; token++) {
-        const notice = { kind: 'lost', token, note } as const
-        node.attachments.onEvents(states.map((_, k) => ({ kind: 'noticed', session: k + 1, notice })))
-      }
-      assert.ok(states.every(({ ending }) => ending === undefined))
-      await node.clock.turn()
-      const ended = states.filter(({ ending }) =>
-        /unread while more notices came/.test(ending?.message ?? ''),
-      )
-      assert.equal(ended.length, 1)
-    })
+  it('is ended when its notices fill the node, but not while the entry is applied', async () => {
+    const node = await HandDrivenNode.leading()
+    const states: { ending?: RefusalError | undefined }[] = []
+    for (let k = 0; k < 4; k++) states.push((await streamByHand(node)).state)
+    const note = 'n'.repeat(LIMITS.labelBytesMax)
+    for (let token = 1; token <= 25_000; token++) {
+      const notice = { kind: 'lost', token, note } as const
+      node.attachments.onEvents(states.map((_, k) => ({ kind: 'noticed', session: k + 1, notice })))
+    }
+    assert.ok(states.every(({ ending }) => ending === undefined))
+    await node.clock.turn()
+    const ended = states.filter(({ ending }) => /unread while more notices came/.test(ending?.message ?? ''))
+    assert.equal(ended.length, 1)
+  })
 
   it('is not ended again for its notices if it is refused meanwhile', async () => {
     const node = await HandDrivenNode.leading()
     const { stream, state } = await streamByHand(node)
-    for (let token = 1; token <= 70_000; token++)
+    for (let token = 1; token <= 270_000; token++)
       node.attachments.onEvents([{ kind: 'noticed', session: 1, notice: { kind: 'lost', token, note: '' } }])
     stream.refuse(new RefusalError('STOPPING', 'this node stops'))
     await node.clock.pass(11_000)
@@ -194,32 +173,6 @@ describe('a stream whose client reads nothing', () => {
     assert.ok(mock.callCount() <= 2, `${mock.callCount()} with the welcomes`)
     await node.clock.pass(100)
     assert.equal(mock.callCount(), 20)
-  })
-
-  it('buffers next to nothing, and is ended, once many others have filled the node with their minimum', async () => {
-    const node = await HandDrivenNode.leading()
-    const steal = acquire(1, { key: 7, slot: 1, options: options({ steal: true }) })
-    for (const command of [open(7, 60_000), acquire(1, { key: 7, slot: 0 }), steal]) node.submit(command)
-    const streams = []
-    for (let k = 0; k < 1_300; k++) streams.push(await streamByHand(node, 1))
-    for (const { send } of streams) {
-      send(frameOf(Array<NumberedRequest>(4).fill(REFUSED)))
-      await node.clock.turn()
-      send(frameOf(Array<NumberedRequest>(330).fill(REFUSED)))
-      await node.clock.pass(2)
-    }
-    const { state } = streams.at(-1)!
-    const withLoss = await streamByHand(node, 1, { id: 1, key: 7 })
-    await node.clock.pass(1_100)
-    assert.match(
-      withLoss.state.ending?.message ?? '',
-      /unread for 1000 ms/,
-      'its loss waits behind its welcome',
-    )
-    await node.clock.pass(10_000)
-    const unread = Number(/left (\d+) bytes unread for 1000 ms/.exec(state.ending?.message ?? '')?.[1])
-    assert.ok(unread < 4_096, state.ending?.message)
-    assert.equal(streams[800]!.state.ending?.code, 'BUSY', 'one that stays below its minimum is ended too')
   })
 
   it('gets no more large grants than the node can buffer', async () => {
@@ -247,73 +200,9 @@ describe('a stream whose client reads nothing', () => {
     assert.equal(answers(), claims + 1)
     assert.ok(refused.length > 500 && refused.length < 1_500, `${refused.length} were refused`)
   })
-
-  it('takes a renewal before earlier requests that wait', async () => {
-    const node = await HandDrivenNode.leading()
-    const { send, take, sent } = await streamByHand(node)
-    send(frameOf(Array<NumberedRequest>(50_000).fill(REFUSED)))
-    await node.clock.turn()
-    send(
-      frameOf([
-        { slot: 1, seq: 1, operation: CANCEL },
-        { slot: 0, seq: 1, operation: KEEP_ALIVE },
-      ]),
-    )
-    for (let k = 0; k < 20; k++) await take()
-    const results = sent.flatMap(({ replies: answers }) => answers.map(({ result }) => result?.$case))
-    const at = results.indexOf('keepAlive')
-    assert.ok(at >= 0 && at < 40_000, `after ${at} others`)
-  })
-})
-
-describe('a stream with many renewals', () => {
-  for (const frames of [1, 200])
-    it(`has few of them in progress at a time, and gets every reply, if they come in ${frames} frames`, async () => {
-      const node = await HandDrivenNode.leading()
-      const { send, take, answers } = await streamByHand(node)
-      const renewal = { slot: 0, seq: 1, operation: KEEP_ALIVE }
-      const before = node.replica.status.commitIndex
-      for (let k = 0; k < frames; k++) send(frameOf(Array<NumberedRequest>(200 / frames).fill(renewal)))
-      for (let k = 0; k < 10_000 && answers() < 200; k++) await take()
-      assert.equal(answers(), 200)
-      const entries = node.replica.status.commitIndex - before
-      assert.ok(entries >= 200 / 8, `in ${entries} entries`)
-    })
-})
-
-describe('one step of a stream', () => {
-  const update = operation('update', { token: 1, data: 'x'.repeat(2_000) })
-  const large = { slot: LIMITS.slotsPerSessionMax, seq: 1, operation: update }
-  for (const [count, request] of [
-    [16, REFUSED],
-    [1, large],
-  ] as const)
-    it(`takes ${count} of the ${request === large ? 'large' : 'small'} requests`, async (t) => {
-      const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
-      const { send } = await streamByHand(node)
-      const { mock } = t.mock.method(Outgoing.prototype, 'reply')
-      send(frameOf(Array<NumberedRequest>(100).fill(request)))
-      for (let turns = 0; turns < 10 && mock.callCount() === 0; turns++) await node.clock.nextTurn()
-      assert.equal(mock.callCount(), count)
-    })
 })
 
 describe('many streams', () => {
-  it('of one connection take turns with each other, and delay another connection no more than one stream', async () => {
-    const node = await HandDrivenNode.leading({ workBudgetMs: 0 })
-    const connection = {}
-    const busy = []
-    for (let k = 0; k < 100; k++) busy.push(await streamByHand(node, 10, undefined, connection))
-    const other = await streamByHand(node)
-    for (const { send } of busy) send(frameOf(Array<NumberedRequest>(1_000).fill(REFUSED)))
-    other.send(frameOf([REFUSED]))
-    for (let turns = 0; turns < 10; turns++) await node.clock.nextTurn()
-    assert.equal(other.answers(), 1)
-    assert.equal(busy.at(-1)!.answers(), 0)
-    for (let turns = 0; turns < 4 * busy.length; turns++) await node.clock.nextTurn()
-    assert.ok(busy.every(({ answers }) => answers() > 0))
-  })
-
   it('are not all given the topology in the turn in which it changes', async (t) => {
     const node = await HandDrivenNode.leading()
     for (let k = 0; k < TOPOLOGIES_PER_STEP + 10; k++) await streamByHand(node, 1)
@@ -359,15 +248,13 @@ describe('many streams', () => {
       const stream = servedClients.attach({
         connection: {},
         principal: ANONYMOUS,
-        isCrowded: false,
         send: (frame, onWritten) => {
           frames.push(frame)
           setImmediate(onWritten)
         },
         end: () => undefined,
-        hold: () => undefined,
       })
-      stream.receive(AttachRequest.encode(helloOf({ id: 0, key: newKey() })).finish())
+      deliver(stream, helloOf({ id: 0, key: newKey() }))
     }
     await node.clock.pass(1_000)
     frames.length = 0

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
-import { callsMaxWithin, GATEWAY_LIMITS } from '../../src/gateway/limits.js'
 import { DEFAULT_CLIENTS } from '../../src/platform/config/config.js'
 import { connectionLimits } from '../../src/platform/net/descriptors.js'
+import { gatewayLimitsOf, NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import { RawRedisClient } from '../gateway/redis/raw-client.js'
 import { OneNode } from './one-node.js'
 
@@ -21,7 +21,7 @@ describe('the sockets of a node', () => {
     const places = connectionLimits(descriptorsMax, DEFAULT_CLIENTS.connectionsMax)
     assert.deepEqual([clientPort?.connections, clientPort?.calls], [1, 1])
     assert.equal(clientPort?.connectionsMax, places.clients)
-    assert.equal(clientPort?.callsPerConnectionMax, GATEWAY_LIMITS.grpcCallsMax)
+    assert.equal(clientPort?.callsPerConnectionMax, NODE_LIMITS.grpcCallsMax)
     assert.deepEqual([peerPort?.connections, peerPort?.connectionsMax], [0, places.peers])
   })
 
@@ -33,8 +33,8 @@ describe('the sockets of a node', () => {
 })
 
 it('a gateway with little memory allows fewer calls in progress', () => {
-  const calls = [192, 384, 1_024].map((mib) => callsMaxWithin(mib * 2 ** 20))
-  assert.deepEqual(calls, [2_730, 8_192, 16_384])
+  const calls = [192, 256, 1_024].map((mib) => gatewayLimitsOf(mib * 2 ** 20).callsMax)
+  assert.deepEqual(calls, [1_572, 2_647, 16_384])
 })
 
 describe('the descriptors of a process', () => {

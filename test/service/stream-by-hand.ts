@@ -6,6 +6,7 @@ import {
 } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { RefusalError } from '../../src/protocol/refusal.js'
 import { ANONYMOUS } from '../../src/service/access/client-identity.js'
+import { Charge } from '../../src/service/link/charge.js'
 import type { AttachedStream } from '../../src/service/stream/attached-stream.js'
 import type { HandDrivenNode } from '../replica/hand-driven.js'
 import { helloOf, newKey } from './raw-stream.js'
@@ -19,21 +20,17 @@ export async function streamByHand(
 ) {
   const sent: AttachResponse[] = []
   const state: {
-    isCrowded: boolean
+    /** The frames whose credit the stream has not returned. */
     held: number
     ending?: RefusalError | undefined
     taken: () => void
   } = {
-    isCrowded: false,
     held: 0,
     taken: () => assert.fail('nothing was sent'),
   }
   const stream: AttachedStream = node.servedClients.attach({
     connection,
     principal: ANONYMOUS,
-    get isCrowded() {
-      return state.isCrowded
-    },
     send: (frame, onWritten) => {
       sent.push(AttachResponse.decode(frame))
       state.taken = onWritten
@@ -41,11 +38,8 @@ export async function streamByHand(
     end: (refusal) => {
       state.ending = refusal
     },
-    hold: (bytes) => {
-      state.held = bytes
-    },
   })
-  const send = (frame: AttachRequest): void => stream.receive(AttachRequest.encode(frame).finish())
+  const send = (frame: AttachRequest): void => deliver(stream, frame, state)
   const take = async (): Promise<void> => {
     state.taken()
     await node.clock.pass(1)
@@ -59,4 +53,12 @@ export async function streamByHand(
 
 export function frameOf(requests: NumberedRequest[]): AttachRequest {
   return { hello: undefined, requests }
+}
+
+/** Passes a frame on as the link does. */
+export function deliver(stream: AttachedStream, frame: AttachRequest, state = { held: 0 }): void {
+  state.held++
+  const charge = new Charge(() => state.held--)
+  stream.receive(AttachRequest.encode(frame).finish(), charge)
+  charge.release()
 }

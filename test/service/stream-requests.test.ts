@@ -27,9 +27,9 @@ describe('the requests of a stream', () => {
   it('keep one of two copies that wait for the same claim', () => {
     const { requests, queue, grant } = stream()
     for (const _ of [1, 2]) queue(3, 7)
-    assert.deepEqual([requests.size, requests.inProgress], [1, 0])
+    assert.equal(requests.size, 1)
     grant(7)
-    assert.deepEqual([requests.size, requests.inProgress], [0, 0])
+    assert.equal(requests.size, 0)
   })
 
   it('keep a claim that takes over a slot before the outcome of the last one is reported', () => {
@@ -37,7 +37,7 @@ describe('the requests of a stream', () => {
     queue(3, 7)
     queue(3, 8)
     grant(7)
-    assert.deepEqual([requests.size, requests.inProgress, requests.oldest?.claim], [1, 0, 8])
+    assert.deepEqual([requests.size, requests.oldest?.claim], [1, 8])
   })
 
   it('are in no large Map', () => {

@@ -6,7 +6,7 @@ import type { RequestTo } from '../../../src/protocol/methods.js'
 import type { Operation } from '../../../src/protocol/operations.js'
 import { codeOf } from '../../../src/protocol/refusal.js'
 import type { Attack } from '../attack.js'
-import type { Attacker } from '../attacker.js'
+import { type Attacker, times } from '../attacker.js'
 import { type ContractClient, complete, type StreamedSession } from '../clients/contract-client.js'
 import { CallFailure, type WaitingClient } from '../clients/lock-client.js'
 import { GRPC, NATIVE } from '../clients/protocols.js'
@@ -68,6 +68,24 @@ export const updateFlood: Attack<ContractClient> = {
           Array.from({ length: 32 }, (_, slot) => numbered(slot, seq, { $case: 'update', value })),
         )
     })
+  },
+}
+
+export const largeFrames: Attack<ContractClient> = {
+  summary:
+    '60 sessions on 2 connections each send a frame of 4 MiB at the same time, so that all are incomplete',
+  protocols: [GRPC],
+  work: [60, 'frames'],
+  run: async (attacker) => {
+    const value = complete(LockkeeperService.update, { token: 1, data: LARGEST_DATA })
+    const requests = Array.from({ length: 250 }, (_, slot) => numbered(slot, 1, { $case: 'update', value }))
+    const clients = [attacker.connect(), attacker.connect()]
+    const sessions = await times(60, (k) => attacker.insist(() => clients[k % 2]!.attach(() => undefined)))
+    await times(60, (k) =>
+      sessions[k]!.send(requests)
+        .catch(attacker.onFailure)
+        .then(() => attacker.done++),
+    )
   },
 }
 

@@ -7,11 +7,11 @@ import { purposeOf } from '../../protocol/call-purpose.js'
 import { NO_PAYLOAD } from '../../protocol/frames.js'
 import type { LinkedMethod } from '../../protocol/link.js'
 import { contractMethod, METHODS } from '../../protocol/methods.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import type { Check } from '../../protocol/readiness.js'
 import { CALLER_LEFT, internalRefusal, RefusalError } from '../../protocol/refusal.js'
-import { ClientConnection } from '../client-connection.js'
+import { ClientConnection } from '../admission/client-connection.js'
 import type { GatewayParts } from '../gateway-parts.js'
-import { adminLimits } from '../limits.js'
 import { type AdminNode, adminNodesOf, hostNamesOf, originsOf, sharingHeaders } from './admin-nodes.js'
 import { pageFile, securityPolicy } from './page-files.js'
 import { bodyOf, ENCODINGS, encodingOf, isRebound, REQUEST_BYTES_MAX, REQUEST_MS_MAX } from './requests.js'
@@ -21,8 +21,6 @@ const SERVICE_PATH = '/lockkeeper.v1.Lockkeeper/'
 const JSON_TYPE = 'application/json'
 const FORMATS: readonly string[] = [JSON_TYPE, 'application/proto']
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
-/** The part of the connections whose calls may wait for long. The others are left for renewals, health checks and metrics. */
-const WAITING_PART = 7 / 8
 /** A client of HTTP/1 rarely sends a request before it has the last response. */
 const CALLS_PER_CONNECTION_MAX = 4
 /** Timers can't be longer than 24 days. */
@@ -62,7 +60,11 @@ export class AdminServer {
     })
     this.listener = new Listener({
       listensFor: 'operators',
-      limits: adminLimits(connectionsMax.operators, parts.memoryBytesMax),
+      limits: {
+        ...parts.limits.admin,
+        connectionsMax: connectionsMax.operators,
+        connectionsPerAddressMax: connectionsMax.operators,
+      },
       tls: files && { files, protocols: ['http/1.1'], isCertificateOptional: true },
       clock: systemClock,
       logger,
@@ -152,7 +154,10 @@ export class AdminServer {
 
   /** The calls that wait must not keep out those that would end their wait. */
   async #wait(exchange: HttpExchange, method: LinkedMethod, request: Uint8Array): Promise<Buffer> {
-    if (this.#waiting >= this.#parts.connectionsMax.operators * WAITING_PART && purposeOf(method) === 'takes')
+    if (
+      this.#waiting >= this.#parts.connectionsMax.operators * NODE_LIMITS.adminWaitingPart &&
+      purposeOf(method) === 'takes'
+    )
       throw new RefusalError(
         'BUSY',
         'too many calls are in progress on this port; try again later, or use gRPC',

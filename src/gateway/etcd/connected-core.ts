@@ -2,14 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Fifo } from '../../collections/fifo.js'
 import { KEY_CALLS, type KeysSnapshot, type WatchKeysRequest } from '../../protocol/key-calls.js'
 import type { RequestTo, ResponseOf, UnaryMethod } from '../../protocol/methods.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { CALLER_LEFT, RefusalError } from '../../protocol/refusal.js'
 import type { GrpcConnection } from '../grpc/grpc-connection.js'
-import { GATEWAY_LIMITS } from '../limits.js'
 import { ETCD_ERRORS, isRefusedAs } from './etcd-error.js'
 import type { KeyCore } from './key-core.js'
 
 /** The watches of one connection leave room for the calls that release what the watches wait for. */
-const WATCHES_MAX = (GATEWAY_LIMITS.grpcCallsMax * 3) / 4
+const WATCHES_MAX = (NODE_LIMITS.grpcCallsMax * 3) / 4
 const TOO_MANY_WATCHES = new RefusalError(
   'LIMIT',
   `${WATCHES_MAX} watches and waiting locks on one connection; end some, or use another client`,
@@ -39,7 +39,7 @@ class CallTurns {
 
   /** Undefined if the call may begin at once. `end` must follow. */
   begin(): Promise<void> | undefined {
-    if (this.#calls++ < GATEWAY_LIMITS.grpcCallsMax) return undefined
+    if (this.#calls++ < NODE_LIMITS.grpcCallsMax) return undefined
     return new Promise((resolve) => this.#waiting.push(resolve))
   }
 

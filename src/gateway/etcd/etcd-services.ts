@@ -10,7 +10,7 @@ import { campaign, leader, observe, proclaim, resign } from './election-service.
 import { ETCD_ERRORS, EtcdError, lockkeeperError, notServed } from './etcd-error.js'
 import { grantLease, renewLease, revokeLease, timeToLive } from './leases.js'
 import { lock, unlock } from './lock-service.js'
-import { type EtcdGrpcCall, ServedCall } from './served-call.js'
+import { type EtcdGrpcCall, ServedCall, type SizedRequest } from './served-call.js'
 import { deleteRange, put, range, txn } from './txn.js'
 import { WatchStream } from './watch-stream.js'
 import * as wire from './wire/etcd.js'
@@ -100,12 +100,16 @@ export function addEtcdServices(server: Server, connectionOf: ConnectionOfCall, 
       .map((name): [string, EtcdMethod] => [`etcdserverpb.${service}/${name}`, refusing(name)]),
   )
   for (const [path, { kind, decode, serve }] of [...Object.entries(SERVED), ...refused]) {
-    const handle = (call: EtcdGrpcCall & { request?: unknown }, reply: sendUnaryData<Buffer>): void => {
+    const handle = (
+      call: EtcdGrpcCall & { request?: SizedRequest<unknown> },
+      reply: sendUnaryData<Buffer>,
+    ): void => {
       const connection = connectionOf(call)
       if (connection === undefined || call.cancelled) return
-      serve(new ServedCall(connection, call, kind === 'bidi', logger), call.request as never, reply)
+      serve(new ServedCall(connection, call, kind === 'bidi', logger), call.request?.decoded as never, reply)
     }
-    server.register(`/${path}`, handle as UntypedHandleCall as never, (bytes: Buffer) => bytes, decode, kind)
+    const sized = (bytes: Buffer): SizedRequest<unknown> => ({ length: bytes.length, decoded: decode(bytes) })
+    server.register(`/${path}`, handle as UntypedHandleCall as never, (bytes: Buffer) => bytes, sized, kind)
   }
 }
 

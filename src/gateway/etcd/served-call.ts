@@ -16,6 +16,12 @@ const STREAM_TIMEOUT_MS = 2_500
 /** What a request of a stream costs while it is in progress. */
 const REQUEST_BYTES = 1024
 
+/** The connection counts the encoded length of every request: see `IncompleteMessages`. */
+export interface SizedRequest<Request> {
+  readonly length: number
+  readonly decoded: Request | EtcdError
+}
+
 interface StreamedRequests<Request> {
   /** The client is not read while this many requests are in progress. */
   readonly concurrency: number
@@ -112,7 +118,7 @@ export class ServedCall {
     { concurrency, areRenewals, handle, untilDone }: StreamedRequests<Request>,
     { fail }: Pick<ResponseStream<never>, 'fail'>,
   ): void {
-    const call = this.#call as ServerDuplexStream<Request | EtcdError, Buffer>
+    const call = this.#call as ServerDuplexStream<SizedRequest<Request>, Buffer>
     const sendAway = (): void => fail(ETCD_ERRORS.timedOut)
     const admitted = admitStream(this.#connection.client, areRenewals, sendAway)
     if (admitted === undefined) return sendAway()
@@ -135,7 +141,7 @@ export class ServedCall {
       this.hold(change * REQUEST_BYTES)
       update()
     }
-    call.on('data', (request: Request | EtcdError) => {
+    call.on('data', ({ decoded: request }: SizedRequest<Request>) => {
       if (this.#hasEnded || this.#isOver) return
       if (request instanceof EtcdError) return fail(request)
       admitted.onRequest()

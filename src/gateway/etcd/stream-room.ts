@@ -1,9 +1,6 @@
-import type { ClientConnection } from '../client-connection.js'
-import { GATEWAY_LIMITS } from '../limits.js'
-import type { CallRelay } from '../relay.js'
-
-/** A full gateway has this many spare streams for each call that it allows. */
-const SPARE_PART = 1 / 8
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
+import type { ClientConnection } from '../admission/client-connection.js'
+import type { CallRelay } from '../admission/relay.js'
 
 export interface AdmittedStream {
   onRequest(): void
@@ -25,16 +22,16 @@ export function admitStream(
   evict: () => void,
 ): AdmittedStream | undefined {
   const { relay, callCount } = connection
-  const { grpcCallsMax, spareCalls } = GATEWAY_LIMITS
+  const { grpcCallsMax, spareCalls } = NODE_LIMITS
   const streams = streamCounts.get(connection) ?? 0
-  const hasRoom = relay.refusalOf('watchKeys', Math.max(streams, callCount), grpcCallsMax, true) === undefined
+  const hasRoom = relay.refusalOf('takes', Math.max(streams, callCount), grpcCallsMax, true) === undefined
   if (!hasRoom && (!isForRenewals || streams >= grpcCallsMax + spareCalls)) return undefined
   const spares = spareStreams.get(relay) ?? new Set()
   spareStreams.set(relay, spares)
   streamCounts.set(connection, streams + 1)
   if (hasRoom) relay.calls++
   else spares.add(evict)
-  if (spares.size > Math.ceil(relay.callsMax * SPARE_PART)) {
+  if (spares.size > Math.ceil(relay.callsMax * NODE_LIMITS.spareStreamsPart)) {
     const [idlest] = spares
     spares.delete(idlest!)
     idlest!()

@@ -3,9 +3,9 @@ import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { ConnectionOfCall } from './contract-service.js'
 
 /**
- * Does for a connection what the handlers of its calls can't. It counts all cancellations, also of calls whose request has
- * not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16 further requests, which
- * may have 64 MiB.
+ * Does for a connection what the handlers of its calls can't. It counts incomplete messages and all cancellations, also of
+ * calls whose request has not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16
+ * further requests, which may have 64 MiB.
  */
 export function callInterceptor(connectionOf: ConnectionOfCall): ServerInterceptor {
   return ({ path, requestStream }, call) => {
@@ -13,9 +13,20 @@ export function callInterceptor(connectionOf: ConnectionOfCall): ServerIntercept
     const isPaced = path === LockkeeperService.attach.path
     let expectsRequest = true
     let endedBy: 'client' | 'node' | undefined
+    const expectNoMore = (): void => {
+      if (expectsRequest) connection?.incomplete.expect(-1)
+      expectsRequest = false
+    }
+    connection?.incomplete.expect(1)
     const listener: ServerListener = {
+      onReceiveMetadata: (metadata, deliver) => {
+        connection?.incomplete.onDelivered(Object.entries(metadata.getMap()).join().length)
+        deliver(metadata)
+      },
       onReceiveMessage: (request, deliver) => {
-        expectsRequest = requestStream
+        // Only the small requests of health and reflection have no length.
+        connection?.incomplete.onDelivered(request.length ?? 0)
+        if (!requestStream) expectNoMore()
         if (isPaced) connection?.admit(request, () => deliver(request))
         else deliver(request)
       },
@@ -26,6 +37,7 @@ export function callInterceptor(connectionOf: ConnectionOfCall): ServerIntercept
       },
       // gRPC calls this at the end of every call.
       onCancel: () => {
+        expectNoMore()
         if (endedBy !== 'node') connection?.onCancelled()
       },
     }

@@ -10,7 +10,7 @@ import type {
 } from '@grpc/grpc-js'
 import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { RefusalError } from '../../protocol/refusal.js'
-import type { CallListener, RelayedCall } from '../client-connection.js'
+import type { CallListener, RelayedCall } from '../admission/relayed-call.js'
 import type { GrpcConnection } from './grpc-connection.js'
 import { grpcError } from './grpc-error.js'
 

@@ -1,10 +1,11 @@
 import type { ConnectionInjector } from '@grpc/grpc-js'
 import type { LineLogger } from '../../platform/log/logger.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { CALLER_LEFT } from '../../protocol/refusal.js'
-import { ClientConnection } from '../client-connection.js'
-import { GATEWAY_LIMITS } from '../limits.js'
-import type { CallRelay } from '../relay.js'
+import { ClientConnection } from '../admission/client-connection.js'
+import type { CallRelay } from '../admission/relay.js'
+import { IncompleteMessages } from './incomplete-messages.js'
 
 /**
  * HTTP/2 in Node.js closes a connection, with all its calls, after a burst of 1,000 cancelled calls or more than 33 a
@@ -21,6 +22,7 @@ interface Pausable {
 export class GrpcConnection {
   readonly accepted: AcceptedConnection
   readonly client: ClientConnection
+  readonly incomplete: IncompleteMessages
   readonly #logger: LineLogger
   readonly #streams = new Set<Pausable>()
   /** Undefined once the client was asked to leave. */
@@ -40,9 +42,10 @@ export class GrpcConnection {
   ) {
     this.accepted = accepted
     this.client = new ClientConnection(relay, accepted, {
-      callsMax: GATEWAY_LIMITS.grpcCallsMax,
+      callsMax: NODE_LIMITS.grpcCallsMax,
       onPaused: (isPaused) => this.#setPaused(isPaused),
     })
+    this.incomplete = new IncompleteMessages(accepted)
     this.#injector = injector
     this.#logger = logger
     accepted.onDrain = () => this.#drain()

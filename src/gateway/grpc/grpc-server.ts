@@ -1,13 +1,14 @@
 import { Server, ServerCredentials, setLogger } from '@grpc/grpc-js'
 import type { LineLogger } from '../../platform/log/logger.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+import type { CallRelay } from '../admission/relay.js'
 import { addEtcdServices } from '../etcd/etcd-services.js'
-import { GATEWAY_LIMITS } from '../limits.js'
-import type { CallRelay } from '../relay.js'
 import { callInterceptor } from './call-interceptor.js'
 import { addContract, type ConnectionOfCall } from './contract-service.js'
 import { GrpcConnection } from './grpc-connection.js'
+import { MEASURE_MS } from './incomplete-messages.js'
 import { addStandardServices } from './standard-services.js'
 
 /** HTTP/2 streams of a connection beyond its calls: a call can be refused only once it has a stream. */
@@ -22,9 +23,10 @@ export class GrpcServer {
   readonly #server: Server
   /** By address and port, as gRPC names the peer of a call. */
   readonly #connections = new Map<string, GrpcConnection>()
+  #measuring: NodeJS.Timeout | undefined
 
   constructor(relay: CallRelay, logger: LineLogger) {
-    const { grpcCallsMax, spareCalls } = GATEWAY_LIMITS
+    const { grpcCallsMax, spareCalls } = NODE_LIMITS
     this.#relay = relay
     this.#logger = logger
     // By default gRPC writes to stderr, and its errors can contain data from the other end.
@@ -50,5 +52,13 @@ export class GrpcServer {
     const connection = new GrpcConnection(this.#relay, accepted, injector, this.#logger)
     this.#connections.set(key, connection)
     socket.once('close', () => this.#connections.get(key) === connection && this.#connections.delete(key))
+    this.#measuring ??= setInterval(() => this.#measure(), MEASURE_MS).unref()
+  }
+
+  #measure(): void {
+    for (const { incomplete } of this.#connections.values()) incomplete.measure()
+    if (this.#connections.size > 0) return
+    clearInterval(this.#measuring)
+    this.#measuring = undefined
   }
 }

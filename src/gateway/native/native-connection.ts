@@ -10,11 +10,12 @@ import {
 } from '../../protocol/frames.js'
 import { CallStart, Refusal } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { contractMethod } from '../../protocol/methods.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { RefusalError, toRefusal } from '../../protocol/refusal.js'
 import { AUTHORIZATION_LENGTH_MAX, MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
-import { type CallListener, ClientConnection, type RelayedCall } from '../client-connection.js'
-import { GATEWAY_LIMITS } from '../limits.js'
-import type { CallRelay } from '../relay.js'
+import { ClientConnection } from '../admission/client-connection.js'
+import type { CallRelay } from '../admission/relay.js'
+import type { CallListener, RelayedCall } from '../admission/relayed-call.js'
 
 /** The largest request, with the other fields of a `CallStart`. */
 const FRAME_BYTES_MAX = MESSAGE_BYTES_MAX.attach + 2 * AUTHORIZATION_LENGTH_MAX
@@ -44,7 +45,7 @@ export class NativeConnection {
     const { socket } = accepted
     this.#accepted = accepted
     this.#connection = new ClientConnection(relay, accepted, {
-      callsMax: GATEWAY_LIMITS.nativeCallsMax,
+      callsMax: NODE_LIMITS.nativeCallsMax,
       hasLightStreams: true,
       onPaused: (isPaused) => {
         this.#isPaused = isPaused

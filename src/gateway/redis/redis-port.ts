@@ -6,9 +6,8 @@
 import { systemClock } from '../../platform/clock.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { Listener } from '../../platform/net/listener.js'
-import { ClientConnection } from '../client-connection.js'
-import type { GatewayParts } from '../gateway-parts.js'
-import { clientLimits } from '../limits.js'
+import { ClientConnection } from '../admission/client-connection.js'
+import { clientLimits, type GatewayParts } from '../gateway-parts.js'
 import type { ServingHealth } from '../node-health.js'
 import { REDIS_LIMITS } from './limits.js'
 import { NodeMonitor } from './node-monitor.js'
@@ -17,7 +16,7 @@ import { ScriptCache } from './script-cache.js'
 
 /** @param own the address at which clients reach this port */
 export function redisListener(parts: GatewayParts, own: string, health: ServingHealth): Listener {
-  const { config, relay, credentials: files, connectionsMax, logger } = parts
+  const { config, relay, credentials: files, logger } = parts
   const others = config.nodes.flatMap(({ id, redis }) => (id === config.id ? [] : (redis ?? [])))
   const monitor = new NodeMonitor(others, files)
   const shared = { health, monitor, scripts: new ScriptCache(), addresses: { own, others }, logger }
@@ -44,7 +43,7 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
   return new Listener({
     listensFor: 'Redis clients',
     limits: {
-      ...clientLimits(connectionsMax.clients, parts.memoryBytesMax),
+      ...clientLimits(parts),
       silentMsMax: never,
       idleMsMax: never,
     },

@@ -1,6 +1,6 @@
 import { NOBODY, type NodeId, type Status } from '../../../raft/index.js'
 import { FairQueue } from '../../collections/fair-queue.js'
-import type { Command, CommandReply, SessionId } from '../../machine/commands/command.js'
+import type { Command, CommandReply } from '../../machine/commands/command.js'
 import { createsKey } from '../../machine/keys/steps.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { WorkQueue } from '../../platform/work-queue.js'
@@ -55,8 +55,6 @@ export function proposalLimits(heapLimitBytes: number): ProposalLimits {
   return { ...PROPOSAL_LIMITS, heldBytesMax }
 }
 
-/** Of `heldBytesMax`, for clients that can be slowed down instead of refused. More would not keep the log any busier. */
-const BACKLOG_SHARE = 1 / 8
 /** A batch of this size takes no further command. Encoded, it is far below the limit for a message to a peer. */
 const BATCH_WEIGHT = 64 * 1024
 /**
@@ -150,11 +148,6 @@ export class Proposals {
       : this.#normal.waiting.push(lane, submitted, bytes)
     if (isTaken) this.#flushSoon()
     return isTaken
-  }
-
-  /** Whether this session has its share of the commands that wait: further ones should stay with their client for now. `submit` may still take them. */
-  isBacklogged(session: SessionId): boolean {
-    return this.#normal.waiting.hasShareOf(session, this.#parts.limits.heldBytesMax * BACKLOG_SHARE)
   }
 
   /** Sends a command of this node itself at once, in a batch of its own. */

@@ -13,6 +13,8 @@ export interface ConnectedClient {
   readonly remainingMs: number
   /** `action` is called once if the caller has left, or leaves before the call has ended. It is never called synchronously. */
   readonly onGone: (action: () => void) => void
+  /** To be called when the request has entered a queue. */
+  readonly onQueued?: (() => void) | undefined
 }
 
 /** The same, and whether it may make this call. */

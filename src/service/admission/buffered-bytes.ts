@@ -1,17 +1,25 @@
-import { API_LIMITS } from './limits.js'
+import { BytePool, PoolShare } from '../../collections/byte-pool.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
-/** Replies that wait to be sent on all streams of a node. */
+/** The replies and notices that wait to be sent on all streams of a node. */
 export class NodeBuffer {
-  bytes = 0
+  readonly #pool = new BytePool(NODE_LIMITS.unread)
+  readonly #shares = new WeakMap<object, PoolShare>()
+
+  shareOf(connection: object): PoolShare {
+    const share = this.#shares.get(connection) ?? new PoolShare(this.#pool)
+    this.#shares.set(connection, share)
+    return share
+  }
 }
 
-/** Replies that wait to be sent on one stream. They count for its node as well. */
+/** The part of one stream, which counts in the share of its connection. */
 export class StreamBuffer {
-  readonly #node: NodeBuffer
+  readonly #share: PoolShare
   #bytes = 0
 
-  constructor(node: NodeBuffer) {
-    this.#node = node
+  constructor(share: PoolShare) {
+    this.#share = share
   }
 
   get bytes(): number {
@@ -19,31 +27,17 @@ export class StreamBuffer {
   }
 
   set bytes(bytes: number) {
-    this.#node.bytes += bytes - this.#bytes
+    this.#share.add(bytes - this.#bytes)
     this.#bytes = bytes
   }
 
-  /**
-   * This stream may buffer no more. When the node has buffered much, the streams with more than their share are stopped:
-   * so each one that is stopped has something buffered, and continues as that gets less.
-   */
+  /** While this is true, the stream keeps the credit of its requests, so that no more of them come. */
   get isFull(): boolean {
-    if (this.isNodeOverflowing) return this.#bytes >= API_LIMITS.streamBufferBytesIfOverflowing
-    return (
-      this.#bytes >= (this.isNodeFull ? API_LIMITS.streamBufferBytesMin : API_LIMITS.streamBufferBytesMax)
-    )
+    return this.#bytes > 0 && this.#share.isFull
   }
 
-  /** True if this stream is above its minimum while the node is at twice its limit. Only notices can cause that. */
+  /** Grants after a wait and notices need no credit, and can exceed the limit. This is true if the node has no room for more. */
   get isOverflowing(): boolean {
-    return this.isNodeOverflowing && this.#bytes >= API_LIMITS.streamBufferBytesMin
-  }
-
-  get isNodeFull(): boolean {
-    return this.#node.bytes >= API_LIMITS.nodeBufferBytesMax
-  }
-
-  get isNodeOverflowing(): boolean {
-    return this.#node.bytes >= 2 * API_LIMITS.nodeBufferBytesMax
+    return this.isFull && this.#share.pool.isExhausted
   }
 }

@@ -52,7 +52,7 @@ export function submit(
   return proposals.submit(command, listener) ? undefined : tooManyInProgress()
 }
 
-export function tooManyInProgress(): RefusalError {
+function tooManyInProgress(): RefusalError {
   return new RefusalError(
     'BUSY',
     'too many requests are in progress at this node; send the same request again later',

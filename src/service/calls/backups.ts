@@ -1,10 +1,10 @@
 import type { BackupHeader } from '../../cluster/recovery/backup/format.js'
 import { backupFile } from '../../cluster/recovery/backup/write.js'
 import type { BackupRequest, BackupResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { CALLER_LEFT, RefusalError } from '../../protocol/refusal.js'
 import type { Backup } from '../../replica/ports/snapshot.js'
 import type { Caller } from '../access/caller.js'
-import { API_LIMITS } from '../admission/limits.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 
@@ -25,10 +25,10 @@ export class Backups {
 
   /** Resolves when `put` has written the last part. Rejects with a `RefusalError`. */
   readonly backup = async (_: BackupRequest, caller: Caller, put: PutPart): Promise<void> => {
-    if (this.#inProgress >= API_LIMITS.backupsMax) {
+    if (this.#inProgress >= NODE_LIMITS.backupsMax) {
       throw new RefusalError(
         'BUSY',
-        `${API_LIMITS.backupsMax} backups are in progress here; try later, or another node`,
+        `${NODE_LIMITS.backupsMax} backups are in progress here; try later, or another node`,
       )
     }
     this.#inProgress++
@@ -45,7 +45,7 @@ export class Backups {
     const { clock } = this.#servedClients.context
     const nowMs = clock.nowMs()
     const startMs = Math.max(nowMs, this.#nextStartMs)
-    this.#nextStartMs = startMs + API_LIMITS.backupIntervalMsMin
+    this.#nextStartMs = startMs + NODE_LIMITS.backupIntervalMsMin
     if (startMs > nowMs) await new Promise<void>((resolve) => clock.after(startMs - nowMs, resolve))
   }
 
@@ -102,7 +102,7 @@ export class Backups {
   /** A client that reads too slowly is cut off: until the end of the backup, what is replaced stays on disk. */
   #withDeadlines(put: PutPart): PutPart {
     const { clock } = this.#servedClients.context
-    const { backupBytesPerSecondMin, backupLagMsMax } = API_LIMITS
+    const { backupBytesPerSecondMin, backupLagMsMax } = NODE_LIMITS
     let lagMs = 0
     return (part) =>
       new Promise<void>((resolve, reject) => {
@@ -119,7 +119,7 @@ export class Backups {
 }
 
 function tooSlow(): RefusalError {
-  const { backupBytesPerSecondMin, backupLagMsMax } = API_LIMITS
+  const { backupBytesPerSecondMin, backupLagMsMax } = NODE_LIMITS
   const lag = `${backupLagMsMax} ms behind a rate of ${backupBytesPerSecondMin} bytes a second`
   return new RefusalError('BUSY', `the client has fallen ${lag}; read the backup faster`)
 }

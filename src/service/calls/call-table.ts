@@ -84,9 +84,9 @@ export class CallTable {
 
   /** In a step that is measured: the responses of hundreds of calls may be ready together. */
   #encoded(method: UnaryMethod, response: unknown, client: ConnectedClient): Promise<Buffer> {
-    const { readQueue } = this.#servedClients.context
+    const { workQueue } = this.#servedClients.context
     const definition = METHODS[method] as { responseSerialize: (response: unknown) => Buffer }
-    return encodedInStep(readQueue, client, definition, () => response)
+    return encodedInStep(workQueue, client, definition, () => response)
   }
 
   #perform<M extends UnaryMethod>(
@@ -120,7 +120,7 @@ export class CallTable {
   }
 
   #callerOf<M extends AnyMethod>(method: M, request: RequestTo<M>, client: ConnectedClient): Caller {
-    const { connection, principal, audit, remainingMs, onGone } = client
+    const { connection, principal, audit, remainingMs, onGone, onQueued } = client
     // `PolicyRequests` has checked the rate already, before it decoded the request.
     const tooMany =
       method === 'setAccessPolicy'
@@ -129,7 +129,7 @@ export class CallTable {
     if (tooMany !== undefined) throw tooMany
     const { replica } = this.#servedClients.context
     const permission = Permission.for(method, request, principal, replica)
-    return { connection, principal, audit, remainingMs, onGone, permission }
+    return { connection, principal, audit, remainingMs, onGone, onQueued, permission }
   }
 }
 

@@ -1,5 +1,5 @@
 import type { ViewPage } from '../../machine/inspection/views.js'
-import { API_LIMITS } from '../admission/limits.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
 /** Items and the names of their claims together: a page with this many takes some milliseconds. */
 const ITEMS_MAX = 1_000
@@ -22,7 +22,7 @@ export function encodedPage<View>(
     if (parts.length > 0 && shown > ITEMS_MAX) return joined(parts, encode([], true))
     const part = encode([view], false)
     bytes += part.length
-    if (parts.length > 0 && bytes > API_LIMITS.pageBytesMax) return joined(parts, encode([], true))
+    if (parts.length > 0 && bytes > NODE_LIMITS.pageBytesMax) return joined(parts, encode([], true))
     parts.push(part)
   }
   return joined(parts, encode([], page.more))

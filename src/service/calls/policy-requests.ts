@@ -1,7 +1,7 @@
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { ConnectedClient } from '../access/caller.js'
 import { Permission } from '../access/permissions.js'
-import { API_LIMITS } from '../admission/limits.js'
 import type { Undecoded } from '../messages/malformed.js'
 import { inCallStep } from '../requests/call-step.js'
 import type { StateReads } from '../requests/state-reads.js'
@@ -37,12 +37,12 @@ export class PolicyRequests {
       throw error
     }
     await this.#confirmAllowed(client).catch(refuse)
-    if (this.#inProgress >= API_LIMITS.policyCallsMax)
+    if (this.#inProgress >= NODE_LIMITS.policyCallsMax)
       refuse(new RefusalError('BUSY', 'other calls are setting the access policy; try again later'))
     this.#inProgress++
     try {
       return await perform(
-        await inCallStep(this.#servedClients.context.readQueue, client, decode).catch(refuse),
+        await inCallStep(this.#servedClients.context.workQueue, client, decode).catch(refuse),
       )
     } finally {
       this.#inProgress--

@@ -1,6 +1,5 @@
-import type { ClaimId, Command, Notice, RequestId, SessionId, Token } from '../../machine/commands/command.js'
+import type { Command, Notice, RequestId, SessionId, Token } from '../../machine/commands/command.js'
 import { SESSION_EXPIRED } from '../../machine/commands/refusals.js'
-import { validateCommand } from '../../machine/commands/validate.js'
 import {
   type EndSessionRequest,
   type KeepAliveRequest,
@@ -10,13 +9,10 @@ import {
   type SetAccessPolicyRequest,
   type SetResultQuotaRequest,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { noLeader, RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
 import { principalOf } from '../access/client-identity.js'
 import { boundKey } from '../access/session-key.js'
-import { submit } from '../admission/submit.js'
 import {
-  type FinalReply,
   OPERATION_NAMES,
   type OperationName,
   type OperationRequests,
@@ -27,16 +23,10 @@ import {
   toResponse,
 } from '../messages/operations.js'
 import { toPolicy } from '../messages/policy-messages.js'
-import { PendingRequest } from '../requests/pending-request.js'
-import { LEADER_TIMEOUT_MS } from '../requests/proposal.js'
+import { propose } from '../requests/proposal.js'
 import { openingOf, resumptionOf } from '../requests/session-commands.js'
 import type { StateReads } from '../requests/state-reads.js'
-import { TimedCall } from '../requests/timed-call.js'
 import type { ServedClients } from '../served-clients.js'
-
-/** Copies of an acquire that may wait on one node, with the first. A grant notifies all of them at once, but counts as the work of one. */
-export const REQUESTS_PER_CLAIM_MAX = 4
-const NOTHING = Buffer.alloc(0)
 
 /** Each resolves with the encoded response. */
 type Handlers = {
@@ -81,32 +71,29 @@ export class WriteCalls {
     const { ttlMs, label } = request
     const key = request.key === 0 ? this.#randomKey() : request.key
     const command = openingOf({ key, ttlMs, label }, caller.principal)
-    return await this.#respond(command, caller, (reply) => {
-      if (reply.kind !== 'opened') throw refusalIn(reply)
-      const session = { id: reply.session, key }
-      return LockkeeperService.openSession.responseSerialize({ session, ttlMs: reply.ttlMs })
-    })
+    const reply = await propose(this.#servedClients, caller, command)
+    if (reply.kind !== 'opened') throw refusalIn(reply)
+    const session = { id: reply.session, key }
+    return LockkeeperService.openSession.responseSerialize({ session, ttlMs: reply.ttlMs })
   }
 
   async #endSession({ id }: EndSessionRequest, caller: Caller): Promise<Buffer> {
     await this.#reads.confirm(caller)
-    return await this.#respond(
-      { op: 'endSession', id, by: principalOf(caller.principal) },
-      caller,
-      (reply) => {
-        if (reply.kind !== 'done') throw refusalIn(reply)
-        return LockkeeperService.endSession.responseSerialize({ wasOpen: reply.count > 0 })
-      },
-    )
+    const reply = await propose(this.#servedClients, caller, {
+      op: 'endSession',
+      id,
+      by: principalOf(caller.principal),
+    })
+    if (reply.kind !== 'done') throw refusalIn(reply)
+    return LockkeeperService.endSession.responseSerialize({ wasOpen: reply.count > 0 })
   }
 
   async #setResultQuota({ quotaBytes }: SetResultQuotaRequest, caller: Caller): Promise<Buffer> {
     await this.#reads.confirm(caller)
     const command: Command = { op: 'setResultQuota', quotaBytes, by: principalOf(caller.principal) }
-    return await this.#respond(command, caller, (reply) => {
-      if (reply.kind !== 'accepted') throw refusalIn(reply)
-      return LockkeeperService.setResultQuota.responseSerialize({})
-    })
+    const reply = await propose(this.#servedClients, caller, command)
+    if (reply.kind !== 'accepted') throw refusalIn(reply)
+    return LockkeeperService.setResultQuota.responseSerialize({})
   }
 
   /** This node's state is at least as new as the call: see `PolicyRequests`. */
@@ -114,10 +101,9 @@ export class WriteCalls {
     caller.permission.check()
     const by = principalOf(caller.principal)
     const command: Command = { op: 'setAccessPolicy', by, ifRevision, policy: toPolicy(policy) }
-    return await this.#respond(command, caller, (reply) => {
-      if (reply.kind !== 'done') throw refusalIn(reply)
-      return LockkeeperService.setAccessPolicy.responseSerialize({ revision: reply.count })
-    })
+    const reply = await propose(this.#servedClients, caller, command)
+    if (reply.kind !== 'done') throw refusalIn(reply)
+    return LockkeeperService.setAccessPolicy.responseSerialize({ revision: reply.count })
   }
 
   async #keepAlive(request: KeepAliveRequest, caller: Caller): Promise<Buffer> {
@@ -144,7 +130,7 @@ export class WriteCalls {
     if (request.session !== undefined) await this.#updateRoles(request.session, caller)
     const command = toCommand(name, numbersOf(request, caller), request)
     const encode = LockkeeperService[name].responseSerialize as (response: OperationResponses[N]) => Buffer
-    return await this.#respond(command, caller, (reply) => encode(complete(toResponse(name, reply))))
+    return encode(complete(toResponse(name, await propose(this.#servedClients, caller, command))))
   }
 
   /**
@@ -157,53 +143,11 @@ export class WriteCalls {
       const isKnown = replica.machine.sessions.get(session.id) !== undefined
       const command = resumptionOf(session, caller.principal, replica.machine)
       if (isKnown && command.op === 'keepAlive') return
-      await this.#respond(command, caller, (reply) => {
-        if (reply.kind === 'opened' && reply.session !== session.id) throw refusalIn(SESSION_EXPIRED)
-        if (reply.kind !== 'opened' && reply.kind !== 'renewed') throw refusalIn(reply)
-        return NOTHING
-      })
+      const reply = await propose(this.#servedClients, caller, command)
+      if (reply.kind === 'opened' && reply.session !== session.id) throw refusalIn(SESSION_EXPIRED)
+      if (reply.kind !== 'opened' && reply.kind !== 'renewed') throw refusalIn(reply)
     }
   }
-
-  /**
-   * `encode` makes the response from the reply, or throws a `RefusalError`. Waits for the log as long as the caller's
-   * deadline leaves time to say so, and for the queue as long as it takes.
-   */
-  #respond(command: Command, caller: Caller, encode: (reply: FinalReply) => Buffer): Promise<Buffer> {
-    const problem = validateCommand(command)
-    if (problem !== undefined) throw refusalIn(problem)
-    const { context } = this.#servedClients
-    return new Promise((resolve, reject) => {
-      const source = {
-        isGone: false,
-        onQueued: (_: PendingRequest, claim: ClaimId): void => {
-          call.removeTimeout()
-          call.isBrief = false
-          const refusal = this.#servedClients.refusalOf(call)
-          if (refusal !== undefined) return call.refuse(refusal)
-          if (context.attachments.waitingFor(claim) <= REQUESTS_PER_CLAIM_MAX) return
-          request.leave()
-          call.respond(context.replyQueue, refuseRepetition, resolve)
-        },
-        onReply: (_: PendingRequest, reply: FinalReply): void => {
-          call.removeTimeout()
-          call.respond(context.replyQueue, () => encode(reply), resolve)
-        },
-      }
-      const request = new PendingRequest(context.attachments, source)
-      const call = new TimedCall(this.#servedClients, caller, LEADER_TIMEOUT_MS, noLeader, (error) => {
-        request.leave()
-        reject(error)
-      })
-      const refusal = submit(context, command, request)
-      if (refusal !== undefined) call.refuse(refusal)
-    })
-  }
-}
-
-function refuseRepetition(): never {
-  const message = `${REQUESTS_PER_CLAIM_MAX} earlier calls with this slot and seq wait on this node; cancel them, or repeat this one later`
-  throw new RefusalError('BUSY', message)
 }
 
 /** Renewals and the end of a session have neither slot nor seq. */

@@ -10,7 +10,7 @@ import {
 } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
-import { charged, inCallStep } from '../requests/call-step.js'
+import { inCallStep } from '../requests/call-step.js'
 import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 import type { Watches } from '../watch/watches.js'
@@ -53,18 +53,18 @@ export class KeyReads {
   ): Promise<never> => {
     checkKept(query)
     await this.#reads.confirm(caller)
-    const { attachments, watchQueue } = this.#servedClients.context
+    const { attachments, workQueue } = this.#servedClients.context
     const paths = [
       ...query.keys.map(({ name, key }) => pathOf(name, key)),
       ...query.queues.map(({ name }) => name),
     ]
     const respond = async (): Promise<void> => {
       caller.permission.check()
-      await put(charged(watchQueue, this.#encoded(query, caller, 'watch')))
+      await put(this.#encoded(query, caller, 'watch'))
     }
     let wake = (): void => undefined
     const start = (end: (error: unknown) => void): (() => void) => {
-      const sender = new PacedSender((step) => watchQueue.add(caller.connection, step), respond, end)
+      const sender = new PacedSender((step) => workQueue.add(caller.connection, step), respond, end)
       const stops = paths.map((path) => attachments.onKeyChanged(path, sender.wake))
       wake = sender.wake
       wake()
@@ -81,7 +81,7 @@ export class KeyReads {
   #guess(query: KeysQuery, caller: Caller): Buffer | undefined {
     try {
       caller.permission.check()
-      return charged(this.#servedClients.context.workQueue, this.#encoded(query, caller, 'guess'))
+      return this.#encoded(query, caller, 'guess')
     } catch (error) {
       if (error instanceof RefusalError) return undefined
       throw error

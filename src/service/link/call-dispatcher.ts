@@ -1,5 +1,3 @@
-import { purposeOf } from '../../protocol/call-purpose.js'
-import { KEY_CALLS } from '../../protocol/key-calls.js'
 import type { LinkedStart, ShownCredential } from '../../protocol/link.js'
 import { type AnyMethod, METHODS, type StreamingMethod, type UnaryMethod } from '../../protocol/methods.js'
 import type { Check } from '../../protocol/readiness.js'
@@ -7,13 +5,13 @@ import { CALLER_LEFT, internalRefusal, RefusalError } from '../../protocol/refus
 import { atExpiry, type CredentialRules, identityOf } from '../access/authentication.js'
 import type { ConnectedClient } from '../access/caller.js'
 import { ANONYMOUS, type ClientIdentity } from '../access/client-identity.js'
-import { API_LIMITS } from '../admission/limits.js'
 import type { Audit } from '../audit-log/audit.js'
 import type { CallTable } from '../calls/call-table.js'
 import { decodedLater } from '../messages/malformed.js'
 import type { ServedClients } from '../served-clients.js'
 import type { ClientStream } from '../stream/client-stream.js'
-import type { LinkedCall } from './gateway-link.js'
+import type { LinkServer } from './gateway-link.js'
+import type { LinkedCall } from './linked-call.js'
 
 export interface CallDispatcherParts {
   readonly servedClients: ServedClients
@@ -25,42 +23,48 @@ export interface CallDispatcherParts {
   readonly admin?: { readonly metrics: () => Promise<string>; readonly readiness: () => readonly Check[] }
 }
 
-/** Smaller requests are bounded by the number of calls. */
-const COUNTED_BYTES_MIN = 1024
 const NO_REQUEST = Buffer.alloc(0)
 
 /** Every call of a client enters the core here, whatever its protocol. */
-export class CallDispatcher {
+export class CallDispatcher implements LinkServer {
+  readonly queues: LinkServer['queues']
   readonly #parts: CallDispatcherParts
-  /** The large requests of calls in progress. */
-  #requestBytes = 0
   #metrics: Promise<string> | undefined
 
   constructor(parts: CallDispatcherParts) {
+    const { replyQueue, workQueue } = parts.servedClients.context
+    this.queues = { keeps: replyQueue, takes: workQueue }
     this.#parts = parts
   }
 
   /** Never throws. */
   open(call: LinkedCall, start: LinkedStart): void {
-    const [, address, shown, method, timeoutMs, request] = start
+    const [address, shown, method, timeoutMs, request] = start
     try {
       if (method === 'readiness')
         return respond(call, Buffer.from(JSON.stringify(this.#parts.admin!.readiness())))
       const principal = this.#authenticate(method === 'metrics' ? 'getStatus' : method, shown, address)
-      call.connection.user = principal.name === '' ? `at ${hostOf(address)}` : `name ${principal.name}`
+      if (principal.name !== '') call.connection.user = `name ${principal.name}`
       const audit = this.#parts.audit?.of(principal, address)
-      if (method === 'attach') return this.#attach(new AttachCall(call, principal, audit), shown, request)
+      if (method === 'attach') return this.#attach(new AttachCall(call, principal, audit), shown)
       const client: ConnectedClient = {
         connection: call.connection,
         principal,
         audit,
         remainingMs: timeoutMs || Number.POSITIVE_INFINITY,
         onGone: (action) => call.onGone(action),
+        onQueued: () => call.returnCredit(),
       }
       const served =
         method === 'metrics'
           ? this.#serveMetrics(call, client)
-          : this.#serve(call, method, (request as Buffer | undefined) ?? NO_REQUEST, client, shown)
+          : this.#serve(
+              call,
+              method,
+              decodedLater(method, (request as Buffer | undefined) ?? NO_REQUEST),
+              client,
+              shown,
+            )
       served.catch((error: unknown) => this.#fail(call, error))
     } catch (error) {
       this.#fail(call, error)
@@ -78,7 +82,7 @@ export class CallDispatcher {
     }
   }
 
-  #attach(client: AttachCall, shown: ShownCredential, request: Uint8Array | undefined): void {
+  #attach(client: AttachCall, shown: ShownCredential): void {
     const { servedClients } = this.#parts
     const { call } = client
     const stream = servedClients.attach(client)
@@ -91,28 +95,19 @@ export class CallDispatcher {
       client.cancelExpiry?.()
       stream.onClosed()
     })
-    if (request !== undefined) stream.receive(request)
+    call.returnCredit()
   }
 
   async #serve(
     call: LinkedCall,
     method: AnyMethod,
-    request: Buffer,
+    decode: () => never,
     client: ConnectedClient,
     shown: ShownCredential,
   ): Promise<void> {
-    const bytes = request.length < COUNTED_BYTES_MIN ? 0 : request.length
-    if (bytes > 0 && this.#requestBytes + bytes > API_LIMITS.requestBytesMax && takes(method, request))
-      throw new RefusalError('BUSY', 'too many large requests are in progress here; repeat this one later')
-    const decode = decodedLater(method, request)
-    this.#requestBytes += bytes
-    try {
-      if (METHODS[method].responseStream)
-        await this.#stream(call, method as StreamingMethod, decode, client, shown)
-      else respond(call, await this.#parts.service.call(method as UnaryMethod, decode, client))
-    } finally {
-      this.#requestBytes -= bytes
-    }
+    if (METHODS[method].responseStream)
+      await this.#stream(call, method as StreamingMethod, decode, client, shown)
+    else respond(call, await this.#parts.service.call(method as UnaryMethod, decode, client))
   }
 
   /** Each response waits until the client has asked for it. */
@@ -126,6 +121,7 @@ export class CallDispatcher {
     const { servedClients, service } = this.#parts
     let rejectPut = (_: RefusalError): void => undefined
     let hasLeft = false
+    call.returnCredit()
     call.onGone(() => {
       hasLeft = true
       rejectPut(CALLER_LEFT)
@@ -180,20 +176,12 @@ class AttachCall implements ClientStream {
     readonly audit: ClientStream['audit'],
   ) {}
 
-  get connection(): unknown {
+  get connection(): object {
     return this.call.connection
-  }
-
-  get isCrowded(): boolean {
-    return this.call.isCrowded
   }
 
   send(frame: Uint8Array, onWritten: () => void): void {
     this.call.send(frame, onWritten)
-  }
-
-  hold(bytes: number): void {
-    this.call.hold(bytes)
   }
 
   end(refusal?: RefusalError): void {
@@ -202,16 +190,7 @@ class AttachCall implements ClientStream {
   }
 }
 
-/** A request of a client is not decoded for this. */
-function takes(method: AnyMethod, request: Buffer): boolean {
-  return purposeOf(method, method in KEY_CALLS ? decodedLater(method, request)() : undefined) === 'takes'
-}
-
 function respond(call: LinkedCall, response: Uint8Array): void {
   call.send(response)
   call.end()
-}
-
-function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(':'))
 }

@@ -4,7 +4,7 @@ import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type AnyMethod, METHODS } from '../../protocol/methods.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
-import { RequestReader } from './request-reader.js'
+import { RequestReader } from '../../protocol/request-reader.js'
 
 /** The limit of a policy is in bytes of JSON. There, every field takes at least ten bytes, except for a role of a user. */
 const POLICY_FIELDS_MAX = LIMITS.userRolesMax + Math.floor(LIMITS.policyBytesMax / 10)

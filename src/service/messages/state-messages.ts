@@ -14,11 +14,11 @@ import {
   type NameState,
   type SessionState,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { API_LIMITS } from '../admission/limits.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import type { UsageStatistics } from '../attachments/usage.js'
 
 /** For the holders, the waiters and the members each: room for the largest claim. Everything else in a name is small. */
-const CLAIMS_BYTES_MAX = API_LIMITS.pageBytesMax / 4
+const CLAIMS_BYTES_MAX = NODE_LIMITS.pageBytesMax / 4
 /** The overhead of a text, and the numbers of a claim with theirs. */
 const TEXT_BYTES = 4
 const REST_BYTES = 160

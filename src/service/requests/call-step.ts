@@ -2,15 +2,6 @@ import type { WorkQueue } from '../../platform/work-queue.js'
 import { CALLER_LEFT } from '../../protocol/refusal.js'
 import { type ConnectedClient, listenWhileWaiting } from '../access/caller.js'
 
-/** gRPC copies and writes a response later in the turn: this much counts as one more step. */
-const BYTES_PER_STEP = 16 * 1024
-
-/** Charges the current step of the queue for writing the response, and returns the response. */
-export function charged(queue: WorkQueue, response: Buffer): Buffer {
-  queue.spend(response.length / BYTES_PER_STEP)
-  return response
-}
-
 /**
  * Calls `action` in a step of the client's connection, and settles as it does. If the client leaves first, the step is removed and the promise
  * rejects with `CALLER_LEFT`: otherwise the queue would keep the call in memory, which the port then no longer counts.
@@ -44,5 +35,5 @@ export function encodedInStep<Response>(
   { responseSerialize }: { readonly responseSerialize: (response: Response) => Buffer },
   make: () => Response,
 ): Promise<Buffer> {
-  return inCallStep(queue, client, () => charged(queue, responseSerialize(make())))
+  return inCallStep(queue, client, () => responseSerialize(make()))
 }

@@ -2,6 +2,7 @@ import type { ClaimId, CommandReply } from '../../machine/commands/command.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Attachments } from '../attachments/attachments.js'
 import type { EndAudit } from '../audit-log/audit.js'
+import type { Charge } from '../link/charge.js'
 import type { FinalReply, OperationName } from '../messages/operations.js'
 
 /** The stream or call that a request came from. */
@@ -23,6 +24,8 @@ export class PendingRequest implements ReplyListener {
   #stopListening: (() => void) | undefined
   /** Set when it waits in a queue. */
   claim: ClaimId | undefined
+  /** A request of a stream holds its credit until it is answered or queued. */
+  charge: Charge | undefined
   /** Its neighbours in `StreamRequests`. */
   previous: PendingRequest | undefined
   next: PendingRequest | undefined

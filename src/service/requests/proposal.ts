@@ -1,14 +1,23 @@
-import type { Command, CommandReply } from '../../machine/commands/command.js'
+import type { Command, Refused } from '../../machine/commands/command.js'
+import { refuse } from '../../machine/commands/refusals.js'
 import { validateCommand } from '../../machine/commands/validate.js'
 import { wasNotDone } from '../../protocol/key-calls.js'
 import { noLeader, RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
 import { submit } from '../admission/submit.js'
+import type { FinalReply } from '../messages/operations.js'
 import type { ServedClients } from '../served-clients.js'
+import { PendingRequest } from './pending-request.js'
 import { TimedCall } from './timed-call.js'
 
 /** How long a call without a deadline waits for a leader. */
-export const LEADER_TIMEOUT_MS = 10_000
+const LEADER_TIMEOUT_MS = 10_000
+/** Copies of an acquire that may wait on one node, with the first. A grant notifies all of them at once, but counts as the work of one. */
+export const REQUESTS_PER_CLAIM_MAX = 4
+const TOO_MANY_COPIES: Refused = refuse(
+  'BUSY',
+  `${REQUESTS_PER_CLAIM_MAX} earlier calls with this slot and seq wait on this node; cancel them, or repeat this one later`,
+)
 
 /** For a command that was proposed, and may yet be applied. */
 const UNKNOWN_OUTCOME = new RefusalError(
@@ -17,8 +26,9 @@ const UNKNOWN_OUTCOME = new RefusalError(
 )
 
 /**
- * Resolves with the reply to a command that never waits in a queue, in a step of the caller's connection. Rejects with a
- * `RefusalError`. `onProposed` is called if the command is on its way to the log: from then on, `wasNotDone` is false for
+ * Resolves with the reply to a command, in a step of the caller's connection. It waits for the log as long as the
+ * caller's deadline leaves time to say so, and in a queue as long as it takes. Rejects with a `RefusalError`.
+ * `onProposed` is called if the command is on its way to the log: from then on, `wasNotDone` is false for
  * every rejection.
  */
 export function propose(
@@ -26,28 +36,37 @@ export function propose(
   caller: Caller,
   command: Command,
   onProposed: () => void = () => undefined,
-): Promise<CommandReply> {
+): Promise<FinalReply> {
   return new Promise((resolve, reject) => {
     const problem = validateCommand(command)
     if (problem !== undefined) throw RefusalError.of(problem)
     const { context } = servedClients
     const { machine } = context.replica
     let isProposed = false
-    const listener = {
+    const request: PendingRequest = new PendingRequest(context.attachments, {
       isGone: false,
-      onReply: (reply: CommandReply): void => {
-        if (listener.isGone) return
+      onQueued: (_, claim) => {
+        call.removeTimeout()
+        call.isBrief = false
+        caller.onQueued?.()
+        const refusal = servedClients.refusalOf(call)
+        if (refusal !== undefined) return call.refuse(refusal)
+        if (context.attachments.waitingFor(claim) <= REQUESTS_PER_CLAIM_MAX) return
+        request.leave()
+        call.respond(context.replyQueue, () => resolve(TOO_MANY_COPIES))
+      },
+      onReply: (_, reply) => {
         // A snapshot may have skipped the first copy, and this may be the refusal of a later one.
         if (context.replica.machine !== machine) return call.refuse(UNKNOWN_OUTCOME)
         call.removeTimeout()
-        call.resume(() => resolve(reply))
+        call.respond(context.replyQueue, () => resolve(reply))
       },
-    }
+    })
     const call = new TimedCall(servedClients, caller, LEADER_TIMEOUT_MS, noLeader, (error) => {
-      listener.isGone = true
+      request.leave()
       reject(isProposed && wasNotDone(error) ? UNKNOWN_OUTCOME : error)
     })
-    const refusal = submit(context, command, listener)
+    const refusal = submit(context, command, request)
     if (refusal !== undefined) return call.refuse(refusal)
     isProposed = true
     onProposed()

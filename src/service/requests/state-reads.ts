@@ -39,8 +39,8 @@ export class StateReads {
         caller.permission.check()
         return make()
       }
-      const { readQueue } = this.#servedClients.context
-      const read: Read = { answer: () => call.respond(readQueue, makeIfAllowed, resolve) }
+      const { workQueue } = this.#servedClients.context
+      const read: Read = { answer: () => call.respond(workQueue, () => resolve(makeIfAllowed())) }
       this.#add(read)
     })
   }

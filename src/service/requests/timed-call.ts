@@ -4,13 +4,10 @@ import { CALLER_LEFT, type RefusalError } from '../../protocol/refusal.js'
 import { type Caller, listenWhileWaiting } from '../access/caller.js'
 import type { ClientIdentity } from '../access/client-identity.js'
 import type { OpenCall, ServedClients } from '../served-clients.js'
-import { charged } from './call-step.js'
 import { queuedTimer } from './queued-timer.js'
 
 /** The part of the caller's time after which a refusal still reaches it. */
 const TIMEOUT_SHARE = 0.8
-/** gRPC needs up to 300 µs to end a call, later in the turn. */
-const STEPS_PER_ENDED_CALL = 4
 
 interface WaitingCall {
   readonly leave: () => void
@@ -26,7 +23,6 @@ export class TimedCall implements OpenCall {
   isBrief = true
   readonly principal: ClientIdentity
   readonly #connection: unknown
-  readonly #replyQueue: WorkQueue
   /** Undefined when the call is over: a set that it has left can keep it until the next full collection, but not its request. */
   #waiting: WaitingCall | undefined
 
@@ -43,7 +39,6 @@ export class TimedCall implements OpenCall {
   ) {
     this.principal = caller.principal
     this.#connection = caller.connection
-    this.#replyQueue = servedClients.context.replyQueue
     const limitMs = Math.max(0, Math.min(timeoutMs, caller.remainingMs * TIMEOUT_SHARE))
     this.#waiting = {
       leave: servedClients.enter(this),
@@ -61,31 +56,25 @@ export class TimedCall implements OpenCall {
     this.#waiting?.timeout.cancel()
   }
 
-  /**
-   * Ends the call in a step of its connection, unless it is refused before. So the queue measures `make`, which returns the encoded
-   * response. If that throws, the call fails.
-   */
-  respond(queue: WorkQueue, make: () => Buffer, onResponse: (response: Buffer) => void): void {
-    this.#endInStep(queue, ({ onFailed }) => {
-      queue.spend(STEPS_PER_ENDED_CALL)
+  /** Ends the call in a step of its connection, unless it is refused before. The queue measures `action`. If that throws, the call fails. */
+  respond(queue: WorkQueue, action: () => void): void {
+    const waiting = this.#waiting
+    if (waiting === undefined) return
+    waiting.responding = queue.add(this.#connection, () => {
+      this.end()
       try {
-        onResponse(charged(queue, make()))
+        action()
       } catch (error) {
-        onFailed(error)
+        waiting.onFailed(error)
       }
+      return false
     })
-  }
-
-  /** As `respond`, for a handler that goes on to make a small response. That is an ordinary step of the reply queue. */
-  resume(action: () => void): void {
-    this.#endInStep(this.#replyQueue, action)
   }
 
   refuse(refusal: RefusalError): void {
     const waiting = this.#waiting
     if (waiting === undefined) return
     this.end()
-    this.#replyQueue.spend(STEPS_PER_ENDED_CALL)
     waiting.responding?.cancel()
     waiting.onFailed(refusal)
   }
@@ -97,15 +86,5 @@ export class TimedCall implements OpenCall {
     waiting?.timeout.cancel()
     waiting?.stopListening()
     waiting?.leave()
-  }
-
-  #endInStep(queue: WorkQueue, action: (waiting: WaitingCall) => void): void {
-    const waiting = this.#waiting
-    if (waiting === undefined) return
-    waiting.responding = queue.add(this.#connection, () => {
-      this.end()
-      action(waiting)
-      return false
-    })
   }
 }

@@ -9,18 +9,19 @@ import type {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { OperationResult } from '../../protocol/operations.js'
 import { codeOf, internalRefusal, RefusalError, toRefusal } from '../../protocol/refusal.js'
+import { RequestReader } from '../../protocol/request-reader.js'
 import type { ClientIdentity } from '../access/client-identity.js'
 import { boundKey } from '../access/session-key.js'
 import type { NodeBuffer } from '../admission/buffered-bytes.js'
-import { API_LIMITS } from '../admission/limits.js'
 import type { RequestRates } from '../admission/request-rates.js'
-import { submit, tooManyInProgress } from '../admission/submit.js'
+import { submit } from '../admission/submit.js'
+import type { Charge } from '../link/charge.js'
 import { malformedRefusal } from '../messages/malformed.js'
 import { type FinalReply, toClaimNotice, toCommand, toResult } from '../messages/operations.js'
 import { PendingRequest, type RequestSource } from '../requests/pending-request.js'
 import type { ServiceContext } from '../service-context.js'
-import { ClientFrames, type FramePart } from './client-frames.js'
 import type { ClientStream } from './client-stream.js'
+import { type FramePart, nextPart } from './frame-parts.js'
 import { sessionEndedFrame } from './outgoing.js'
 import type { SessionStreams, WelcomedStream } from './session-streams.js'
 import { type GreetedStream, StreamHello } from './stream-hello.js'
@@ -41,37 +42,28 @@ export interface StreamParts {
   readonly onOver: (stream: AttachedStream) => void
 }
 
-/** Renewals of one stream without a reply. They overtake the requests of all other clients, and a session needs only one at a time. */
-const RENEWALS_IN_PROGRESS_MAX = 8
 /** The numbers of this many permits take as much memory as the rest of a reply. */
 const SMALL_GRANT_PERMITS_MAX = 16
-/** One step takes requests until they have this many bytes. Each counts as at least a sixteenth of that. */
-const STEP_BYTES = 1_024
-const REQUEST_BYTES_MIN = STEP_BYTES / 16
-/** A hello, or the end of a frame, which may follow a thousand unknown fields. */
-const OTHER_PART_BYTES = STEP_BYTES / 4
 const LEAVES_PER_STEP = 64
 
 /**
- * The Attach stream of one client: a hello, then requests and their replies, each by its slot and seq, in any order. Requests are processed in
- * slices, and no faster than the log takes them and the replies are read.
+ * The Attach stream of one client: a hello, then requests and their replies, each by its slot and seq, in any order.
  */
 export class AttachedStream implements RequestSource, GreetedStream, SendingStream, WelcomedStream {
   readonly #parts: StreamParts
   readonly #context: ServiceContext
   readonly #client: ClientStream
-  readonly #frames = new ClientFrames()
   readonly #pending = new StreamRequests()
   readonly #sender: StreamSender
   /** Until the welcome. */
   #hello: StreamHello | undefined
   /** From the welcome on. */
   #session: SessionCredentials | undefined
-  #processing: QueuedWork | undefined
+  #cuttingOff: QueuedWork | undefined
   #repeatingLosses: QueuedWork | undefined
   /** No more requests are processed, and those in progress get no reply. */
   #isClosing = false
-  /** Its timer and received frames are released. That is later than `isClosing` only after `halt`. */
+  /** Its timer and its requests are released. That is later than `isClosing` only after `halt`. */
   #hasStoppedReceiving = false
 
   constructor(parts: StreamParts, client: ClientStream) {
@@ -90,13 +82,19 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     return this.#isClosing
   }
 
-  /** A frame of the client. A renewal in it does not wait for the requests before it. */
-  receive(frame: Uint8Array): void {
-    if (this.#isClosing) return
-    const renewal = this.#frames.push(frame, this.#session !== undefined && this.#mayRenew())
-    if (renewal !== undefined) this.#refuseOnError(() => this.#submit(renewal, this.#session!))
-    this.#client.hold(this.#frames.bytes)
-    this.#processSoon()
+  /** The gateway has cut the client's frames into small ones. An unexpected error ends this stream, and not the node. */
+  receive(frame: Uint8Array, charge: Charge): void {
+    const reader = new RequestReader(frame)
+    try {
+      for (let part: FramePart | undefined; !this.#isClosing && part?.kind !== 'end'; ) {
+        part = nextPart(reader)
+        this.#processPart(part, charge)
+      }
+    } catch (error) {
+      this.refuse(internalRefusal(this.#context.logger, error))
+    }
+    // Requests that were refused at once have replies too.
+    this.#sender.release(charge.hold())
   }
 
   /** The client has left, or can't be reached. Its session stays open until its TTL has passed. */
@@ -148,10 +146,6 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#sender.sendSoon()
   }
 
-  onRead(): void {
-    this.#processSoon()
-  }
-
   cutOff(when: string, bytes = this.#sender.buffer.bytes): void {
     const unread = `the client left ${bytes} bytes unread ${when}`
     this.#stopReceiving()
@@ -160,7 +154,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
 
   onNotice(notice: Notice): void {
     if (this.#isClosing) return
-    if (!this.#sender.outgoing.hasRoomForNotice) return this.#cutOffSoon('while more notices came')
+    if (this.#sender.buffer.isOverflowing) return this.#cutOffSoon('while more notices came')
     this.#sender.outgoing.notice(toClaimNotice(notice))
     this.#sender.sendSoon()
   }
@@ -174,86 +168,36 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
 
   onQueued(request: PendingRequest, claim: ClaimId): void {
     this.#pending.onQueued(request, claim)
-    this.#processSoon()
+    this.#returnCredit(request)
   }
 
   onReply(request: PendingRequest, reply: FinalReply): void {
     this.#pending.remove(request)
     this.#reply(request, this.#resultOf(request, reply))
     if (reply.kind === 'granted') this.#repeatLosses(reply.token)
-    this.#processSoon()
+    this.#returnCredit(request)
   }
 
   /**
    * Connections take turns, and then their streams: a client gets no more time by opening more streams. Each step must be cancelled
    * when the stream closes, because closed streams count towards no limit.
    */
-  #schedule(step: () => void, queue = this.#context.replyQueue): QueuedWork {
-    return queue.add(this.#client.connection, () => {
+  #schedule(step: () => void): QueuedWork {
+    return this.#context.replyQueue.add(this.#client.connection, () => {
       step()
       return false
     })
   }
 
-  #processSoon(): void {
-    if (this.#processing !== undefined || this.#frames.isEmpty || !this.#mayProcess()) return
-    const { workQueue, replyQueue } = this.#context
-    this.#processing = this.#schedule(
-      () => this.#processSome(),
-      this.#hello?.hasCome === false ? replyQueue : workQueue,
-    )
-  }
-
-  /** A client that does not read its replies gets no more of them. */
-  #mayProcess(): boolean {
-    if (this.#isClosing || !this.#mayRenew() || this.#sender.buffer.isFull) return false
-    // Only a reply wakes a paused stream. Without a request in progress none would come: other calls may have made the backlog.
-    return this.#pending.inProgress === 0 || !this.#isBacklogged() || this.#client.isCrowded
-  }
-
-  /**
-   * Whether the session has its share of the commands that wait for the log. Its further requests then wait as frames. If
-   * too many do, they are refused instead: the connection must still be read, because it also carries renewals.
-   */
-  #isBacklogged(): boolean {
-    return this.#context.proposals.isBacklogged(this.#session!.id)
-  }
-
-  #mayRenew(): boolean {
-    return this.#pending.renewals < RENEWALS_IN_PROGRESS_MAX
-  }
-
-  #processSome(): void {
-    this.#refuseOnError(() => {
-      for (let bytes = 0; bytes < STEP_BYTES && this.#mayProcess(); ) {
-        const part = this.#frames.next()
-        if (part === undefined) break
-        this.#processPart(part)
-        bytes += part.kind === 'request' ? Math.max(REQUEST_BYTES_MIN, part.bytes) : OTHER_PART_BYTES
-      }
-    })
-    this.#client.hold(this.#frames.bytes)
-    this.#processing = undefined
-    this.#processSoon()
-  }
-
-  /** An unexpected error ends this stream, and not the node. */
-  #refuseOnError(action: () => void): void {
-    try {
-      action()
-    } catch (error) {
-      this.refuse(internalRefusal(this.#context.logger, error))
-    }
-  }
-
-  #processPart(part: FramePart): void {
+  #processPart(part: FramePart, charge: Charge): void {
     if (part.kind === 'unreadable') this.refuse(malformedRefusal())
     else if (part.kind === 'oldHello') this.refuse(new RefusalError('UNSUPPORTED', OLD_CLIENT))
     else if (this.#hello !== undefined) this.#hello.process(part)
-    else if (part.kind === 'request') this.#submit(part.request, this.#session!)
+    else if (part.kind === 'request') this.#submit(part.request, charge)
   }
 
-  #submit({ slot, seq, operation }: NumberedRequest, { id: session, key }: SessionCredentials): void {
+  #submit({ slot, seq, operation }: NumberedRequest, charge: Charge): void {
+    const { id: session, key } = this.#session!
     const endAudit = operation && this.#client.audit?.(operation.$case, operation.value)
     const { attachments } = this.#context
     const request = new PendingRequest(attachments, this, slot, seq, operation?.$case, endAudit)
@@ -261,15 +205,16 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     const command = toCommand(operation.$case, { session, key, slot, seq }, operation.value)
     const problem = validateCommand(command)
     if (problem !== undefined) return this.#refuse(request, problem)
-    const isFull =
-      this.#pending.size >= API_LIMITS.requestsPerStreamMax ||
-      (command.op !== 'keepAlive' && this.#client.isCrowded && this.#isBacklogged())
-    const refusal = isFull
-      ? tooManyInProgress()
-      : (this.#parts.rates.refusalOf(operation.$case, this.principal) ??
-        submit(this.#context, command, request))
+    const refusal =
+      this.#parts.rates.refusalOf(operation.$case, this.principal) ?? submit(this.#context, command, request)
     if (refusal !== undefined) return this.#refuse(request, refusal)
+    request.charge = charge.hold()
     this.#pending.add(request)
+  }
+
+  #returnCredit(request: PendingRequest): void {
+    if (request.charge !== undefined) this.#sender.release(request.charge)
+    request.charge = undefined
   }
 
   #refuse(request: PendingRequest, refusal: RefusalError | Refused): void {
@@ -288,8 +233,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
    * buffered. The requests are then refused with `BUSY`, and get their replies when they are repeated.
    */
   #resultOf({ operation }: PendingRequest, reply: FinalReply): OperationResult {
-    const { isFull, isNodeFull } = this.#sender.buffer
-    if (!isFull || !isNodeFull || !isLarge(reply)) return toResult(operation!, reply)
+    if (!this.#sender.buffer.isOverflowing || !isLarge(reply)) return toResult(operation!, reply)
     return { $case: 'refusal', value: toRefusal(TOO_MUCH_UNREAD) }
   }
 
@@ -310,8 +254,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     const { bytes } = this.#sender.buffer
     this.halt()
     this.#sender.discard()
-    this.#processing?.cancel()
-    this.#processing = this.#schedule(() => this.cutOff(when, bytes))
+    this.#cuttingOff = this.#schedule(() => this.cutOff(when, bytes))
   }
 
   #stopReceiving(): void {
@@ -321,9 +264,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#hello?.cancelTimeout()
     this.#repeatingLosses?.cancel()
     if (this.#session !== undefined) this.#parts.sessionStreams.remove(this.#session.id, this)
-    this.#frames.clear()
-    this.#client.hold(0)
-    this.#processing?.cancel()
+    this.#cuttingOff?.cancel()
     if (this.#pending.size > 0) this.#context.workQueue.add(this, () => this.#leaveSome())
     this.#parts.onOver(this)
   }
@@ -334,6 +275,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
       if (request === undefined) return false
       this.#pending.remove(request)
       request.leave()
+      request.charge?.release()
       request.endAudit?.('CANCELLED')
     }
     return true

@@ -15,8 +15,6 @@ import type { StreamBuffer } from '../admission/buffered-bytes.js'
 const FRAME_BYTES = 128 * 1024
 /** What a reply or a notice takes in memory, in addition to its texts. */
 const REST_BYTES = 128
-/** Half of the claims that a session may have. */
-const NOTICES_MAX = 65_536
 const EMPTY: AttachResponse = {
   welcome: undefined,
   replies: [],
@@ -57,11 +55,6 @@ export class Outgoing {
     const { first } = this.#replies
     const isIdle = this.#welcome === undefined && this.#topology === undefined
     return first === undefined && isIdle && this.#notices === undefined
-  }
-
-  /** Unlike replies, notices are caused by others, and still come when the requests of the client are no longer read. */
-  get hasRoomForNotice(): boolean {
-    return (this.#notices?.byKey.size ?? 0) < NOTICES_MAX && !this.#buffer.isOverflowing
   }
 
   /** Sent before everything else. */

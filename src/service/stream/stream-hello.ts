@@ -10,8 +10,8 @@ import { PendingRequest, type RequestSource } from '../requests/pending-request.
 import { queuedTimer } from '../requests/queued-timer.js'
 import { openingOf, resumptionOf } from '../requests/session-commands.js'
 import type { ServiceContext } from '../service-context.js'
-import type { FramePart } from './client-frames.js'
 import type { ClientStream } from './client-stream.js'
+import type { FramePart } from './frame-parts.js'
 
 /** From the opening of the stream to the welcome: for clients that send no hello, and clusters without a leader. */
 const WELCOME_MS = 10_000
@@ -44,10 +44,6 @@ export class StreamHello {
       const noHello = `no hello came within ${WELCOME_MS} ms; send it in the first frame`
       stream.refuse(this.#hasCome ? noLeader(WELCOME_MS) : invalid(noHello))
     })
-  }
-
-  get hasCome(): boolean {
-    return this.#hasCome
   }
 
   process(part: FramePart): void {

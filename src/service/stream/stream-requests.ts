@@ -8,19 +8,9 @@ export class StreamRequests {
   readonly #all = new LinkedList<PendingRequest>()
   /** The claims that wait in a queue, by slot. Undefined until one does, as on most streams. */
   #queued: PagedMap<ClaimId> | undefined
-  #renewals = 0
 
   get size(): number {
     return this.#all.size
-  }
-
-  /** The number of those that don't wait in a queue. */
-  get inProgress(): number {
-    return this.#all.size - (this.#queued?.size ?? 0)
-  }
-
-  get renewals(): number {
-    return this.#renewals
   }
 
   get oldest(): PendingRequest | undefined {
@@ -29,7 +19,6 @@ export class StreamRequests {
 
   add(request: PendingRequest): void {
     this.#all.append(request)
-    if (request.operation === 'keepAlive') this.#renewals++
   }
 
   /** If it is a copy of a request that waits already, it is dropped: one reply is enough. */
@@ -47,8 +36,6 @@ export class StreamRequests {
   }
 
   #unlink(request: PendingRequest): void {
-    if (!this.#all.has(request)) return
-    this.#all.remove(request)
-    if (request.operation === 'keepAlive') this.#renewals--
+    if (this.#all.has(request)) this.#all.remove(request)
   }
 }

@@ -1,16 +1,13 @@
 import type { Timer } from '../../platform/clock.js'
 import type { QueuedWork } from '../../platform/work-queue.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import type { RefusalError } from '../../protocol/refusal.js'
 import { type NodeBuffer, StreamBuffer } from '../admission/buffered-bytes.js'
+import type { Charge } from '../link/charge.js'
 import { queuedTimer } from '../requests/queued-timer.js'
 import type { ServiceContext } from '../service-context.js'
 import type { ClientStream } from './client-stream.js'
 import { Outgoing } from './outgoing.js'
-
-/** A client that reads nothing for this long is cut off. */
-const UNREAD_MS = 10_000
-/** Replaces `UNREAD_MS` while the node overflows, because the notices of thousands of streams add up. */
-const UNREAD_MS_IF_OVERFLOWING = 1_000
 
 /** What follows everything else: a last frame, or a refusal. */
 interface StreamEnding {
@@ -20,8 +17,6 @@ interface StreamEnding {
 
 /** The stream whose frames are sent. */
 export interface SendingStream {
-  /** The client has read a frame, so there may be room for more replies. */
-  onRead(): void
   /** The client is a slow consumer. `when` completes a message. */
   cutOff(when: string): void
 }
@@ -36,12 +31,13 @@ export class StreamSender {
   readonly #stream: SendingStream
   #due: QueuedWork | undefined
   #isSending = false
-  #readFrames = 0
+  /** The credit that is kept while the buffer is full. */
+  #withheld: Charge[] | undefined
   #unreadTimer: Timer | undefined
   #ending: StreamEnding | undefined
 
   constructor(context: ServiceContext, nodeBuffer: NodeBuffer, client: ClientStream, stream: SendingStream) {
-    this.buffer = new StreamBuffer(nodeBuffer)
+    this.buffer = new StreamBuffer(nodeBuffer.shareOf(client.connection))
     this.outgoing = new Outgoing(this.buffer, context.replica.machine.hashSeed)
     this.#context = context
     this.#client = client
@@ -51,13 +47,19 @@ export class StreamSender {
   sendSoon(): void {
     if (!this.#isSending)
       this.#due ??= this.#context.replyQueue.add(this.#client.connection, () => this.#sendNext())
-    else if (this.buffer.isFull || this.buffer.isNodeFull) this.#watchReader()
+    else this.#watchReader()
+  }
+
+  /** Releases the charge of a request that is answered, as soon as there is room for further replies. */
+  release(charge: Charge): void {
+    if (!this.buffer.isFull) return charge.release()
+    this.#withheld ??= []
+    this.#withheld.push(charge)
   }
 
   endAfterReplies(ending: StreamEnding): void {
     this.#ending = ending
     this.sendSoon()
-    this.#watchReader()
   }
 
   endNow(refusal: RefusalError | undefined): void {
@@ -71,6 +73,7 @@ export class StreamSender {
     this.#due?.cancel()
     this.#due = undefined
     this.outgoing.clear()
+    this.#releaseWithheld()
     this.#ending = undefined
   }
 
@@ -87,23 +90,30 @@ export class StreamSender {
     this.#isSending = true
     this.#client.send(frame, () => {
       this.#isSending = false
-      this.#readFrames++
-      if (!outgoing.isEmpty || this.#ending !== undefined) this.sendSoon()
-      this.#stream.onRead()
+      this.#unreadTimer?.cancel()
+      this.#unreadTimer = undefined
+      this.#continue()
     })
-    // Watches the reader, if the node is full.
-    if (!outgoing.isEmpty) this.sendSoon()
+    this.#releaseWithheld()
+    this.#continue()
     return false
+  }
+
+  #continue(): void {
+    if (!this.outgoing.isEmpty || this.#ending !== undefined) this.sendSoon()
+  }
+
+  #releaseWithheld(): void {
+    if (this.#withheld === undefined || this.buffer.isFull) return
+    for (const charge of this.#withheld) charge.release()
+    this.#withheld = undefined
   }
 
   /** A client that reads, however slowly, is not cut off. */
   #watchReader(): void {
-    const readFrames = this.#readFrames
-    const ms = this.buffer.isNodeOverflowing ? UNREAD_MS_IF_OVERFLOWING : UNREAD_MS
-    this.#unreadTimer ??= queuedTimer(this.#context, this.#client.connection, ms, () => {
-      this.#unreadTimer = undefined
-      if (this.#readFrames === readFrames) this.#stream.cutOff(`for ${ms} ms`)
-      else if (this.buffer.isFull || this.#ending !== undefined) this.#watchReader()
-    })
+    const { unreadMsMax: ms } = NODE_LIMITS
+    this.#unreadTimer ??= queuedTimer(this.#context, this.#client.connection, ms, () =>
+      this.#stream.cutOff(`for ${ms} ms`),
+    )
   }
 }

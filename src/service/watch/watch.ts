@@ -76,7 +76,7 @@ export class Watch implements NameWatcher {
     const call = this.#call
     if (call === undefined) return
     this.#isBusy = true
-    this.#queued = this.#context.watchQueue.add(call.connection, () => {
+    this.#queued = this.#context.workQueue.add(call.connection, () => {
       this.#isBusy = false
       this.#send(call)
       return false

@@ -8,7 +8,7 @@ import type { ChangedRevisions } from '../attachments/history.js'
 import { bytesMaxOf, changeState, nameState } from '../messages/state-messages.js'
 import type { ServiceContext } from '../service-context.js'
 
-export type WatchContext = Pick<ServiceContext, 'attachments' | 'clock' | 'replica' | 'watchQueue'>
+export type WatchContext = Pick<ServiceContext, 'attachments' | 'clock' | 'replica' | 'workQueue'>
 
 /** An encoded `WatchResponse`, with everything up to `revision`. */
 export interface EncodedResponse {
@@ -161,7 +161,7 @@ export class WatchedName {
       changed === undefined
         ? { first, last, isReminder: true }
         : { first: first ?? changed.first, last: changed.last, isReminder }
-    this.#notifying ??= this.#context.watchQueue.add(this, this.#rounds())
+    this.#notifying ??= this.#context.workQueue.add(this, this.#rounds())
   }
 
   /** Watchers may come and go meanwhile. Those that know more than this round ignore it. */

@@ -87,7 +87,7 @@ export class Watches {
   #remindAll(): void {
     if (this.#isReminderDue || this.#names.size === 0) return
     this.#isReminderDue = true
-    this.#servedClients.context.watchQueue.addEach(this, this.#pass(), (watched) => watched.remind())
+    this.#servedClients.context.workQueue.addEach(this, this.#pass(), (watched) => watched.remind())
   }
 
   *#pass(): Generator<WatchedName, void> {

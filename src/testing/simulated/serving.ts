@@ -1,15 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RefusedError, UnreachableError } from '../../client/errors.js'
 import type { Problem } from '../../client/ports.js'
-import {
-  type CallListener,
-  type CallOpening,
-  ClientConnection,
-  type RelayedCall,
-} from '../../gateway/client-connection.js'
-import { CoreLink } from '../../gateway/core-link.js'
-import { GATEWAY_LIMITS } from '../../gateway/limits.js'
-import { CallRelay } from '../../gateway/relay.js'
+import { ClientConnection } from '../../gateway/admission/client-connection.js'
+import { CoreLink } from '../../gateway/admission/core-link.js'
+import { CallRelay } from '../../gateway/admission/relay.js'
+import type { CallListener, CallOpening, RelayedCall } from '../../gateway/admission/relayed-call.js'
+import { CEILING_BYTES, gatewayLimitsOf, NODE_LIMITS } from '../../protocol/node-limits.js'
 import type { RefusalError } from '../../protocol/refusal.js'
 import type { ClientIdentity } from '../../service/access/client-identity.js'
 import { CallTable } from '../../service/calls/call-table.js'
@@ -50,7 +46,7 @@ export class Serving {
         gateway.receive(bytes)
         return true
       },
-      onCall: (call, start) => calls.open(call, start),
+      server: () => calls,
       onControl: ignore,
     })
     const gateway = new CoreLink({ clock, write: (bytes) => core.receive(bytes), onControl: ignore })
@@ -59,7 +55,7 @@ export class Serving {
     this.#relay = new CallRelay(
       gateway,
       (owner) => ['certificate', owner!.name, owner!.roles],
-      GATEWAY_LIMITS.callsMax,
+      gatewayLimitsOf(CEILING_BYTES.max),
     )
   }
 
@@ -72,7 +68,7 @@ export class Serving {
       retain: ignore,
       release: ignore,
     }
-    const terms = { callsMax: GATEWAY_LIMITS.nativeCallsMax, hasLightStreams: true }
+    const terms = { callsMax: NODE_LIMITS.nativeCallsMax, hasLightStreams: true }
     const known = this.#connections.get(client)
     const connection = isDeepStrictEqual(known?.socket.owner, owner)
       ? known!

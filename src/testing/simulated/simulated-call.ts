@@ -1,6 +1,6 @@
 import { UnreachableError } from '../../client/errors.js'
 import type { Problem } from '../../client/ports.js'
-import type { CallOpening, RelayedCall } from '../../gateway/client-connection.js'
+import type { CallOpening, RelayedCall } from '../../gateway/admission/relayed-call.js'
 import type { Timer } from '../../platform/clock.js'
 import type { ClientIdentity } from '../../service/access/client-identity.js'
 import { Channel, type Paths, type Weather } from './paths.js'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { after, before, describe, it, mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { purposeOf } from '../../../src/protocol/call-purpose.js'
 import { RefusalError } from '../../../src/protocol/refusal.js'
@@ -358,6 +358,9 @@ describe('a pipeline', () => {
 })
 
 describe('the locks of one pipeline', () => {
+  // On a busy machine, the time slice of the connection could end between two commands.
+  before(() => void mock.method(performance, 'now', () => 0))
+  after(() => mock.restoreAll())
   const KEYS = ['a', 'b', 'c']
   /** In one write, so that they arrive together. */
   async function together(client, commands: string[][]): Promise<string[]> {

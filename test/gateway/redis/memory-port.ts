@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import { readSparingHolders } from '../../../src/gateway/holder-reads.js'
+import { readSparingHolders } from '../../../src/gateway/admission/holder-reads.js'
 import { RedisConnection } from '../../../src/gateway/redis/redis-connection.js'
 import { ScriptCache } from '../../../src/gateway/redis/script-cache.js'
 import { ABSENT } from '../../../src/protocol/key-calls.js'

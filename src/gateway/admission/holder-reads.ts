@@ -1,6 +1,6 @@
-import { purposeOf } from '../protocol/call-purpose.js'
-import type { KeysSnapshot, ReadKeysRequest } from '../protocol/key-calls.js'
-import { RefusalError } from '../protocol/refusal.js'
+import { purposeOf } from '../../protocol/call-purpose.js'
+import type { KeysSnapshot, ReadKeysRequest } from '../../protocol/key-calls.js'
+import { RefusalError } from '../../protocol/refusal.js'
 
 /**
  * Libraries read their key before they extend or release it, and such a read looks like any other. So if a read is

@@ -1,9 +1,9 @@
-import { FairScheduler } from '../collections/fair-scheduler.js'
-import type { Clock } from '../platform/clock.js'
-import { CallFrameReader, CallFrameWriter, FRAME } from '../protocol/frames.js'
-import { costOf, LINK_FRAME_BYTES_MAX, LINK_WINDOW } from '../protocol/link.js'
-import { Refusal } from '../protocol/lockkeeper/v1/lockkeeper.js'
-import { RefusalError } from '../protocol/refusal.js'
+import type { Clock } from '../../platform/clock.js'
+import type { CallPurpose } from '../../protocol/call-purpose.js'
+import { CallFrameReader, CallFrameWriter, FRAME } from '../../protocol/frames.js'
+import { connectionOfAccount, LINK_FRAME_BYTES_MAX, purposeOfAccount } from '../../protocol/link.js'
+import { Refusal } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { RefusalError } from '../../protocol/refusal.js'
 
 export interface CoreLinkOptions {
   readonly clock: Pick<Clock, 'soon'>
@@ -11,20 +11,9 @@ export interface CoreLinkOptions {
   readonly onControl: (message: unknown) => void
 }
 
-export interface QueuedFrame {
-  readonly type: number
-  readonly call: number
-  readonly payload: Uint8Array
-}
-
 /** A connection of a client, as the link sees it. */
-export interface FrameSource {
-  /** Equal for the connections of one user. */
-  readonly user: string
-  readonly hasFrames: boolean
-  takeFrame(): QueuedFrame
-  /** The core holds too much of this connection, or no longer does. */
-  setPausedByCore(isPaused: boolean): void
+export interface CreditSink {
+  onCredit(purpose: CallPurpose, weight: number): void
 }
 
 /** A call in progress, as the link sees it. */
@@ -36,26 +25,19 @@ export interface ResponseSink {
   refuse(refusal: RefusalError): void
 }
 
-/** The scheduler counts in milliseconds. The core takes about one for this cost. */
-const COST_PER_MS = 32 * 1024
 /** Numbers up to this are small integers in V8. */
 const NUMBER_MAX = 2 ** 30 - 1
 
-/**
- * The gateway's end of the link to the core: see `protocol/link.ts`. It sends frames only within the credit window.
- * Beyond that, they wait in their connections, and users take turns.
- */
+/** The gateway's end of the link to the core: see `protocol/link.ts`. */
 export class CoreLink {
   /** By their numbers on the link. */
   readonly calls = new Numbered<ResponseSink>()
-  readonly connections = new Numbered<FrameSource>()
+  readonly connections = new Numbered<CreditSink>()
   /** While it is set, new calls are refused with it. */
   refusal: RefusalError | undefined
   readonly #writer: CallFrameWriter
   readonly #reader: CallFrameReader
   readonly #onControl: (message: unknown) => void
-  readonly #waiting = new FairScheduler<FrameSource>()
-  #uncredited = 0
 
   constructor({ clock, write, onControl }: CoreLinkOptions) {
     this.#writer = new CallFrameWriter(clock, write)
@@ -77,17 +59,8 @@ export class CoreLink {
     this.#writer.flush()
   }
 
-  /** Returns false if the frame has to wait: then keep it, and call `schedule` for the first one that waits. */
-  trySend(type: number, call: number, payload: Uint8Array): boolean {
-    if (this.#uncredited >= LINK_WINDOW) return false
-    this.#uncredited += costOf(payload)
-    this.#writer.add(type, call, payload)
-    return true
-  }
-
-  /** Takes the frames of `source` in its turns, until it has none. */
-  schedule(source: FrameSource): void {
-    this.#waiting.add(source.user, source)
+  send(type: number, number: number, payload?: Uint8Array): void {
+    this.#writer.add(type, number, payload)
   }
 
   /** Ends all calls, and refuses new ones until `refusal` is cleared. */
@@ -99,21 +72,11 @@ export class CoreLink {
   readonly #onFrame = (type: number, number: number, payload: Buffer): void => {
     if (type === FRAME.message) this.calls.get(number)?.onResponse(payload)
     else if (type === FRAME.end) this.calls.get(number)?.onEnded(refusalIn(payload))
-    else if (type === FRAME.credit) this.#onCredit(number)
     else if (type === FRAME.control) this.#onControl(JSON.parse(payload.toString()))
-    else this.connections.get(number)?.setPausedByCore(type === FRAME.pause)
-  }
-
-  #onCredit(cost: number): void {
-    this.#uncredited -= cost
-    while (this.#uncredited < LINK_WINDOW) {
-      const source = this.#waiting.take()
-      if (source === undefined) return
-      const { type, call, payload } = source.takeFrame()
-      this.#waiting.charge(costOf(payload) / COST_PER_MS)
-      if (source.hasFrames) this.schedule(source)
-      this.trySend(type, call, payload)
-    }
+    else
+      this.connections
+        .get(connectionOfAccount(number))!
+        .onCredit(purposeOfAccount(number), payload.readUInt32BE())
   }
 }
 

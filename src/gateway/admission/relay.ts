@@ -1,16 +1,22 @@
-import { type CallPurpose, purposeOf } from '../protocol/call-purpose.js'
-import type { LinkedMethod } from '../protocol/link.js'
-import { RefusalError } from '../protocol/refusal.js'
-import { MESSAGE_BYTES_MAX } from '../protocol/request-limits.js'
+import { BytePool } from '../../collections/byte-pool.js'
+import type { CallPurpose } from '../../protocol/call-purpose.js'
+import type { LinkedMethod } from '../../protocol/link.js'
+import { type GatewayLimits, NODE_LIMITS } from '../../protocol/node-limits.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+import type { ReadCredential } from '../credentials.js'
 import type { CoreLink } from './core-link.js'
-import type { ReadCredential } from './credentials.js'
-import { GATEWAY_LIMITS } from './limits.js'
 
-/** What the connections of all ports share: the way to the core, and the count of their calls. */
+export const BACKLOG_IS_FULL = busy(
+  'this connection sends faster than the node can serve it; repeat the request later',
+)
+
+/** What the connections of all ports share: the way to the core, the credit, and the count of their calls. */
 export class CallRelay {
   readonly link: CoreLink
   readonly readCredential: ReadCredential
   readonly callsMax: number
+  readonly pools: Readonly<Record<CallPurpose | 'backlog', BytePool>>
   calls = 0
   callsRefused = 0
   /** Called before a call whose response has the figures of the gateway. */
@@ -18,27 +24,21 @@ export class CallRelay {
   /** Called whenever a call begins or ends. */
   onProgress: () => void = () => undefined
 
-  constructor(link: CoreLink, readCredential: ReadCredential, callsMax: number) {
+  constructor(link: CoreLink, readCredential: ReadCredential, { callsMax, backlog }: GatewayLimits) {
+    const { takes, keeps } = NODE_LIMITS.credit
+    this.pools = { takes: new BytePool(takes), keeps: new BytePool(keeps), backlog: new BytePool(backlog) }
     this.link = link
     this.readCredential = readCredential
     this.callsMax = callsMax
   }
 
   /** Why a connection that has `own` calls, and may have `ownMax`, gets no further one. Undefined if it does. */
-  refusalOf(
-    method: LinkedMethod,
-    own: number,
-    ownMax: number,
-    isCounted: boolean,
-    purpose: CallPurpose = purposeOf(method),
-  ): RefusalError | undefined {
-    const { spareCalls, fewCalls } = GATEWAY_LIMITS
-    const isEssential = purpose === 'keeps' || method === 'readiness' || method === 'metrics'
-    if (own >= ownMax + (isEssential ? spareCalls : 0))
+  refusalOf(purpose: CallPurpose, own: number, ownMax: number, isCounted: boolean): RefusalError | undefined {
+    const { spareCalls, callParts } = NODE_LIMITS
+    if (own >= ownMax + (purpose === 'keeps' ? spareCalls : 0))
       return busy(`${ownMax} calls are in progress on this connection; repeat this one later, or on another`)
     // The last part of each kind of room is for connections with few calls, so that no pipeline can use it up.
-    const [withFew, withMany] = isEssential ? [5 / 4, 9 / 8] : [1, 3 / 4]
-    const part = own < fewCalls ? withFew : withMany
+    const part = callParts[purpose][own < callParts.fewCalls ? 'few' : 'many']
     if (!isCounted || this.calls < this.callsMax * part) return undefined
     return busy(`${this.calls} calls are in progress here; repeat this one later, or at another node`)
   }
@@ -51,6 +51,6 @@ export function sizeRefusal(method: LinkedMethod, { length }: Uint8Array): Refus
   return new RefusalError('LIMIT', `a message of ${length} bytes; the limit is ${max} bytes`)
 }
 
-export function busy(message: string): RefusalError {
+function busy(message: string): RefusalError {
   return new RefusalError('BUSY', message)
 }

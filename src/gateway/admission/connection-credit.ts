@@ -1,0 +1,135 @@
+import { PoolShare } from '../../collections/byte-pool.js'
+import { FairQueue } from '../../collections/fair-queue.js'
+import { copyIfSmallView } from '../../platform/small-views.js'
+import type { CallPurpose } from '../../protocol/call-purpose.js'
+import { FRAME } from '../../protocol/frames.js'
+import { accountOf, encodeWeight } from '../../protocol/link.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
+import type { CoreLink, CreditSink } from './core-link.js'
+import type { CallRelay } from './relay.js'
+
+/** A frame of the link that needs credit: the beginning of a call, or a few requests of its stream. */
+export interface ChargedFrame {
+  readonly type: number
+  /** The frames of a call that is over are dropped. */
+  readonly call: { readonly number: number; readonly isOver: boolean; hasReachedCore: boolean }
+  readonly payload: Uint8Array
+  readonly requests: number
+}
+
+interface CreditAccount {
+  readonly number: number
+  readonly share: PoolShare
+  /** The calls of a connection take turns. */
+  readonly waiting: FairQueue<ChargedFrame>
+}
+
+/**
+ * The admission of one connection. Its requests go to the core as far as its credit reaches, and the core returns the
+ * credit when it has answered or queued them. Further requests wait here. When that backlog is full, the callers refuse
+ * what takes. The connection is paused only as the last resort, because it then can't renew.
+ */
+export class ConnectionCredit implements CreditSink {
+  readonly number: number
+  readonly #link: CoreLink
+  readonly #buffers: { heldBytes: number }
+  readonly #onPaused: ((isPaused: boolean) => void) | undefined
+  readonly #accounts: Readonly<Record<CallPurpose, CreditAccount>>
+  readonly #backlog: PoolShare
+  /** What had to wait since the backlog became full. */
+  #unrefusedBytes = 0
+  #isPaused = false
+  #isClosed = false
+
+  constructor(
+    { link, pools }: CallRelay,
+    buffers: { heldBytes: number },
+    onPaused?: (isPaused: boolean) => void,
+  ) {
+    this.number = link.connections.add(this)
+    this.#link = link
+    this.#buffers = buffers
+    this.#onPaused = onPaused
+    const accountFor = (purpose: CallPurpose): CreditAccount => ({
+      number: accountOf(this.number, purpose),
+      share: new PoolShare(pools[purpose]),
+      waiting: new FairQueue(Number.POSITIVE_INFINITY),
+    })
+    this.#accounts = { takes: accountFor('takes'), keeps: accountFor('keeps') }
+    this.#backlog = new PoolShare(pools.backlog)
+  }
+
+  get isBacklogFull(): boolean {
+    return this.#backlog.isFull
+  }
+
+  /** The frames of one call and purpose keep their order. */
+  send(purpose: CallPurpose, frame: ChargedFrame): void {
+    const account = this.#accounts[purpose]
+    if (account.waiting.isEmpty && !account.share.isFull) return this.#charge(account, frame)
+    const bytes = waitingBytesOf(frame.payload)
+    account.waiting.push(frame.call, { ...frame, payload: copyIfSmallView(frame.payload) }, bytes)
+    this.hold(bytes)
+  }
+
+  /** Counts bytes that wait in the backlog. A negative number takes them out. */
+  hold(bytes: number): void {
+    if (bytes > 0 && this.#backlog.isFull) this.#unrefusedBytes += bytes
+    this.#count(bytes)
+    this.#update()
+  }
+
+  onCredit(purpose: CallPurpose, weight: number): void {
+    const account = this.#accounts[purpose]
+    account.share.add(-weight)
+    this.#count(-weight)
+    while (!account.waiting.isEmpty && !account.share.isFull) {
+      const { item, bytes } = account.waiting.take()!
+      this.#count(-bytes)
+      if (!item.call.isOver) this.#charge(account, item)
+    }
+    this.#update()
+  }
+
+  /** What the core still has stays counted until it is credited, so a new connection gets no new room. */
+  close(): void {
+    this.#isClosed = true
+    for (const { waiting } of Object.values(this.#accounts)) {
+      this.#count(-waiting.bytes)
+      waiting.clear()
+    }
+    this.#update()
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  #charge({ number, share }: CreditAccount, { type, call, payload, requests }: ChargedFrame): void {
+    const weight = payload.length + requests * NODE_LIMITS.requestOverheadBytes
+    share.add(weight)
+    this.#count(weight)
+    call.hasReachedCore = true
+    this.#link.send(FRAME.charge, number, encodeWeight(weight))
+    this.#link.send(type, call.number, payload)
+  }
+
+  #count(bytes: number): void {
+    this.#backlog.add(bytes)
+    this.#buffers.heldBytes += bytes
+  }
+
+  #update(): void {
+    if (this.#isClosed && this.#backlog.bytes === 0) this.#link.connections.delete(this.number)
+    if (!this.#backlog.isFull) this.#unrefusedBytes = 0
+    if (this.#isPaused === this.#unrefusedBytes > NODE_LIMITS.unrefusedBytesMax) return
+    this.#isPaused = !this.#isPaused
+    // Later, because a protocol that goes on reading sends frames.
+    queueMicrotask(() => this.#onPaused?.(this.#isPaused))
+  }
+}
+
+/** Requests that wait are still encoded, so they share one overhead. */
+export function waitingBytesOf({ length }: Uint8Array): number {
+  return length + NODE_LIMITS.requestOverheadBytes
+}

@@ -1,0 +1,183 @@
+import { type CallPurpose, purposeOf } from '../../protocol/call-purpose.js'
+import { FRAME } from '../../protocol/frames.js'
+import { encodeStart, type LinkedMethod, type ShownCredential } from '../../protocol/link.js'
+import { AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type RefusalError, toRefusal } from '../../protocol/refusal.js'
+import { type FrameSink, splitFrame } from './attach-frames.js'
+import { type ConnectionCredit, waitingBytesOf } from './connection-credit.js'
+import type { ResponseSink } from './core-link.js'
+import { BACKLOG_IS_FULL, type CallRelay, sizeRefusal } from './relay.js'
+
+export interface CallOpening {
+  readonly method: LinkedMethod
+  /** Encoded. Only `Attach` may begin without one. */
+  readonly request: Uint8Array | undefined
+  /** As in the header of that name; empty if the client has no token. */
+  readonly authorization: string
+  /** How long the client waits; 0 if as long as it takes. The core refuses the call shortly before that, if it has no leader. */
+  readonly timeoutMs: number
+  /** By default, it follows from the method. */
+  readonly purpose?: CallPurpose
+}
+
+/** Neither is called from within `open`, or after `cancel`. */
+export interface CallListener {
+  onResponse(response: Buffer): void
+  /** Called once. Without a refusal, the call has succeeded. */
+  onEnd(refusal: RefusalError | undefined): void
+}
+
+/** A call in progress. After its end, the methods have no effect. */
+export interface RelayedCall {
+  /** Sends a further request of `Attach`. */
+  send(request: Uint8Array): void
+  /** Asks `Attach` to send no more responses for now. */
+  pause(): void
+  /** Ends a pause. Other streaming calls need it after each response. */
+  resume(): void
+  cancel(): void
+}
+
+/** What a call needs of its connection. */
+interface CallHost {
+  readonly relay: CallRelay
+  readonly credit: ConnectionCredit
+  readonly socket: { readonly key: string }
+  remove(call: ConnectionCall): void
+}
+
+const NO_RESPONSE = AttachResponse.decode(new Uint8Array(0))
+const REFUSED = { $case: 'refusal', value: toRefusal(BACKLOG_IS_FULL) } as const
+
+export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
+  readonly number: number
+  readonly isAttach: boolean
+  hasReachedCore = false
+  readonly #host: CallHost
+  /** Undefined when the call is over. */
+  #listener: CallListener | undefined
+  /** The frames that have come while its token is verified. Undefined afterwards. */
+  #early: Uint8Array[] | undefined = []
+  #isAnswered = false
+  /** The core sends nothing until the next `resume`. */
+  #isPaused = false
+
+  constructor(host: CallHost, method: LinkedMethod, listener: CallListener) {
+    this.#host = host
+    this.isAttach = method === 'attach'
+    this.#listener = listener
+    this.number = host.relay.link.calls.add(this)
+  }
+
+  get isOver(): boolean {
+    return this.#listener === undefined
+  }
+
+  /** A client that does not read gets no refusals either. */
+  get refusesTakes(): boolean {
+    return this.#isAnswered && !this.#isPaused && this.#host.credit.isBacklogFull
+  }
+
+  start(credential: ShownCredential, opening: CallOpening): void {
+    if (this.isOver) return
+    const { method, timeoutMs, request, purpose = purposeOf(method) } = opening
+    const { credit, socket } = this.#host
+    const payload = encodeStart([
+      socket.key,
+      credential,
+      method,
+      timeoutMs,
+      this.isAttach ? undefined : request,
+    ])
+    credit.send(this.isAttach ? 'keeps' : purpose, { type: FRAME.open, call: this, payload, requests: 1 })
+    const early = this.#takeEarly()
+    if (request !== undefined) this.send(request)
+    for (const frame of early) this.send(frame)
+  }
+
+  send(frame: Uint8Array): void {
+    if (this.isOver || !this.isAttach) return
+    const refusal = sizeRefusal('attach', frame)
+    if (refusal !== undefined) return this.refuse(refusal)
+    if (this.#early !== undefined) {
+      this.#early.push(frame)
+      return this.#host.credit.hold(waitingBytesOf(frame))
+    }
+    const replies = splitFrame(frame, this).map((numbers) => ({ ...numbers, result: REFUSED }))
+    if (replies.length > 0)
+      this.onResponse(Buffer.from(AttachResponse.encode({ ...NO_RESPONSE, replies }).finish()))
+  }
+
+  /** A hello may resume a session, so a stream uses the reserve until its welcome. */
+  forward(purpose: CallPurpose, payload: Uint8Array, requests: number): void {
+    this.#host.credit.send(this.#isAnswered ? purpose : 'keeps', {
+      type: FRAME.message,
+      call: this,
+      payload,
+      requests,
+    })
+  }
+
+  pause(): void {
+    if (!this.#isPaused) this.#signal(FRAME.pause)
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    if (this.#isPaused) this.#signal(FRAME.resume)
+    this.#isPaused = false
+  }
+
+  cancel(): void {
+    this.#signal(FRAME.end)
+    this.#finish()
+  }
+
+  refuse(refusal: RefusalError): void {
+    this.#signal(FRAME.end)
+    this.onEnded(refusal)
+  }
+
+  onResponse(response: Buffer): void {
+    this.#isAnswered = true
+    if (!this.isAttach) this.#isPaused = true
+    this.#listener?.onResponse(response)
+  }
+
+  onEnded(refusal: RefusalError | undefined): void {
+    this.#finish()?.onEnd(refusal)
+  }
+
+  /** These need no credit: each follows the beginning of the call, or one of its responses. */
+  #signal(type: number): void {
+    if (!this.isOver && this.hasReachedCore) this.#host.relay.link.send(type, this.number)
+  }
+
+  #takeEarly(): readonly Uint8Array[] {
+    const early = this.#early ?? []
+    this.#early = undefined
+    for (const frame of early) this.#host.credit.hold(-waitingBytesOf(frame))
+    return early
+  }
+
+  /** Returns the listener, unless the call was over before. */
+  #finish(): CallListener | undefined {
+    const listener = this.#listener
+    if (listener === undefined) return undefined
+    this.#listener = undefined
+    this.#takeEarly()
+    this.#host.relay.link.calls.delete(this.number)
+    this.#host.remove(this)
+    return listener
+  }
+}
+
+export function refusedCall(refusal: RefusalError, listener: CallListener): RelayedCall {
+  let isCancelled = false
+  queueMicrotask(() => isCancelled || listener.onEnd(refusal))
+  const ignore = (): void => undefined
+  const cancel = (): void => {
+    isCancelled = true
+  }
+  return { send: ignore, pause: ignore, resume: ignore, cancel }
+}

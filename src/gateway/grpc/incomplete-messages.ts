@@ -1,0 +1,40 @@
+import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
+import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+
+/** How often each connection is measured. */
+export const MEASURE_MS = 50
+/** The bytes of HTTP/2 that belong to no message: headers with each one, and pings and window updates meanwhile. */
+const OVERHEAD = { bytesPerMessage: 256, bytesPerMeasurement: 4 * 1024 } as const
+
+/**
+ * grpc-js buffers a message until it is complete, and neither limits nor reveals the sum of those buffers. This estimates
+ * it as the bytes that a connection has read and not delivered, and counts it in the buffers of the connection.
+ */
+export class IncompleteMessages {
+  readonly #accepted: AcceptedConnection
+  #expectingCalls = 0
+  #explainedBytes = 0
+  #bytes = 0
+
+  constructor(accepted: AcceptedConnection) {
+    this.#accepted = accepted
+  }
+
+  /** A call begins to expect messages, with 1, or expects no more, with -1. */
+  expect(calls: 1 | -1): void {
+    this.#expectingCalls += calls
+  }
+
+  onDelivered(bytes: number): void {
+    this.#explainedBytes += bytes + OVERHEAD.bytesPerMessage
+  }
+
+  measure(): void {
+    const { bytesRead } = this.#accepted.socket
+    const unexplained = bytesRead - this.#explainedBytes - OVERHEAD.bytesPerMeasurement
+    const bytes = Math.max(0, Math.min(unexplained, this.#expectingCalls * MESSAGE_BYTES_MAX.attach))
+    this.#explainedBytes = bytesRead - bytes
+    this.#accepted.heldBytes += bytes - this.#bytes
+    this.#bytes = bytes
+  }
+}

@@ -1,0 +1,112 @@
+import { UserConnection } from '../../platform/work-queue.js'
+import { FRAME, NO_PAYLOAD } from '../../protocol/frames.js'
+import { Refusal } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type RefusalError, toRefusal } from '../../protocol/refusal.js'
+import type { Charge } from './charge.js'
+
+/** A connection of a client to the gateway, while it has calls in progress. */
+export class LinkedConnection extends UserConnection {
+  calls = 0
+
+  /** Until a call shows a name, the user is the host of `address`. */
+  constructor(
+    readonly number: number,
+    address: string,
+  ) {
+    super(`at ${address.slice(0, address.lastIndexOf(':'))}`)
+  }
+}
+
+/** What a call needs of its link. */
+export interface CallLink {
+  send(type: number, call: number, payload: Uint8Array): void
+  /** Returns true if the call has to wait until the gateway has read more. Its `continueIfWanted` is called then. */
+  blocks(call: LinkedCall): boolean
+  remove(call: LinkedCall): void
+}
+
+/** One call of a client, in the core. After its end, nothing more is sent. */
+export class LinkedCall {
+  readonly number: number
+  readonly connection: LinkedConnection
+  /** Gets the further requests of the call. */
+  receiver: { receive(frame: Uint8Array, charge: Charge): void } | undefined
+  readonly #link: CallLink
+  #onGone: (() => void)[] = []
+  #state: 'open' | 'ended' | 'cancelled' = 'open'
+  #isPaused = false
+  #onWritten: (() => void) | undefined
+  #charge: Charge | undefined
+
+  constructor(link: CallLink, number: number, connection: LinkedConnection, charge: Charge) {
+    this.#charge = charge.hold()
+    this.#link = link
+    this.number = number
+    this.connection = connection
+  }
+
+  get isOpen(): boolean {
+    return this.#state === 'open'
+  }
+
+  /** `onWritten` is called when the client may be sent the next response, which may be at once, or never. */
+  send(response: Uint8Array, onWritten?: () => void): void {
+    if (this.#state !== 'open') return
+    this.#link.send(FRAME.message, this.number, response)
+    this.#onWritten = onWritten
+    this.continueIfWanted()
+  }
+
+  /** Without a refusal, the call has succeeded. */
+  end(refusal?: RefusalError): void {
+    if (!this.#finish('ended')) return
+    this.#link.send(
+      FRAME.end,
+      this.number,
+      refusal ? Refusal.encode(toRefusal(refusal)).finish() : NO_PAYLOAD,
+    )
+  }
+
+  /** The client has left. With a refusal, it is sent away instead. Either way, the work for it stops. */
+  cancel(refusal?: RefusalError): void {
+    const actions = this.#onGone
+    if (refusal !== undefined) this.end(refusal)
+    else this.#finish('cancelled')
+    this.#state = 'cancelled'
+    for (const action of actions) action()
+  }
+
+  /** `action` is called once if the call is cancelled, never synchronously. */
+  onGone(action: () => void): void {
+    if (this.#state === 'open') this.#onGone.push(action)
+    else if (this.#state === 'cancelled') queueMicrotask(action)
+  }
+
+  /** From now on the call waits for others, and only the limits on the number of calls count it. */
+  returnCredit(): void {
+    this.#charge?.release()
+    this.#charge = undefined
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    this.continueIfWanted()
+  }
+
+  continueIfWanted(): void {
+    const onWritten = this.#onWritten
+    if (onWritten === undefined || this.#isPaused || this.#link.blocks(this)) return
+    this.#onWritten = undefined
+    onWritten()
+  }
+
+  #finish(state: 'ended' | 'cancelled'): boolean {
+    if (this.#state !== 'open') return false
+    this.returnCredit()
+    this.#state = state
+    this.#onWritten = undefined
+    this.#onGone = []
+    this.#link.remove(this)
+    return true
+  }
+}

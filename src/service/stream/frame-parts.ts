@@ -1,0 +1,52 @@
+import { isOldHello } from '../../cluster/format-0/wire.js'
+import { ClientHello, NumberedRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
+import type { RequestReader } from '../../protocol/request-reader.js'
+
+/** One field of a frame. `unreadable`: the bytes that follow are not a message. */
+export type FramePart =
+  | { readonly kind: 'hello'; readonly hello: ClientHello }
+  | { readonly kind: 'request'; readonly request: NumberedRequest }
+  | { readonly kind: 'end' }
+  | { readonly kind: 'unreadable' }
+  | { readonly kind: 'oldHello' }
+
+/** Number and wire type of the fields of an `AttachRequest`. */
+const HELLO_TAG = (1 << 3) | 2
+const REQUESTS_TAG = (2 << 3) | 2
+const END: FramePart = { kind: 'end' }
+const UNREADABLE: FramePart = { kind: 'unreadable' }
+
+/** Decodes the next field that this version knows. */
+export function nextPart(reader: RequestReader): FramePart {
+  try {
+    while (reader.pos < reader.len) {
+      const tag = reader.uint32()
+      if (tag === HELLO_TAG) return helloIn(reader)
+      if (tag === REQUESTS_TAG) return { kind: 'request', request: messageIn(reader, NumberedRequest) }
+      reader.skipField(tag & 7)
+    }
+    return END
+  } catch {
+    return UNREADABLE
+  }
+}
+
+function helloIn(reader: RequestReader): FramePart {
+  const start = reader.pos
+  const isOld = reader.uint32() > 0 && isOldHello(reader.uint32())
+  reader.pos = start
+  return isOld ? { kind: 'oldHello' } : { kind: 'hello', hello: messageIn(reader, ClientHello) }
+}
+
+/** Throws if no valid message is as long: to decode megabytes takes too long. */
+function messageIn<Message>(
+  reader: RequestReader,
+  type: { decode(reader: RequestReader, length: number): Message },
+): Message {
+  const bytes = reader.uint32()
+  if (bytes > REQUEST_LIMITS.bytesMax) throw new RangeError(`a message of ${bytes} bytes`)
+  return reader.within(bytes, () =>
+    reader.limited(REQUEST_LIMITS.fieldsMax, () => type.decode(reader, bytes)),
+  )
+}
