@@ -256,6 +256,7 @@ export class Replica {
       if (problem !== undefined) return this.#parts.transport.closeInbound(from, problem)
     }
     if (message.kind === 'append_entries') this.lag.onCommitted(message.commit)
+    if (message.kind === 'read_index') this.#raftSender.onRequest(from)
     this.#input({ kind: 'message', from, message })
   }
 

@@ -33,7 +33,7 @@ const BUDGETS: readonly (readonly [workers: number, rounds: number, budget: Cycl
     {
       clientFrames: 4.1,
       clientBytes: 55,
-      peerMessages: 12.5,
+      peerMessages: 8.5,
       peerBytes: 350,
       diskSyncs: 6.1,
       allocatedKiB: 440,
