@@ -89,7 +89,8 @@ async function openSegments(
   const writer = await SegmentWriter.after(found)
   try {
     // From now on the node acts on all that it has found, whether it had acknowledged it or not.
-    if (!isBlank(log)) await writeCounter.store(log.head.writes)
+    if (!isBlank(log) && log.head.writes > writeCounter.acknowledged)
+      await writeCounter.store(log.head.writes)
     return { log: new SegmentLogStore(database, writeCounter, writer, log), generation: log.generation }
   } catch (error) {
     await writer.close()

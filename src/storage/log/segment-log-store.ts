@@ -129,7 +129,7 @@ export class SegmentLogStore implements LogStore {
     const record = { hardState, head: { lastIndex, lastTerm, writes: ++this.#writes }, base, entries }
     this.#opened = undefined
     try {
-      await Promise.all([this.#writer.append(record), this.#writeCounter.sync()])
+      await this.#writer.append(record)
       if (!isBlank(record)) this.#writeCounter.note(record.head.writes)
     } catch (error) {
       throw failedDisk(error)

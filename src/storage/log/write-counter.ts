@@ -1,10 +1,11 @@
-import { type FileHandle, open, readFile, rename } from 'node:fs/promises'
+import { readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { CHECKSUM_BYTES, damageOf, formatOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
 import { damaged } from './format.js'
+import { SyncedFile } from './synced-file.js'
 
 /** In the data directory. */
 export const WRITE_COUNTER = 'write-counter'
@@ -19,29 +20,25 @@ const VALUE_BYTES = CHECKSUM_BYTES + NUMBER_BYTES
 /** Each slot in a page of its own, so that a torn write of one leaves the other intact. */
 const SLOT_BYTES = 4096
 const SLOTS = FIRST_BYTES.length
-/** A sync of this file with each sync of LevelDB made both slower: a cycle of one worker took 2.3 ms instead of 1.9. */
-const SYNC_EVERY_MS = 100
-/** To note each write by itself took a tenth of the time of a cycle of one worker. */
-const NOTE_AFTER_MS = 5
+/** Each note costs as much as a write of the log. */
+const NOTE_EVERY_MS = 100
 
 /**
  * How many writes this node has acknowledged. A log whose end was lost or altered looks like one whose last write was torn,
- * so this is kept in a file of its own. Write n is noted a moment after it was acknowledged, and now and then the notes are synced
- * together with later writes: the counter is behind by 5 ms after kill -9, by a tenth of a second after a power cut. It is
- * never ahead of what was acknowledged, so it never reports a healthy disk as damaged.
+ * so this is kept in a file of its own. After a crash, the counter is behind by a tenth of a second and the time of its own writes
+ * at most. It is never ahead of the log, so it never reports a healthy disk as damaged.
  */
 export class WriteCounter {
-  readonly #file: FileHandle
+  readonly #file: SyncedFile
   #newest = 0
   #notes: number
   #noting: Promise<void> | undefined
   #failure: unknown
-  #syncedAtMs = Number.NEGATIVE_INFINITY
-
+  readonly #closing = new AbortController()
   /** As found when it was opened. */
   readonly acknowledged: number
 
-  private constructor(file: FileHandle, counts: readonly number[]) {
+  private constructor(file: SyncedFile, counts: readonly number[]) {
     this.#file = file
     this.acknowledged = Math.max(...counts)
     // The older slot is written first: it may be torn, and then the other one is all that is left.
@@ -59,13 +56,15 @@ export class WriteCounter {
       throw error
     }
     const counts = countsIn(bytes)
-    return new WriteCounter(await open(path, 'r+'), counts)
+    return new WriteCounter(await SyncedFile.open(path), counts)
   }
 
   static async create(directory: string): Promise<WriteCounter> {
-    const file = await open(join(directory, UNFINISHED), 'w+')
-    await file.write(Buffer.concat(Array.from({ length: SLOTS }, (_, k) => slot(k, 0))))
-    await file.sync()
+    const file = await SyncedFile.create(join(directory, UNFINISHED))
+    await file.write(
+      FIRST_BYTES.map((_, k) => slot(k, 0)),
+      0,
+    )
     await rename(join(directory, UNFINISHED), join(directory, WRITE_COUNTER))
     await syncDirectory(directory)
     return new WriteCounter(file, [0])
@@ -82,46 +81,33 @@ export class WriteCounter {
 
   /** Resolves when both slots have this number, and are durable. To be called before the first `note`. */
   async store(writes: number): Promise<void> {
-    for (let k = 0; k < SLOTS; k++) {
-      await this.#writeSlot(writes)
-      await this.#file.datasync()
-    }
+    for (let k = 0; k < SLOTS; k++) await this.#writeSlot(writes)
   }
 
-  /** Soon writes the number of acknowledged writes to the file. Calls until then are combined, and the newest number counts. The next `sync` rejects if that failed. */
+  /** Soon stores this number, or a later one. Throws if an earlier one could not be stored. */
   note(writes: number): void {
+    if (this.#failure !== undefined) throw this.#failure
     this.#newest = writes
     this.#noting ??= this.#noteSoon()
   }
 
-  /** Syncs what is noted, unless that was done a moment ago. */
-  async sync(): Promise<void> {
-    if (this.#failure !== undefined) throw this.#failure
-    const nowMs = performance.now()
-    if (nowMs - this.#syncedAtMs < SYNC_EVERY_MS) return
-    this.#syncedAtMs = nowMs
-    await this.#file.datasync()
-  }
-
+  /** Stores the newest number at once. */
   async close(): Promise<void> {
-    try {
-      await this.#noting
-      await this.#file.datasync()
-    } finally {
-      await this.#file.close()
-    }
+    this.#closing.abort()
+    await this.#noting
+    await this.#file.close()
   }
 
   async #writeSlot(writes: number): Promise<void> {
     const k = this.#notes++ % SLOTS
-    await this.#file.write(slot(k, writes), 0, SLOT_BYTES, k * SLOT_BYTES)
+    await this.#file.write([slot(k, writes)], k * SLOT_BYTES)
   }
 
   /** One write at a time, so that a disk that stalls gets no more of them. */
   async #noteSoon(): Promise<void> {
     try {
       for (let noted: number | undefined; noted !== this.#newest; ) {
-        await pause(NOTE_AFTER_MS)
+        await pause(NOTE_EVERY_MS, undefined, { signal: this.#closing.signal }).catch(() => undefined)
         noted = this.#newest
         await this.#writeSlot(noted)
       }
