@@ -69,9 +69,14 @@ interface ReadonlyClaims {
   readonly size: number
   readonly waits: { readonly count: number; readonly oldestSince: number | undefined }
   readonly nextToken: Token
-  readonly queues: { readonly size: number; get(name: string): object | undefined }
+  readonly queues: { readonly size: number; get(name: string): ReadonlyQueue | undefined }
   get(id: number): ReadonlyClaim | undefined
   withToken(token: Token): ReadonlyClaim | undefined
+}
+
+interface ReadonlyQueue {
+  readonly waiting: { readonly count: number }
+  readonly granted: { readonly last: { readonly claim: { readonly since: number } } | undefined }
 }
 
 type ReadonlyClaim = Readonly<Pick<Claim, 'data' | 'mode' | 'names' | 'options' | 'session' | 'token'>>

@@ -9,6 +9,7 @@ import { encodeCommands } from '../payload.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../ports/proposal-batch.js'
 import type { Transport } from '../ports/transport.js'
 import type { Replica } from '../replica.js'
+import { queuesAfterHandover, SHARE_BATCH_MS } from './handover.js'
 import { groupOf, isClaimUnknown, isUrgent, laneOf, mayGainWeight, weightOf } from './lanes.js'
 import { RenewalQueue } from './renewal-queue.js'
 import { SendWindow } from './send-window.js'
@@ -110,6 +111,7 @@ export class Proposals {
   /** Sends one batch a step. */
   readonly #work: WorkQueue
   #isFlushing = false
+  #flushTimer: Timer | undefined
   /** By the number of the first command, in the order in which they were sent. */
   readonly #pending = new Map<number, PendingBatch>()
   #repeatTimer: Timer | undefined
@@ -146,8 +148,11 @@ export class Proposals {
     const isTaken = isUrgent(command)
       ? this.#urgent.waiting.push(groupOf(lane, machine), lane, submitted, bytes)
       : this.#normal.waiting.push(lane, submitted, bytes)
-    if (isTaken) this.#flushSoon()
-    return isTaken
+    if (!isTaken || this.#isFlushing) return isTaken
+    if (queuesAfterHandover(command, machine))
+      this.#flushTimer ??= this.#parts.clock.after(SHARE_BATCH_MS, () => this.#flushSoon())
+    else this.#flushSoon()
+    return true
   }
 
   /** Sends a command of this node itself at once, in a batch of its own. */
@@ -201,12 +206,15 @@ export class Proposals {
   stop(): void {
     this.#stopped = true
     this.#repeatTimer?.cancel()
+    this.#flushTimer?.cancel()
     this.#normal.pause?.cancel()
   }
 
   #flushSoon(): void {
     if (this.#isFlushing) return
     this.#isFlushing = true
+    this.#flushTimer?.cancel()
+    this.#flushTimer = undefined
     this.#work.add(this, () => {
       this.#isFlushing = this.#sendNext()
       return this.#isFlushing
