@@ -6,7 +6,7 @@ import { connect, type Lock } from '../../src/client/index.js'
 import { effort, soakTest } from '../soak.js'
 import { agree } from './agreement.js'
 import { runCli } from './cli.js'
-import { flipByteOf, flipByteOfCheckpoint, flipByteOfLog, zeroTailOfLog } from './damage.js'
+import { flipByteOf, flipByteOfCheckpoint, flipByteOfLog, writesAreCounted, zeroTailOfLog } from './damage.js'
 import { eventually } from './eventually.js'
 import { assertHeld, hold } from './held-locks.js'
 import { assertNothingLost, Load } from './load.js'
@@ -48,6 +48,7 @@ test('disks that are all damaged, but not all at one entry, are restored from ea
     const names = Array.from({ length: EACH_ROUND }, (_, k) => `kept/${1_000 + locks.length + k}`)
     for (const name of names) locks.push(await keeper.lock(name))
     await cluster.settled()
+    for (const { id } of cluster.nodes) await writesAreCounted(cluster.dataDirectory(id))
     const from = cluster.nodes.map((node) => node.output().length)
     await Promise.all(cluster.nodes.map((node) => node.kill()))
     for (const [k, damage] of damages.entries()) {

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Segment } from '../../src/storage/log/segment.js'
+import { WriteCounter } from '../../src/storage/log/write-counter.js'
+import { eventually } from './eventually.js'
 
 /** Flips the first occurrence of the text in the log. */
 export async function flipByteOf(text: string, directory: string): Promise<void> {
@@ -36,6 +38,17 @@ export async function zeroTailOfLog(directory: string): Promise<void> {
   const lost = records.slice(records.length >> 1)
   for (const [k, { path, bytes, at }] of lost.entries())
     if (path !== lost[k - 1]?.path) await writeFile(path, bytes.fill(0, at))
+}
+
+/** Resolves when the write counter of a running node includes all writes so far. Until then their loss looks like a torn write. */
+export async function writesAreCounted(directory: string): Promise<void> {
+  const segments = (await Segment.list(join(directory, 'db'))).slice(-2)
+  const contents = await Promise.all(segments.map((segment) => segment.read()))
+  await eventually('the writes are counted', 20_000, async () => {
+    const counter = (await WriteCounter.open(directory))!
+    await counter.close()
+    return contents.every(({ newestWrite }) => newestWrite <= counter.acknowledged) || undefined
+  })
 }
 
 /** Where each record begins, oldest first. */

@@ -9,7 +9,7 @@ import { Operator } from '../../src/client/reading/operator.js'
 import { memberName } from '../../src/platform/member-id.js'
 import { soakTest } from '../soak.js'
 import { runCli } from './cli.js'
-import { flipByteOf, flipByteOfLog, zeroTailOfLog } from './damage.js'
+import { flipByteOf, flipByteOfLog, writesAreCounted, zeroTailOfLog } from './damage.js'
 import { eventually } from './eventually.js'
 import { assertNothingLost, Load } from './load.js'
 import { areVoters } from './voters.js'
@@ -50,6 +50,7 @@ test('a node that has lost acknowledged data is rebuilt while the cluster serves
     if (damage === rollBack)
       await cp(directory, join(cluster.directory, 'earlier'), { recursive: true, filter })
     await load.progress()
+    await writesAreCounted(directory)
     await node.kill()
     await damage(directory, cluster)
     const from = node.output().length
