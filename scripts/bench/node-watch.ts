@@ -9,7 +9,7 @@ const KIB_PER_MIB = 1024
 const GATEWAY_END = /^(ending the gateway|the gateway has ended)/
 
 /** A time in which the event loop of a node was blocked. */
-export interface Stall {
+interface Stall {
   /** On the wall clock. */
   readonly atMs: number
   readonly ms: number

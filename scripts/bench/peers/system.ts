@@ -15,7 +15,7 @@ export interface LockService {
 }
 
 /** Gives the address at which the other nodes reach the one that listens for peers at `address`. */
-export type PeerRoute = (address: string) => string
+type PeerRoute = (address: string) => string
 
 export interface BenchServer {
   /** 'host:port' for clients. */
