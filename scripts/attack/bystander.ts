@@ -21,6 +21,8 @@ export interface BystanderReport {
   /** The latency of one acquire and its release. */
   readonly p99Ms: number
   readonly maxMs: number
+  /** The slowest renewal at the attacked node, in any protocol. */
+  readonly renewalMs: number
   /** The clients that have lost their session, lease or key. */
   readonly lost: readonly string[]
 }
@@ -31,6 +33,7 @@ const { library, endpoints }: BystanderPlan = JSON.parse(process.argv[2]!)
 const { address, ...options } = library
 let tookMs: number[] = []
 const lost: string[] = []
+let renewalMs = 0
 let isAsked = false
 
 process.on('disconnect', () => process.exit())
@@ -40,7 +43,7 @@ process.on('message', () => {
 const keeper = await connect(address, { ...options, connectTimeoutMs: 30_000 })
 keeper.onSessionLost(() => lost.push('library'))
 const renewers = await Promise.all(
-  PROTOCOLS.map(({ name, connect }, k) => keepLock(name, connect(endpoints[k]!))),
+  PROTOCOLS.map(({ name, connect }, k) => keepLock(name, () => connect(endpoints[k]!))),
 )
 for (;;) {
   // A report follows a whole cycle that began after the question, so it includes what was in progress.
@@ -53,17 +56,32 @@ for (;;) {
 }
 
 /** Renews a lock three times in each TTL. The returned function resolves after one more renewal. */
-async function keepLock(protocol: string, client: LockClient): Promise<() => Promise<void>> {
-  const holding: GrantedLock = await client.take(`bystander-${protocol}`)
-  const renew = async (): Promise<void> => {
+async function keepLock(protocol: string, connect: () => LockClient): Promise<() => Promise<void>> {
+  let client = connect()
+  let lock: GrantedLock | undefined
+  let last = Promise.resolve()
+  const attempt = async (): Promise<void> => {
     try {
-      await holding.extend()
+      lock ??= await client.take(`bystander-${protocol}`)
+      await lock.extend()
     } catch (failure) {
       const { code } = failure as CallFailure
-      if (code === 'NOT_HELD' || code.startsWith('SESSION_')) lost.push(protocol)
-      else await sleep(PAUSE_MS).then(renew)
+      if (code !== 'NOT_HELD' && !code.startsWith('SESSION_')) return await sleep(PAUSE_MS).then(attempt)
+      lost.push(protocol)
+      client.close()
+      client = connect()
+      lock = undefined
     }
   }
+  // One renewal at a time, as libraries do.
+  const renew = (): Promise<void> => {
+    const dueMs = performance.now()
+    last = last.then(attempt).then(() => {
+      renewalMs = Math.max(renewalMs, Math.round(performance.now() - dueMs))
+    })
+    return last
+  }
+  await renew()
   setInterval(renew, options.ttlMs / 3)
   return renew
 }
@@ -81,7 +99,8 @@ function cycle(): Promise<boolean> {
 function report(): void {
   const ascending = tookMs.sort((a, b) => a - b)
   const [p99Ms = 0, maxMs = 0] = [0.99, 1].map((share) => Math.round(quantile(ascending, share)))
-  process.send!({ p99Ms, maxMs, lost: lost.splice(0) } satisfies BystanderReport)
+  process.send!({ p99Ms, maxMs, renewalMs, lost: lost.splice(0) } satisfies BystanderReport)
   tookMs = []
+  renewalMs = 0
   isAsked = false
 }

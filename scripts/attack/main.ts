@@ -40,6 +40,12 @@ async function attackAll(
   if (json !== undefined) await writeFile(json, `${JSON.stringify(results, undefined, 2)}\n`)
 }
 
-function rowOf({ bystander: { p99Ms, maxMs }, longestTurnMs, coreMiB, gatewayMiB, problems }: AttackResult) {
-  return { p99Ms, maxMs, longestTurnMs, coreMiB, gatewayMiB, problems: problems.length }
+function rowOf({
+  bystander: { p99Ms, maxMs, renewalMs },
+  longestTurnMs,
+  coreMiB,
+  gatewayMiB,
+  problems,
+}: AttackResult) {
+  return { p99Ms, maxMs, renewalMs, longestTurnMs, coreMiB, gatewayMiB, problems: problems.length }
 }

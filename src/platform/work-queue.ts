@@ -57,6 +57,7 @@ export class WorkQueue {
   readonly #byOwner = new Map<unknown, OwnerWork>()
   readonly #order = new FairScheduler<OwnerWork>()
   #isScheduled = false
+  #isPaused = false
 
   /** Each turn does at least one step, even if `budgetMs` is 0. */
   constructor(clock: TurnClock, budgetMs = TURN_BUDGET_MS) {
@@ -77,10 +78,7 @@ export class WorkQueue {
       cancel: () => this.#remove(work, entry),
     }
     work.steps.append(entry)
-    if (!this.#isScheduled) {
-      this.#isScheduled = true
-      this.#clock.soon(this.#run)
-    }
+    this.#schedule()
     return entry
   }
 
@@ -93,6 +91,18 @@ export class WorkQueue {
       action(value)
       return true
     })
+  }
+
+  /** A paused queue takes work, but does none. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#isPaused) return
+    this.#isScheduled = true
+    this.#clock.soon(this.#run)
   }
 
   #addOwner(owner: unknown): OwnerWork {
@@ -117,6 +127,8 @@ export class WorkQueue {
 
   /** If a step throws, it is dropped and the others still run. */
   readonly #run = (): void => {
+    this.#isScheduled = !this.#isPaused
+    if (this.#isPaused) return
     let nowMs = this.#clock.nowMs()
     const endMs = nowMs + this.#budgetMs
     let steps = 0

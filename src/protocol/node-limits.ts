@@ -25,6 +25,8 @@ export const NODE_LIMITS = {
   /** Calls and streams of one connection. A TypeScript client puts at most 1,000 sessions on a native one. */
   grpcCallsMax: 512,
   nativeCallsMax: 4_096,
+  /** A gRPC call costs the gateway some 300 µs, so those that begin in one turn of its event loop take 20 ms. */
+  grpcCallsPerTurn: 64,
   /** Calls that keep may exceed those: a gRPC connection with 512 waiting acquires can still make 32 renewals. */
   spareCalls: 32,
   /**
@@ -43,7 +45,7 @@ export const NODE_LIMITS = {
   unread: { totalBytes: 32 * MIB, shareBytesMin: 16 * KIB, shareBytesMax: 8 * MIB },
   /** A stream ends if its client takes no frame for this long, while another one waits. */
   unreadMsMax: 10_000,
-  /** While the gateway has this much to read, the core sends no further frames of streams. These are eight full ones. */
+  /** While the gateway has this much to read, which is four pages, the core makes no further pages or frames of streams. */
   linkUnreadBytesMax: 1 * MIB,
 
   /** Calls of `SetAccessPolicy` in progress. A decoded request takes fifty times its size, so two may take 38 MiB. */

@@ -16,7 +16,7 @@ function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
   const clock = new FakeClock()
   const unread: Buffer[] = []
   const calls = []
-  const queue = new WorkQueue(clock)
+  const [keeps, takes] = [new WorkQueue(clock), new WorkQueue(clock)]
   const state = { isGatewayReading: true }
   const core = new GatewayLink({
     clock,
@@ -25,7 +25,7 @@ function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
       return state.isGatewayReading
     },
     server: () => ({
-      queues: { keeps: queue, takes: queue },
+      queues: { keeps, takes },
       open: (call, [address, credential, method]) => {
         const served = { call, address, credential, method, received: [], isGone: false }
         call.receiver = { receive: (request) => served.received.push(request) }
@@ -68,6 +68,24 @@ describe('the link between the gateway and the core', () => {
     assert.equal(written, 0)
     core.onDrained()
     assert.equal(written, 1)
+  })
+
+  it('begins only calls that keep while the gateway does not read', async () => {
+    const { core, calls, state, read, connect } = linked()
+    const client = connect('a')
+    client.open('listNames')
+    await read()
+    state.isGatewayReading = false
+    calls[0].call.send(EMPTY)
+    for (const method of ['listNames', 'keepAlive']) client.open(method)
+    await read()
+    assert.deepEqual(
+      calls.map(({ method }) => method),
+      ['listNames', 'keepAlive'],
+    )
+    core.onDrained()
+    await read()
+    assert.equal(calls.length, 3)
   })
 
   it('keeps the order of requests that come while a token is verified, and drops a call that is cancelled meanwhile', async () => {

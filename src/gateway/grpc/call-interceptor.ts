@@ -1,5 +1,6 @@
 import { ServerInterceptingCall, type ServerInterceptor, type ServerListener } from '@grpc/grpc-js'
 import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { CallPacer } from './call-pacer.js'
 import type { ConnectionOfCall } from './contract-service.js'
 
 /**
@@ -7,7 +8,7 @@ import type { ConnectionOfCall } from './contract-service.js'
  * calls whose request has not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16
  * further requests, which may have 64 MiB.
  */
-export function callInterceptor(connectionOf: ConnectionOfCall): ServerInterceptor {
+export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer): ServerInterceptor {
   return ({ path, requestStream }, call) => {
     const connection = connectionOf(call)
     const isPaced = path === LockkeeperService.attach.path
@@ -21,7 +22,7 @@ export function callInterceptor(connectionOf: ConnectionOfCall): ServerIntercept
     const listener: ServerListener = {
       onReceiveMetadata: (metadata, deliver) => {
         connection?.incomplete.onDelivered(Object.entries(metadata.getMap()).join().length)
-        deliver(metadata)
+        pacer.add(connection, () => endedBy === undefined && deliver(metadata))
       },
       onReceiveMessage: (request, deliver) => {
         // Only the small requests of health and reflection have no length.
@@ -39,6 +40,7 @@ export function callInterceptor(connectionOf: ConnectionOfCall): ServerIntercept
       onCancel: () => {
         expectNoMore()
         if (endedBy !== 'node') connection?.onCancelled()
+        endedBy ??= 'client'
       },
     }
     return new ServerInterceptingCall(call, {

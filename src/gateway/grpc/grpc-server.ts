@@ -1,4 +1,5 @@
 import { Server, ServerCredentials, setLogger } from '@grpc/grpc-js'
+import { systemClock } from '../../platform/clock.js'
 import type { LineLogger } from '../../platform/log/logger.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
@@ -6,6 +7,7 @@ import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import type { CallRelay } from '../admission/relay.js'
 import { addEtcdServices } from '../etcd/etcd-services.js'
 import { callInterceptor } from './call-interceptor.js'
+import { CallPacer } from './call-pacer.js'
 import { addContract, type ConnectionOfCall } from './contract-service.js'
 import { GrpcConnection } from './grpc-connection.js'
 import { MEASURE_MS } from './incomplete-messages.js'
@@ -34,7 +36,7 @@ export class GrpcServer {
     const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
     // It sends no pings: one that is due after a GOAWAY fails, and gRPC then ends the calls in progress. TCP has keepalive.
     this.#server = new Server({
-      interceptors: [callInterceptor(connectionOf)],
+      interceptors: [callInterceptor(connectionOf, new CallPacer(systemClock, 2 * relay.callsMax))],
       // Otherwise it counts every message, for statistics that are not used.
       'grpc.enable_channelz': 0,
       'grpc.max_concurrent_streams': grpcCallsMax + spareCalls + REFUSALS_PER_CONNECTION,

@@ -45,6 +45,7 @@ export class GatewayLink implements CallLink {
   readonly #owed = new Map<number, number>()
   /** The calls that wait until the gateway has read more. Undefined while it keeps up. */
   #blocked: LinkedCall[] | undefined
+  #pausedQueue: WorkQueue | undefined
   /** The account and the weight of the next frame. */
   #account = 0
   #weight = 0
@@ -59,7 +60,11 @@ export class GatewayLink implements CallLink {
         flush()
       })
     this.#writer = new CallFrameWriter({ soon }, (bytes) => {
-      if (!this.#isClosed && !options.write(bytes)) this.#blocked ??= []
+      if (this.#isClosed || options.write(bytes)) return
+      this.#blocked ??= []
+      // Pages would pile up in the link, with the replies to renewals behind them.
+      this.#pausedQueue ??= options.server()?.queues.takes
+      this.#pausedQueue?.setPaused(true)
     })
   }
 
@@ -74,13 +79,15 @@ export class GatewayLink implements CallLink {
 
   onDrained(): void {
     const blocked = this.#blocked ?? []
-    this.#blocked = undefined
+    this.#pausedQueue?.setPaused(false)
+    this.#blocked = this.#pausedQueue = undefined
     for (const call of blocked) call.continueIfWanted()
   }
 
   /** The gateway has ended. Its calls are cancelled in steps, because there may be a hundred thousand. */
   close(): void {
     this.#isClosed = true
+    this.#pausedQueue?.setPaused(false)
     new WorkQueue(this.#options.clock).addEach(this, this.#calls.values(), (call) => call.cancel())
   }
 

@@ -1,0 +1,38 @@
+import { FairQueue } from '../../collections/fair-queue.js'
+import type { Clock } from '../../platform/clock.js'
+import { NODE_LIMITS } from '../../protocol/node-limits.js'
+
+/** With this weight in a `FairQueue`, a connection begins four calls in its turn. */
+const CALL_WEIGHT = 1024
+
+/**
+ * Begins only a few gRPC calls in each turn of the event loop, and lets connections take turns. HTTP/2 can't be paused,
+ * and thousands of calls at once would keep the gateway from the renewals of all protocols for seconds.
+ */
+export class CallPacer {
+  readonly #clock: Pick<Clock, 'soon'>
+  readonly #waiting: FairQueue<() => void>
+  #begun = 0
+
+  /** Calls beyond `waitingMax` begin at once: they take memory until they are served or refused. */
+  constructor(clock: Pick<Clock, 'soon'>, waitingMax: number) {
+    this.#clock = clock
+    this.#waiting = new FairQueue(waitingMax * CALL_WEIGHT)
+  }
+
+  add(connection: unknown, begin: () => void): void {
+    if (this.#begun < NODE_LIMITS.grpcCallsPerTurn || !this.#waiting.push(connection, begin, CALL_WEIGHT))
+      this.#begin(begin)
+  }
+
+  #begin(begin: () => void): void {
+    if (this.#begun++ === 0) this.#clock.soon(this.#nextTurn)
+    begin()
+  }
+
+  readonly #nextTurn = (): void => {
+    this.#begun = 0
+    while (this.#begun < NODE_LIMITS.grpcCallsPerTurn && !this.#waiting.isEmpty)
+      this.#begin(this.#waiting.take()!.item)
+  }
+}
