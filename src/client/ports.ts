@@ -1,7 +1,5 @@
 import type { Clock } from '../platform/clock.js'
 import type {
-  AddMemberRequest,
-  AddMemberResponse,
   AttachRequest,
   AttachResponse,
   CheckAccessRequest,
@@ -20,16 +18,10 @@ import type {
   KeepAliveResponse,
   ListClaimsRequest,
   ListClaimsResponse,
-  ListMembersRequest,
-  ListMembersResponse,
   ListNamesRequest,
   ListNamesResponse,
   ListSessionsRequest,
   ListSessionsResponse,
-  PromoteMemberRequest,
-  PromoteMemberResponse,
-  RemoveMemberRequest,
-  RemoveMemberResponse,
   SessionCredentials,
   SetAccessPolicyRequest,
   SetAccessPolicyResponse,
@@ -37,10 +29,6 @@ import type {
   SetLogLevelResponse,
   SetResultQuotaRequest,
   SetResultQuotaResponse,
-  TransferLeadershipRequest,
-  TransferLeadershipResponse,
-  UpdateMemberRequest,
-  UpdateMemberResponse,
   WatchRequest,
   WatchResponse,
 } from '../protocol/lockkeeper/v1/lockkeeper.js'
@@ -149,13 +137,3 @@ export interface Reads {
 }
 
 export type ReadMethod = keyof Reads
-
-/** Unary calls that a node forwards to the leader. */
-export interface LeaderCalls {
-  addMember: { request: AddMemberRequest; response: AddMemberResponse }
-  updateMember: { request: UpdateMemberRequest; response: UpdateMemberResponse }
-  promoteMember: { request: PromoteMemberRequest; response: PromoteMemberResponse }
-  removeMember: { request: RemoveMemberRequest; response: RemoveMemberResponse }
-  transferLeadership: { request: TransferLeadershipRequest; response: TransferLeadershipResponse }
-  listMembers: { request: ListMembersRequest; response: ListMembersResponse }
-}

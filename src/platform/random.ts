@@ -6,8 +6,8 @@ export function random(): number {
 }
 
 /** A secret that JSON and protobuf represent exactly: an integer from 1 to 2^53 − 1 (0 means "none" in messages). */
-export function randomKey(): number {
-  return Math.max(1, bits53())
+export function randomKey(source: () => number = random): number {
+  return Math.max(1, Math.floor(source() * 2 ** 53))
 }
 
 /** `randomInt` has 48 bits at most. It takes them from a cache, which is much faster than `randomBytes`. */

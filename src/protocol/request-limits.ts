@@ -21,3 +21,6 @@ export const MESSAGE_BYTES_MAX = {
 
 /** The value of `authorization`. */
 export const AUTHORIZATION_LENGTH_MAX = 8 * 1024 + 'Bearer '.length
+
+/** A refusal that names this setting concerns the whole cluster, so a client gains nothing by a new connection. */
+export const SESSION_BUDGET_SETTING = 'clients.renewalsPerSecondMax'

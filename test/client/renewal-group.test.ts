@@ -98,36 +98,24 @@ describe('sessions that share a connection', () => {
     }
   })
 
-  it('let one look for another node if a batch gets no reply, and stay if it does after all', async () => {
+  it('look for another node if a batch gets no reply for a sixth of the TTL, and stay if it does after all', async () => {
     const { world, batch } = await Shared.withBatch()
-    await world.clock.pass(3 * TIMEOUT_MS)
-    assert.deepEqual(world.dialled.slice(2), ['n2:1'])
+    await world.clock.pass(TTL_MS / 6 - 1)
+    assert.equal(world.links.length, 2)
+    await world.clock.pass(1)
     batch.answer([TTL_MS, TTL_MS])
     assert.deepEqual(
       world.links.map(({ closed }) => closed),
-      [false, false, true],
+      [false, false, true, true],
     )
   })
 
-  it('follow at once when that one has found another node', async () => {
+  it('look sooner if they have made a request', async () => {
     const { world, first, second } = await Shared.withBatch()
     world.onDial = (link) => link.welcome()
+    void second.keeper.lock('a')
     await world.clock.pass(TIMEOUT_MS + 1)
-    assert.deepEqual([first.keeper.session.nodeId, second.keeper.session.nodeId], [2, 2])
-  })
-
-  it('look for themselves if that one is closed, or takes too long for their TTL', async () => {
-    const closed = await Shared.withBatch()
-    void closed.first.keeper.close()
-    await closed.world.clock.pass(TIMEOUT_MS)
-    assert.deepEqual(closed.world.dialled.slice(2), ['n2:1'])
-
-    const { world, second } = await Shared.withBatch()
-    await world.clock.pass(TTL_MS / 4 - 1)
-    const before = world.links.length
-    world.onDial = (link) => link.welcome()
-    await world.clock.pass(1)
-    assert.deepEqual([world.links.length - before, second.keeper.session.nodeId], [1, 2])
+    assert.deepEqual([first.keeper.session.nodeId, second.keeper.session.nodeId], [1, 2])
   })
 
   it('stay together if a batch is answered after the next one was due', async () => {

@@ -6,12 +6,12 @@ import { addNodeCertificates } from '../../src/cli/certificates/certificates.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster, type LocalClusterOptions } from '../../src/cli/local-cluster/local-cluster.js'
 import { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
-import type { LeaderCalls } from '../../src/client/ports.js'
+import type { ResponseOf } from '../../src/protocol/methods.js'
 import { runCli } from './cli.js'
 import { eventually } from './eventually.js'
 import type { Ended } from './program.js'
 
-export type ListedMembers = LeaderCalls['listMembers']['response']
+export type ListedMembers = ResponseOf<'listMembers'>
 
 export interface NewcomerOptions {
   /** The id of the cluster by default. */

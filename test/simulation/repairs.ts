@@ -1,10 +1,10 @@
 import type { NodeId } from '../../raft/index.js'
 import { LockkeeperError, UnreachableError } from '../../src/client/errors.js'
-import type { LeaderCalls } from '../../src/client/ports.js'
 import type { LeaderView } from '../../src/client/reading/operator.js'
 import { nextIncarnationOf } from '../../src/cluster/recovery/next-incarnation.js'
 import { Rejoin } from '../../src/cluster/recovery/rejoin.js'
 import { numberOf } from '../../src/platform/member-id.js'
+import type { LeaderMethod, RequestTo } from '../../src/protocol/methods.js'
 import { addressOf, type ClientNetwork } from '../../src/testing/simulated/client-network.js'
 import type { Process } from '../../src/testing/simulated/process.js'
 import { CLUSTER_ID, peerAddressOf } from '../../src/testing/simulated/simulated-transport.js'
@@ -47,7 +47,7 @@ export class Repairs {
   ): Promise<'rejoined' | 'removed'> {
     const operator = {
       members: () => this.#members(process),
-      change: async <M extends keyof LeaderCalls>(method: M, request: LeaderCalls[M]['request']) => {
+      change: async <M extends LeaderMethod>(method: M, request: RequestTo<M>) => {
         await this.#ask(process, method, request, CHANGE_MS)
       },
     }
@@ -73,7 +73,7 @@ export class Repairs {
     return (await this.#ask(process, 'listMembers', {}, QUESTION_MS)) as LeaderView
   }
 
-  #ask(process: Process, method: keyof LeaderCalls, request: unknown, timeoutMs: number): Promise<unknown> {
+  #ask(process: Process, method: LeaderMethod, request: unknown, timeoutMs: number): Promise<unknown> {
     const leader = this.#parts.leader()
     if (leader === undefined) return Promise.reject(new UnreachableError('nobody leads'))
     return this.#parts.network.call(process, addressOf(leader), method, request, timeoutMs)

@@ -1,6 +1,21 @@
+import { systemClock } from '../../platform/clock.js'
 import { type ClientCredentials, clientCredentials } from '../../platform/tls/credential-files.js'
+import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { bootTimeMs } from '../time/boot-time.js'
+import { openTransport } from './handshake.js'
 import { SharedConnection } from './shared-connection.js'
-import type { Destination } from './transport.js'
+import type { ConnectionEnvironment, Destination } from './transport.js'
+
+const SYSTEM: ConnectionEnvironment = {
+  nowMs: bootTimeMs,
+  after: systemClock.after,
+  afterInBackground(delayMs, action) {
+    const timeout = setTimeout(action, delayMs).unref()
+    return { cancel: () => clearTimeout(timeout) }
+  },
+  methods: LockkeeperService,
+  openTransport,
+}
 
 /**
  * The connections of this process. Sessions share them: when a leader is lost, each of its clients tries one node and then another, and new
@@ -11,6 +26,11 @@ export class Connections {
   readonly #byAddress = new Map<string, Set<SharedConnection>>()
   /** By directory. */
   readonly #credentials = new Map<string, ClientCredentials>()
+  readonly #environment: ConnectionEnvironment
+
+  constructor(environment: ConnectionEnvironment = SYSTEM) {
+    this.#environment = environment
+  }
 
   /** The same object for all clients with this directory, so that they share connections. Throws a `CredentialsError`. */
   credentialsIn(directory: string): ClientCredentials {
@@ -30,7 +50,7 @@ export class Connections {
         each.destination.isGrpcForced === isGrpcForced
       )
         return each
-    const connection = new SharedConnection(destination, () => {
+    const connection = new SharedConnection(this.#environment, destination, () => {
       all.delete(connection)
       if (all.size === 0) this.#byAddress.delete(address)
     })

@@ -1,10 +1,10 @@
 import { KnownName } from '../../platform/dns/known-names.js'
 import type { ClientCredentials } from '../../platform/tls/credential-files.js'
 import type { BackupResponse, WatchRequest, WatchResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
+import type { RequestTo, ResponseOf, UnaryMethod } from '../../protocol/methods.js'
 import { UnreachableError } from '../errors.js'
 import type { BearerToken } from '../options.js'
-import type { Connector, LeaderCalls, Link, LinkHandlers, Problem, Reads } from '../ports.js'
+import type { Connector, Link, LinkHandlers, Problem } from '../ports.js'
 import type { Connections } from './connections.js'
 import { type CallHandlers, type CallOwner, OutgoingCall } from './outgoing-call.js'
 import { TokenSource } from './token-source.js'
@@ -12,8 +12,6 @@ import type { CallName } from './transport.js'
 
 /** A frozen node accepts a connection and never replies. A live one makes a checkpoint before the first part. */
 const BACKUP_PART_MS_MAX = 15_000
-
-interface UnaryCalls extends Reads, LeaderCalls {}
 
 export interface ConnectorSettings {
   readonly connections: Connections
@@ -43,15 +41,15 @@ export class NodeConnector implements Connector {
     }).begin()
   }
 
-  call<M extends keyof UnaryCalls>(
+  call<M extends CallName & UnaryMethod>(
     address: string,
     method: M,
-    request: UnaryCalls[M]['request'],
+    request: RequestTo<M>,
     timeoutMs: number,
-  ): Promise<UnaryCalls[M]['response']> {
+  ): Promise<ResponseOf<M>> {
     return new Promise((resolve, reject) => {
-      let response: UnaryCalls[M]['response'] | undefined
-      this.#callTo<keyof UnaryCalls>(address, method, {
+      let response: ResponseOf<M> | undefined
+      this.#callTo(address, method, {
         onResponse: (only) => {
           response = only
         },
@@ -68,7 +66,7 @@ export class NodeConnector implements Connector {
     request: WatchRequest,
     signal: AbortSignal,
   ): AsyncGenerator<WatchResponse, void, undefined> {
-    return this.#responses(address, 'watch', request, signal)
+    return this.responses(address, 'watch', request, signal)
   }
 
   /** A backup of one node in parts, as fast as they are asked for. Throws a `Problem`, also if no part comes for too long. */
@@ -77,7 +75,7 @@ export class NodeConnector implements Connector {
     const awaitPart = (): NodeJS.Timeout => setTimeout(() => silence.abort(), BACKUP_PART_MS_MAX)
     let timeout = awaitPart()
     try {
-      for await (const part of this.#responses(address, 'backup', {}, silence.signal)) {
+      for await (const part of this.responses(address, 'backup', {}, silence.signal)) {
         // The time that a slow reader takes is not the node's.
         clearTimeout(timeout)
         yield part
@@ -99,7 +97,7 @@ export class NodeConnector implements Connector {
   }
 
   /** The node sends the next response while the reader has the one before it, and no more. Throws a `Problem`. */
-  async *#responses<M extends 'watch' | 'backup'>(
+  async *responses<M extends 'watch' | 'backup'>(
     address: string,
     method: M,
     request: RequestTo<M>,

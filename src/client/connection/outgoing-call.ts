@@ -1,12 +1,19 @@
-import { AttachResponse, LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { Timer } from '../../platform/clock.js'
+import { AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
-import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
+import { MESSAGE_BYTES_MAX, SESSION_BUDGET_SETTING } from '../../protocol/request-limits.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Problem, RenewalChannel } from '../ports.js'
 import { isTransient } from '../session/refusals.js'
 import type { ConnectionUser, SharedConnection } from './shared-connection.js'
 import { TokenSource } from './token-source.js'
-import type { CallName, CallReceiver, CallTransport, TransportCall } from './transport.js'
+import type {
+  CallName,
+  CallReceiver,
+  CallTransport,
+  ConnectionEnvironment,
+  TransportCall,
+} from './transport.js'
 
 /** Timers and the protocols take 32 bits. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
@@ -37,7 +44,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
   /** The requests that wait until it is opened. */
   #early: Uint8Array[] | undefined = []
   #opened: TransportCall | undefined
-  #deadline: { readonly atMs: number; readonly timer: NodeJS.Timeout } | undefined
+  #deadline: { readonly atMs: number; readonly timer: Timer } | undefined
   /** What it was opened with; undefined unless its transport is direct. */
   #directAuthorization: string | undefined
   #isSecondAttempt = false
@@ -54,8 +61,9 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
   begin(request?: RequestTo<M>, timeoutMs?: number): this {
     if (timeoutMs !== undefined) {
       const ms = Math.min(Math.max(1, Math.ceil(timeoutMs)), TIMEOUT_MS_MAX)
-      const timer = setTimeout(() => this.fail(new UnreachableError(`no reply within ${ms} ms`)), ms)
-      this.#deadline = { atMs: performance.now() + ms, timer }
+      const { after, nowMs } = this.connection.environment
+      const timer = after(ms, () => this.fail(new UnreachableError(`no reply within ${ms} ms`)))
+      this.#deadline = { atMs: nowMs() + ms, timer }
     }
     if (request !== undefined) this.send(request)
     this.#owner.calls.add(this)
@@ -65,7 +73,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
 
   send(request: RequestTo<M>): void {
     if (this.#handlers === undefined) return
-    const encoded = encode(this.method, request)
+    const encoded = encode(this.connection.environment, this.method, request)
     if (!(encoded instanceof Error)) {
       this.#opened?.send(encoded)
       this.#early?.push(encoded)
@@ -116,7 +124,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
     this.#isAnswered = true
     let response: ResponseOf<M>
     try {
-      response = decode(this.method, bytes)
+      response = decode(this.connection.environment, this.method, bytes)
     } catch (error) {
       return this.fail(
         new UnreachableError(`the node sent a malformed response: ${(error as Error).message}`),
@@ -127,7 +135,8 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
 
   onEnd(problem: Problem | undefined): void {
     if (problem === undefined) return this.#finish()?.onEnd(undefined)
-    if (problem instanceof UnreachableError || isTransient(problem)) this.connection.retire()
+    const isOfNode = problem instanceof UnreachableError || isTransient(problem)
+    if (isOfNode && !problem.message.includes(SESSION_BUDGET_SETTING)) this.connection.retire()
     const isSecondAttempt = this.#isSecondAttempt && !this.#isAnswered
     this.#finish()?.onEnd(this.#owner.tokens.problemFor(problem, isSecondAttempt))
   }
@@ -135,7 +144,8 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
   #open(transport: CallTransport, authorization: string): void {
     if (this.#early === undefined) return
     const [request, ...further] = this.#early
-    const timeoutMs = this.#deadline ? Math.max(1, Math.floor(this.#deadline.atMs - performance.now())) : 0
+    const { nowMs } = this.connection.environment
+    const timeoutMs = this.#deadline ? Math.max(1, Math.floor(this.#deadline.atMs - nowMs())) : 0
     this.#early = undefined
     if (transport.isDirect) this.#directAuthorization = authorization
     this.#opened = transport.open({ method: this.method, request, authorization, timeoutMs }, this)
@@ -146,7 +156,7 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
   #finish(): CallHandlers<M> | undefined {
     const handlers = this.#handlers
     this.#handlers = this.#opened = this.#early = undefined
-    clearTimeout(this.#deadline?.timer)
+    this.#deadline?.timer.cancel()
     this.#owner.calls.delete(this)
     // After any other call, a new connection may lead to another node behind the same address.
     this.connection.remove(this, this.method === 'attach' && this.#isAnswered)
@@ -155,13 +165,14 @@ export class OutgoingCall<M extends CallName> implements ConnectionUser, CallRec
 }
 
 /** The token is that of the streams. When it expires, the node ends them, and they come back with a new one. */
-function renewalChannelOf(connection: SharedConnection, credential: string): RenewalChannel {
+function renewalChannelOf(connection: SharedConnection, authorization: string): RenewalChannel {
+  const certificate = connection.destination.credentials?.chain?.certificates[0]
   return {
     connection,
-    credential,
+    credential: authorization + (certificate?.fingerprint256 ?? ''),
     renew(sessions, onDone) {
       const owner: CallOwner = {
-        tokens: new TokenSource(credential.slice('Bearer '.length)),
+        tokens: new TokenSource(authorization.slice('Bearer '.length)),
         calls: new Set(),
       }
       let ttlsMs: readonly number[] = []
@@ -180,18 +191,26 @@ function renewalChannelOf(connection: SharedConnection, credential: string): Ren
 let lastTopology: { readonly bytes: Buffer; readonly frame: AttachResponse } | undefined
 
 /** A node sends the same topology on all of its streams at once. Their sessions share one copy, which none of them changes. */
-function decode<M extends CallName>(method: M, bytes: Buffer): ResponseOf<M> {
+function decode<M extends CallName>(
+  { methods }: ConnectionEnvironment,
+  method: M,
+  bytes: Buffer,
+): ResponseOf<M> {
   if (method !== 'attach' || bytes[0] !== TOPOLOGY_TAG)
-    return LockkeeperService[method].responseDeserialize(bytes) as ResponseOf<M>
+    return methods[method].responseDeserialize(bytes) as ResponseOf<M>
   if (!lastTopology?.bytes.equals(bytes))
     lastTopology = { bytes: Buffer.from(bytes), frame: AttachResponse.decode(bytes) }
   return lastTopology.frame as ResponseOf<M>
 }
 
 /** A node would close the connection, which other sessions share, for a frame that is too large. */
-function encode<M extends CallName>(method: M, request: RequestTo<M>): Uint8Array | Problem {
+function encode<M extends CallName>(
+  { methods }: ConnectionEnvironment,
+  method: M,
+  request: RequestTo<M>,
+): Uint8Array | Problem {
   try {
-    const encoded = LockkeeperService[method].requestSerialize(request as never)
+    const encoded = methods[method].requestSerialize(request as never)
     if (encoded.length <= MESSAGE_BYTES_MAX.attach) return encoded
     return new RefusedError('LIMIT', `a request of ${encoded.length} bytes is too large; use shorter texts`)
   } catch (error) {

@@ -1,9 +1,8 @@
+import type { Timer } from '../../platform/clock.js'
 import { UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
-import { bootTimeMs } from '../time/boot-time.js'
-import { openTransport } from './handshake.js'
 import { explained, textOf } from './problems.js'
-import type { CallTransport, Destination } from './transport.js'
+import type { CallTransport, ConnectionEnvironment, Destination } from './transport.js'
 
 /** Streams and calls on one connection. A node allows four times as many. */
 const USERS_MAX = 1_000
@@ -22,6 +21,7 @@ export interface ConnectionUser {
 
 /** A connection to an address, while anything uses it. It keeps its protocol: the next connection asks again. */
 export class SharedConnection {
+  readonly environment: ConnectionEnvironment
   readonly destination: Destination
   readonly #onRetired: () => void
   readonly #users = new Set<ConnectionUser>()
@@ -29,31 +29,34 @@ export class SharedConnection {
   #connecting: AbortController | undefined = new AbortController()
   #transport: CallTransport | undefined
   /** Limits the handshake, and later the time without users. */
-  #timer: NodeJS.Timeout
+  #timer: Timer
   #unusedSinceMs: number | undefined
   #isRetired = false
 
-  constructor(destination: Destination, onRetired: () => void) {
+  constructor(environment: ConnectionEnvironment, destination: Destination, onRetired: () => void) {
+    this.environment = environment
     this.destination = destination
     this.#onRetired = onRetired
     const tooLong = (): void => this.#fail(new UnreachableError(`no reply within ${CONNECT_MS_MAX} ms`))
-    this.#timer = setTimeout(tooLong, CONNECT_MS_MAX)
-    openTransport(destination, this.#connecting!.signal, (problem) => this.#fail(problem)).then(
-      (transport) => this.#connected(transport),
-      (error: Error) => this.#fail(new UnreachableError(explained(textOf(error), destination.credentials))),
-    )
+    this.#timer = environment.after(CONNECT_MS_MAX, tooLong)
+    environment
+      .openTransport(destination, this.#connecting!.signal, (problem) => this.#fail(problem))
+      .then(
+        (transport) => this.#connected(transport),
+        (error: Error) => this.#fail(new UnreachableError(explained(textOf(error), destination.credentials))),
+      )
   }
 
   /** By the clock, because timers stop while a machine is suspended, and its connections don't survive that. */
   get hasRoom(): boolean {
-    if (this.#unusedSinceMs !== undefined) return bootTimeMs() - this.#unusedSinceMs < LINGER_MS
+    if (this.#unusedSinceMs !== undefined) return this.environment.nowMs() - this.#unusedSinceMs < LINGER_MS
     return this.#users.size < USERS_MAX
   }
 
   add(user: ConnectionUser): void {
     if (this.#unusedSinceMs !== undefined) {
       this.#unusedSinceMs = undefined
-      clearTimeout(this.#timer)
+      this.#timer.cancel()
       this.#transport!.setIdle(false)
     }
     this.#users.add(user)
@@ -64,9 +67,9 @@ export class SharedConnection {
   remove(user: ConnectionUser, mayLinger: boolean): void {
     if (!this.#users.delete(user) || this.#users.size > 0) return
     if (!mayLinger || this.#isRetired) return this.#close()
-    this.#unusedSinceMs = bootTimeMs()
+    this.#unusedSinceMs = this.environment.nowMs()
     this.#transport!.setIdle(true)
-    this.#timer = setTimeout(() => this.#close(), LINGER_MS).unref()
+    this.#timer = this.environment.afterInBackground(LINGER_MS, () => this.#close())
   }
 
   /** It gets no new users. A new connection may be accepted, or lead to another node behind the same address. */
@@ -78,7 +81,7 @@ export class SharedConnection {
   #connected(transport: CallTransport): void {
     if (this.#connecting === undefined) return transport.close()
     this.#connecting = undefined
-    clearTimeout(this.#timer)
+    this.#timer.cancel()
     this.#transport = transport
     for (const user of [...this.#users]) user.start(transport)
   }
@@ -92,7 +95,7 @@ export class SharedConnection {
 
   #close(): void {
     this.retire()
-    clearTimeout(this.#timer)
+    this.#timer.cancel()
     this.#connecting?.abort()
     this.#connecting = undefined
     this.#transport?.close()

@@ -1,5 +1,7 @@
+import type { Clock } from '../../platform/clock.js'
 import type { ClientCredentials } from '../../platform/tls/credential-files.js'
 import type { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { UnreachableError } from '../errors.js'
 import type { Problem } from '../ports.js'
 
 export type CallName = keyof typeof LockkeeperService
@@ -15,6 +17,20 @@ export interface Destination {
   /** Undefined without TLS. */
   readonly credentials: ReturnType<ClientCredentials['current']> | undefined
   readonly isGrpcForced: boolean
+}
+
+/** What connections need from their environment. A simulation has its own. */
+export interface ConnectionEnvironment extends Pick<Clock, 'nowMs' | 'after'> {
+  /** As `after`, but the timer does not keep the process running. */
+  readonly afterInBackground: Clock['after']
+  /** The codecs of the calls. */
+  readonly methods: typeof LockkeeperService
+  /** The contract is that of the function in `handshake.ts`. */
+  openTransport(
+    destination: Destination,
+    signal: AbortSignal,
+    onBroken: (problem: UnreachableError) => void,
+  ): Promise<CallTransport>
 }
 
 /** Carries encoded messages to one node, in one protocol. */

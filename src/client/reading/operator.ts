@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { LeaderMethod, RequestTo, ResponseOf } from '../../protocol/methods.js'
 import type { NodeConnector } from '../connection/node-connector.js'
 import { createConnector } from '../connector.js'
 import { ConnectError, RefusedError, UnreachableError } from '../errors.js'
-import type { LeaderCalls } from '../ports.js'
 import { Route } from '../session/route.js'
 
 /** To find the leader, elections included. */
@@ -13,7 +13,7 @@ const CHANGE_MS_MAX = 60_000
 const PAUSE_MS = 200
 
 /** The members as the leader knows them. */
-export type LeaderView = LeaderCalls['listMembers']['response']
+export type LeaderView = ResponseOf<'listMembers'>
 
 /** Lists and changes the members of the cluster, through any node that reaches the leader. */
 export class Operator implements Disposable {
@@ -44,9 +44,9 @@ export class Operator implements Disposable {
    * Repeats a request for a change until it has taken effect: `isDone` shows that when a reply was lost. Rejects with a refusal that is
    * final.
    */
-  async change<M extends keyof LeaderCalls>(
+  async change<M extends LeaderMethod>(
     method: M,
-    request: LeaderCalls[M]['request'],
+    request: RequestTo<M>,
     isDone: (view: LeaderView) => boolean,
   ): Promise<void> {
     for (let attempt = 0; ; attempt++) {

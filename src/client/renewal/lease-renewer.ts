@@ -3,6 +3,7 @@ import type { SessionCredentials } from '../../protocol/lockkeeper/v1/lockkeeper
 import type { RenewalChannel } from '../ports.js'
 import type { Lease, LeaseState } from './lease.js'
 import { RenewalGroup, type RenewedTogether } from './renewal-group.js'
+import type { WaitingLease } from './waiting-leases.js'
 
 /**
  * How long a node may leave requests unanswered before it is sent a renewal, in ms. While a request waits in a queue, silence is
@@ -15,8 +16,8 @@ const UNANSWERED_MS = 1_000
 const LATE_SHARE = 1 / 6
 /** A session joins the batch of another one this share of its TTL before it is due. That is half of the time between renewals. */
 const EARLY_SHARE = 1 / 6
-/** A session that was taken along waits this share of its TTL for the reply, unless it is left behind. */
-const BATCH_TIMEOUT_SHARE = 1 / 4
+/** An idle session waits this share of its TTL for the reply to a batch: thousands must not move whenever their node is slow for a moment. */
+const BATCH_TIMEOUT_SHARE = EARLY_SHARE
 /** A session that was taken along is due this share of its TTL later. It is then taken along again before its timer fires. */
 const FOLLOW_SHARE = 1 / 20
 
@@ -42,7 +43,7 @@ export interface LeaseListener {
  * When a request stays unanswered, a renewal also tests the node: one that serves answers it at once; one that is frozen, cut off,
  * or has no leader with a majority does not.
  */
-export class LeaseRenewer implements RenewedTogether {
+export class LeaseRenewer implements RenewedTogether, WaitingLease {
   readonly credentials: SessionCredentials
   readonly #clock: Clock
   readonly #lease: Lease
@@ -101,6 +102,7 @@ export class LeaseRenewer implements RenewedTogether {
 
   /** A request has been sent to the attached node. */
   onRequested(): void {
+    if (this.#batch !== undefined) this.#expectReply(this.#clock.nowMs())
     const isCounting = this.#silentSinceMs !== undefined && this.#silenceMsMax === SILENCE_FIRST_MS
     if (this.#isAttached && !isCounting) this.#silentFrom(this.#clock.nowMs())
   }
@@ -122,22 +124,25 @@ export class LeaseRenewer implements RenewedTogether {
     return nowMs >= this.#nextMs - this.#lease.ttlMs * EARLY_SHARE
   }
 
-  /** A session that is early waits at least until it is due, so its timer can stay as it is. */
+  /** An idle session waits at least until it is due, so its timer can stay as it is. */
   onBatched(batch: object, isTakenAlong: boolean, nowMs: number): void {
-    const { renewalTimeoutMs, ttlMs } = this.#lease
     this.#batch = batch
     this.#isTakenAlong = isTakenAlong
     this.#sentMs = nowMs
-    this.#nextMs = Math.max(
-      this.#nextMs,
-      nowMs + Math.max(renewalTimeoutMs, isTakenAlong ? ttlMs * BATCH_TIMEOUT_SHARE : 0),
-    )
+    this.#nextMs = nowMs + this.#batchTimeoutMs
+    if (this.#silentSinceMs !== undefined) this.#expectReply(nowMs)
   }
 
-  onLeftBehind(batch: object): void {
-    if (batch !== this.#batch) return
-    this.#nextMs = this.#sentMs! + this.#lease.renewalTimeoutMs
-    this.#arm()
+  isOverdue(nowMs: number, triedMs: number): boolean {
+    if (this.#state === 'lost' || nowMs >= this.#lease.deadlineMs) return false
+    return nowMs >= Math.max(this.#lease.renewAtMs, triedMs + this.#batchTimeoutMs)
+  }
+
+  onRenewedElsewhere(sentMs: number): void {
+    const nowMs = this.#clock.nowMs()
+    const before = this.#state
+    this.#lease.onRenewed(sentMs, nowMs)
+    if (this.state(nowMs) !== before) this.#arm()
   }
 
   onBatchEnded(batch: object, isRenewed: boolean): void {
@@ -165,6 +170,16 @@ export class LeaseRenewer implements RenewedTogether {
     this.#leaveGroup()
     this.#isAttached = false
     this.#state = 'lost'
+  }
+
+  get #batchTimeoutMs(): number {
+    return Math.max(this.#lease.renewalTimeoutMs, this.#lease.ttlMs * BATCH_TIMEOUT_SHARE)
+  }
+
+  /** A request is unanswered, so the batch in flight also tests the node. */
+  #expectReply(nowMs: number): void {
+    this.#nextMs = Math.min(this.#nextMs, nowMs + this.#lease.renewalTimeoutMs)
+    if (this.#nextMs < this.#timerAtMs) this.#arm()
   }
 
   /** A batch in flight counts for nothing after this. */

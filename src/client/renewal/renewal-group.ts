@@ -2,7 +2,7 @@ import type { SessionCredentials } from '../../protocol/lockkeeper/v1/lockkeeper
 import type { RenewalChannel } from '../ports.js'
 
 /** As many as one call takes. */
-const BATCH_MAX = 1_000
+export const BATCH_MAX = 1_000
 
 /** A session that can be renewed with others. */
 export interface RenewedTogether {
@@ -11,8 +11,6 @@ export interface RenewedTogether {
   isReadyForBatch(nowMs: number): boolean
   /** Called before the batch is sent. `batch` only identifies it. */
   onBatched(batch: object, isTakenAlong: boolean, nowMs: number): void
-  /** The session that took it along has left this connection, and the batch is still unanswered. */
-  onLeftBehind(batch: object): void
   onBatchEnded(batch: object, isRenewed: boolean): void
 }
 
@@ -22,15 +20,12 @@ const groups = new WeakMap<object, Map<string, RenewalGroup>>()
 /**
  * The sessions that are attached over one connection, with one credential. When one of them is due, it takes along all that
  * are ready. From then on these are due at the same time, so a group soon needs one call for each third of the TTL.
- *
- * If a batch gets no reply, only the session that sent it looks for another node, and the others follow when it has found one. If all of
- * them did whenever their node or their own process was slow for a moment, that would overload both.
  */
 export class RenewalGroup {
   readonly #channel: RenewalChannel
   readonly #members = new Set<RenewedTogether>()
-  /** The batches in flight, and how to cancel each. */
-  readonly #cancels = new Map<readonly RenewedTogether[], () => void>()
+  /** Each cancels a batch in flight. */
+  readonly #cancels = new Set<() => void>()
 
   private constructor(channel: RenewalChannel) {
     this.#channel = channel
@@ -48,11 +43,9 @@ export class RenewalGroup {
   /** Nothing is left of a group without members, so it keeps no connection open. */
   leave(member: RenewedTogether): void {
     this.#members.delete(member)
-    for (const batch of this.#cancels.keys())
-      if (batch[0] === member) for (const other of batch.slice(1)) other.onLeftBehind(batch)
     if (this.#members.size > 0) return
     groups.get(this.#channel.connection)!.delete(this.#channel.credential)
-    for (const cancel of this.#cancels.values()) cancel()
+    for (const cancel of this.#cancels) cancel()
   }
 
   /** Returns false, and sends nothing, if no other member is ready. */
@@ -64,10 +57,10 @@ export class RenewalGroup {
     for (const member of batch) member.onBatched(batch, member !== due, nowMs)
     const sessions = batch.map(({ credentials }) => credentials)
     const cancel = this.#channel.renew(sessions, (ttlsMs) => {
-      this.#cancels.delete(batch)
+      this.#cancels.delete(cancel)
       for (const [place, member] of batch.entries()) member.onBatchEnded(batch, (ttlsMs[place] ?? 0) > 0)
     })
-    this.#cancels.set(batch, cancel)
+    this.#cancels.add(cancel)
     return true
   }
 }

@@ -27,11 +27,6 @@ export function releaseOf(token: number, effects: ReleaseEffects = {}): Operatio
   }
 }
 
-/** For a new session: from 1 to 2^53 - 1. */
-export function randomKey(random: () => number): number {
-  return 1 + Math.floor(random() * (Number.MAX_SAFE_INTEGER - 1))
-}
-
 /** Exactly one of the two is called, once. */
 export interface ReplyHandlers {
   readonly onResult: (result: OperationResponse) => void

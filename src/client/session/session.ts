@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../platform/clock.js'
+import { randomKey } from '../../platform/random.js'
 import {
   type AcquireRequest,
   type AcquireResponse,
@@ -39,7 +40,7 @@ import { Failures } from './failures.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
-import { type ReleaseEffects, randomKey, releaseOf, SessionRequests } from './requests.js'
+import { type ReleaseEffects, releaseOf, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
 import { type AttemptTimeout, SessionStream } from './stream.js'
 
@@ -240,6 +241,10 @@ export class ClientSession implements HandleSession {
   }
 
   // ---- called by the stream
+
+  get renewer(): LeaseRenewer | undefined {
+    return this.#renewer
+  }
 
   hello(): ClientHello {
     const nowMs = this.#ports.clock.nowMs()

@@ -11,14 +11,17 @@ import type {
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusedError, UnreachableError } from '../errors.js'
 import type { Link, Ports, Problem, RenewalChannel } from '../ports.js'
-import { type AttemptTurn, AttemptWindow } from './attempt-window.js'
+import type { WaitingLease } from '../renewal/waiting-leases.js'
 import { backoffMs } from './backoff.js'
+import { HelloQueue, type HelloTurn } from './hello-queue.js'
 import { Outbox } from './outbox.js'
 import { addressesToAsk, findRival, foundingOf } from './rival-check.js'
 import type { Route } from './route.js'
 
 /** The session that uses the stream. It may stop the stream from within any of these. */
 export interface StreamListener {
+  /** Keeps the session alive while it waits for a welcome. */
+  readonly renewer?: WaitingLease | undefined
   /** The first frame to a node, made at the moment it is sent. */
   hello(): ClientHello
   /** Attached. Whatever was sent before and not answered must be sent again. */
@@ -38,8 +41,8 @@ interface LinkAttempt {
   readonly helloSentMs: number
 }
 
-interface StreamTurn extends AttemptTurn {
-  readonly window: AttemptWindow
+interface StreamTurn extends HelloTurn {
+  readonly queue: HelloQueue
   /** Taken because the attached node did not reply. */
   readonly isForSilence: boolean
 }
@@ -103,6 +106,10 @@ export class SessionStream {
   #moves = 0
   /** The leader that was tried last, until it sends a welcome. */
   #triedLeader = 0
+  /** It was welcomed among many, and has made no request since. Only requests are faster at the leader, so it stays where it is. */
+  #isResting = false
+  /** See `HelloTurn`. */
+  #identity = ''
   #isStopped = false
 
   constructor(ports: Ports, route: Route, listener: StreamListener, attemptTimeout: AttemptTimeout) {
@@ -129,6 +136,10 @@ export class SessionStream {
   send(request: NumberedRequest): boolean {
     if (this.#attached === undefined) return false
     this.#outbox.push(request)
+    if (this.#isResting && request.slot !== 0) {
+      this.#isResting = false
+      this.#learn(this.#route.topology)
+    }
     return true
   }
 
@@ -163,16 +174,18 @@ export class SessionStream {
 
   #connect(address: string, isForSilence = false): void {
     this.#route.trying(address)
-    const window = AttemptWindow.at(this.#ports.clock, address)
+    const queue = HelloQueue.at(this.#ports.clock, address)
     this.#turn = {
       previous: undefined,
       next: undefined,
-      window,
+      queue,
+      lease: this.#listener.renewer,
+      identity: this.#identity,
       isForSilence,
       start: () => this.#sendHello(address),
       fail: (problem) => this.#attemptFailed(address, problem),
     }
-    window.enter(this.#turn)
+    queue.enter(this.#turn)
   }
 
   #sendHello(address: string): void {
@@ -188,7 +201,7 @@ export class SessionStream {
       this.#timeouts ??= new Map()
       this.#timeouts.set(address, timeouts + 1)
       const problem = new UnreachableError(`no reply within ${Math.round(timeoutMs)} ms`)
-      this.#turn?.window.failWaiting(problem)
+      this.#turn?.queue.failWaiting(problem)
       this.#closed(attempt, problem)
     })
     const hello = this.#listener.hello()
@@ -239,14 +252,19 @@ export class SessionStream {
     attempt.timeout = undefined
     this.#timeouts = undefined
     this.#attempt = undefined
-    this.#turn?.window.onWelcomed(this.#ports.clock.nowMs() - helloSentMs)
-    this.#leaveTurn()
+    const { isCrowded } = this.#turn!.queue
+    const channel = link.renewalChannel?.()
+    this.#leaveTurn(channel)
+    this.#identity = `${welcome.clusterId} ${topology?.foundingId} ${channel?.credential}`
+    this.#isResting = false
     this.#attached?.link.close()
     this.#outbox.clear()
     this.#attached = { link, address, helloSentMs, nodeId, sinceMs: this.#ports.clock.nowMs() }
     this.#route.onReached(address)
     if (nodeId === this.#triedLeader) this.#triedLeader = 0
     this.#listener.onWelcome(welcome, helloSentMs)
+    // The requests that it has just sent again don't count.
+    this.#isResting = isCrowded
     if (topology !== undefined && this.#attached?.link === link) this.#learn(topology)
   }
 
@@ -291,7 +309,8 @@ export class SessionStream {
     if (leaderId === 0 || leaderId === this.#attached?.nodeId) this.#triedLeader = 0
     if (leaderId === this.#attached?.nodeId) return
     if (leaderId === 0) this.#planMove(LEADERLESS_MS, () => this.#leaveLeaderless())
-    else if (leaderId !== this.#triedLeader) this.#planMove(this.#movePauseMs(), () => this.#moveTo(leaderId))
+    else if (leaderId !== this.#triedLeader && !this.#isResting)
+      this.#planMove(this.#movePauseMs(), () => this.#moveTo(leaderId))
   }
 
   #planMove(delayMs: number, action: () => void): void {
@@ -324,8 +343,8 @@ export class SessionStream {
     this.#leaveTurn()
   }
 
-  #leaveTurn(): void {
-    this.#turn?.window.leave(this.#turn)
+  #leaveTurn(channel?: RenewalChannel): void {
+    this.#turn?.queue.leave(this.#turn, channel)
     this.#turn = undefined
   }
 }

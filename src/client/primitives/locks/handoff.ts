@@ -3,6 +3,8 @@
  * secret; the adopter passes it from there to its own session. Each step is a release with a successor. So each holder has an
  * ordinary grant, with a greater token (P2) and its own lease (P6), and only one adopter can succeed (P5).
  */
+
+import { randomKey } from '../../../platform/random.js'
 import {
   type AcquireRequest,
   ClaimMode,
@@ -14,7 +16,7 @@ import { toWholeMs } from '../../options.js'
 import { backoffMs } from '../../session/backoff.js'
 import type { ClientContext } from '../../session/context.js'
 import { isSessionOver } from '../../session/refusals.js'
-import { randomKey, releaseOf } from '../../session/requests.js'
+import { releaseOf } from '../../session/requests.js'
 import { pause } from '../../time/pause.js'
 import { heldOf } from '../acquire.js'
 import { toAcquireRequest } from '../claim-options.js'
