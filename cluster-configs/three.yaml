@@ -65,10 +65,12 @@ nodes:
 #
 # Optional. May differ from node to node. The connections of clients that a node accepts, up to 16384. Each takes 22 KiB
 # of memory, or some 100 KiB with TLS. Up to 64 sessions of one TypeScript process share a connection.
+# renewalsPerSecondMax limits the sessions and etcd leases of the whole cluster. One with a TTL of 10 s counts as 0.3.
 # With mayProfile, administrators can take CPU profiles. Each pauses the node for 0.1 to 1 s, which can cause an election.
 #
 # clients:
 #   connectionsMax: 2048
+#   renewalsPerSecondMax: 15000
 #   mayProfile: false
 #
 # Optional. Accepts JSON web tokens (JWT) of one issuer as the identity of clients. See docs/operate/security.md.

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serve } from '../../src/cli/local-cluster/remote-process.js'
-import { connect, type Keeper, type Lock } from '../../src/client/index.js'
+import { ConnectError, connect, type Keeper, type Lock } from '../../src/client/index.js'
 
 /** A process with some of the clients. Each has a session and a lock. */
 
@@ -9,28 +9,39 @@ interface LockingClient {
   readonly lock: Lock
 }
 
-const TTL_MS = 30_000
 /** Clients that connect at the same time. */
 const AT_ONCE = 50
-const POLL_MS = 20
+const POLL_MS = 100
 
-const [addresses, name, tls] = process.argv.slice(2) as [string, string, string]
+const [addresses, name, tls, ttlMs] = process.argv.slice(2) as [string, string, string, string]
 const clients: LockingClient[] = []
+let moves = 0
 
-async function connectOne(number: number): Promise<LockingClient> {
-  const keeper = await connect(addresses, { ttlMs: TTL_MS, tls })
-  return { keeper, lock: await keeper.lock(`${name}/${number}`) }
+async function connectOne(number: number): Promise<void> {
+  const keeper = await connect(addresses, { ttlMs: Number(ttlMs), tls })
+  keeper.onEvent(({ kind }) => {
+    if (kind === 'moved') moves++
+  })
+  clients.push({ keeper, lock: await keeper.lock(`${name}/${number}`) })
 }
 
 const methods = {
-  async connect(count: number): Promise<void> {
-    while (clients.length < count) {
-      const next = Math.min(AT_ONCE, count - clients.length)
-      clients.push(
-        ...(await Promise.all(Array.from({ length: next }, (_, k) => connectOne(clients.length + k)))),
-      )
+  /** Resolves with the number of sessions. Once the cluster refuses some, all the others ask at the same time. */
+  async connect(count: number): Promise<number> {
+    let begun = 0
+    const opener = async (): Promise<void> => {
+      try {
+        while (begun < count) await connectOne(begun++)
+      } catch (error) {
+        if (!(error instanceof ConnectError)) throw error
+      }
     }
+    await Promise.all(Array.from({ length: AT_ONCE }, opener))
+    await Promise.all(Array.from({ length: count - begun }, opener))
+    return clients.length
   },
+
+  moves: (): number => moves,
 
   /** How many clients are connected to this node. */
   countAt: (address: string): number =>

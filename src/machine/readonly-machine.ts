@@ -50,6 +50,8 @@ export interface CheckpointSource extends ReadonlyMachine, Pick<Machine, 'beginC
 interface ReadonlySessions {
   readonly size: number
   readonly openCount: number
+  readonly renewalLoad: number
+  readonly usages: Pick<Machine['sessions']['usages'], 'get'>
   readonly promisedBytes: number
   get(id: SessionId): ReadonlySession | undefined
   withKey(key: number): ReadonlySession | undefined

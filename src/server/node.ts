@@ -26,6 +26,7 @@ import { type ProposalLimits, Proposals } from '../replica/proposals/proposals.j
 import { recover } from '../replica/recover.js'
 import { Replica } from '../replica/replica.js'
 import { LateRenewals } from '../service/admission/late-renewals.js'
+import { SessionBudget } from '../service/admission/session-budget.js'
 import { Attachments } from '../service/attachments/attachments.js'
 import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
 import { Reserves } from '../service/reserves/reserves.js'
@@ -54,6 +55,8 @@ export interface NodeSettings {
   readonly workMax?: number
   /** Time for client requests in each turn of the event loop. */
   readonly workBudgetMs: number
+  /** See `SessionBudget`. Without it, there is no limit. */
+  readonly renewalsPerSecondMax?: number
   /** Prefixes of names that have metrics of their own. */
   readonly metricsPrefixes: readonly string[]
 }
@@ -438,7 +441,7 @@ function createMetrics(
 // ---- clients
 
 function createServedClients(
-  { clusterId, self, workBudgetMs }: NodeSettings,
+  { clusterId, self, workBudgetMs, renewalsPerSecondMax }: NodeSettings,
   { clock, transport, identity, heap, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing }: MemberParts,
@@ -455,6 +458,7 @@ function createServedClients(
     replyQueue: new WorkQueue(clock, workBudgetMs),
     streamsMax: streamsMaxOf(heap.limitBytes),
     lateRenewals: new LateRenewals(served.replica),
+    sessionBudget: new SessionBudget(served.replica, renewalsPerSecondMax),
     connected: () => transport.connected(),
     foundingId: () => knownFoundingId(served.replica.machine, identity),
     fencedOff: () => fencing.reason,

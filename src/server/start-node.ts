@@ -128,6 +128,7 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     proposalLimits: proposalLimits(heap.limitBytes),
     workBudgetMs: TURN_BUDGET_MS,
     metricsPrefixes,
+    renewalsPerSecondMax: config.clients.renewalsPerSecondMax,
   }
 }
 

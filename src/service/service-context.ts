@@ -6,6 +6,7 @@ import type { WorkQueue } from '../platform/work-queue.js'
 import type { Proposals } from '../replica/proposals/proposals.js'
 import type { Replica } from '../replica/replica.js'
 import type { LateRenewals } from './admission/late-renewals.js'
+import type { SessionBudget } from './admission/session-budget.js'
 import type { Attachments } from './attachments/attachments.js'
 import type { Reserves } from './reserves/reserves.js'
 
@@ -27,6 +28,7 @@ export interface ServiceContext {
   readonly replyQueue: WorkQueue
   readonly streamsMax: number
   readonly lateRenewals: LateRenewals
+  readonly sessionBudget: SessionBudget
   /** Peers with a live stream. */
   readonly connected: () => ReadonlySet<number>
   /** The founding id of the cluster; 0 if it is not known yet. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, Release } from '../../src/machine/commands/command.js'
-import { LateRenewals } from '../../src/service/admission/late-renewals.js'
 import { submit } from '../../src/service/admission/submit.js'
 import type { FinalReply } from '../../src/service/messages/operations.js'
 import { PendingRequest } from '../../src/service/requests/pending-request.js'
@@ -22,9 +21,7 @@ function ask(node: HandDrivenNode, command: Command): (string | undefined)[] {
     onQueued: () => undefined,
     onReply: (_: PendingRequest, final: FinalReply) => void answers.push(final.kind),
   })
-  const { reserves, proposals, replica } = node
-  const lateRenewals = new LateRenewals(replica)
-  const refusal = submit({ reserves, proposals, replica, lateRenewals }, command, asked)
+  const refusal = submit(node.servedClients.context, command, asked)
   if (refusal !== undefined) answers.push(refusal.code)
   return answers
 }

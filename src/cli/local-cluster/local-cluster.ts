@@ -21,6 +21,8 @@ export interface LocalClusterOptions {
   readonly clusterId?: string
   /** Size of the log between two checkpoints of a node; 2 by default. */
   readonly checkpointMiB?: number
+  /** The setting of that name in `clients`. */
+  readonly renewalsPerSecondMax?: number
   /** With TLS. Then connect with `tls` of the cluster. */
   readonly isSecure?: boolean
   /** With a port for Redis clients on each node. */
@@ -89,7 +91,8 @@ export class LocalCluster {
   static async create(options: LocalClusterOptions = {}): Promise<LocalCluster> {
     const { nodes: count = 3, clusterId = 'local', peerAddressSeenBy = (_, __, address) => address } = options
     const { checkpointMiB = DEFAULT_STORAGE.checkpointMiB, logLevel = 'info', descriptorsMax } = options
-    const { isSecure = false } = options
+    const { isSecure = false, renewalsPerSecondMax } = options
+    const clients = renewalsPerSecondMax && { renewalsPerSecondMax }
     const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
     const addresses = await freeAddresses(3 * count)
     const clientAddresses = options.clientAddresses ?? addresses.slice(2 * count)
@@ -112,7 +115,7 @@ export class LocalCluster {
       const configFile = join(directory, `node-${id}.yaml`)
       await writeFile(
         configFile,
-        stringify({ cluster: { id: clusterId }, nodes: seen, storage: { checkpointMiB } }),
+        stringify({ cluster: { id: clusterId }, nodes: seen, storage: { checkpointMiB }, clients }),
       )
       const logFile = join(directory, `node-${id}.log`)
       const limits = descriptorsMax === undefined ? {} : { descriptorsMax }

@@ -16,15 +16,12 @@ import type {
   Principal,
   Refused,
   SessionId,
-  StoredResultReply,
   UserQuota,
 } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import {
   limitReached,
   PERMITS_GONE,
-  REFUSAL_CODES,
-  refuse,
   SESSION_EXPIRED,
   SESSION_FOREIGN,
   SESSION_UNKNOWN,
@@ -34,7 +31,9 @@ import { grantBytes, lossBytes, promisedBytes, sessionBytes, slotBytes } from '.
 import type { Claim } from '../names/queues.js'
 import type { Bookkeeping, ChangeTracker } from '../records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from '../records/generated.js'
+import { renewalLoadOf } from './renewal-load.js'
 import { SessionClaims } from './session-claims.js'
+import { toStored } from './stored-replies.js'
 
 /** The expiry of a key without a TTL. */
 export const NEVER = Number.MAX_SAFE_INTEGER
@@ -85,23 +84,14 @@ export interface RequestSlot extends Bookkeeping {
   refusedSeq: number
 }
 
-/** Stored instead of a result, which may be large. A repeated request looks for the result again. */
-const FOUND: StoredResultReply = Object.freeze({ kind: 'storedResult', token: 0, data: '' })
-
-/** Stored in high slots instead of a refusal with its own message. Clients use the lowest slots first. */
-const WITHOUT_REASON = new Map(
-  REFUSAL_CODES.map((code) => [
-    code,
-    refuse(code, 'this request was refused before, and the reason is no longer stored'),
-  ]),
-)
-
 export class Sessions {
   /** Sessions that have ended and still have claims or slots, by the time of their end. */
   readonly endings = new Deadlines()
   /** Sessions that have ended and still have claims. Here `at` is the number of these claims. */
   readonly endedBySize = new Deadlines()
   nextId: SessionId = 1
+  /** The sum of `renewalLoadOf` for the sessions that have not ended. It decides no result. */
+  renewalLoad = 0
   readonly usages: UserUsages
   readonly tasks: Tasks
 
@@ -285,6 +275,7 @@ export class Sessions {
     const handle = handleOf(session)
     if (this.#byKey.get(handle) === session) this.#byKey.delete(handle)
     session.ended = reason
+    this.renewalLoad -= renewalLoadOf(session)
     session.expiry.at = Math.min(session.expiry.at, at)
     this.endings.put(session.expiry)
     session.usage.endedSessions++
@@ -450,6 +441,7 @@ export class Sessions {
       dirty: undefined,
     }
     this.#mapOf(session).add(id, session)
+    if (ended === '') this.renewalLoad += renewalLoadOf(session)
     // This takes the key from an older session that is over.
     if (ended !== '') session.usage.endedSessions++
     else if (use !== 'key') this.#byKey.set(handleOf(session), session)
@@ -479,13 +471,6 @@ export function accountOf({ use, principal }: Pick<Session, 'use' | 'principal'>
 /** What an open session is found by. A client can find no other kind of session with a key. */
 function handleOf({ use, key, lease }: Pick<Session, 'use' | 'key' | 'lease'>): string {
   return use === 'client' ? String(key) : `${use} ${use === 'lease' ? lease : key}`
-}
-
-function toStored(reply: CommandReply, slot: number): CommandReply {
-  if (reply.kind === 'storedResult') return FOUND
-  return reply.kind === 'refused' && slot >= LIMITS.slotsWithMessagesMax
-    ? WITHOUT_REASON.get(reply.code)!
-    : reply
 }
 
 function newSlot({ session, number, seq, hash, reply, refusedSeq }: SlotRecord): RequestSlot {

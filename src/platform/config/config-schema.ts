@@ -61,6 +61,7 @@ const TLS = expect('the directory with the certificates of this node, or leave i
 const TICK_MS = expect('milliseconds from 1 to 100 (10 is the default)')
 const TICKS = expect('a whole number of ticks, 1 or more')
 const CHECKPOINT_MIB = expect('a whole number of MiB from 1 to 16 (2 is the default)')
+const RENEWALS_MAX = expect('a whole number from 100 to 3000000 (15000 is the default)')
 const CONNECTIONS_MAX = expect('a whole number from 16 to 16384 (2048 is the default)')
 
 const listenAddress = hostAndPort(
@@ -150,13 +151,22 @@ const storage = section(
 )
 
 /** A connection takes 22 KiB of memory, and some 100 KiB with TLS. Anyone who reaches the port can open one. */
-export const DEFAULT_CLIENTS = { connectionsMax: 2_048, mayProfile: false } as const
+export const DEFAULT_CLIENTS = {
+  connectionsMax: 2_048,
+  renewalsPerSecondMax: 15_000,
+  mayProfile: false,
+} as const
 
 const clients = section(
   {
     connectionsMax: between(16, 16_384, CONNECTIONS_MAX)
       .default(DEFAULT_CLIENTS.connectionsMax)
       .describe('The connections of clients that a node accepts.'),
+    renewalsPerSecondMax: between(100, 3_000_000, RENEWALS_MAX)
+      .default(DEFAULT_CLIENTS.renewalsPerSecondMax)
+      .describe(
+        'A node opens no session or etcd lease if those of the cluster would need more. Each needs three renewals in its TTL.',
+      ),
     mayProfile: z
       .boolean(expect('true or false (false is the default)'))
       .default(DEFAULT_CLIENTS.mayProfile)
@@ -164,7 +174,7 @@ const clients = section(
         'Whether administrators may take CPU profiles. Each pauses the node, which can cause an election.',
       ),
   },
-  'any of connectionsMax, mayProfile, or leave it out',
+  'any of connectionsMax, renewalsPerSecondMax, mayProfile, or leave it out',
 )
 
 const text = (form: string) => z.string(expect(form)).min(1, expect(form))

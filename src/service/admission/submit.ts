@@ -17,22 +17,14 @@ export function submit(
     proposals,
     replica,
     lateRenewals,
-  }: Pick<ServiceContext, 'reserves' | 'proposals' | 'replica' | 'lateRenewals'>,
+    sessionBudget,
+  }: Pick<ServiceContext, 'reserves' | 'proposals' | 'replica' | 'lateRenewals' | 'sessionBudget'>,
   command: Command,
   listener: ReplyListener,
 ): RefusalError | undefined {
   if (command.op === 'keepAlive') lateRenewals.onRenewal(command.session)
   if (command.op === 'keepAliveSessions')
     for (const { session } of command.sessions) lateRenewals.onRenewal(session)
-  if (
-    command.op === 'openSession' &&
-    lateRenewals.isOverloadedFor(command.principal.name) &&
-    growsState(command, replica.machine)
-  )
-    return new RefusalError(
-      'BUSY',
-      'this node opens no session while thousands of renewals arrive late; send the same request again later',
-    )
   const { shortage, nearShortage, criticalShortage } = reserves
   if (shortage !== undefined && growsState(command, replica.machine))
     return new RefusalError(
@@ -49,7 +41,11 @@ export function submit(
       'BUSY',
       `sessions with ${LARGE_SESSION.claims} claims or more, or with ${LARGE_SESSION.slots} slots, may not grow because of ${nearShortage}. Send the same request again later`,
     )
-  return proposals.submit(command, listener) ? undefined : tooManyInProgress()
+  const reservation = sessionBudget.reserve(command, listener)
+  if (reservation instanceof RefusalError) return reservation
+  if (proposals.submit(command, reservation ?? listener)) return undefined
+  reservation?.release()
+  return tooManyInProgress()
 }
 
 function tooManyInProgress(): RefusalError {

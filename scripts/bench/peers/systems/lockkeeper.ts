@@ -2,13 +2,19 @@ import { LocalCluster } from '../../../../src/cli/local-cluster/local-cluster.js
 import { nodeDriver } from '../server-processes.js'
 import type { Deployment, LockService } from '../system.js'
 
+/** The workload "sessions" looks for the limit of the machine, as it does for the other services. */
+const renewalsPerSecondMax = 3_000_000
+
 export const lockkeeper: LockService = {
   packages: [],
   cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'unary'],
   isReplicated: true,
   start: async (route) =>
     deploymentOf(
-      await LocalCluster.start({ peerAddressSeenBy: (_, __, address) => route(address) }),
+      await LocalCluster.start({
+        renewalsPerSecondMax,
+        peerAddressSeenBy: (_, __, address) => route(address),
+      }),
       nodeDriver('lockkeeper'),
     ),
 }
@@ -20,6 +26,7 @@ export const lockkeeperTls: LockService = {
   async start(route) {
     const cluster = await LocalCluster.start({
       isSecure: true,
+      renewalsPerSecondMax,
       peerAddressSeenBy: (_, __, address) => route(address),
     })
     return deploymentOf(cluster, ['env', `LOCKKEEPER_TLS=${cluster.tls}`, ...nodeDriver('lockkeeper')])

@@ -1,0 +1,83 @@
+import { type Linked, LinkedList } from '../../collections/linked-list.js'
+import type { Command } from '../../machine/commands/command.js'
+import { LOAD_PER_RENEWAL, renewalLoadOf } from '../../machine/sessions/renewal-load.js'
+import { RefusalError } from '../../protocol/refusal.js'
+import { SESSION_BUDGET_SETTING } from '../../protocol/request-limits.js'
+import type { ReplyListener } from '../../replica/proposals/proposals.js'
+import type { Replica } from '../../replica/replica.js'
+
+/** Users with fewer sessions than this share a further part of the budget, so that no other user can lock out an operator. */
+const SPARE = { sessions: 16, part: 1 / 10 } as const
+
+/** The share of a session that is on its way to the log. It passes the reply on, and is released by that. */
+interface SessionReservation extends ReplyListener, Linked<SessionReservation> {
+  release(): void
+}
+
+/**
+ * Limits the renewals per second that the sessions and leases of the whole cluster need, because after a failover one node may
+ * serve them all. Only new ones are refused. A node does not see the openings that other nodes have in flight.
+ */
+export class SessionBudget {
+  readonly #replica: Pick<Replica, 'machine'>
+  readonly #loadMax: number
+  readonly #refusal: RefusalError
+  readonly #reservations = new LinkedList<SessionReservation>()
+  readonly #reservedByUser = new Map<string, number>()
+  #reservedLoad = 0
+
+  constructor(replica: Pick<Replica, 'machine'>, renewalsPerSecondMax: number = Number.POSITIVE_INFINITY) {
+    this.#replica = replica
+    this.#loadMax = renewalsPerSecondMax * LOAD_PER_RENEWAL
+    this.#refusal = new RefusalError(
+      'BUSY',
+      `the sessions and leases of this cluster would need more than ${renewalsPerSecondMax} renewals per second; close some, use longer TTLs, or raise ${SESSION_BUDGET_SETTING}`,
+    )
+  }
+
+  /** Undefined if the command opens nothing that counts. */
+  reserve(command: Command, listener: ReplyListener): SessionReservation | RefusalError | undefined {
+    if (command.op !== 'openSession' && command.op !== 'grantLease') return undefined
+    const { sessions } = this.#replica.machine
+    const isLease = command.op === 'grantLease'
+    if ((isLease ? sessions.withLease(command.lease) : sessions.withKey(command.key)) !== undefined)
+      return undefined
+    // The command of a client that has left may be dropped without a reply.
+    while (this.#reservations.oldest?.isGone) this.#reservations.oldest.release()
+    const user = (isLease ? sessions.get(command.session) : command)?.principal.name ?? ''
+    const count = (sessions.usages.get(user)?.sessions ?? 0) + (this.#reservedByUser.get(user) ?? 0)
+    const loadMax = this.#loadMax * (count < SPARE.sessions ? 1 + SPARE.part : 1)
+    const load = renewalLoadOf({ use: isLease ? 'lease' : 'client', ttlMs: command.ttlMs })
+    if (sessions.renewalLoad + this.#reservedLoad + load > loadMax) return this.#refusal
+    return this.#add(user, load, listener)
+  }
+
+  #add(user: string, load: number, listener: ReplyListener): SessionReservation {
+    const reservation: SessionReservation = {
+      previous: undefined,
+      next: undefined,
+      get isGone() {
+        return listener.isGone
+      },
+      onReply: (reply) => {
+        reservation.release()
+        listener.onReply(reply)
+      },
+      release: () => {
+        if (!this.#reservations.has(reservation)) return
+        this.#reservations.remove(reservation)
+        this.#count(user, load, -1)
+      },
+    }
+    this.#reservations.append(reservation)
+    this.#count(user, load, 1)
+    return reservation
+  }
+
+  #count(user: string, load: number, sign: 1 | -1): void {
+    this.#reservedLoad += sign * load
+    const count = (this.#reservedByUser.get(user) ?? 0) + sign
+    if (count === 0) this.#reservedByUser.delete(user)
+    else this.#reservedByUser.set(user, count)
+  }
+}
