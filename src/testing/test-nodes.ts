@@ -53,8 +53,6 @@ export class TestNodes {
     this.clients = new ClientNetwork({
       ...network,
       fullSocketShare: 0,
-      observer: { sent: ignore, received: ignore },
-      access: { called: () => ignore },
       // The client pauses before it tries the next node. Its request is to complete by itself all the same.
       onRefused: () => this.hasMajority && time.keepRunning(BACKOFF_MS),
       identityOf: () => ANONYMOUS,

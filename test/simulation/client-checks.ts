@@ -2,7 +2,6 @@ import type { ReleaseOutcome } from '../../src/client/primitives/held.js'
 import type { Lock } from '../../src/client/primitives/locks/lock.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import type { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import type { FrameObserver } from '../../src/testing/simulated/client-network.js'
 import type { Process } from '../../src/testing/simulated/process.js'
 import type { SimulatedWorld } from '../../src/testing/simulated/world.js'
 import type { History } from './history.js'
@@ -21,7 +20,7 @@ interface ShownName {
 }
 
 /** Compares what clients were sent, and what they assume, with the log at that moment: P5, P6, P8, P9. */
-export class ClientChecks implements FrameObserver {
+export class ClientChecks {
   readonly counts = { renewedInBatch: 0 }
   readonly #world: SimulatedWorld
   readonly #log: LogModel

@@ -200,7 +200,9 @@ export class Client {
   #countedConnector(thread: Process): Connector {
     const connector = this.#parts.network.connector(thread)
     return {
-      ...connector,
+      attach: connector.attach.bind(connector),
+      watch: connector.watch.bind(connector),
+      close: () => connector.close(),
       call: (address, method, request, timeoutMs) => {
         this.counts.renewedInBackground++
         return connector.call(address, method, request, timeoutMs)

@@ -32,6 +32,7 @@ import { describeApplied, LogModel } from './log-model.js'
 import { describeMachine, MachineChecks } from './machine-checks.js'
 import { NameReader } from './name-reader.js'
 import type { SimulatedNode } from './node.js'
+import { observeCalls } from './observed-calls.js'
 import { Observer } from './observer.js'
 import { type ClusterOperator, startOperators } from './operator.js'
 import { INTEGRITY, type Seams, type SimulationOptions, type SimulationResult } from './options.js'
@@ -114,8 +115,7 @@ export class Simulation {
       random: random.fork(),
       weather: this.#clientWeather,
       fullSocketShare: 0.1,
-      observer: this.#checks,
-      access: this.#access,
+      observe: observeCalls(world, this.#checks, this.#access),
       identityOf: (name) => this.#administrator?.identityOf(name) ?? { ...ANONYMOUS, name },
     })
     this.#peers = new PeerNetwork({

@@ -1,12 +1,7 @@
-import { isDeepStrictEqual } from 'node:util'
-import { RefusedError, UnreachableError } from '../../client/errors.js'
-import type { Problem } from '../../client/ports.js'
 import { ClientConnection } from '../../gateway/admission/client-connection.js'
 import { CoreLink } from '../../gateway/admission/core-link.js'
 import { CallRelay } from '../../gateway/admission/relay.js'
-import type { CallListener, CallOpening, RelayedCall } from '../../gateway/admission/relayed-call.js'
 import { CEILING_BYTES, gatewayLimitsOf, NODE_LIMITS } from '../../protocol/node-limits.js'
-import type { RefusalError } from '../../protocol/refusal.js'
 import type { ClientIdentity } from '../../service/access/client-identity.js'
 import { CallTable } from '../../service/calls/call-table.js'
 import type { PortsStatus } from '../../service/calls/inspection.js'
@@ -29,8 +24,7 @@ export class Serving {
   readonly process: Process
   readonly servedClients: ServedClients
   readonly #relay: CallRelay
-  /** Each client has one. */
-  readonly #connections = new Map<string, ClientConnection>()
+  #accepted = 0
 
   constructor(process: Process, servedClients: ServedClients, randomKey: () => number) {
     const { clock } = process
@@ -59,9 +53,9 @@ export class Serving {
     )
   }
 
-  open(client: string, owner: ClientIdentity, opening: CallOpening, listener: CallListener): RelayedCall {
+  accept(client: string, owner: ClientIdentity): ClientConnection {
     const socket = {
-      key: `${client}:1`,
+      key: `${client}:${++this.#accepted}`,
       address: client,
       owner,
       heldBytes: 0,
@@ -69,23 +63,6 @@ export class Serving {
       release: ignore,
     }
     const terms = { callsMax: NODE_LIMITS.nativeCallsMax, hasLightStreams: true }
-    const known = this.#connections.get(client)
-    const connection = isDeepStrictEqual(known?.socket.owner, owner)
-      ? known!
-      : new ClientConnection(this.#relay, socket, terms)
-    this.#connections.set(client, connection)
-    return connection.open(opening, listener)
+    return new ClientConnection(this.#relay, socket, terms)
   }
-}
-
-/** As the client sees it; undefined: the stream ended without a refusal. */
-export function toProblem(refusal: RefusalError | undefined): Problem {
-  if (refusal === undefined) return new UnreachableError('the node ended the stream')
-  return new RefusedError(refusal.code, refusal.message)
-}
-
-/** Sees unary calls and watches. */
-export interface CallObserver {
-  /** A client calls a node. The result is called with each response, or with the error. */
-  called(principal: ClientIdentity, method: string, request: unknown): (answer: unknown) => void
 }
