@@ -8,15 +8,6 @@ const SAMPLE_MS = 100
 const KIB_PER_MIB = 1024
 const GATEWAY_END = /^(ending the gateway|the gateway has ended)/
 
-/** A time in which the event loop of a node was blocked. */
-interface Stall {
-  /** On the wall clock. */
-  readonly atMs: number
-  readonly ms: number
-  /** The part of `ms` for which the kernel has charged the thread. */
-  readonly ownMs: number
-}
-
 /** The effect of a load on a node. Unless they name the gateway, the figures are those of its core. */
 export interface NodeFigures {
   readonly node: number
