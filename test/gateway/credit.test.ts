@@ -80,7 +80,7 @@ describe('a connection that sends more than the log takes', () => {
     node.diskStalled = true
     for (const _ of [1, 2]) send(200, LARGE)
     await node.clock.pass(20)
-    assert.equal(submit.mock.callCount(), 127, 'so many weigh 2 MiB')
+    assert.equal(submit.mock.callCount(), 127, 'these weigh 2 MiB')
     await until(() => results.length === 400)
     assert.ok(!results.includes('BUSY'))
     await untilCredited()
