@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
@@ -133,6 +133,15 @@ describe('a log in segments', () => {
     await writeFile(path, bytes)
     assert.deepEqual((await load()).entries, run(7, 7, 1))
     await assert.rejects(readFile(path), { code: 'ENOENT' })
+  })
+
+  it('keeps compacted segments at its start until it has made the compaction durable', async () => {
+    const { path, bytes } = (await segmentsIn(directory))[1]!
+    await onLog((log) => log.compact(startAt(3, 1)))
+    await writeFile(path, bytes)
+    await mkdir(join(directory, 'db', 'segment.unfinished'))
+    await assert.rejects(load())
+    assert.deepEqual(await readFile(path), bytes)
   })
 
   it('packs full segments, and gives peers the entries of all segments that were not truncated', async () => {

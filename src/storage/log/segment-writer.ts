@@ -1,3 +1,4 @@
+import { syncDirectory } from '../leveldb/files.js'
 import type { LogRecord } from './log-record.js'
 import { OpenSegment } from './open-segment.js'
 import type { FoundSegment } from './replay.js'
@@ -24,12 +25,17 @@ export class SegmentWriter {
   /**
    * Continues a log in a new segment, and never writes into a file of an earlier process. The last segment is written again.
    * That drops a torn write, and makes a write durable that is only in the page cache because its sync failed or was interrupted.
+   * That write may be a compaction, so the segments that it has outdated are removed only afterwards.
    */
   static async after(found: readonly FoundSegment[]): Promise<SegmentWriter> {
     const needed = found.filter(({ records }) => records.length > 0)
-    for (const { segment, records } of found) if (records.length === 0) await segment.remove()
+    const outdated = found.slice(0, found.indexOf(needed[0]!))
+    for (const { segment, records } of found.slice(outdated.length))
+      if (records.length === 0) await segment.remove()
     for (const each of needed)
       if (each.isSparse || each === needed.at(-1)) await each.segment.pack(each.records)
+    if (outdated.length > 0) await syncDirectory(outdated[0]!.segment.location)
+    for (const { segment } of outdated) await segment.remove()
     const active = await OpenSegment.create(found.at(-1)!.segment.next(), FIRST_BYTES)
     return new SegmentWriter(
       needed.map(({ segment }) => segment),
