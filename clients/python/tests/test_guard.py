@@ -1,5 +1,6 @@
 import asyncio
 import os
+from contextlib import suppress
 from types import SimpleNamespace
 
 import psycopg
@@ -38,7 +39,7 @@ class Row:
 
     def increment(self, connection):
         sql = f"update counters set n = n + 1 where name = '{self.lock.names[0]}'"
-        return connection.execute(sql if isinstance(connection, psycopg.Connection) else sqlalchemy.text(sql))
+        return connection.execute(sql if hasattr(connection, "pgconn") else sqlalchemy.text(sql))
 
     def read(self):
         return self.db.execute("select n from counters where name = %s", self.lock.names).fetchone()[0]
@@ -82,6 +83,29 @@ def test_the_block_cannot_commit_by_itself(connection, row, end):
         row.increment(connection)
         connection.commit()
     assert row.read() == 0
+
+
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_psycopg_cannot_write_after_sql_text_has_ended_the_transaction(row, end):
+    with pytest.raises(psycopg.errors.ReadOnlySqlTransaction), guard.transaction(row.db, row.lock):
+        with suppress(psycopg.Error):
+            row.db.execute(end)
+        row.increment(row.db)
+    assert (row.read(), row.db.autocommit, row.db.read_only) == (0, True, None)
+
+
+def test_psycopg_with_asyncio_cannot_write_after_a_rollback(row):
+    async def test():
+        async with await psycopg.AsyncConnection.connect(URL, autocommit=True) as db:
+            async with guard.async_transaction(db, row.lock):
+                await row.increment(db)
+            with pytest.raises(psycopg.errors.ReadOnlySqlTransaction):
+                async with guard.async_transaction(db, row.lock):
+                    await db.execute("rollback")
+                    await row.increment(db)
+            assert (row.read(), db.autocommit, db.read_only) == (1, True, None)
+
+    asyncio.run(test())
 
 
 def test_refuses_a_connection_that_it_cannot_fence(row):

@@ -16,7 +16,7 @@ from typing import TypeVar
 from .._errors import LockkeeperError, may_have_taken_effect
 from .._input import Duration
 from ._fences import Fenced, Fences, create_table
-from ._libraries import begin, forget_objects, run, run_async, sql_state
+from ._libraries import begin, forget_objects, read_only, read_only_async, run, run_async, sql_state
 
 __all__ = ["Fenced", "async_install", "async_transaction", "install", "transaction"]
 
@@ -52,7 +52,7 @@ def transaction(connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> 
         with begin(connection, is_async=False):
             run(connection, fences.raise_token())
         forget_objects(connection)
-        with begin(connection, is_async=False):
+        with read_only(connection), begin(connection, is_async=False):
             run(connection, fences.before_work())
             yield connection
             run(connection, fences.after_work())
@@ -70,7 +70,7 @@ async def async_transaction(connection: C, lock: Fenced, *, idle_timeout: Durati
         async with begin(connection, is_async=True):
             await run_async(connection, fences.raise_token())
         forget_objects(connection)
-        async with begin(connection, is_async=True):
+        async with read_only_async(connection), begin(connection, is_async=True):
             await run_async(connection, fences.before_work())
             yield connection
             await run_async(connection, fences.after_work())

@@ -78,6 +78,7 @@ class Fences:
         yield from self._check()
 
     def before_work(self) -> Script:
+        yield "set transaction read write"
         yield self._limit_idle
         # PostgreSQL runs the query of a held cursor at the commit, and this query fails.
         # So nothing can commit the transaction until the guard has closed the cursor.

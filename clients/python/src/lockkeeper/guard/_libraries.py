@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import inspect
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Any
 
 from .._errors import InvalidError
@@ -26,6 +27,44 @@ def begin(connection: Any, *, is_async: bool) -> Any:
     ):
         raise InvalidError("the connection is in a transaction; commit it or roll it back before the guard begins")
     return connection.transaction() if is_psycopg else connection.begin()
+
+
+@contextmanager
+def read_only(connection: Any) -> Iterator[None]:
+    """Makes psycopg begin a read-only transaction if a block goes on after it has ended that of the guard.
+
+    These settings are in the client. One in the database's session would reach other clients through a pooler.
+    """
+    if not hasattr(connection, "pgconn"):
+        yield
+        return
+    before = connection.autocommit, connection.read_only
+    try:
+        connection.autocommit, connection.read_only = False, True
+        yield
+    finally:
+        if connection.info.transaction_status.name == "IDLE":
+            connection.autocommit, connection.read_only = before
+        else:
+            connection.close()  # The settings can't be restored.
+
+
+@asynccontextmanager
+async def read_only_async(connection: Any) -> AsyncIterator[None]:
+    if not hasattr(connection, "pgconn"):
+        yield
+        return
+    was_autocommit, was_read_only = connection.autocommit, connection.read_only
+    try:
+        await connection.set_autocommit(False)
+        await connection.set_read_only(True)
+        yield
+    finally:
+        if connection.info.transaction_status.name == "IDLE":
+            await connection.set_autocommit(was_autocommit)
+            await connection.set_read_only(was_read_only)
+        else:
+            await connection.close()
 
 
 def forget_objects(connection: Any) -> None:
