@@ -17,9 +17,9 @@ import (
 )
 
 type command struct {
-	ID, Call, Permits, Capacity                       int
+	ID, Call, Permits, Capacity, Count                int
 	Op, Addresses, Name, Value, Fingerprint, URL, SQL string
-	Also                                              []string
+	Also, Names                                       []string
 	TTLMs, ConnectTimeoutMs, WaitMs                   int
 	Token                                             uint64
 	Shared, Try, Pauses, Fails, AtMostOnce            bool
@@ -95,6 +95,12 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 		close(proceed)
 	case "lock":
 		return keep(c.acquire(ctx))
+	case "lockAny":
+		return c.acquireAny(ctx)
+	case "resize":
+		err = keeper.Resize(ctx, c.Name, c.Capacity)
+	case "unsetCapacity":
+		err = keeper.UnsetCapacity(ctx, c.Name)
 	case "permits":
 		return keep(keeper.Semaphore(c.Name, c.Capacity).Acquire(ctx, c.Permits))
 	case "campaign":
@@ -163,6 +169,16 @@ func (c command) acquire(ctx context.Context) (*lockkeeper.Lock, error) {
 		ctx = limited
 	}
 	return keeper.Lock(ctx, c.Name, options...)
+}
+
+func (c command) acquireAny(ctx context.Context) (any, error) {
+	taken, err := keeper.TryLockAny(ctx, c.Names, c.Count)
+	pairs := [][]any{}
+	for _, lock := range taken {
+		keep(lock, nil)
+		pairs = append(pairs, []any{lock.Names()[0], lock.Token()})
+	}
+	return pairs, err
 }
 
 func keep(lock *lockkeeper.Lock, err error) (any, error) {

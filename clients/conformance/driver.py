@@ -56,6 +56,13 @@ class Driver:
             case "lock":
                 names, timeout = [name, *c.get("also", [])], 0 if c.get("try") else c.get("waitMs", 0) / 1000 or None
                 return self.keep(await self.keeper.lock(names, timeout=timeout, shared=c.get("shared")))
+            case "lockAny":
+                locks = await self.keeper.try_lock_any(c["names"], c["count"])
+                return [[each.names[0], self.keep(each)] for each in locks]
+            case "resize":
+                await self.keeper.resize(name, c["capacity"])
+            case "unsetCapacity":
+                await self.keeper.unset_capacity(name)
             case "permits":
                 return self.keep(await self.keeper.semaphore(name, c["capacity"]).acquire(c["permits"]))
             case "campaign":

@@ -63,6 +63,29 @@ func (k *Keeper) TryLock(ctx context.Context, name string, options ...Option) (*
 	return k.hold(ctx, &wire.AcquireRequest{Names: []string{name}, IfAvailable: true}, options)
 }
 
+// TryLockAny locks the first count of up to 128 names that are free now, each with a Lock of its own. It returns
+// fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter. After an error, none is held.
+func (k *Keeper) TryLockAny(ctx context.Context, names []string, count int, options ...Option) ([]*Lock, error) {
+	const namesMax = 128
+	if min(len(names), count) < 1 || max(len(names), count) > namesMax {
+		return nil, invalid("the count is %d, with %d names; give from 1 to %d of both", count, len(names), namesMax)
+	}
+	var each wire.AcquireRequest
+	for _, apply := range options {
+		if err := apply(&each); err != nil {
+			return nil, err
+		}
+	}
+	if each.Mode != wire.ClaimMode_CLAIM_MODE_UNSPECIFIED || len(each.Names) > 0 {
+		return nil, invalid("TryLockAny takes exclusive locks of one name each; leave out Shared and Also")
+	}
+	ctx, cancel := k.limit(ctx)
+	defer cancel()
+	wanted := &wire.AcquireAnyRequest{Names: slices.Clone(names), Count: uint32(count), Label: each.Label, LockDelayMs: each.LockDelayMs}
+	got := k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_AcquireAny{AcquireAny: wanted}})
+	return got.locks, got.err
+}
+
 func (k *Keeper) hold(ctx context.Context, claim *wire.AcquireRequest, options []Option) (*Lock, error) {
 	for _, apply := range options {
 		if err := apply(claim); err != nil {
@@ -82,6 +105,11 @@ func (k *Keeper) hold(ctx context.Context, claim *wire.AcquireRequest, options [
 }
 
 func (k *Keeper) acquire(ctx context.Context, claim *wire.AcquireRequest) result {
+	return k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Acquire{Acquire: claim}})
+}
+
+// perform withdraws the request if ctx ends before its reply.
+func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest) result {
 	if ctx.Err() != nil {
 		return result{err: ended(ctx)}
 	}
@@ -91,7 +119,7 @@ func (k *Keeper) acquire(ctx context.Context, claim *wire.AcquireRequest) result
 		k.mu.Unlock()
 		return result{err: err}
 	}
-	r := s.submit(&wire.NumberedRequest{Operation: &wire.NumberedRequest_Acquire{Acquire: claim}})
+	r := s.submit(message)
 	r.values = ctx
 	k.mu.Unlock()
 

@@ -24,8 +24,13 @@ type request struct {
 
 type result struct {
 	lock   *Lock
+	locks  []*Lock
 	stored *wire.StoredResult
 	err    error
+}
+
+func (r *request) acquires() bool {
+	return r.message.GetAcquire() != nil || r.message.GetAcquireAny() != nil
 }
 
 func (r *request) resolve(with result) {
@@ -73,7 +78,7 @@ func releaseOf(release *wire.ReleaseRequest) *wire.NumberedRequest {
 func (s *session) submit(message *wire.NumberedRequest) *request {
 	r := &request{message: message, done: make(chan result, 1)}
 	err := context.Cause(s.ctx)
-	if message.GetAcquire() != nil && len(s.slots.pending) >= acquiresMax {
+	if r.acquires() && len(s.slots.pending) >= acquiresMax {
 		err = failure(NotDone, "%w: a keeper may have %d requests in progress; try again later", ErrLimit, acquiresMax)
 	}
 	s.slots.take(r)
@@ -134,18 +139,32 @@ func (s *session) settle(reply *wire.NumberedReply, refusal error) {
 	case r.message.GetCancel() != nil && reply.GetCancel() == nil: // It answers the withdrawn acquire.
 	case reply.GetAcquire() != nil:
 		s.slots.give(reply.Slot)
-		r.resolve(s.granted(r, reply.GetAcquire()))
+		r.resolve(s.granted(r, r.message.GetAcquire().Names, reply.GetAcquire()))
+	case reply.GetAcquireAny() != nil:
+		s.slots.give(reply.Slot)
+		r.resolve(result{locks: s.grantedAny(r, reply.GetAcquireAny())})
 	default:
 		s.slots.give(reply.Slot)
 		r.resolve(result{err: refusal})
 	}
 }
 
-func (s *session) granted(r *request, grant *wire.AcquireResponse) result {
+// grantedAny leaves out the locks that were lost before the reply arrived.
+func (s *session) grantedAny(r *request, reply *wire.AcquireAnyResponse) (locks []*Lock) {
+	for _, grant := range reply.Grants {
+		name := r.message.GetAcquireAny().Names[grant.Index]
+		if got := s.granted(r, []string{name}, &wire.AcquireResponse{Token: grant.Token}); got.err == nil {
+			locks = append(locks, got.lock)
+		}
+	}
+	return locks
+}
+
+func (s *session) granted(r *request, names []string, grant *wire.AcquireResponse) result {
 	if grant.StoredResult != nil {
 		return result{stored: grant.StoredResult}
 	}
-	lock := &Lock{session: s, names: r.message.GetAcquire().Names, token: grant.Token, permits: grant.PermitNumbers}
+	lock := &Lock{session: s, names: names, token: grant.Token, permits: grant.PermitNumbers}
 	lock.ctx, lock.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
 	s.locks[lock.token] = lock
 	for _, loss := range s.losses {

@@ -2,6 +2,7 @@ package lockkeeper
 
 import (
 	"context"
+	"errors"
 
 	"lockkeeper/internal/wire"
 )
@@ -13,9 +14,34 @@ type Semaphore struct {
 	capacity int
 }
 
-// Semaphore returns the semaphore of this name. All its users must give the same capacity.
+// Semaphore returns the semaphore of this name. All its users must give the same capacity, unless it was resized.
 func (k *Keeper) Semaphore(name string, capacity int) *Semaphore {
 	return &Semaphore{k, name, capacity}
+}
+
+// Resize sets the capacity of a semaphore, which may be in use. From now on it replaces the capacity that
+// programs give. Holders keep their permits. It needs the permission force.
+func (k *Keeper) Resize(ctx context.Context, name string, capacity int) error {
+	if capacity < 1 || capacity > 65_536 {
+		return invalid("the capacity is %d; give from 1 to 65,536", capacity)
+	}
+	return k.resize(ctx, &wire.ResizeRequest{Name: name, Capacity: uint32(capacity)})
+}
+
+// UnsetCapacity undoes [Keeper.Resize]. It returns [ErrConflict] while the resized semaphore has holders or waiters.
+func (k *Keeper) UnsetCapacity(ctx context.Context, name string) error {
+	return k.resize(ctx, &wire.ResizeRequest{Name: name, Unset: true})
+}
+
+func (k *Keeper) resize(ctx context.Context, resize *wire.ResizeRequest) error {
+	ctx, cancel := k.limit(ctx)
+	defer cancel()
+	err := k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Resize{Resize: resize}}).err
+	// Only a refusal proves that the cluster has not performed it.
+	if err == nil || (codeOf(err) != "" && !errors.Is(err, ctx.Err())) {
+		return err
+	}
+	return &Error{Outcome: Unknown, Err: err}
 }
 
 // Acquire waits for n permits, as [Keeper.Lock] waits for a lock.

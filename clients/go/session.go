@@ -215,7 +215,7 @@ func (s *session) close() {
 		}
 	}
 	for _, r := range s.slots.pending {
-		if r.message.GetAcquire() != nil {
+		if r.acquires() {
 			s.withdraw(r, closed)
 		}
 	}

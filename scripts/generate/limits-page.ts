@@ -14,7 +14,10 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
   ['claims, held and waiting', LIMITS.claimsMax],
   ['claims of one session', LIMITS.claimsPerSessionMax],
   ['claims on one name', LIMITS.claimsPerNameMax],
-  ['cooldowns and suspensions, together (at feature level 1, with stored results)', LIMITS.nameAttributesMax],
+  [
+    'cooldowns, suspensions and resized semaphores, together (at feature level 1, with stored results)',
+    LIMITS.nameAttributesMax,
+  ],
   [
     'bytes of the data of claims (two for each character unless the text is Latin-1; at feature level 1, with stored results)',
     LIMITS.dataHeapBytesMax,

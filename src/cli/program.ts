@@ -21,6 +21,7 @@ import { addMembers } from './commands/members.js'
 import { addMigrate } from './commands/migrate.js'
 import { addOnce } from './commands/once.js'
 import { addRequestRelease } from './commands/request-release.js'
+import { addResize } from './commands/resize.js'
 import { addRestore } from './commands/restore.js'
 import { addResults } from './commands/results.js'
 import { addResume } from './commands/resume.js'
@@ -51,7 +52,14 @@ const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>
   'Run a node:': [addServe, addConfig, addHealth, addDev, addSale],
   'Run commands under a lock:': [addLock, addElect, addOnce, addGroup],
   'Inspect locks and nodes:': [addTop, addLocks, addShow, addWhy, addWatch, addSessions, addStatus, addDebug],
-  'Intervene in locks:': [addRequestRelease, addForceRelease, addEndSession, addSuspend, addResume],
+  'Intervene in locks:': [
+    addRequestRelease,
+    addForceRelease,
+    addEndSession,
+    addSuspend,
+    addResume,
+    addResize,
+  ],
   'Administer the cluster:': [
     addMembers,
     addTransfer,

@@ -69,6 +69,7 @@ export type { Held, LockState, ReleaseOptions, ReleaseOutcome } from './primitiv
 export type { ExportedLock, ExportOptions } from './primitives/locks/exported-lock.js'
 export type { HolderOptions, InterventionOptions, SuspendOptions } from './primitives/locks/interventions.js'
 export type { Lock, LockOptions, UpgradeOptions, WaitingLockOptions } from './primitives/locks/lock.js'
+export type { LockAnyOptions } from './primitives/locks/lock-any.js'
 export type { Mutex, MutexKey } from './primitives/locks/mutex.js'
 export type { PermitOptions, Permits, Semaphore, SemaphoreOptions } from './primitives/locks/semaphore.js'
 export type { Jsonified } from './primitives/once/jsonified.js'

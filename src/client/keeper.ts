@@ -5,7 +5,7 @@ import { assertKnown } from './known-options.js'
 import { CloseSignals } from './lifecycle/close-signals.js'
 import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
-import { type AcquireOutcome, acquire, heldOf } from './primitives/acquire.js'
+import { type AcquireOutcome, acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
 import { Election } from './primitives/elections/election.js'
 import { Barrier } from './primitives/groups/barrier.js'
 import { CountDown } from './primitives/groups/count-down.js'
@@ -17,6 +17,7 @@ import {
   type HolderOptions,
   type InterventionOptions,
   requestRelease,
+  resize,
   resume,
   type SuspendOptions,
   suspend,
@@ -31,6 +32,7 @@ import {
   type WaitingLockOptions,
   waitForLock,
 } from './primitives/locks/lock.js'
+import { type LockAnyOptions, toAnyRequest } from './primitives/locks/lock-any.js'
 import { Mutex } from './primitives/locks/mutex.js'
 import { Semaphore, type SemaphoreOptions } from './primitives/locks/semaphore.js'
 import type { Jsonified } from './primitives/once/jsonified.js'
@@ -174,6 +176,18 @@ export class Keeper implements AsyncDisposable {
   }
 
   /**
+   * Locks the first `count` of up to 128 names that are free now, each with its own handle and token. Resolves with fewer, or none, if
+   * fewer are free. It never waits in a queue, and passes no waiter. Rejects as `tryLock()` does, and then holds none of them.
+   */
+  async tryLockAny(names: readonly string[], options: LockAnyOptions = {}): Promise<Lock[]> {
+    const request = { ...toAnyRequest(names, options), traceParent: this.#settings.traceParent?.() ?? '' }
+    const session = this.#currentSession()
+    const send: SendClaim<Lock[]> = (handlers, limit) =>
+      session.acquireAny(HeldLock, request, handlers, limit)
+    return heldOf(await this.#observed(request.names, awaitGrant(session, send, request, options)))!
+  }
+
+  /**
    * Runs `work` while holding the lock, and releases it. Rejects as `lock()` does (`notDone`), or with what `work` throws (`unknown`).
    * If `work` has returned, but the lock was lost before its release was confirmed, it rejects with a `LockLostError` whose `outcome` is
    * `done`, with the `result`: part of the work may then have run next to another holder's.
@@ -216,6 +230,19 @@ export class Keeper implements AsyncDisposable {
   /** A limited number of holders at a time, each with permit numbers of its own. */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {
     return new Semaphore(this.#context, name, options)
+  }
+
+  /**
+   * Sets the capacity of a semaphore, which may be in use. From now on it replaces the capacity that programs give. Holders keep their
+   * permits. Needs the permission `force`.
+   */
+  resize(name: string, capacity: number): Promise<void> {
+    return resize(this.#context, name, capacity, false)
+  }
+
+  /** Undoes `resize()`. Rejects with a `RefusedError` `CONFLICT` while the resized semaphore has holders or waiters. */
+  unsetCapacity(name: string): Promise<void> {
+    return resize(this.#context, name, 0, true)
   }
 
   /** One leader at a time, which everybody can look up. */
@@ -364,7 +391,7 @@ export class Keeper implements AsyncDisposable {
   }
 
   /** The same promise. The listeners are called before its result is known to the caller. */
-  #observed<H extends Held>(
+  #observed<H extends Held | Held[]>(
     names: readonly string[],
     acquiring: Promise<AcquireOutcome<H>>,
   ): Promise<AcquireOutcome<H>> {
@@ -379,11 +406,15 @@ export class Keeper implements AsyncDisposable {
       })
     const report = (held: Held | undefined, error: unknown): void => {
       search?.cancel()
-      const event = { names, waitedMs: clock.nowMs() - beganMs, held, error, blockedBy }
+      const event = { names: held?.names ?? names, waitedMs: clock.nowMs() - beganMs, held, error, blockedBy }
       for (const listener of this.#acquireListeners) callSafely(() => listener(event))
     }
     acquiring.then(
-      (outcome) => report(outcome.kind === 'held' ? outcome.held : undefined, undefined),
+      (outcome) => {
+        const granted: Held | Held[] = outcome.kind === 'held' ? outcome.held : []
+        const [first, ...others] = Array.isArray(granted) ? granted : [granted]
+        for (const held of [first, ...others]) report(held, undefined)
+      },
       (error: unknown) => report(undefined, error),
     )
     return acquiring

@@ -37,6 +37,12 @@ export class Digest {
         this.#mix(reply.token)
         for (const permitNumber of reply.permitNumbers ?? []) this.#mix(permitNumber)
         break
+      case 'grantedAny':
+        for (const { index, token } of reply.grants) {
+          this.#lanes(index)
+          this.#mix(token)
+        }
+        break
       case 'storedResult':
         this.#mix(reply.token)
         this.#text(reply.data)

@@ -25,6 +25,9 @@ export const BYTES = {
   /** The bytes of the reply to a swap in a slot, and of each of its steps. */
   swapReply: 400,
   swapStep: 16,
+  /** The bytes of the reply to `acquireAny` in a slot, and of each of its grants. */
+  anyReply: 50,
+  anyGrant: 64,
   /** Of a claim on a semaphore. */
   semaphore: 640,
   /** For each permit of a claim, and of a grant that a slot stores: the grant may keep the numbers after the release. */
@@ -92,6 +95,7 @@ const SHARED_MESSAGE_MAX = 140
 
 export function slotBytes({ reply }: { readonly reply: CommandReply }): number {
   if (reply.kind === 'granted') return BYTES.slot + (reply.permitNumbers?.length ?? 0) * BYTES.permit
+  if (reply.kind === 'grantedAny') return BYTES.slot + BYTES.anyReply + reply.grants.length * BYTES.anyGrant
   if (reply.kind === 'swapped') return BYTES.slot + BYTES.swapReply + reply.tokens.length * BYTES.swapStep
   const hasOwnMessage = reply.kind === 'refused' && reply.message.length > SHARED_MESSAGE_MAX
   return hasOwnMessage ? BYTES.slot + textBytes(reply.message) : BYTES.slot
@@ -124,6 +128,8 @@ export function lossBytes(losses: readonly Notice[]): number {
 export function nameAttributeBytes(attribute: NameAttribute): number {
   const bytes = BYTES.nameAttribute + textBytes(attribute.name)
   switch (attribute.kind) {
+    case 'capacity':
+      return bytes
     case 'cooldown':
       return bytes + textBytes(attribute.user)
     case 'suspension':

@@ -7,11 +7,13 @@
 import { clearGroup, clearNames, hasLeftoverFirst, waitsOnlyForBacklog } from './backlog/leftovers.js'
 import { expireHeads } from './backlog/level-1.js'
 import { claimsAt } from './backlog/tasks.js'
+import { acquireAny } from './claims/acquire-any.js'
 import { type ClaimLifecycle, upgradeOf } from './claims/claim-lifecycle.js'
 import { grantOf, isBeforeAll } from './claims/claims.js'
 import { findDeadlock, looksAt } from './claims/deadlock.js'
 import { isGrantable, useOf } from './claims/grant-rule.js'
 import type { InterventionHandler } from './claims/intervention-handler.js'
+import { resize } from './claims/resize.js'
 import type {
   Acquire,
   Cancel,
@@ -89,6 +91,8 @@ export class Requests {
    */
   #couldHaveCaused(request: Request, reply: CommandReply): boolean {
     if (reply.kind === 'granted') return (reply.permitNumbers?.length ?? 0) <= permitsOf(request)
+    if (reply.kind === 'grantedAny')
+      return request.op === 'acquireAny' && reply.grants.length <= request.names.length
     if (reply.kind !== 'queued') return true
     if (request.op !== 'acquire') return false
     const { names, data } = this.#lifecycle.claims.get(reply.claim)!
@@ -116,12 +120,15 @@ export class Requests {
         const denied = rules.check(principal, 'acquire', names)
         return denied ?? (options.steal ? rules.check(principal, 'force', names) : undefined)
       }
+      case 'acquireAny':
+        return rules.check(principal, 'acquire', request.names)
       case 'update':
       case 'downgrade':
         return rules.check(principal, 'acquire', this.#namesHeld(session, request.token))
       case 'forceRelease':
       case 'suspend':
       case 'resume':
+      case 'resize':
         return rules.check(principal, 'force', [request.name])
       case 'requestRelease':
         return rules.check(principal, 'release-others', [request.name])
@@ -152,6 +159,10 @@ export class Requests {
         return refusals.UNSUPPORTED
       case 'acquire':
         return this.#acquire(session, request)
+      case 'acquireAny':
+        return acquireAny(this.#lifecycle, session, request)
+      case 'resize':
+        return resize(this.#lifecycle, request)
       case 'release':
         return this.#release(session, request)
       case 'update':
@@ -247,11 +258,7 @@ export class Requests {
     const { names: max } = this.#quotaOf(session)
     const isMore = max > 0 && options.upgradeToken === 0
     if (!isMore || session.usage.names + names.length <= max) return undefined
-    return refusals.limitReached(
-      'names of this user',
-      max,
-      'release some, or wait until its cooldowns and stored results end',
-    )
+    return refusals.tooManyNames(max)
   }
 
   #checkResultRoom({ options }: Acquire): Refused | undefined {
@@ -395,10 +402,15 @@ export class Requests {
       if (slot !== undefined && this.#isBusy(slot, command)) return refusals.SLOT_BUSY
       this.#remember(session, command, 0, refusals.CANCELLED)
     } else if (command.seq === slot.seq && CANCELLABLE.has(slot.reply.kind)) {
-      if (slot.reply.kind === 'queued' || slot.reply.kind === 'granted') this.#undoAcquire(slot.reply.claim)
+      for (const id of this.#claimsIn(slot.reply)) this.#undoAcquire(id)
       this.#lifecycle.sessions.setReply(slot, refusals.CANCELLED)
     }
     return CANCELLED
+  }
+
+  #claimsIn(reply: CommandReply): readonly number[] {
+    if (reply.kind !== 'grantedAny') return 'claim' in reply ? [reply.claim] : []
+    return reply.grants.flatMap(({ token }) => this.#lifecycle.claims.withToken(token)?.id ?? [])
   }
 
   /** The claim may have been granted, and released by a request in another slot. */
@@ -432,7 +444,12 @@ function isOnAll(queues: ReadonlySet<Queue | undefined>, { places }: Claim): boo
   return places.filter(({ queue }) => queues.has(queue)).length === queues.size
 }
 
-const CANCELLABLE: ReadonlySet<CommandReply['kind']> = new Set(['queued', 'granted', 'storedResult'] as const)
+const CANCELLABLE: ReadonlySet<CommandReply['kind']> = new Set([
+  'queued',
+  'granted',
+  'grantedAny',
+  'storedResult',
+] as const)
 
 function permitsOf(request: Request): number {
   return request.op === 'acquire' && request.mode.kind === 'permits' ? request.mode.permits : 0

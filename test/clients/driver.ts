@@ -37,6 +37,9 @@ export interface DriverCommands {
   cancel(c: { call: number }): unknown
   proceed(c: object): unknown
   lock(c: { name: string; also?: string[]; shared?: boolean; try?: boolean; waitMs?: number }): number
+  lockAny(c: { names: string[]; count: number }): [name: string, token: number][]
+  resize(c: { name: string; capacity: number }): unknown
+  unsetCapacity(c: { name: string }): unknown
   permits(c: { name: string; permits: number; capacity: number }): number
   campaign(c: { name: string; value: string }): number
   join(c: { name: string; value: string }): number

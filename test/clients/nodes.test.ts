@@ -7,6 +7,22 @@ import { CounterDatabase } from './counters.js'
 import { type ClientDriver, connectAll, STEP_MS_MAX } from './driver.js'
 import { NO_TOOLS } from './tools.js'
 
+/** A request that took effect twice would leave a name taken, and a lost resize would refuse the permits. */
+async function takeFreeAndResize(client: ClientDriver, held: string, capacity: number): Promise<void> {
+  const free = ['a', 'b', 'c'].map((each) => `${held}/${each}`)
+  const name = `${held}/pool`
+  const [locks] = await Promise.all([
+    client.call('lockAny', { names: [held, ...free], count: 2 }),
+    client.call('resize', { name, capacity }),
+  ])
+  assert.deepEqual(
+    locks.map(([each]) => each),
+    free.slice(0, 2),
+  )
+  locks.push([name, await client.call('permits', { name, permits: capacity, capacity: 2 })])
+  await Promise.all(locks.map(([, token]) => client.call('release', { token })))
+}
+
 describe('all clients keep their locks and increment one guarded row', {
   skip: NO_TOOLS || NO_POSTGRES,
 }, () => {
@@ -36,6 +52,7 @@ describe('all clients keep their locks and increment one guarded row', {
       for (; !isOver; counts[k]!++) {
         const token = await client.call('campaign', { name, value: 'writer' })
         await client.call('increment', { ...row, token })
+        await takeFreeAndResize(client, `${name}/${k}`, 1 + (counts[k]! % 2))
         assert.equal(await client.call('release', { token }), 'released')
       }
     }

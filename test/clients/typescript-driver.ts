@@ -76,6 +76,10 @@ const commands: {
     keeper
       .lock([name, ...also], { mode: shared ? 'shared' : 'exclusive', ifAvailable, signal, ...wait })
       .then(keep),
+  lockAny: async ({ names, count }, signal) =>
+    (await keeper.tryLockAny(names, { count, signal })).map((lock) => [lock.name, keep(lock)]),
+  resize: ({ name, capacity }) => keeper.resize(name, capacity),
+  unsetCapacity: ({ name }) => keeper.unsetCapacity(name),
   permits: ({ name, capacity, permits }) =>
     keeper.semaphore(name, { capacity }).acquire({ permits }).then(keep),
   campaign: ({ name, value }) => keeper.election(name).campaign(value).then(keep),

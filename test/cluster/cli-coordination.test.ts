@@ -61,6 +61,35 @@ describe('the command line', { timeout: 120_000 }, () => {
     }
   })
 
+  it('lock --or takes whichever locks are free, and stops its command when one is lost', async () => {
+    await using _ = await keeper.lock('gpu/0')
+    const any = ['lock', 'gpu/0', '--or', 'gpu/1', '--or', 'gpu/2']
+    await using both = start(
+      ...any,
+      '--count',
+      '3',
+      ...SH,
+      'echo $LOCKKEEPER_NAMES $LOCKKEEPER_TOKENS; sleep 600',
+    )
+    const { text } = await both.line(/^gpu/)
+    const tokenOf = async (name: string) => (await keeper.get(name)).holders[0]!.token
+    assert.equal(text, `gpu/1 gpu/2 ${await tokenOf('gpu/1')} ${await tokenOf('gpu/2')}`)
+    assert.equal((await run(...any, '--', 'true')).code, EXIT.tempFail)
+    await keeper.forceRelease('gpu/2')
+    assert.equal((await both.ended()).code, EXIT.lost)
+    assert.equal((await run(...any, ...SH, 'echo $LOCKKEEPER_NAMES')).stdout, 'gpu/1\n')
+    assert.match((await run(...any, '--wait', '1s', '--', 'true')).stderr, /--or never waits/)
+    assert.match((await run('lock', 'gpu/0', '--count', '2', '--', 'true')).stderr, /--count needs --or/)
+  })
+
+  it('resize changes the capacity of a semaphore that is in use', async () => {
+    await using _ = await keeper.semaphore('renderers', { capacity: 1 }).acquire()
+    assert.equal((await run('resize', 'renderers', '2')).stdout, '"renderers" now has 2 permits.\n')
+    assert.match((await run('show', 'renderers')).stdout, /^Resized to 2 permits\.$/m)
+    assert.equal((await run('resize', 'renderers', '--unset')).code, EXIT.conflict)
+    assert.equal((await run('resize', 'renderers')).code, EXIT.usage)
+  })
+
   it('lock --and acquires all locks or none', async () => {
     await using other = await keeper.lock('b/2')
     const args = ['lock', 'a/1', '--and', 'b/2', '--wait', '0', ...SH, 'echo "$LOCKKEEPER_NAMES"'] as const

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ContractClient } from '../../scripts/attack/clients/contract-client.js'
 import type { Endpoint } from '../../scripts/attack/clients/endpoint.js'
 import type { CallFailure, GrantedLock, LockClient } from '../../scripts/attack/clients/lock-client.js'
 import {
@@ -115,6 +116,21 @@ async function release(holding: GrantedLock, name: string): Promise<void> {
   assert.equal(await claimsOn(name), 0)
 }
 
+/** Redis and etcd have no such calls, so a native client makes them next to their keys. */
+async function sessionOf({ protocol, client }: Cell, t: TestContext) {
+  const own = client instanceof ContractClient ? (protocol as typeof NATIVE) : NATIVE
+  const caller = clientOf(t, own)
+  const { session } = await caller.call('openSession', { ttlMs: 300_000 })
+  const survivor = clientOf(t, own, { address: own.addressesIn(network.cluster)[node % 3]! })
+  return { caller, survivor, session }
+}
+
+async function killNode(t: TestContext): Promise<void> {
+  const killed = network.cluster.node(node)
+  t.after(() => killed.start())
+  await killed.kill()
+}
+
 /** Opens watches until a new connection gets not even one. */
 async function fillNode(t: TestContext): Promise<void> {
   for (let accepted = 1_000, connections = 0; accepted > 0; connections++) {
@@ -206,6 +222,53 @@ describe('through every protocol', () => {
       await eventually('the waiter is gone', WITHIN_MS, async () => (await claimsOn(name)) === 1 || undefined)
       await holder.release()
       assert.equal(await claimsOn(name), 0)
+    },
+  })
+
+  scenario('taking whichever is free skips held names, and is not done twice when its node is killed', {
+    prepare: async (cell, t) => {
+      const { caller, survivor, session } = await sessionOf(cell, t)
+      const names = ['', '-a', '-b', '-c'].map((suffix) => cell.name + suffix)
+      await hold(cell)
+      const request = { session, seq: 1, names, count: 2 }
+      const { grants } = await caller.call('acquireAny', request)
+      return { survivor, request, grants }
+    },
+    trouble: killNode,
+    check: async ({ survivor, request, grants }) => {
+      assert.deepEqual(await survivor.call('acquireAny', request), { grants })
+      assert.deepEqual(
+        grants.map(({ index }) => index),
+        [1, 2],
+      )
+      const forbidden = { ...request, seq: 2, names: [...request.names, 'invoices/1'] }
+      assert.match(await outcomeOf(survivor.call('acquireAny', forbidden)), /^PERMISSION_DENIED/)
+      assert.deepEqual(await Promise.all(request.names.map(claimsOn)), [1, 1, 1, 0])
+    },
+  })
+
+  scenario('a resize needs its permission, leaves locks alone, and admits a waiter after a node is killed', {
+    prepare: async (cell, t) => {
+      const { caller, survivor, session } = await sessionOf(cell, t)
+      const request = { session, seq: 1, name: `${cell.name}-pool`, capacity: 2 }
+      const pool = root.semaphore(request.name, { capacity: 1 })
+      await Promise.all([hold(cell), pool.acquire()])
+      assert.match(await outcomeOf(caller.call('resize', request)), /^PERMISSION_DENIED/)
+      return { survivor, request, waiting: pool.acquire() }
+    },
+    trouble: async (t) => {
+      await setRole(...ALLOWED, '--allow', 'force:orders/')
+      await killNode(t)
+      t.after(() => setRole(...ALLOWED))
+    },
+    check: async ({ survivor, request, waiting }, { name }) => {
+      assert.match(
+        await outcomeOf(survivor.call('resize', { ...request, seq: 2, name })),
+        /^CONFLICT.*as a lock/,
+      )
+      await survivor.call('resize', { ...request, seq: 3 })
+      assert.deepEqual((await waiting).permitNumbers, [1])
+      assert.equal(await claimsOn(name), 1)
     },
   })
 

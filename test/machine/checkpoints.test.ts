@@ -10,6 +10,7 @@ import { effort } from '../soak.js'
 import { acquire, CheckedMachine, machineWith, options, release } from './commands.js'
 import { crowdedEntriesWith } from './crowded-stories.js'
 import { keyEntriesWith } from './key-stories.js'
+import { poolEntriesWith } from './pool-stories.js'
 import { portrait } from './portrait.js'
 import { entriesWith } from './stories.js'
 import { appliedInWords } from './twin-words.js'
@@ -44,7 +45,12 @@ function checkpoint(machine: Machine): readonly RecordChange[] {
 }
 
 const storiesWith = (workMax: number) =>
-  fc.oneof(entriesWith(workMax), crowdedEntriesWith(workMax), keyEntriesWith(workMax))
+  fc.oneof(
+    entriesWith(workMax),
+    crowdedEntriesWith(workMax),
+    keyEntriesWith(workMax),
+    poolEntriesWith(workMax),
+  )
 
 /** What one entry does of what nobody asked for in it: all, or so little that much is left to the next. */
 for (const workMax of [LIMITS.workMax, 1, 3])

@@ -2,12 +2,14 @@ import { isDeepStrictEqual } from 'node:util'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type {
   Acquire,
+  AcquireAny,
   AcquireOptions,
   Cancel,
   Command,
   CommandReply,
   GrantedReply,
   Release,
+  Resize,
 } from '../../src/machine/commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import { checkMachine } from '../../src/machine/inspection/invariants.js'
@@ -56,6 +58,25 @@ export function acquire(session: number, rest: Partial<Omit<Acquire, 'op'>> = {}
     data: '',
     options: DEFAULT_ACQUIRE_OPTIONS,
     ...rest,
+  }
+}
+
+export function acquireAny(session: number, names: readonly string[], count: number, seq = 1): AcquireAny {
+  const each = { label: '', owner: '', lockDelayMs: 0, minHoldMs: 0, traceParent: '' }
+  return { op: 'acquireAny', session, key: 100 + session, slot: 0, seq, names, count, ...each }
+}
+
+/** In slot 2. Without a capacity, it unsets it. */
+export function resize(session: number, name: string, capacity: number | undefined, seq = 1): Resize {
+  return {
+    op: 'resize',
+    session,
+    key: 100 + session,
+    slot: 2,
+    seq,
+    name,
+    capacity,
+    unset: capacity === undefined,
   }
 }
 

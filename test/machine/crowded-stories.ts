@@ -21,7 +21,7 @@ import {
 import type { Twin } from './twin.js'
 
 /** One session asks for the same several times; then, mostly, these claims end at once, and other commands follow. */
-const crowdedStep = fc
+export const crowdedStep = fc
   .record({
     afterMs: fc.constantFrom(0, 1, 20, 100),
     session: fc.nat(SESSIONS - 1),

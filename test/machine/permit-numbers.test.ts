@@ -12,14 +12,14 @@ const turn = fc.record({ count: fc.integer({ min: 1, max: 100 }), which: fc.nat(
 describe('the permit numbers of a semaphore', () => {
   it('are the lowest free ones, whatever was taken and returned before', () => {
     const property = fc.property(fc.array(turn, { maxLength: 60 }), (turns) => {
-      const permitNumbers = new PermitNumbers(CAPACITY)
+      const permitNumbers = new PermitNumbers()
       const held: (readonly number[])[] = []
       for (const { count, which } of turns) {
         const taken = new Set(held.flat())
         const free = Array.from({ length: CAPACITY }, (_, permitNumber) => permitNumber).filter(
           (permitNumber) => !taken.has(permitNumber),
         )
-        assert.equal(permitNumbers.free, free.length)
+        assert.equal(permitNumbers.taken, taken.size)
         assert.equal(permitNumbers.isUnused, held.length === 0)
         if (count <= free.length && which % 3 > 0) {
           const got = permitNumbers.take(count)
@@ -27,10 +27,10 @@ describe('the permit numbers of a semaphore', () => {
           held.push(got)
         } else if (held.length > 0) permitNumbers.giveBack(held.splice(which % held.length, 1)[0]!)
       }
-      const restored = new PermitNumbers(CAPACITY)
+      const restored = new PermitNumbers()
       for (const several of held) restored.occupy(several)
-      assert.equal(restored.free, permitNumbers.free)
-      assert.deepEqual(restored.take(restored.free), permitNumbers.take(permitNumbers.free))
+      assert.equal(restored.taken, permitNumbers.taken)
+      assert.deepEqual(restored.take(CAPACITY), permitNumbers.take(CAPACITY))
     })
     fc.assert(property, { numRuns: effort(100, 500) })
   })
@@ -41,7 +41,7 @@ describe('the permit numbers of a semaphore', () => {
       const isKept = (permitNumber: number): boolean => (permitNumber + 1) % (capacity / permits) === 0
       const before = heapBytes()
       const semaphores = Array.from({ length: 200 }, () => {
-        const permitNumbers = new PermitNumbers(capacity)
+        const permitNumbers = new PermitNumbers()
         permitNumbers.giveBack(permitNumbers.take(capacity).filter((each) => !isKept(each)))
         return permitNumbers
       })

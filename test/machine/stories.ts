@@ -36,7 +36,7 @@ interface Requester {
   readonly turn: 'next' | 'same' | 'stale' | 'ahead'
 }
 
-const requester: fc.Arbitrary<Requester> = fc.record({
+export const requester: fc.Arbitrary<Requester> = fc.record({
   session: fc.nat(SESSIONS - 1),
   who: fc.integer({ min: 0, max: 39 }).map((n) => (n === 0 ? 'a stranger' : n === 1 ? 'the past' : 'itself')),
   slot: fc.nat(SLOTS - 1),
@@ -83,7 +83,7 @@ const names = fc.oneof(
   { weight: 3, arbitrary: fc.constantFrom(...LOCKS).map((name) => [name]) },
   { weight: 2, arbitrary: fc.uniqueArray(fc.constantFrom(...LOCKS), { minLength: 2, maxLength: 3 }) },
 )
-const rests = fc.record({
+export const rests = fc.record({
   lockDelayMs: fc.constantFrom(0, 0, 0, 50, 200),
   minHoldMs: fc.constantFrom(0, 0, 0, 60, 250),
 })

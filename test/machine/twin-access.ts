@@ -27,6 +27,7 @@ export function verbsFor(command: Command): PolicyVerb[] {
   switch (command.op) {
     case 'acquire':
       return command.options.steal ? ['acquire', 'force'] : ['acquire']
+    case 'acquireAny':
     case 'update':
     case 'downgrade':
       return ['acquire']
@@ -39,6 +40,7 @@ export function verbsFor(command: Command): PolicyVerb[] {
     case 'forceRelease':
     case 'suspend':
     case 'resume':
+    case 'resize':
       return ['force']
     default:
       return []

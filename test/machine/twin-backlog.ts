@@ -220,6 +220,10 @@ export class TwinBacklog extends TwinSessions {
     }
   }
 
+  hasLeftoverFirst(name: string): boolean {
+    return [this.holders(name)[0], this.waiters(name)[0]].some((claim) => claim && this.isOver(claim))
+  }
+
   isStealFirst(name: string): boolean {
     return this.waiters(name)[0]?.options.steal === true
   }

@@ -3,6 +3,7 @@ import type {
   Acquire,
   ForceRelease,
   RequestRelease,
+  Resize,
   Resume,
   Suspend,
 } from '../../src/machine/commands/command.js'
@@ -50,6 +51,22 @@ export class TwinInterventions extends TwinBacklog {
     this.saw('resumed')
     this.end(suspension)
     this.intervene('resume', name, 0, session, note)
+    return 'done 1'
+  }
+
+  resize({ name, capacity }: Resize): string {
+    const claims = [...this.holders(name), ...this.waiters(name)]
+    const known = this.found(name, 'capacity')
+    const isConflict =
+      capacity === undefined
+        ? known !== undefined && claims.some(({ kind }) => kind === 'permits')
+        : claims.some(({ kind }) => kind !== 'permits') || this.found(name, 'storedResult') !== undefined
+    if (isConflict) return this.hasLeftoverFirst(name) ? 'BUSY' : 'CONFLICT'
+    if (capacity !== undefined) {
+      this.keep({ ...NOTHING, kind: 'capacity', name, until: Infinity, permits: capacity })
+      for (const claim of claims) claim.of = capacity
+      this.stir([name])
+    } else if (known !== undefined) this.end(known)
     return 'done 1'
   }
 

@@ -86,7 +86,7 @@ export class TwinKeys extends TwinInterventions {
     if (claim !== undefined && !this.hasEnded(claim)) return claim.keyed!.modRevision
     if (key !== '') return 0
     const claims = [...this.holders(name), ...this.waiters(name)]
-    const hasAttribute = this.nameAttributes.some((each) => each.name === name && each.until > this.at)
+    const hasAttribute = this.obstacles(name).some((each) => each.until > this.at)
     return this.live(claims).length > 0 || claims.length > 64 || hasAttribute ? 1 : 0
   }
 
@@ -156,8 +156,7 @@ export class TwinKeys extends TwinInterventions {
 
   refusalOfNewKey({ name, key }: KeyStep): string | undefined {
     const firsts = [...this.holders(name).slice(0, 1), ...this.waiters(name).slice(0, 1)]
-    if (key === '')
-      return firsts.length > 0 || this.nameAttributes.some((each) => each.name === name) ? 'BUSY' : undefined
+    if (key === '') return firsts.length > 0 || this.obstacles(name).length > 0 ? 'BUSY' : undefined
     if (firsts.some(({ kind, options }) => kind === 'permits' || options.fingerprint !== undefined))
       return firsts.some((claim) => this.isOver(claim)) ? 'BUSY' : 'CONFLICT'
     return this.found(name, 'storedResult') === undefined ? undefined : 'CONFLICT'

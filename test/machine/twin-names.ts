@@ -11,6 +11,7 @@ export interface TwinClaim {
   names: readonly string[]
   kind: 'exclusive' | 'shared' | 'permits' | 'member'
   permits: number
+  /** The capacity of its semaphore, which a resize changes. */
   of: number
   options: AcquireOptions
   data: string
@@ -27,7 +28,8 @@ export interface TwinClaim {
 }
 
 export interface TwinAttribute {
-  kind: 'cooldown' | 'suspension' | 'storedResult'
+  kind: 'cooldown' | 'suspension' | 'storedResult' | 'capacity'
+  permits?: number
   id: number
   name: string
   until: number
@@ -87,6 +89,10 @@ export class TwinNames {
     return this.nameAttributes.find((each) => each.name === name && each.kind === kind)
   }
 
+  capacityOf(name: string, given: number): number {
+    return this.found(name, 'capacity')?.permits ?? given
+  }
+
   mayHold(claim: TwinClaim): boolean {
     if (isHeld(claim) || !this.claims.includes(claim)) return false
     return claim.kind === 'member' || claim.names.every((name) => this.mayHoldName(claim, name))
@@ -100,6 +106,11 @@ export class TwinNames {
     if (claim.kind === 'exclusive') return others.length === 0
     if (claim.kind === 'shared') return others.every(({ kind }) => kind === 'shared')
     return others.reduce((sum, { permits }) => sum + permits, claim.permits) <= claim.of
+  }
+
+  /** The attributes that keep a lock from the name. */
+  obstacles(name: string): TwinAttribute[] {
+    return this.nameAttributes.filter((each) => each.name === name && each.kind !== 'capacity')
   }
 
   /** Something has changed in these names. */
@@ -165,6 +176,10 @@ export class TwinNames {
       this.hold(claim)
       this.decide(claim, this.grantOf(claim))
       this.granted(claim, waitedMs)
+    } else if (claim.permits > claim.of) {
+      this.spendOn(claim)
+      this.saw('too large after a resize')
+      this.answer(claim, 'CONFLICT', 'cancelled')
     } else {
       this.budget -= claim.names.length / 4
       this.clearNames(claim.names)
@@ -228,7 +243,7 @@ export class TwinNames {
       names,
       kind: mode.kind,
       permits: mode.kind === 'permits' ? mode.permits : 0,
-      of: mode.kind === 'permits' ? mode.capacity : 0,
+      of: mode.kind === 'permits' ? this.capacityOf(names[0]!, mode.capacity) : 0,
       options,
       data,
       rank,

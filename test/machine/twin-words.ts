@@ -28,6 +28,8 @@ function replyInWords(reply: CommandReply): string {
       return `swapped ${reply.revision} ${reply.revisions.map((revision, k) => `${revision}/${reply.tokens[k]}`).join()}`
     case 'granted':
       return `granted ${reply.claim} token ${reply.token} permit numbers ${(reply.permitNumbers ?? []).join()}`
+    case 'grantedAny':
+      return `grantedAny ${reply.grants.map(({ index, token }) => `${index}/${token}`).join()}`
     case 'storedResult':
       return `storedResult ${reply.token} '${reply.data}'`
     case 'queued':

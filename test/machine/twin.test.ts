@@ -7,6 +7,7 @@ import { effort } from '../soak.js'
 import { CheckedMachine, outcome } from './commands.js'
 import { crowdedEntriesWith } from './crowded-stories.js'
 import { keyEntriesWith } from './key-stories.js'
+import { poolEntriesWith } from './pool-stories.js'
 import { disksOf, membersOf, portrait } from './portrait.js'
 import { entries, entriesWith } from './stories.js'
 import { Twin } from './twin.js'
@@ -93,6 +94,15 @@ const WITH_KEYS = [
   'keepAliveSessions: UNSUPPORTED',
 ]
 
+const WITH_POOLS = [
+  'acquireAny: grantedAny',
+  'acquireAny: UNSUPPORTED',
+  'cancelled one of several',
+  'resize: done',
+  'resize: CONFLICT',
+  'too large after a resize',
+]
+
 /** How often a command came to something, and a rule decided. */
 const tally = new Map<string, number>()
 
@@ -174,6 +184,19 @@ describe('the machine', () => {
       )
     assert.deepEqual(
       WITH_KEYS.filter((what) => !tally.has(what)),
+      [],
+    )
+  })
+
+  it('replies like the model when free names are taken and semaphores are resized', () => {
+    tally.clear()
+    for (const workMax of [1, 2, LIMITS.workMax])
+      fc.assert(
+        fc.property(poolEntriesWith(workMax), (story) => play(story, workMax)),
+        { numRuns: effort(80, 1_500) },
+      )
+    assert.deepEqual(
+      WITH_POOLS.filter((what) => !tally.has(what)),
       [],
     )
   })

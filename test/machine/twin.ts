@@ -14,8 +14,8 @@ import type {
 } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { isAllowed, verbsFor } from './twin-access.js'
+import { TwinAny } from './twin-any.js'
 import { waitsForItself } from './twin-deadlock.js'
-import { TwinKeys } from './twin-keys.js'
 import { FIRST, isHeld, type TwinClaim } from './twin-names.js'
 import { brokenPromise, wouldHold } from './twin-promises.js'
 import type { Spoken, TwinAnswer } from './twin-sessions.js'
@@ -26,7 +26,7 @@ export interface TwinApplied {
   changes: string[]
 }
 
-export class Twin extends TwinKeys {
+export class Twin extends TwinAny {
   members: { id: number; peer: string; client: string }[] = []
   disks: { node: number; disk: number }[] = []
   foundingId = 0
@@ -233,6 +233,7 @@ export class Twin extends TwinKeys {
   }
 
   answerTo(command: Exclude<Spoken, Cancel>): string {
+    if (this.level < 4 && (command.op === 'acquireAny' || command.op === 'resize')) return 'UNSUPPORTED'
     if ('name' in command) {
       this.clearNames([command.name])
       this.grantOwn()
@@ -240,6 +241,10 @@ export class Twin extends TwinKeys {
     switch (command.op) {
       case 'acquire':
         return this.acquire(command)
+      case 'acquireAny':
+        return this.acquireAny(command)
+      case 'resize':
+        return this.resize(command)
       case 'release':
         return this.release(command)
       case 'update':
@@ -288,18 +293,16 @@ export class Twin extends TwinKeys {
     const answer = this.answerAtOnce(command)
     if (answer === undefined) return this.stand(this.enter(session, command), command.waitMs)
     if (this.level < 2 || (answer !== 'CONFLICT' && answer !== 'DEADLOCK')) return answer
-    const first = names.flatMap((name) => [
-      ...this.holders(name).slice(0, 1),
-      ...this.waiters(name).slice(0, 1),
-    ])
-    return first.some((claim) => this.isOver(claim)) ? 'BUSY' : answer
+    return names.some((name) => this.hasLeftoverFirst(name)) ? 'BUSY' : answer
   }
 
   answerAtOnce(command: Acquire): string | undefined {
     const { names, mode, options } = command
     const inEarnest = this.claims.filter(({ kind }) => kind !== 'member')
     const met = inEarnest.filter((claim) => claim.names.some((name) => names.includes(name)))
-    const use = useOf(mode.kind === 'permits' ? mode.capacity : 0, options.fingerprint)
+    const capacity = mode.kind === 'permits' ? this.capacityOf(names[0]!, mode.capacity) : 0
+    if (mode.kind === 'permits' && mode.permits > capacity) return 'CONFLICT'
+    const use = useOf(capacity, options.fingerprint)
     if (mode.kind !== 'member' && met.some((claim) => useOf(claim.of, claim.options.fingerprint) !== use))
       return 'CONFLICT'
     const result = this.result(command)
@@ -446,6 +449,7 @@ export class Twin extends TwinKeys {
       return 'cancelled'
     }
     if (command.seq < known.seq || !/^(queued|granted|storedResult)/.test(known.answer)) return 'cancelled'
+    if (known.answer.startsWith('grantedAny')) this.cancelAny(known.answer)
     this.removeIfEnded(this.claims.find(({ id }) => id === known.claim))
     const claim = this.claims.find(({ id }) => id === known.claim)
     known.answer = 'CANCELLED'

@@ -118,6 +118,7 @@ describe('the audit log of a node', { timeout: 60_000 }, () => {
     await root.forceRelease('payout', { token: lock.token })
     await root.suspend('payout', { forMs: 60_000 })
     await root.resume('payout')
+    await root.resize('pool', 3)
     await using _ = await ann.lock('payout')
     const stolen = await root.lock('payout', { steal: true })
     await stolen.release()
@@ -127,6 +128,7 @@ describe('the audit log of a node', { timeout: 60_000 }, () => {
       { ...ROOT, call: 'forceRelease', names, token: lock.token, result: 'OK', count: 1 },
       { ...ROOT, call: 'suspend', names, forMs: 60_000, result: 'OK' },
       { ...ROOT, call: 'resume', names, result: 'OK' },
+      { ...ROOT, call: 'resize', names: ['pool'], capacity: 3, result: 'OK' },
       { ...ROOT, call: 'acquire', names, steal: true, result: 'OK', token: stolen.token },
     ])
   })

@@ -6,6 +6,8 @@ import type { Operation } from '../../src/protocol/operations.js'
 const NOTHING = new Uint8Array()
 const REQUESTS = {
   acquire: wire.AcquireRequest,
+  acquireAny: wire.AcquireAnyRequest,
+  resize: wire.ResizeRequest,
   release: wire.ReleaseRequest,
   cancel: wire.CancelRequest,
   keepAlive: wire.KeepAliveRequest,

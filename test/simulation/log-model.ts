@@ -1,6 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { LogIndex } from '../../raft/index.js'
-import type { Acquire, EntryCommands, KeyStep, Policy, Swap } from '../../src/machine/commands/command.js'
+import type {
+  Acquire,
+  AcquireAny,
+  EntryCommands,
+  KeyStep,
+  Policy,
+  Swap,
+} from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import { outcome } from '../machine/commands.js'
 import { Twin } from '../machine/twin.js'
@@ -158,6 +165,15 @@ export class LogModel extends Twin {
   override stand(claim: LoggedClaim, waitMs: number | undefined): string {
     const reply = super.stand(claim, waitMs)
     if (/^(granted|queued)/.test(reply)) this.#accepted(claim)
+    return reply
+  }
+
+  override acquireAny(command: AcquireAny): string {
+    const newest = this.ids
+    const reply = super.acquireAny(command)
+    const [first, ...others] = this.claims.filter(({ id }) => id > newest) as LoggedClaim[]
+    if (first !== undefined) this.#accepted(first)
+    for (const { names } of others) this.#follow(names[0]!)
     return reply
   }
 

@@ -79,6 +79,10 @@ export class Participant extends Actor {
     return this.#parts.random
   }
 
+  get level(): number {
+    return this.#parts.log.level
+  }
+
   // ---- for stories; each rejects with `SessionOver` when the session has ended
 
   /** Undefined: it was refused, or the work had been done already. */
@@ -97,6 +101,23 @@ export class Participant extends Actor {
     }
     this.#checkGrant(label, value, result.value)
     return { label, ...result.value }
+  }
+
+  /** It is often cancelled before its reply. */
+  async acquireAny(names: string[], count: number): Promise<GrantedClaim[]> {
+    const { log, process, random } = this.#parts
+    const label = `${process.name}-${++this.#calls}`
+    const result = await this.#ask(operation('acquireAny', { names, count, label }), (cancel) =>
+      process.clock.after(random.exponential(50), cancel),
+    )
+    log.callEnded(label)
+    return (result.$case === 'acquireAny' ? result.value.grants : []).map(({ index, token }) => {
+      const grant = { label, token, permitNumbers: [], storedResult: undefined }
+      this.#checkGrant(label, PLAIN_CLAIM, grant)
+      if (log.byToken.get(token)?.names[0] !== names[index])
+        this.#broken('a grant differs from the log', grant)
+      return grant
+    })
   }
 
   async release({ token }: GrantedClaim, more: Partial<ReleaseRequest> = {}): Promise<void> {

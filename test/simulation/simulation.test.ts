@@ -26,6 +26,8 @@ const WAYS_TO_COORDINATE = [
   'noticed releaseRequested',
   'suspend: done',
   'resumed',
+  'acquireAny: grantedAny',
+  'resize: done',
   'acquire: storedResult',
   'acquire: DEADLOCK',
   'acquire: CONFLICT',

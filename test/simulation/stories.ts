@@ -9,6 +9,7 @@ type Story = (participant: Participant) => Promise<void>
 const NAMES = {
   locks: ['lock/a', 'lock/b', 'lock/c'],
   semaphores: ['sem/a', 'sem/b'],
+  pools: ['sem/resized'],
   once: ['once/a', 'once/b'],
   leaders: ['leader/a'],
   groups: ['group/a'],
@@ -84,6 +85,30 @@ const takeSeveral: Story = async (participant) => {
   if (held === undefined) return
   await participant.hold()
   await participant.release(held)
+}
+
+const takeFree: Story = async (participant) => {
+  const { random } = participant
+  if (participant.level < 4) return
+  const names = [...NAMES.locks, ...NAMES.crons, random.pick(NAMES.semaphores)]
+  const held = await participant.acquireAny(names, random.integer(1, 3))
+  await participant.hold()
+  for (const each of held) await participant.release(each)
+}
+
+/** Programs disagree on the capacity of a semaphore, and resize it while they hold it and wait for it. */
+const resize: Story = async (participant) => {
+  const { random } = participant
+  if (participant.level < 4) return
+  const use = async (capacity: number): Promise<void> => {
+    const fields = { mode: ClaimMode.PERMITS, permits: random.integer(1, 2), capacity, ...wait(random) }
+    const held = await participant.acquire(NAMES.pools, fields)
+    await participant.hold()
+    if (held !== undefined) await participant.release(held)
+  }
+  const capacity = random.integer(0, 4)
+  const request = operation('resize', { name: NAMES.pools[0], capacity, unset: capacity === 0 })
+  await Promise.all([use(2), use(CAPACITY), participant.do(request)])
 }
 
 /** Acquires names one after the other, in any order, for one task. Others do the same, so deadlocks are likely. */
@@ -212,6 +237,8 @@ const STORIES: readonly Story[] = [
   takePermits,
   takeSeveral,
   takeSeveral,
+  takeFree,
+  resize,
   nest,
   nest,
   doOnce,

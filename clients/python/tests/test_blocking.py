@@ -14,6 +14,17 @@ import pytest
 import lockkeeper
 
 
+def test_takes_whichever_is_free_and_resizes(keeper, name):
+    keeper.resize(name, 2)
+    pool = keeper.semaphore(name, 1)
+    with pool.acquire(), pool.acquire(timeout=0):
+        [lock] = keeper.try_lock_any([name, f"{name}/a", f"{name}/b"])
+        assert lock.names == (f"{name}/a",)
+    keeper.unset_capacity(name)
+    with pool.acquire(), pytest.raises(lockkeeper.LockTimeoutError):
+        pool.acquire(timeout=0)
+
+
 def test_threads_of_one_keeper_exclude_each_other(keeper, name):
     tokens = []
 

@@ -8,6 +8,7 @@ import { duration, repeated, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { acquire } from '../running/acquire.js'
 import { runAndRelease } from '../running/held-command.js'
+import { heldTogether, type JobLocks } from '../running/job-locks.js'
 import { type CliSession, withSession } from '../running/session.js'
 
 /** Options that a semaphore does not have. */
@@ -21,11 +22,13 @@ Examples:
   lockkeeper lock a/1 --and b/2 -- ./transfer             both locks, or neither
   lockkeeper lock report --shared -- ./read-report        with other readers
   lockkeeper lock licence --of 5 -- ./render              at most 5 at a time
+  lockkeeper lock gpu/0 --or gpu/1 -- ./train             whichever is free
 
 Environment of the command:
   LOCKKEEPER_TOKEN           fencing token, greater than all granted before
   LOCKKEEPER_NAME            name of the lock
   LOCKKEEPER_NAMES           all names, one per line
+  LOCKKEEPER_TOKENS          the token of each name, one per line
   LOCKKEEPER_PERMIT_NUMBERS  numbers of the permits, separated by spaces
 
 Pass the token to the resource that the lock protects, and let the resource
@@ -47,6 +50,8 @@ ${exitCodesOfRunning({ 75: 'the lock is taken, or was not granted in time; nothi
 
 interface LockFlags extends HoldFlags {
   readonly and?: readonly string[]
+  readonly or?: readonly string[]
+  readonly count?: number
   readonly shared?: boolean
   readonly permits?: number
   readonly of?: number
@@ -67,6 +72,16 @@ export function addLock(program: Command): void {
     .argument('<command...>', 'command to run, with its arguments')
     .addOption(waitOption())
     .option('--and <name>', 'also acquire this lock, all or none; repeatable', repeated(validName))
+    .addOption(
+      new Option('--or <name>', 'acquire the first lock that is free, without waiting; repeatable')
+        .argParser(repeated(validName))
+        .conflicts(['and', 'of', 'priority', 'shared', 'steal']),
+    )
+    .option(
+      '--count <n>',
+      'with --or: the most locks to acquire (default: 1)',
+      wholeNumber(1, LIMITS.candidateNamesMax),
+    )
     .option('--shared', 'share the lock with others that use --shared')
     .addOption(
       new Option('--of <capacity>', 'use a semaphore with this number of permits, the same for all callers')
@@ -102,19 +117,42 @@ export function addLock(program: Command): void {
     .addOption(labelOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (name: string, command: string[], options: LockFlags, self: Command) => {
-      if (options.permits !== undefined && options.of === undefined)
-        throw new CliError(EXIT.usage, '--permits needs --of <capacity>, the size of the semaphore')
-      if ((options.permits ?? 1) > (options.of ?? 1))
-        throw new CliError(EXIT.usage, `--permits must be at most --of, which is ${options.of}`)
-      const names = [name, ...(options.and ?? [])]
-      const target = quote(names)
-      const request = { addresses: addressesOf(self), ttlMs: options.ttl, waitMs: options.wait, target }
-      process.exitCode = await withSession(request, async (session) => {
-        const held = await acquireLock(session, names, { ...options, label: options.label ?? command[0]! })
-        return await runAndRelease(held, command, session)
-      })
-    })
+    .action(lockAndRun)
+}
+
+async function lockAndRun(name: string, command: string[], options: LockFlags, self: Command): Promise<void> {
+  if (options.count !== undefined && options.or === undefined)
+    throw new CliError(EXIT.usage, '--count needs --or <name>, the other locks to choose from')
+  if (options.or !== undefined && (options.wait ?? 0) > 0)
+    throw new CliError(EXIT.usage, '--or never waits; leave out --wait')
+  if (options.permits !== undefined && options.of === undefined)
+    throw new CliError(EXIT.usage, '--permits needs --of <capacity>, the size of the semaphore')
+  if ((options.permits ?? 1) > (options.of ?? 1))
+    throw new CliError(EXIT.usage, `--permits must be at most --of, which is ${options.of}`)
+  const names = [name, ...(options.and ?? options.or ?? [])]
+  const target = quote(names)
+  const request = { addresses: addressesOf(self), ttlMs: options.ttl, waitMs: options.wait, target }
+  process.exitCode = await withSession(request, async (session) => {
+    const take = options.or === undefined ? acquireLock : acquireFree
+    const held = await take(session, names, { ...options, label: options.label ?? command[0]! })
+    return await runAndRelease(held, command, session)
+  })
+}
+
+async function acquireFree(
+  { keeper, signals }: CliSession,
+  names: readonly string[],
+  { count = 1, label, minHold: minHoldMs, lockDelay: lockDelayMs }: LockFlags & { readonly label: string },
+): Promise<JobLocks> {
+  const locks = await keeper.tryLockAny(names, {
+    count,
+    label,
+    minHoldMs,
+    lockDelayMs,
+    signal: signals.interrupted,
+  })
+  if (locks.length === 0) throw new CliError(EXIT.tempFail, `none of the ${names.length} locks is free`)
+  return heldTogether(locks)
 }
 
 function acquireLock(

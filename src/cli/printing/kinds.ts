@@ -15,9 +15,9 @@ const LONG_WAIT_MS = 60_000
 /** The gateway labels the clients of other protocols. Their locks always have a value. */
 const ADAPTER_LABEL = /^(redis|etcd) /
 
-export function kindOf({ holders, waiters, memberCount, storedResult }: NameInfo): NameKind {
+export function kindOf({ holders, waiters, memberCount, storedResult, capacity }: NameInfo): NameKind {
   const claims = [...holders, ...waiters]
-  const mode = claims[0]?.mode
+  const mode = claims[0]?.mode ?? (capacity === undefined ? undefined : 'permits')
   if (mode === 'once' || storedResult !== undefined) return 'once'
   if (mode === undefined) return memberCount > 0 ? 'group' : 'unused'
   if (mode === 'permits') return 'semaphore'

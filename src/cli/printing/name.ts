@@ -50,6 +50,7 @@ function headingText(state: NameInfo): string {
     formatCount(memberCount, 'member'),
   ]
   const lines = [`"${name}": ${counts.join(', ')}`]
+  if (state.capacity !== undefined) lines.push(`Resized to ${formatCount(state.capacity, 'permit')}.`)
   if (reason !== undefined) lines.push(`Not granted: ${reason}.`)
   if (storedResult !== undefined)
     lines.push(

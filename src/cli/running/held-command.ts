@@ -1,12 +1,13 @@
 import { setTimeout } from 'node:timers/promises'
 import { DEPRECATED_PERMITS_VARIABLE } from '../../client/deprecated/fields.js'
 import { quote } from '../../client/errors.js'
-import { type Held, LockkeeperError, LockLostError, type Permits } from '../../client/index.js'
+import { LockkeeperError, LockLostError } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
 import { messageOf } from '../errors.js'
 import { EXIT } from '../exit-codes.js'
 import { formatDuration } from '../printing/durations.js'
 import { printError } from '../printing/print.js'
+import type { JobLocks } from './job-locks.js'
 import { startProcessGroup } from './process-group.js'
 import type { CliSession } from './session.js'
 import { onTerminalStop } from './signals.js'
@@ -23,7 +24,7 @@ const NOT_STOPPED =
  * code: that of the command, or `EXIT.lost`.
  */
 export async function runAndRelease(
-  held: Held | Permits,
+  held: JobLocks,
   command: readonly string[],
   session: CliSession,
 ): Promise<number> {
@@ -38,7 +39,7 @@ export async function runAndRelease(
  * the command writes to stdout, which goes to ours as well.
  */
 export async function runWhileHeld(
-  held: Held | Permits,
+  held: JobLocks,
   command: readonly string[],
   { ttlMs, signals }: CliSession,
   onOutput?: (chunk: Buffer) => void,
@@ -66,19 +67,20 @@ export async function runWhileHeld(
   }
 }
 
-function environmentOf(held: Held | Permits): NodeJS.ProcessEnv {
+function environmentOf(held: JobLocks): NodeJS.ProcessEnv {
   return {
     LOCKKEEPER_NAME: held.name,
     LOCKKEEPER_NAMES: held.names.join('\n'),
     LOCKKEEPER_TOKEN: String(held.token),
-    ...('permitNumbers' in held && {
+    LOCKKEEPER_TOKENS: (held.tokens ?? held.names.map(() => held.token)).join('\n'),
+    ...(held.permitNumbers && {
       LOCKKEEPER_PERMIT_NUMBERS: held.permitNumbers.join(' '),
       [DEPRECATED_PERMITS_VARIABLE]: held.permitNumbers.join(' '),
     }),
   }
 }
 
-async function holdUntilSignal(held: Held, { signals }: CliSession): Promise<number> {
+async function holdUntilSignal(held: JobLocks, { signals }: CliSession): Promise<number> {
   printReleaseRequests(held)
   const signalled = new Promise<number>((resolve) => signals.to(() => resolve(0)))
   const lost = new Promise<number>((resolve) => {
@@ -90,13 +92,13 @@ async function holdUntilSignal(held: Held, { signals }: CliSession): Promise<num
 }
 
 /** The command is not stopped: the user decides whether to release the lock. */
-function printReleaseRequests(held: Held): void {
+function printReleaseRequests(held: JobLocks): void {
   held.onReleaseRequested((note) => {
     printError(`asked to release ${quote(held.names)}${note === '' ? '' : `: ${note}`}`)
   })
 }
 
-function lossText({ names, signal: { reason: error } }: Held): string {
+function lossText({ names, signal: { reason: error } }: JobLocks): string {
   return `the lock on ${quote(names)} was lost: ${error instanceof LockLostError ? error.reason : messageOf(error)}`
 }
 
@@ -104,7 +106,7 @@ function lossText({ names, signal: { reason: error } }: Held): string {
  * The command has ended: a release that is not confirmed does not change the exit code. Closing the keeper at the same time saves a
  * round trip, and limits the wait during an outage.
  */
-async function release(held: Held, { keeper, ttlMs }: CliSession): Promise<void> {
+async function release(held: JobLocks, { keeper, ttlMs }: CliSession): Promise<void> {
   const releasing = held.release().catch((error: unknown) => {
     if (!(error instanceof LockkeeperError)) throw error
   })

@@ -1,6 +1,6 @@
 import type { AcquireRequest, StoredResult } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockTimeoutError, plainText, quote, RefusedError } from '../errors.js'
-import type { HandleClass, HandleSession, HeldClaim } from './held.js'
+import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from './held.js'
 import type { WaitOptions } from './wait-options.js'
 
 /** The outcome of an acquire that is neither refused nor cancelled. */
@@ -13,8 +13,8 @@ export type AcquireOutcome<H> =
 const WAIT_GRACE_MS = 500
 
 /**
- * Waits in the queues until the claim is granted or refused, the wait limit has passed, or the signal is aborted. Everything that this
- * client acquires, it acquires here. When the promise rejects, no claim is left behind.
+ * Waits in the queues until the claim is granted or refused, the wait limit has passed, or the signal is aborted.
+ * When the promise rejects, no claim is left behind.
  *
  * @param onCancelled called when the request is given up without a reply of the cluster: the claim may have been granted meanwhile, and
  * is released in any case
@@ -22,6 +22,21 @@ const WAIT_GRACE_MS = 500
 export function acquire<H extends HeldClaim>(
   session: HandleSession,
   Handle: HandleClass<H>,
+  request: AcquireRequest,
+  waiting: Omit<WaitOptions, 'waitMs'>,
+  onCancelled?: () => void,
+): Promise<AcquireOutcome<H>> {
+  const send: SendClaim<H> = (handlers, limit) => session.acquire(Handle, request, handlers, limit)
+  return awaitGrant(session, send, request, waiting, onCancelled)
+}
+
+/** Sends a request, and returns how to cancel it. */
+export type SendClaim<H> = (handlers: AcquireHandlers<H>, limit: Limit | undefined) => () => void
+
+/** See `acquire`. Everything that this client acquires, it acquires here. */
+export function awaitGrant<H>(
+  session: HandleSession,
+  send: SendClaim<H>,
   request: AcquireRequest,
   { signal, ifAvailable = false }: Omit<WaitOptions, 'waitMs'>,
   onCancelled: () => void = () => undefined,
@@ -58,7 +73,7 @@ export function acquire<H extends HeldClaim>(
       onLimit: (refusal?: RefusedError): void =>
         giveUp(unansweredError(request, limitMs, refusal ?? session.outage(limitMs))),
     }
-    const cancel = session.acquire(Handle, request, handlers, limit || undefined)
+    const cancel = send(handlers, limit || undefined)
     signal?.addEventListener('abort', onAbort, { once: true })
   })
 }

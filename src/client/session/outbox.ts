@@ -48,7 +48,8 @@ export class Outbox {
 
 /** @throws RefusedError `LIMIT` if nodes would not decode this request: they would end the stream, and the session with it. */
 export function assertFits(operation: NumberedRequest['operation']): void {
-  const names = operation?.$case === 'acquire' ? operation.value.names.length : 0
+  const names =
+    operation?.$case === 'acquire' || operation?.$case === 'acquireAny' ? operation.value.names.length : 0
   if (names > NAMES_MAX) throw tooLarge(`${names} names`)
   if (bytesMax(operation) <= REQUEST_LIMITS.bytesMax) return
   const bytes = REST_BYTES + NumberedRequest.encode({ slot: 0, seq: 0, operation }).finish().length
@@ -83,6 +84,15 @@ function bytesMax(operation: NumberedRequest['operation']): number {
       for (const name of names) length += 3 + name.length
       return REST_BYTES + 3 * length
     }
+    case 'acquireAny': {
+      const { names, label, owner, traceParent } = operation.value
+      return [...names, label, owner, traceParent].reduce(
+        (bytes, text) => bytes + 3 + 3 * text.length,
+        REST_BYTES,
+      )
+    }
+    case 'resize':
+      return REST_BYTES + 3 * operation.value.name.length
     case 'release':
       return REST_BYTES + 3 * operation.value.result.length
     case 'update':

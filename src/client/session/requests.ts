@@ -116,7 +116,7 @@ export class SessionRequests {
    * @throws RefusedError `LIMIT` for an acquire that would leave too little room for releases
    */
   submit(operation: Operation, handlers: ReplyHandlers, limitMs = NEVER, onLimit?: OnLimit): Pending {
-    if (operation.$case === 'acquire' && this.#pending.size >= ACQUIRES_MAX) throw tooMany()
+    if (this.#pending.size >= ACQUIRES_MAX && 'names' in operation.value) throw tooMany()
     const { slot, seq } = this.#slots.take()
     const pending: Pending = {
       slot,

@@ -172,6 +172,27 @@ export class ClientSession implements HandleSession {
     return () => this.#requests.cancel(pending)
   }
 
+  /** Like `acquire`, for each of the first `count` names that are free. A lock that was lost before the reply is left out. */
+  acquireAny<H extends HeldClaim>(
+    Handle: HandleClass<H>,
+    request: AcquireRequest & { count: number },
+    { onGranted, onFailed }: AcquireHandlers<H[]>,
+    limit?: Limit,
+  ): () => void {
+    const onResult = (result: OperationResponse): void => {
+      if (result.$case !== 'acquireAny') return
+      const all = result.value.grants.map(({ index, token }) => {
+        const response = { token, permitNumbers: [], storedResult: undefined }
+        return new Handle(this, { ...request, names: [request.names[index]!] }, response)
+      })
+      onGranted(all.filter((held) => this.#handles.add(held, 0) === undefined))
+    }
+    const operation = { $case: 'acquireAny', value: request } as const
+    assertFits(operation)
+    const pending = this.#requests.submit(operation, { onResult, onFailed }, limit?.atMs, limit?.onLimit)
+    return () => this.#requests.cancel(pending)
+  }
+
   /** After `close` it waits for the same confirmation: otherwise the cluster may still hold the claim. */
   release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
     if (this.#end !== undefined) return Promise.resolve(this.#isClosed ? 'released' : 'lost')

@@ -7,6 +7,7 @@
  */
 
 import type { Claims } from '../claims/claims.js'
+import { freePermits } from '../claims/grant-rule.js'
 import { LIMITS } from '../commands/limits.js'
 import type { Claim, LinkedClaims, NameAttribute, Queue } from '../names/queues.js'
 import type { Budget } from './budget.js'
@@ -114,7 +115,7 @@ function hasRoom(
   mayLook: (claim: Claim) => boolean,
 ): boolean | undefined {
   const { mode, options } = claim
-  let free = mode.kind === 'permits' ? (queue.permitNumbers?.free ?? mode.capacity) - mode.permits : 0
+  let free = mode.kind === 'permits' ? freePermits(queue, mode) - mode.permits : 0
   if (mode.kind !== 'permits' || lifecycle.mayHaveLeftovers)
     for (let place = queue.granted.first; place !== undefined; place = place.next) {
       const holder = place.claim
@@ -153,6 +154,6 @@ export function beginSweep({ sweepBudget }: Lifecycle): (claim: Claim) => boolea
   }
 }
 
-export function isDue({ untilAt }: { readonly untilAt: number | undefined }, at: number): boolean {
+export function isDue({ untilAt }: { readonly untilAt?: number | undefined }, at: number): boolean {
   return untilAt !== undefined && untilAt <= at
 }

@@ -28,7 +28,8 @@ import type { Claim, NameAttribute } from '../names/queues.js'
 import { ResultQuota } from '../names/result-quota.js'
 import type { Eviction, StoredResultRecord } from '../records/generated.js'
 import type { Session, Sessions } from '../sessions/sessions.js'
-import type { ClaimRequest, Claims } from './claims.js'
+import { type ClaimRequest, type Claims, checkPermits } from './claims.js'
+import { findDeadlock } from './deadlock.js'
 import { isGrantable } from './grant-rule.js'
 import type { InterventionLog } from './intervention-log.js'
 
@@ -157,10 +158,21 @@ export class ClaimLifecycle {
     else if (this.#isDenied(claim)) return
     else if (result !== undefined) this.#replyWith(claim, result)
     else if (isGrantable(claim)) this.#grantWaiting(claim)
-    else {
+    else if (!this.#refuseAfterResize(claim)) {
       this.budget.spend(examinationOf(claim))
       clearNames(this, claim.names)
     }
+  }
+
+  /** A waiter that was checked against an earlier capacity may be too large for this one, or now close a deadlock. */
+  #refuseAfterResize(claim: Claim): boolean {
+    const { queue } = claim.places[0]!
+    if (claim.mode.kind !== 'permits' || (queue.capacity?.id ?? 0) < claim.id) return false
+    const refusal = checkPermits(queue, claim.mode) ?? findDeadlock(claim, this)
+    if (refusal === undefined) return false
+    this.budget.spend(workOf(claim))
+    this.endWait(claim, refusal, 'cancelled')
+    return true
   }
 
   /**

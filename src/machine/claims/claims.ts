@@ -13,13 +13,14 @@ import type {
   Acquire,
   ClaimId,
   GrantedReply,
+  Mode,
   PermitsMode,
   Refused,
   SessionId,
   Token,
 } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
-import { limitReached, otherUse } from '../commands/refusals.js'
+import { exceedsCapacity, limitReached, otherUse } from '../commands/refusals.js'
 import type { Deadlines } from '../deadlines.js'
 import { BYTES, claimBytes, heapBytesOf, permitsBytes, textBytes } from '../held-bytes.js'
 import { QueueKeys } from '../keys/queue-keys.js'
@@ -117,8 +118,10 @@ export class Claims {
         return limitReached('claims per name', LIMITS.claimsPerNameMax)
       if (mode.kind === 'member') continue
       const known = (queue.granted.first ?? queue.waiting.first)?.claim
-      if (known !== undefined && useOf(known) !== useOf({ mode, options }))
-        return otherUse(name, useOf(known))
+      if (known !== undefined && useOf(known, queue) !== useOf({ mode, options }, queue))
+        return otherUse(name, useOf(known, queue))
+      const tooMany = checkPermits(queue, mode)
+      if (tooMany !== undefined) return tooMany
     }
     return undefined
   }
@@ -280,8 +283,8 @@ export class Claims {
   }
 
   /** Takes free permit numbers for the claim, or those that it had before a restart. */
-  #takePermits(queue: Queue, claim: Claim, { permits, capacity }: PermitsMode): void {
-    queue.permitNumbers ??= new PermitNumbers(capacity)
+  #takePermits(queue: Queue, claim: Claim, { permits }: PermitsMode): void {
+    queue.permitNumbers ??= new PermitNumbers()
     if (claim.permitNumbers === undefined) claim.permitNumbers = queue.permitNumbers.take(permits)
     else queue.permitNumbers.occupy(claim.permitNumbers)
   }
@@ -297,6 +300,12 @@ export class Claims {
     this.#deadlines.remove(claim.waitLimit)
     claim.waitLimit = undefined
   }
+}
+
+/** Refuses a claim for more permits than a resize has left. It would block the queue for ever. */
+export function checkPermits({ name, capacity }: Queue, mode: Mode): Refused | undefined {
+  if (mode.kind !== 'permits' || capacity === undefined || mode.permits <= capacity.permits) return undefined
+  return exceedsCapacity(name, capacity.permits)
 }
 
 /** Whether it is a successor, an upgrade or a steal. */

@@ -4,19 +4,29 @@
  * is a task of its own that waits for nothing, so independent tasks of one session never cause a false alarm.
  */
 
+import type { AccessControl } from '../access/access-control.js'
+import type { Budget } from '../backlog/budget.js'
 import { claimsAt } from '../backlog/tasks.js'
 import type { PermitsMode, Refused } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
 import { quoted, refuse } from '../commands/refusals.js'
 import type { Claim, Queue } from '../names/queues.js'
-import type { ClaimLifecycle } from './claim-lifecycle.js'
-import { isGrantable } from './grant-rule.js'
+import type { Sessions } from '../sessions/sessions.js'
+import { capacityOf, isGrantable } from './grant-rule.js'
+
+/** What the search needs of `ClaimLifecycle`. */
+interface SearchedState {
+  readonly access: AccessControl
+  readonly sessions: Sessions
+  readonly searchBudget: Budget
+  hasEnded(claim: Claim): boolean
+}
 
 /** The length of the message is limited because it is stored as the reply of the request. */
 const STEPS_NAMED = 4
 
-/** `DEADLOCK`, with the cycle in the message, if this claim, which has just entered its queues, closes one. */
-export function findDeadlock(claim: Claim, lifecycle: ClaimLifecycle): Refused | undefined {
+/** `DEADLOCK`, with the cycle in the message, if this claim, which is not granted yet, closes one. */
+export function findDeadlock(claim: Claim, lifecycle: SearchedState): Refused | undefined {
   const { sessions } = lifecycle
   const task = claim.taskPlace?.task
   const isAlone = task === undefined || task.held.size + task.waiting.size === 1
@@ -44,7 +54,7 @@ export function findDeadlock(claim: Claim, lifecycle: ClaimLifecycle): Refused |
 }
 
 /** The searches of one log entry have a common budget. A short search is always made. */
-function find(claim: Claim, lifecycle: ClaimLifecycle): Path {
+function find(claim: Claim, lifecycle: SearchedState): Path {
   const { searchBudget } = lifecycle
   const { deadlockSearchMin, deadlockSearchMax } = LIMITS
   const looksMax = Math.max(deadlockSearchMin, Math.min(deadlockSearchMax, searchBudget.left))
@@ -70,14 +80,14 @@ const OTHER_CYCLE: Path = []
 
 class Search {
   readonly #origin: Claim
-  readonly #lifecycle: ClaimLifecycle
+  readonly #lifecycle: SearchedState
   readonly #looksMax: number
   /** `OTHER_CYCLE` while the search is at this claim. */
   readonly #known = new Map<Claim, Path>()
   /** The number of claims and names that were looked at. */
   #looked = 0
 
-  constructor(origin: Claim, lifecycle: ClaimLifecycle, looksMax: number) {
+  constructor(origin: Claim, lifecycle: SearchedState, looksMax: number) {
     this.#origin = origin
     this.#lifecycle = lifecycle
     this.#looksMax = looksMax
@@ -139,16 +149,16 @@ class Search {
    * Any holder of a semaphore that releases makes room. So it is a deadlock only if the claims before this one that
    * never leave take too many permits.
    */
-  #pathThroughPermits(queue: Queue, waiter: Claim, { permits, capacity }: PermitsMode, depth: number): Path {
+  #pathThroughPermits(queue: Queue, waiter: Claim, mode: PermitsMode, depth: number): Path {
     let found: Path
-    let taken = permits
+    let taken = mode.permits
     for (const blocker of this.#blockersOf(queue, waiter)) {
       const path = this.#pathThrough(queue, blocker, depth)
       if (path === undefined) continue
       taken += (blocker.mode as PermitsMode).permits
       if (!isWhole(found)) found = path
     }
-    return taken > capacity ? found : undefined
+    return taken > capacityOf(queue, mode) ? found : undefined
   }
 
   /** A leftover is about to leave. */

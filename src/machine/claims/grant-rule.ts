@@ -3,6 +3,7 @@
  * of each. A claim on several names holds none of them while it waits. It enters all its queues in one log entry, so
  * any two claims are in the same order in all queues that they share. Therefore they can't deadlock.
  */
+import type { PermitsMode } from '../commands/command.js'
 import type { Claim, Queue } from '../names/queues.js'
 
 /** False for a claim that is granted already, or has left: it is not the first waiter. */
@@ -13,29 +14,46 @@ export function isGrantable(claim: Claim): boolean {
     if (mode.kind === 'member') return claim.token === undefined
     const { queue } = place
     if (queue.waiting.first !== place || queue.isBlocked) return false
-    if (queue.granted.first !== undefined && !isCompatible(claim, queue)) return false
+    if (!isCompatible(claim, queue)) return false
   }
   return true
 }
 
 /** Holders are compatible with each other, so it is enough to compare with the first. */
 function isCompatible({ mode, options }: Claim, queue: Queue): boolean {
-  const holder = queue.granted.first!.claim
+  const holder = queue.granted.first?.claim
   switch (mode.kind) {
     case 'exclusive':
-      return queue.granted.count === 1 && holder.token === options.upgradeToken
+      return holder === undefined || (queue.granted.count === 1 && holder.token === options.upgradeToken)
     case 'shared':
-      return holder.mode.kind === 'shared'
+      return holder === undefined || holder.mode.kind === 'shared'
     case 'permits':
-      return queue.permitNumbers !== undefined && queue.permitNumbers.free >= mode.permits
+      return freePermits(queue, mode) >= mode.permits
     case 'member':
       return true
   }
 }
 
+export function capacityOf(queue: Queue | undefined, mode: PermitsMode): number {
+  return queue?.capacity?.permits ?? mode.capacity
+}
+
+/** It is negative while more are held than a resize has left. */
+export function freePermits(queue: Queue, mode: PermitsMode): number {
+  return capacityOf(queue, mode) - (queue.permitNumbers?.taken ?? 0)
+}
+
+/** A new exclusive claim would be granted at once, and pass nobody. */
+export function isVacant(queue: Queue | undefined): boolean {
+  if (queue === undefined) return true
+  return (
+    queue.granted.count + queue.waiting.count === 0 && !queue.isBlocked && queue.storedResult === undefined
+  )
+}
+
 /** How a claim uses a name. All claims on a name must use it in the same way, except for members. */
-export function useOf({ mode, options }: Pick<Claim, 'mode' | 'options'>): string {
-  if (mode.kind === 'permits') return `a semaphore of ${mode.capacity}`
+export function useOf({ mode, options }: Pick<Claim, 'mode' | 'options'>, queue?: Queue): string {
+  if (mode.kind === 'permits') return `a semaphore of ${capacityOf(queue, mode)}`
   return options.fingerprint === undefined
     ? 'a lock'
     : `work that is done once, with fingerprint '${options.fingerprint}'`

@@ -10,22 +10,18 @@ const EMPTY_SHARE_MAX = 1 / 4
  * left out, so the memory depends on the permits that are held, not on the capacity.
  */
 export class PermitNumbers {
-  free: number
+  taken = 0
   /** In ascending order. */
   #words: number[] = []
   #emptyWords = 0
   /** The words with a lower index are full, so each of them is at the position of its index. */
   #firstIndex = 0
 
-  constructor(readonly capacity: number) {
-    this.free = capacity
-  }
-
   get isUnused(): boolean {
-    return this.free === this.capacity
+    return this.taken === 0
   }
 
-  /** Takes the lowest free ones. At least `count` must be free. */
+  /** Takes the lowest free ones. They are less than `taken` is afterwards, and so less than any capacity that allows them. */
   take(count: number): readonly number[] {
     const permitNumbers: number[] = []
     while (permitNumbers.length < count) {
@@ -50,7 +46,7 @@ export class PermitNumbers {
       if (isEmpty(this.#words[position]!)) this.#emptyWords++
       this.#firstIndex = Math.min(this.#firstIndex, index)
     }
-    this.free += permitNumbers.length
+    this.taken -= permitNumbers.length
     if (this.#emptyWords <= EMPTY_SHARE_MAX * this.#words.length) return
     this.#words = this.#words.filter((word) => !isEmpty(word))
     this.#emptyWords = 0
@@ -62,7 +58,7 @@ export class PermitNumbers {
     if (!this.#hasAt(position, index)) this.#words.splice(position, 0, index * INDEX)
     else if (isEmpty(this.#words[position]!)) this.#emptyWords--
     this.#words[position]! += bitOf(permitNumber)
-    this.free--
+    this.taken++
     return permitNumber
   }
 

@@ -12,7 +12,8 @@
  * 2. A claim that has ended is ignored before it is removed. Stored results have a quota of their own.
  * 3. Keys, leases and adapter sessions exist. One command renews many sessions. Tokens are revisions.
  * 4. A user needs no permission and no role to compare and remove its own keys. Taking over another user's key with its
- *    value needs `read`. A key may have a TTL of more than 31 days.
+ *    value needs `read`. A key may have a TTL of more than 31 days. One request takes whichever names are free. A
+ *    semaphore can be resized.
  */
 export const FEATURE_LEVEL = 4
 

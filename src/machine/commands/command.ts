@@ -31,6 +31,12 @@ export interface GrantedReply {
   readonly permitNumbers?: readonly number[] | undefined
 }
 
+interface GrantedAnyReply {
+  readonly kind: 'grantedAny'
+  /** For each claim, the position of its name in the request, and its token. */
+  readonly grants: readonly { readonly index: number; readonly token: Token }[]
+}
+
 /** Work that is done once has been done: its result, and the token of the claim under which it was done. */
 export interface StoredResultReply {
   readonly kind: 'storedResult'
@@ -56,6 +62,7 @@ export type CommandReply =
   | { readonly kind: 'renewedEach'; readonly ttlsMs: readonly number[] }
   | { readonly kind: 'closed' }
   | GrantedReply
+  | GrantedAnyReply
   | StoredResultReply
   | { readonly kind: 'queued'; readonly claim: ClaimId }
   | { readonly kind: 'released' }

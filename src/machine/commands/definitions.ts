@@ -373,5 +373,28 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       label: [LABEL],
     },
   },
+  acquireAny: {
+    number: 75,
+    since: 4,
+    doc: 'Makes an exclusive claim on each of the first names that are free. See `acquire` for the options.',
+    base: REQUEST,
+    common: {
+      names: [list(NAME, 1, LIMITS.candidateNamesMax)],
+      count: [integer(1, LIMITS.candidateNamesMax), 'The most that are granted.'],
+      label: [LABEL],
+    },
+    rare: { owner: [LABEL], lockDelayMs: [COOLDOWN_MS], minHoldMs: [COOLDOWN_MS], traceParent: [LABEL] },
+  },
+  resize: {
+    number: 76,
+    since: 4,
+    doc: 'Sets the capacity of a semaphore, whatever its claims give.',
+    base: REQUEST,
+    common: {
+      name: [NAME],
+      capacity: [optional(integer(1, LIMITS.capacityMax)), 'Undefined with `unset`.'],
+      unset: [flag, 'Claims give the capacity again.'],
+    },
+  },
   unknownRequest: { number: 127, doc: 'Like `unknown`, but its reply is remembered.', base: REQUEST },
 })

@@ -397,6 +397,29 @@ export interface GrantLease extends RequestId {
   readonly label: string
 }
 
+/** Makes an exclusive claim on each of the first names that are free. See `acquire` for the options. */
+export interface AcquireAny extends RequestId {
+  readonly op: 'acquireAny'
+  readonly names: readonly string[]
+  /** The most that are granted. */
+  readonly count: number
+  readonly label: string
+  readonly owner: string
+  readonly lockDelayMs: number
+  readonly minHoldMs: number
+  readonly traceParent: string
+}
+
+/** Sets the capacity of a semaphore, whatever its claims give. */
+export interface Resize extends RequestId {
+  readonly op: 'resize'
+  readonly name: string
+  /** Undefined with `unset`. */
+  readonly capacity: number | undefined
+  /** Claims give the capacity again. */
+  readonly unset: boolean
+}
+
 /** Like `unknown`, but its reply is remembered. */
 export interface UnknownRequest extends RequestId {
   readonly op: 'unknownRequest'
@@ -429,6 +452,8 @@ export type Command =
   | Resume
   | Swap
   | GrantLease
+  | AcquireAny
+  | Resize
   | UnknownRequest
 
 export const DEFAULT_PRINCIPAL: Principal = Object.freeze({ name: '', roles: [] })
@@ -622,6 +647,19 @@ export function writeCommand(value: Command): unknown[] {
       return [73, value.session, value.key, value.slot, value.seq, value.steps.map(writeKeyStep), value.label]
     case 'grantLease':
       return [74, value.session, value.key, value.slot, value.seq, value.lease, value.ttlMs, value.label]
+    case 'acquireAny':
+      return writeAcquireAny(value)
+    case 'resize':
+      return [
+        76,
+        value.session,
+        value.key,
+        value.slot,
+        value.seq,
+        value.name,
+        value.capacity ?? null,
+        value.unset,
+      ]
     case 'unknownRequest':
       return [127, value.session, value.key, value.slot, value.seq]
   }
@@ -724,6 +762,25 @@ function writeRelease(value: Release): unknown[] {
     value.successor,
     value.cooldownMs,
     value.result === undefined ? null : writeWorkResult(value.result),
+  ]
+}
+
+function writeAcquireAny(value: AcquireAny): unknown[] {
+  if (value.owner === '' && value.lockDelayMs === 0 && value.minHoldMs === 0 && value.traceParent === '')
+    return [75, value.session, value.key, value.slot, value.seq, value.names, value.count, value.label]
+  return [
+    75,
+    value.session,
+    value.key,
+    value.slot,
+    value.seq,
+    value.names,
+    value.count,
+    value.label,
+    value.owner,
+    value.lockDelayMs,
+    value.minHoldMs,
+    value.traceParent,
   ]
 }
 
@@ -949,6 +1006,10 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readSwap(tuple)
     case 74:
       return readGrantLease(tuple)
+    case 75:
+      return readAcquireAny(tuple)
+    case 76:
+      return readResize(tuple)
     case 127:
       return readUnknownRequest(tuple)
     default:
@@ -1400,6 +1461,89 @@ function readGrantLease(tuple: readonly unknown[]): GrantLease | undefined {
   return { op: 'grantLease', session, key, slot, seq, lease, ttlMs, label }
 }
 
+function readAcquireAny(tuple: readonly unknown[]): AcquireAny | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const names = tuple[5]
+  const count = tuple[6]
+  const label = tuple[7]
+  if (
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    !isTexts(names) ||
+    typeof count !== 'number' ||
+    typeof label !== 'string'
+  )
+    return undefined
+  if (tuple.length === 8)
+    return {
+      op: 'acquireAny',
+      session,
+      key,
+      slot,
+      seq,
+      names,
+      count,
+      label,
+      owner: '',
+      lockDelayMs: 0,
+      minHoldMs: 0,
+      traceParent: '',
+    }
+  const owner = tuple[8]
+  const lockDelayMs = tuple[9]
+  const minHoldMs = tuple[10]
+  const traceParent = tuple[11]
+  if (
+    tuple.length !== 12 ||
+    typeof owner !== 'string' ||
+    typeof lockDelayMs !== 'number' ||
+    typeof minHoldMs !== 'number' ||
+    typeof traceParent !== 'string'
+  )
+    return undefined
+  return {
+    op: 'acquireAny',
+    session,
+    key,
+    slot,
+    seq,
+    names,
+    count,
+    label,
+    owner,
+    lockDelayMs,
+    minHoldMs,
+    traceParent,
+  }
+}
+
+function readResize(tuple: readonly unknown[]): Resize | undefined {
+  const session = tuple[1]
+  const key = tuple[2]
+  const slot = tuple[3]
+  const seq = tuple[4]
+  const name = tuple[5]
+  const capacity = tuple[6]
+  const unset = tuple[7]
+  if (
+    tuple.length !== 8 ||
+    typeof session !== 'number' ||
+    typeof key !== 'number' ||
+    typeof slot !== 'number' ||
+    typeof seq !== 'number' ||
+    typeof name !== 'string' ||
+    (capacity !== null && typeof capacity !== 'number') ||
+    typeof unset !== 'boolean'
+  )
+    return undefined
+  return { op: 'resize', session, key, slot, seq, name, capacity: capacity ?? undefined, unset }
+}
+
 function readUnknownRequest(tuple: readonly unknown[]): UnknownRequest | undefined {
   const session = tuple[1]
   const key = tuple[2]
@@ -1575,6 +1719,10 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkSwapFields(value)
     case 'grantLease':
       return checkGrantLeaseFields(value)
+    case 'acquireAny':
+      return checkAcquireAnyFields(value)
+    case 'resize':
+      return checkResizeFields(value)
     case 'unknownRequest':
       return checkRequestIdFields(value)
     default:
@@ -1741,6 +1889,27 @@ export function checkGrantLeaseFields(value: GrantLease): Refused | undefined {
   )
 }
 
+export function checkAcquireAnyFields(value: AcquireAny): Refused | undefined {
+  return (
+    checkRequestIdFields(value) ??
+    checkTexts('names', value.names, 1, 128, 1, 512) ??
+    checkInteger('count', value.count, 1, 128) ??
+    checkText('label', value.label, 0, 256) ??
+    checkText('owner', value.owner, 0, 256) ??
+    checkInteger('lock_delay_ms', value.lockDelayMs, 0, 2_678_400_000) ??
+    checkInteger('min_hold_ms', value.minHoldMs, 0, 2_678_400_000) ??
+    checkText('trace_parent', value.traceParent, 0, 256)
+  )
+}
+
+export function checkResizeFields(value: Resize): Refused | undefined {
+  return (
+    checkRequestIdFields(value) ??
+    checkText('name', value.name, 1, 512) ??
+    (value.capacity === undefined ? undefined : checkInteger('capacity', value.capacity, 1, 65_536))
+  )
+}
+
 /** How many elements the tuple of each has at most, by feature level from 1; 0: that level does not have it. */
 export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   0: [1],
@@ -1768,6 +1937,8 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   72: [7],
   73: [0, 0, 7],
   74: [0, 0, 8],
+  75: [0, 0, 0, 12],
+  76: [0, 0, 0, 8],
   127: [5],
 }
 
@@ -1795,6 +1966,10 @@ export function hashCommand(hash: number, value: Command): number {
       return hashSwap(hash, value)
     case 'grantLease':
       return hashGrantLease(hash, value)
+    case 'acquireAny':
+      return hashAcquireAny(hash, value)
+    case 'resize':
+      return hashResize(hash, value)
     case 'unknownRequest':
       return hashNumber(hash, 127)
     default:
@@ -1903,6 +2078,28 @@ function hashGrantLease(hash: number, value: GrantLease): number {
   next = hashText(next, value.lease)
   next = hashNumber(next, value.ttlMs)
   next = hashText(next, value.label)
+  return next
+}
+
+function hashAcquireAny(hash: number, value: AcquireAny): number {
+  let next = hashNumber(hash, 75)
+  next = hashTexts(next, value.names)
+  next = hashNumber(next, value.count)
+  next = hashText(next, value.label)
+  if (value.owner === '' && value.lockDelayMs === 0 && value.minHoldMs === 0 && value.traceParent === '')
+    return next
+  next = hashText(next, value.owner)
+  next = hashNumber(next, value.lockDelayMs)
+  next = hashNumber(next, value.minHoldMs)
+  next = hashText(next, value.traceParent)
+  return next
+}
+
+function hashResize(hash: number, value: Resize): number {
+  let next = hashNumber(hash, 76)
+  next = hashText(next, value.name)
+  next = value.capacity === undefined ? hashAbsent(next) : hashNumber(next, value.capacity)
+  next = hashNumber(next, value.unset ? 1 : 0)
   return next
 }
 

@@ -144,6 +144,8 @@ const LEVEL_3 = {
 } as const
 
 const LEVEL_4 = {
+  /** Names among which one request takes those that are free. */
+  candidateNamesMax: 128,
   /** The longest TTL of a key without a lease is 100,000 years. Its deadline is still a safe integer. */
   longKeyTtlMsMax: 100_000 * 365.25 * 24 * 60 * 60 * 1000,
 } as const

@@ -95,6 +95,10 @@ export const NOBODY_HOLDS = refuse(
   'nobody holds the name, or not with this token; check its holders',
 )
 export const NOT_SUSPENDED = refuse('NOT_HELD', 'the name is not suspended')
+export const SEMAPHORE_IN_USE = refuse(
+  'CONFLICT',
+  'the semaphore has holders or waiters, which may disagree on its capacity; resize it, or wait until it is unused',
+)
 export const TOKEN_GONE = refuse('NOT_HELD', 'this session has released the claim already, or never held it')
 export const PERMITS_GONE = refuse(
   'NOT_HELD',
@@ -123,6 +127,10 @@ export function endedByForce(note: string): Refused {
 
 export function otherUse(name: string, use: string): Refused {
   return refuse('CONFLICT', `'${name}' is in use as ${use}; use it in the same way, or use another name`)
+}
+
+export function exceedsCapacity(name: string, capacity: number): Refused {
+  return refuse('CONFLICT', `${quoted(name)} was resized to a capacity of ${capacity}; acquire fewer permits`)
 }
 
 export function suspended(name: string, note: string): Refused {
@@ -170,6 +178,14 @@ export function permissionDenied(user: string, verb: string, name: string): Refu
 
 export function limitReached(what: string, limit: number, remedy = 'release some first'): Refused {
   return beyond(limit, `at most ${limit} ${what}; ${remedy}`)
+}
+
+export function tooManyNames(quota: number): Refused {
+  return limitReached(
+    'names of this user',
+    quota,
+    'release some, or wait until its cooldowns and stored results end',
+  )
 }
 
 /** More than a limit allows. */

@@ -4,7 +4,7 @@
  */
 
 import { type Command, checkCommandFields } from './generated.js'
-import { type Refused, UNSUPPORTED } from './refusals.js'
+import { type Refused, refuse, UNSUPPORTED } from './refusals.js'
 import { validateClaim } from './validate-claim.js'
 import { validatePolicy } from './validate-policy.js'
 import { validateSwap } from './validate-swap.js'
@@ -15,6 +15,8 @@ export function validateCommand(command: Command): Refused | undefined {
   const problem = checkCommandFields(command)
   if (problem !== undefined) return problem
   if (command.op === 'acquire') return validateClaim(command)
+  if (command.op === 'resize' && command.unset !== (command.capacity === undefined))
+    return refuse('INVALID', 'give either a capacity or unset')
   if (command.op === 'swap') return validateSwap(command)
   return command.op === 'setAccessPolicy' ? validatePolicy(command.policy) : undefined
 }

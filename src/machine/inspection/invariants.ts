@@ -61,7 +61,7 @@ function checkQueue(machine: Machine, queue: Queue): void {
     'P3: waiters are ordered by rank, then by arrival',
     { name },
   )
-  const uses = new Set([...holders, ...waiters].map(useOf))
+  const uses = new Set([...holders, ...waiters].map((claim) => useOf(claim, queue)))
   assert(uses.size <= 1, 'all claims on a name use it in the same way', { name, uses: [...uses] })
 }
 
@@ -69,7 +69,7 @@ function isBefore(a: Claim, b: Claim): boolean {
   return a.rank > b.rank || (a.rank === b.rank && a.id < b.id)
 }
 
-function checkHolders({ name, permitNumbers }: Queue, holders: readonly Claim[]): void {
+function checkHolders({ name, permitNumbers, capacity }: Queue, holders: readonly Claim[]): void {
   const alone = holders.some(({ mode }) => mode.kind === 'exclusive')
   assert(!alone || holders.length === 1, 'P1: an exclusive holder is the only holder', {
     name,
@@ -81,7 +81,12 @@ function checkHolders({ name, permitNumbers }: Queue, holders: readonly Claim[])
     assert(taken.length === 0 && permitNumbers === undefined, 'only semaphores have permit numbers', { name })
     return
   }
-  assert(taken.length <= mode.capacity, 'P1: no more permits are taken than the semaphore has', {
+  // Holders keep their permits through a resize. Those that came after it must have fitted next to them.
+  const max = capacity?.permits ?? mode.capacity
+  const later = holders.flatMap((claim) =>
+    claim.id > (capacity?.id ?? 0) ? (claim.permitNumbers ?? []) : [],
+  )
+  assert(later.length === 0 || taken.length <= max, 'P1: no more permits are taken than the semaphore has', {
     name,
     taken: taken.length,
   })
@@ -90,11 +95,11 @@ function checkHolders({ name, permitNumbers }: Queue, holders: readonly Claim[])
     taken,
   })
   assert(
-    taken.every((permitNumber) => permitNumber < mode.capacity),
+    later.every((permitNumber) => permitNumber < max),
     'permit numbers are less than the capacity',
     { name, taken },
   )
-  assert(permitNumbers?.free === mode.capacity - taken.length, 'the count of free permit numbers is right', {
+  assert(permitNumbers?.taken === taken.length, 'the count of taken permit numbers is right', {
     name,
   })
 }
@@ -262,8 +267,7 @@ function checkWaits({ claims }: Machine): void {
 
 function checkUsages({ sessions, nameAttributes }: Machine): void {
   const expected = new UserUsages(0)
-  for (const each of nameAttributes.values())
-    if (each.kind !== 'suspension') expected.countAttribute(each.user, 1)
+  for (const each of nameAttributes.values()) if ('user' in each) expected.countAttribute(each.user, 1)
   for (const { use, principal, claims, ended } of sessions.values()) {
     const usage = expected.join(accountOf({ use, principal }))
     if (ended !== '') usage.endedSessions++
@@ -273,7 +277,7 @@ function checkUsages({ sessions, nameAttributes }: Machine): void {
     }
   }
   for (const each of nameAttributes.values())
-    if (each.kind !== 'suspension') {
+    if ('user' in each) {
       const isCounted = sessions.usages.get(each.user)?.names === expected.get(each.user)!.names
       assert(isCounted, 'what a user has left counts as its names', { user: each.user })
     }

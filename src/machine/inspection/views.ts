@@ -47,6 +47,8 @@ export interface NameView {
   /** `until` is undefined if it lasts until the name is resumed. */
   readonly suspension: { readonly until: number | undefined; readonly note: string } | undefined
   readonly storedResult: { readonly token: Token; readonly data: string; readonly until: number } | undefined
+  /** Set if the semaphore was resized. */
+  readonly capacity?: number
 }
 
 export interface ViewPage<View> {
@@ -89,6 +91,7 @@ export function viewName(queue: Queue, state: State): NameView {
       data: storedResult.data,
       until: storedResult.untilAt,
     },
+    ...(queue.capacity && { capacity: queue.capacity.permits }),
   }
 }
 
@@ -97,7 +100,7 @@ export function hasLeftovers(queue: Queue, state: State): boolean {
 }
 
 function isInUse(queue: Queue, state: State): boolean {
-  if (queue.count > 0 && !state.mayHaveLeftovers) return true
+  if (queue.capacity !== undefined || (queue.count > 0 && !state.mayHaveLeftovers)) return true
   return attributesOf(queue, state).some(Boolean) || someClaim(queue, (claim) => !state.hasEnded(claim))
 }
 

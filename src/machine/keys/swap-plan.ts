@@ -2,14 +2,14 @@
 
 import { hasLeftoverFirst } from '../backlog/leftovers.js'
 import type { ClaimLifecycle } from '../claims/claim-lifecycle.js'
-import { useOf } from '../claims/grant-rule.js'
+import { isVacant, useOf } from '../claims/grant-rule.js'
 import type { KeyStep, Principal, Refused } from '../commands/command.js'
 import { DEFAULT_ACQUIRE_OPTIONS, DEFAULT_MODE } from '../commands/generated.js'
 import { LIMITS } from '../commands/limits.js'
 import * as refusals from '../commands/refusals.js'
 import { QUEUE_KEY_STAYS } from '../commands/validate-swap.js'
 import { heapBytesOf } from '../held-bytes.js'
-import type { Claim, Queue } from '../names/queues.js'
+import type { Claim } from '../names/queues.js'
 import { isRenewable, type Session } from '../sessions/sessions.js'
 
 export interface PlannedWrite {
@@ -103,14 +103,6 @@ function checkName(
   if (queue.storedResult === undefined) return undefined
   const { fingerprint } = queue.storedResult
   return refusals.otherUse(name, useOf({ mode: DEFAULT_MODE, options: { ...options, fingerprint } }))
-}
-
-/** A new claim would be granted at once. */
-function isVacant(queue: Queue | undefined): boolean {
-  if (queue === undefined) return true
-  return (
-    queue.granted.count + queue.waiting.count === 0 && !queue.isBlocked && queue.storedResult === undefined
-  )
 }
 
 function checkGrowth(

@@ -1,4 +1,4 @@
-/** The cooldowns, suspensions and stored results of all names. Each ends by itself at its deadline, if it has one. */
+/** The cooldowns, suspensions, stored results and capacities of all names. Each ends by itself at its deadline, if it has one. */
 
 import { IdMap } from '../../collections/id-map.js'
 import type { UserUsages } from '../access/user-usage.js'
@@ -84,11 +84,15 @@ export class NameAttributes {
   }
 
   #add(queue: Queue, record: NameAttributeRecord): NameAttribute {
-    const { kind, id, untilAt } = record
-    const deadline = untilAt === undefined ? undefined : this.#deadlines.add(kind, id, untilAt)
+    const { id } = record
+    const deadline =
+      record.kind === 'capacity' || record.untilAt === undefined
+        ? undefined
+        : this.#deadlines.add(record.kind, id, record.untilAt)
     const attribute = newAttribute(record, deadline)
     if (attribute.kind === 'cooldown') queue.cooldown = attribute
     else if (attribute.kind === 'suspension') queue.suspension = attribute
+    else if (attribute.kind === 'capacity') queue.capacity = attribute
     else queue.storedResult = attribute
     this.#byId.add(id, attribute)
     this.#count(attribute, 1)
@@ -104,7 +108,7 @@ export class NameAttributes {
 
   #count(attribute: NameAttribute, sign: 1 | -1): void {
     this.#heldBytes += sign * nameAttributeBytes(attribute)
-    if (attribute.kind !== 'suspension') this.#usages.countAttribute(attribute.user, sign)
+    if ('user' in attribute) this.#usages.countAttribute(attribute.user, sign)
     if (attribute.kind !== 'storedResult') return
     this.#dataHeapBytes += sign * attribute.dataHeapBytes
     this.#resultCount += sign
@@ -123,6 +127,10 @@ function newAttribute(record: NameAttributeRecord, deadline: Deadline | undefine
     case 'suspension': {
       const { kind, untilAt, note } = record
       return { kind, id, name, untilAt, note, deadline, isRecorded: false, isGone: false, dirty: undefined }
+    }
+    case 'capacity': {
+      const { kind, permits } = record
+      return { kind, id, name, permits, deadline, isRecorded: false, isGone: false, dirty: undefined }
     }
     case 'storedResult': {
       const { kind, untilAt, token, fingerprint, data, user } = record

@@ -1,7 +1,7 @@
 /**
  * There is one queue for each name. A claim enters the queues of all its names in the same log entry. It is in their
  * lists `waiting` until it is granted, and then in `granted`; group members are in `members`. A queue exists while it
- * has claims, or the name has a cooldown, a suspension or a stored result.
+ * has claims, or the name has a cooldown, a suspension, a stored result or a capacity.
  */
 
 import { hashOfKey, LinearHashMap } from '../../collections/linear-hash-map.js'
@@ -12,7 +12,13 @@ import { RankMap } from '../claims/rank-map.js'
 import type { AcquireOptions, ClaimId, Mode, SessionId, Token } from '../commands/command.js'
 import type { Deadline } from '../deadlines.js'
 import type { Bookkeeping } from '../records/dirty-records.js'
-import type { CooldownRecord, KeyFields, StoredResultRecord, SuspensionRecord } from '../records/generated.js'
+import type {
+  CapacityRecord,
+  CooldownRecord,
+  KeyFields,
+  StoredResultRecord,
+  SuspensionRecord,
+} from '../records/generated.js'
 
 export interface Claim extends Bookkeeping {
   readonly kind: 'claim'
@@ -69,10 +75,15 @@ export interface TaskPlace extends Linked<TaskPlace> {
   readonly task: Task
 }
 
-export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResultRecord
+export type NameAttributeRecord = CooldownRecord | SuspensionRecord | StoredResultRecord | CapacityRecord
 
 /** What a name can have without any claim on it. */
-export type NameAttribute = ((CooldownRecord | SuspensionRecord) & TimedRecord) | StoredResultAttribute
+export type NameAttribute =
+  | ((CooldownRecord | SuspensionRecord) & TimedRecord)
+  | StoredResultAttribute
+  | CapacityAttribute
+
+type CapacityAttribute = CapacityRecord & TimedRecord & { readonly untilAt?: never }
 
 type StoredResultAttribute = StoredResultRecord & TimedRecord & Pick<Claim, 'dataHeapBytes'>
 
@@ -192,6 +203,7 @@ export class Queue {
   cooldown: (CooldownRecord & TimedRecord) | undefined
   suspension: (SuspensionRecord & TimedRecord) | undefined
   storedResult: StoredResultAttribute | undefined
+  capacity: CapacityAttribute | undefined
 
   constructor(readonly name: string) {}
 
@@ -207,7 +219,7 @@ export class Queue {
 
   /** It has neither claims nor attributes. */
   get isEmpty(): boolean {
-    return this.count === 0 && !this.isBlocked && this.storedResult === undefined
+    return this.count === 0 && !this.isBlocked && (this.storedResult ?? this.capacity) === undefined
   }
 
   listOf(claim: Claim): LinkedClaims {

@@ -34,6 +34,8 @@ const NOTICE = struct('Notice', {
   common: { kind: [choice('lost', 'releaseRequested')], token: [NUMBER], note: [TEXT] },
 })
 
+const GRANT = struct('IndexedGrant', { common: { index: [NUMBER], token: [NUMBER] } })
+
 const REPLY = union('CommandReply', 'Reply', 'kind', '', {
   opened: { number: 1, common: { session: [NUMBER], ttlMs: [NUMBER] } },
   renewed: { number: 2, common: { ttlMs: [NUMBER] } },
@@ -61,6 +63,7 @@ const REPLY = union('CommandReply', 'Reply', 'kind', '', {
     common: { revision: [NUMBER], revisions: [list(NUMBER)], tokens: [list(NUMBER)] },
   },
   changed: { number: 14, since: 3 },
+  grantedAny: { number: 15, since: 4, common: { grants: [list(GRANT)] } },
 })
 
 const KEY_FIELDS = struct('KeyFields', {
@@ -230,6 +233,12 @@ export const RECORD = union(
       number: 12,
       doc: 'See `GrantQueue`.',
       common: { id: [NUMBER, 'From the counter of claims.'], claims: [list(NUMBER)] },
+    },
+    capacity: {
+      number: 13,
+      since: 4,
+      doc: 'The semaphore was resized: it has this many permits, whatever its claims give.',
+      common: { ...OF_NAME, permits: [NUMBER] },
     },
   },
 )

@@ -32,6 +32,11 @@ export interface RecordedDeadline {
   readonly at: number
 }
 
+export interface IndexedGrant {
+  readonly index: number
+  readonly token: number
+}
+
 /** What a claim has if it is a key. Its value is the data of the claim. */
 export interface KeyFields {
   /** See `KeyStep`, also for `isBinary`. */
@@ -216,6 +221,15 @@ export interface WaiterGroupRecord {
   readonly claims: readonly number[]
 }
 
+/** The semaphore was resized: it has this many permits, whatever its claims give. */
+export interface CapacityRecord {
+  readonly kind: 'capacity'
+  /** From the counter of claims. */
+  readonly id: number
+  readonly name: string
+  readonly permits: number
+}
+
 /** A part of the machine, as checkpoints have it. */
 export type MachineRecord =
   | SummaryRecord
@@ -230,6 +244,7 @@ export type MachineRecord =
   | InterventionsRecord
   | AccessRecord
   | WaiterGroupRecord
+  | CapacityRecord
 
 export function writeEviction(value: Eviction): unknown[] {
   return [value.kind, value.name, value.upTo, value.session, value.note]
@@ -241,6 +256,10 @@ export function writeRecordedDeadline(value: RecordedDeadline): unknown[] {
 
 export function writeNotice(value: Notice): unknown[] {
   return [value.kind, value.token, value.note]
+}
+
+export function writeIndexedGrant(value: IndexedGrant): unknown[] {
+  return [value.index, value.token]
 }
 
 export function writeCommandReply(value: CommandReply): unknown[] {
@@ -273,6 +292,8 @@ export function writeCommandReply(value: CommandReply): unknown[] {
       return [13, value.revision, value.revisions, value.tokens]
     case 'changed':
       return [14]
+    case 'grantedAny':
+      return [15, value.grants.map(writeIndexedGrant)]
   }
 }
 
@@ -333,6 +354,8 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
       return [11, value.revision, writePolicy(value.policy)]
     case 'waiterGroup':
       return [12, value.id, value.claims]
+    case 'capacity':
+      return [13, value.id, value.name, value.permits]
   }
 }
 
@@ -597,6 +620,14 @@ export function readNotice(tuple: unknown): Notice | undefined {
   return { kind, token, note }
 }
 
+export function readIndexedGrant(tuple: unknown): IndexedGrant | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const index = tuple[0]
+  const token = tuple[1]
+  if (tuple.length !== 2 || typeof index !== 'number' || typeof token !== 'number') return undefined
+  return { index, token }
+}
+
 export function readCommandReply(tuple: unknown): CommandReply | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -628,6 +659,8 @@ export function readCommandReply(tuple: unknown): CommandReply | undefined {
       return readSwappedReply(tuple)
     case 14:
       return readChangedReply(tuple)
+    case 15:
+      return readGrantedAnyReply(tuple)
     default:
       return undefined
   }
@@ -753,6 +786,14 @@ function readChangedReply(tuple: readonly unknown[]): Extract<CommandReply, { ki
   return { kind: 'changed' }
 }
 
+function readGrantedAnyReply(
+  tuple: readonly unknown[],
+): Extract<CommandReply, { kind: 'grantedAny' }> | undefined {
+  const grants = readList(tuple[1], readIndexedGrant)
+  if (tuple.length !== 2 || grants === undefined) return undefined
+  return { kind: 'grantedAny', grants }
+}
+
 export function readKeyFields(tuple: unknown): KeyFields | undefined {
   if (!Array.isArray(tuple)) return undefined
   const key = tuple[0]
@@ -838,6 +879,8 @@ export function readMachineRecord(tuple: unknown): MachineRecord | undefined {
       return readAccessRecord(tuple)
     case 12:
       return readWaiterGroupRecord(tuple)
+    case 13:
+      return readCapacityRecord(tuple)
     default:
       return undefined
   }
@@ -1277,4 +1320,13 @@ function readWaiterGroupRecord(tuple: readonly unknown[]): WaiterGroupRecord | u
   const claims = tuple[2]
   if (tuple.length !== 3 || typeof id !== 'number' || !isNumbers(claims)) return undefined
   return { kind: 'waiterGroup', id, claims }
+}
+
+function readCapacityRecord(tuple: readonly unknown[]): CapacityRecord | undefined {
+  const id = tuple[1]
+  const name = tuple[2]
+  const permits = tuple[3]
+  if (tuple.length !== 4 || typeof id !== 'number' || typeof name !== 'string' || typeof permits !== 'number')
+    return undefined
+  return { kind: 'capacity', id, name, permits }
 }

@@ -13,6 +13,7 @@ export const AFTER_RESTORE: Readonly<
   storedResult: 'kept',
   suspension: 'kept',
   cooldown: 'kept',
+  capacity: 'kept',
   interventions: 'kept',
   session: 'ended',
   claim: 'ended',

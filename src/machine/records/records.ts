@@ -96,6 +96,7 @@ export class RecordReader {
       case 'waiterGroup':
         this.waiterGroups.push(record)
         break
+      case 'capacity':
       case 'cooldown':
       case 'suspension':
       case 'storedResult':

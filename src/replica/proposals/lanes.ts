@@ -1,4 +1,4 @@
-import { workOf, workOfName } from '../../machine/backlog/budget.js'
+import { workOf, workOfName, workOfNames } from '../../machine/backlog/budget.js'
 import type { Acquire, Command, KeyStep, Principal } from '../../machine/commands/command.js'
 import { createsKey, SEEN } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
@@ -109,6 +109,13 @@ function textBytesOf(command: Command): number {
         bytesOf(command.options.fingerprint) +
         bytesOf(command.options.traceParent)
       )
+    case 'acquireAny':
+      return [...command.names, command.label, command.owner, command.traceParent].reduce(
+        (bytes, text) => bytes + bytesOf(text),
+        0,
+      )
+    case 'resize':
+      return bytesOf(command.name)
     case 'release':
       return bytesOf(command.result?.result)
     case 'update':
@@ -149,6 +156,9 @@ function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine):
   switch (command.op) {
     case 'acquire':
       return workOfClaim(command) + (maySearch(command, claims) ? SEARCH_WORK : 0)
+    case 'acquireAny':
+      // Each name is looked at, and may become a claim of its own.
+      return workOfNames(command.names) + command.count * workOfName(command.owner)
     case 'release':
     case 'downgrade':
     case 'update':
@@ -164,6 +174,8 @@ function workOfCommand(command: Command, { claims, sessions }: ReadonlyMachine):
       )
     case 'cancel': {
       const { reply } = sessions.get(command.session)!.slots.get(command.slot)!
+      if (reply.kind === 'grantedAny')
+        return reply.grants.reduce((work, { token }) => work + workOfClaim(claims.withToken(token)), 0)
       return reply.kind === 'queued' || reply.kind === 'granted' ? workOfClaim(claims.get(reply.claim)) : 0
     }
     default:

@@ -358,5 +358,5 @@ export class Proposals {
 function isDroppable(command: Command): boolean {
   const { op } = command
   if (op === 'swap') return command.steps.some(createsKey)
-  return op === 'acquire' || op === 'grantLease' || op === 'openSession' || op === 'setAccessPolicy'
+  return 'names' in command || op === 'grantLease' || op === 'openSession' || op === 'setAccessPolicy'
 }

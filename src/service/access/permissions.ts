@@ -17,6 +17,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   keepAliveSessions: 'in the log',
   closeSession: 'in the log',
   acquire: 'in the log',
+  acquireAny: 'in the log',
   release: 'in the log',
   cancel: 'in the log',
   update: 'in the log',
@@ -25,6 +26,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   requestRelease: 'in the log',
   suspend: 'in the log',
   resume: 'in the log',
+  resize: 'in the log',
   getName: ({ name }) => ['read', name],
   listClaims: ({ name }) => ['read', name],
   // It has only the names that the caller may read.

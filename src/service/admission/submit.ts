@@ -62,7 +62,7 @@ function growsLargeSession(command: Command, machine: ReadonlyMachine): boolean 
   const session = 'slot' in command ? machine.sessions.get(command.session) : undefined
   if (session === undefined || session.use === 'adapter') return false
   if (session.claims.size < LARGE_SESSION.claims && session.slots.size < LARGE_SESSION.slots) return false
-  return command.op === 'acquire' ? growsState(command, machine) : takesNeedlessSlot(command, machine)
+  return 'names' in command ? growsState(command, machine) : takesNeedlessSlot(command, machine)
 }
 
 /** Slots that a session may use during a shortage beyond two for each of its claims. */
@@ -79,7 +79,8 @@ function growsState(command: Command, machine: ReadonlyMachine): boolean {
   if (command.op === 'swap') return command.steps.some((step) => growsKey(step, machine))
   if (!('slot' in command)) return false
   const seq = sessions.get(command.session)?.slots.get(command.slot)?.seq
-  if (command.op === 'acquire' || command.op === 'suspend') return command.seq > (seq ?? 0)
+  if ('names' in command || command.op === 'suspend' || command.op === 'resize')
+    return command.seq > (seq ?? 0)
   if (command.op === 'update' && command.data.length > (claims.withToken(command.token)?.data.length ?? 0))
     return true
   if (command.op === 'release' && leavesMore(command, machine)) return true

@@ -40,6 +40,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   closeSession: 'with all',
   // With `steal` it is an intervention.
   acquire: 'with all',
+  acquireAny: 'with all',
   release: 'with all',
   cancel: 'with all',
   update: 'with all',
@@ -48,6 +49,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   requestRelease: 'release-others',
   suspend: 'force',
   resume: 'force',
+  resize: 'force',
   getName: 'if refused',
   listNames: 'if refused',
   listClaims: 'if refused',
@@ -107,8 +109,16 @@ const REQUEST_FIELDS = [
   'level',
   'quotaBytes',
   'lease',
+  'capacity',
+  'unset',
 ]
-const RESPONSE_FIELDS = ['token', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome']
+const RESPONSE_FIELDS = ['token', 'grants', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome']
+
+/** These calls may have more names than one claim. */
+const NAMES_MAX: { readonly [M in AuditedMethod]?: number } = {
+  swap: LIMITS.swapKeysMax,
+  acquireAny: LIMITS.candidateNamesMax,
+}
 
 /** Characters. Nothing has checked how long the texts of a refused request are. */
 const REFUSED_DETAILS_MAX = 1_000
@@ -189,7 +199,7 @@ export class Audit {
     { client, method, details, policy }: AuditedCall,
     kind: (typeof RECORDED)[AuditedMethod],
   ): boolean {
-    const namesMax = method === 'swap' ? LIMITS.swapKeysMax : LIMITS.namesPerClaimMax
+    const namesMax = NAMES_MAX[method] ?? LIMITS.namesPerClaimMax
     if (isTooLarge(details, namesMax) || (method === 'setAccessPolicy' && policy === undefined)) return false
     if (kind === 'with all' || kind === 'if refused') return true
     const { rules } = this.#context.replica.machine.access

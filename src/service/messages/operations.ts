@@ -47,6 +47,10 @@ const CONVERSIONS: {
   readonly [N in OperationName]: Conversion<OperationRequests[N], OperationResponses[N]>
 } = {
   acquire: { toCommand: toAcquire, toResponse: toAcquireResponse },
+  acquireAny: {
+    toCommand: (numbers, request) => ({ ...request, op: 'acquireAny', ...numbers }),
+    toResponse: (reply) => (reply.kind === 'grantedAny' ? { grants: [...reply.grants] } : undefined),
+  },
   release: { toCommand: toRelease, toResponse: (reply) => emptyIf(reply, 'released') },
   cancel: {
     toCommand: (numbers) => ({ op: 'cancel', ...numbers }),
@@ -88,6 +92,16 @@ const CONVERSIONS: {
   },
   resume: {
     toCommand: (numbers, { name, note }) => ({ op: 'resume', ...numbers, name, note }),
+    toResponse: (reply) => emptyIf(reply, 'done'),
+  },
+  resize: {
+    toCommand: (numbers, { name, capacity, unset }) => ({
+      op: 'resize',
+      ...numbers,
+      name,
+      capacity: unset && capacity === 0 ? undefined : capacity,
+      unset,
+    }),
     toResponse: (reply) => emptyIf(reply, 'done'),
   },
 }

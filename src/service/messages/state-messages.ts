@@ -58,6 +58,7 @@ export function nameState(
     })),
     usage: usage.of(name),
     revision: machine.revision,
+    capacity: view.capacity,
   }
 }
 

@@ -175,6 +175,7 @@ export class AttachedStream implements RequestSource, GreetedStream, SendingStre
     this.#pending.remove(request)
     this.#reply(request, this.#resultOf(request, reply))
     if (reply.kind === 'granted') this.#repeatLosses(reply.token)
+    if (reply.kind === 'grantedAny') for (const { token } of reply.grants) this.#repeatLosses(token)
     this.#returnCredit(request)
   }
 
@@ -293,5 +294,6 @@ const TOO_MUCH_UNREAD = new RefusalError(
 
 function isLarge(reply: FinalReply): boolean {
   if (reply.kind === 'granted') return (reply.permitNumbers?.length ?? 0) > SMALL_GRANT_PERMITS_MAX
+  if (reply.kind === 'grantedAny') return reply.grants.length > SMALL_GRANT_PERMITS_MAX
   return reply.kind === 'storedResult'
 }

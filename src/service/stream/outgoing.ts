@@ -149,6 +149,8 @@ function bytesOf(result: OperationResult | undefined): number {
       const { permitNumbers, storedResult } = result.value
       return REST_BYTES + 8 * permitNumbers.length + (storedResult?.data.length ?? 0)
     }
+    case 'acquireAny':
+      return REST_BYTES + 16 * result.value.grants.length
     case 'refusal':
       return REST_BYTES + result.value.message.length
     default:

@@ -16,7 +16,7 @@ import { unpack } from '../../../src/replica/msgpack.js'
 import type { StateRecord, StateRecordChange } from '../../../src/replica/ports/state-record.js'
 import { MachineRestorer } from '../../../src/replica/record-codec.js'
 import { openNodeDisk } from '../../../src/storage/node-disk/index.js'
-import { acquire, open, options, outcome, release, SHARED } from '../../machine/commands.js'
+import { acquire, open, options, outcome, release, resize, SHARED } from '../../machine/commands.js'
 import { writeBackup } from './write-backup.js'
 
 const TAKEN_AT = '2026-01-01T00:00:00.000Z'
@@ -66,6 +66,7 @@ function machineWithEverything(): Machine {
     note: 'audit',
     forMs: undefined,
   })
+  perform(resize(1, 'pool', 3, 2))
   perform(acquire(1, { names: ['held'], seq: 3 }))
   for (let id = 2; id < 2 + WAITERS; id++)
     perform(openAsAdmin(100 + id), acquire(id, { names: ['held'], mode: SHARED }))

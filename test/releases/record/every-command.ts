@@ -1,5 +1,5 @@
 import type { Command } from '../../../src/machine/commands/command.js'
-import { SHARED } from '../../machine/commands.js'
+import { acquireAny, resize, SHARED } from '../../machine/commands.js'
 import { put } from '../../machine/key-commands.js'
 import { ADMIN, DAY_MS, type LogWriter, times } from './log-writer.js'
 
@@ -41,6 +41,8 @@ export function appendEveryCommand(log: LogWriter): void {
       (name): Command => ({ op: 'suspend', ...other.next(), name, note, forMs: undefined }),
     ),
     { op: 'resume', ...other.next(), name: 'reopened', note },
+    { ...acquireAny(0, ['leader', 'shard/1', 'shard/2'], 2), ...other.next() },
+    { ...resize(0, 'pool', 2), ...other.next() },
   ])
   log.setPolicy({ isEnabled: false, users: [{ name: 'operator', roles: ['admin'] }] })
   appendKeys(log)

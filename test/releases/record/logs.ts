@@ -2,6 +2,7 @@ import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../fast-check.js'
 import { keyEntriesWith } from '../../machine/key-stories.js'
+import { poolEntriesWith } from '../../machine/pool-stories.js'
 import { entries } from '../../machine/stories.js'
 import { type RecordedLogs, stateOf } from '../replay.js'
 import { BUDGET_LOGS } from './budget-logs.js'
@@ -11,6 +12,7 @@ const RANDOM_LOGS = 60
 const RANDOM_STORIES = {
   'random commands meet on few names': entries,
   'keys and claims meet on few names': keyEntriesWith(LIMITS.workMax),
+  'free names are taken and semaphores are resized': poolEntriesWith(LIMITS.workMax),
 }
 
 /** Logs on the newest feature level of this build, with what applying them gives. */

@@ -55,6 +55,7 @@ class TypeLister {
   readonly lines: string[] = []
   readonly required: Member[] = []
   readonly #checker: Checker
+  readonly #isListed: (line: string) => boolean
   /** Ids of the types that are described under their own names, and of those on the way to the present path. */
   readonly #described = new Set<number>()
 
@@ -64,6 +65,7 @@ class TypeLister {
     isListed: (name: string) => boolean,
   ) {
     this.#checker = checker
+    this.#isListed = isListed
     const roots = exported.flatMap(([name, alias, isValue]) => {
       const symbol = alias.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias
       const type = symbol.flags & SymbolFlags.Type ? checker.getDeclaredTypeOfSymbol(symbol) : undefined
@@ -115,12 +117,16 @@ class TypeLister {
       return first && this.#visit(`${path}<0>`, first)
     }
     const isClass = symbol !== undefined && (symbol.flags & SymbolFlags.Class) !== 0
+    const [firstLine, firstRequired] = [this.lines.length, this.required.length]
     for (const property of checker.getPropertiesOfType(type)) {
       if (!isOurs(property) || property.name.includes('#')) continue
       const member = `${path}.${property.name.replace(/^__(@\w+)@\d+$/, '$1')}`
       if (!isClass && (property.flags & SymbolFlags.Optional) === 0) this.required.push([member, path])
       this.#visit(member, this.#typeOf(property))
     }
+    // An older program makes no value of a new case of a `oneof`.
+    const variant = this.lines.slice(firstLine).find((line) => line.startsWith(`${path}.$case: `))
+    if (variant !== undefined && !this.#isListed(variant)) this.required.length = firstRequired
     for (const kind of [SignatureKind.Call, SignatureKind.Construct])
       for (const signature of checker.getSignaturesOfType(type, kind)) {
         for (const [k, parameter] of signature.getParameters().entries())

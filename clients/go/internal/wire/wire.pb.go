@@ -1160,6 +1160,218 @@ func (x *AcquireResponse) GetStoredResult() *StoredResult {
 	return nil
 }
 
+type AcquireAnyRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Slot          uint32                 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	Names         []string               `protobuf:"bytes,4,rep,name=names,proto3" json:"names,omitempty"`
+	Count         uint32                 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	Label         string                 `protobuf:"bytes,6,opt,name=label,proto3" json:"label,omitempty"`
+	Owner         string                 `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
+	LockDelayMs   uint64                 `protobuf:"varint,8,opt,name=lock_delay_ms,json=lockDelayMs,proto3" json:"lock_delay_ms,omitempty"`
+	MinHoldMs     uint64                 `protobuf:"varint,9,opt,name=min_hold_ms,json=minHoldMs,proto3" json:"min_hold_ms,omitempty"`
+	TraceParent   string                 `protobuf:"bytes,10,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcquireAnyRequest) Reset() {
+	*x = AcquireAnyRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcquireAnyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcquireAnyRequest) ProtoMessage() {}
+
+func (x *AcquireAnyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcquireAnyRequest.ProtoReflect.Descriptor instead.
+func (*AcquireAnyRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AcquireAnyRequest) GetSession() *SessionCredentials {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *AcquireAnyRequest) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *AcquireAnyRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *AcquireAnyRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *AcquireAnyRequest) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *AcquireAnyRequest) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *AcquireAnyRequest) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *AcquireAnyRequest) GetLockDelayMs() uint64 {
+	if x != nil {
+		return x.LockDelayMs
+	}
+	return 0
+}
+
+func (x *AcquireAnyRequest) GetMinHoldMs() uint64 {
+	if x != nil {
+		return x.MinHoldMs
+	}
+	return 0
+}
+
+func (x *AcquireAnyRequest) GetTraceParent() string {
+	if x != nil {
+		return x.TraceParent
+	}
+	return ""
+}
+
+type AcquireAnyResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Grants        []*NameGrant           `protobuf:"bytes,1,rep,name=grants,proto3" json:"grants,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcquireAnyResponse) Reset() {
+	*x = AcquireAnyResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcquireAnyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcquireAnyResponse) ProtoMessage() {}
+
+func (x *AcquireAnyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcquireAnyResponse.ProtoReflect.Descriptor instead.
+func (*AcquireAnyResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *AcquireAnyResponse) GetGrants() []*NameGrant {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+type NameGrant struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Token         uint64                 `protobuf:"varint,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NameGrant) Reset() {
+	*x = NameGrant{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NameGrant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NameGrant) ProtoMessage() {}
+
+func (x *NameGrant) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NameGrant.ProtoReflect.Descriptor instead.
+func (*NameGrant) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *NameGrant) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *NameGrant) GetToken() uint64 {
+	if x != nil {
+		return x.Token
+	}
+	return 0
+}
+
 type StoredResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         uint64                 `protobuf:"varint,1,opt,name=token,proto3" json:"token,omitempty"`
@@ -1170,7 +1382,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[8]
+	mi := &file_lockkeeper__wire_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1182,7 +1394,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[8]
+	mi := &file_lockkeeper__wire_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1195,7 +1407,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{8}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *StoredResult) GetToken() uint64 {
@@ -1228,7 +1440,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	mi := &file_lockkeeper__wire_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1452,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[9]
+	mi := &file_lockkeeper__wire_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1465,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{9}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReleaseRequest) GetSession() *SessionCredentials {
@@ -1320,7 +1532,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[10]
+	mi := &file_lockkeeper__wire_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1332,7 +1544,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[10]
+	mi := &file_lockkeeper__wire_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1345,7 +1557,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{10}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{13}
 }
 
 type CancelRequest struct {
@@ -1359,7 +1571,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[11]
+	mi := &file_lockkeeper__wire_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1371,7 +1583,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[11]
+	mi := &file_lockkeeper__wire_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1384,7 +1596,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{11}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CancelRequest) GetSession() *SessionCredentials {
@@ -1416,7 +1628,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[12]
+	mi := &file_lockkeeper__wire_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1428,7 +1640,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[12]
+	mi := &file_lockkeeper__wire_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1441,7 +1653,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{12}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{15}
 }
 
 type UpdateRequest struct {
@@ -1457,7 +1669,7 @@ type UpdateRequest struct {
 
 func (x *UpdateRequest) Reset() {
 	*x = UpdateRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[13]
+	mi := &file_lockkeeper__wire_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1681,7 @@ func (x *UpdateRequest) String() string {
 func (*UpdateRequest) ProtoMessage() {}
 
 func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[13]
+	mi := &file_lockkeeper__wire_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1694,7 @@ func (x *UpdateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{13}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UpdateRequest) GetSession() *SessionCredentials {
@@ -1528,7 +1740,7 @@ type UpdateResponse struct {
 
 func (x *UpdateResponse) Reset() {
 	*x = UpdateResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[14]
+	mi := &file_lockkeeper__wire_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1540,7 +1752,7 @@ func (x *UpdateResponse) String() string {
 func (*UpdateResponse) ProtoMessage() {}
 
 func (x *UpdateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[14]
+	mi := &file_lockkeeper__wire_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1553,7 +1765,7 @@ func (x *UpdateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateResponse.ProtoReflect.Descriptor instead.
 func (*UpdateResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{14}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{17}
 }
 
 type DowngradeRequest struct {
@@ -1568,7 +1780,7 @@ type DowngradeRequest struct {
 
 func (x *DowngradeRequest) Reset() {
 	*x = DowngradeRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[15]
+	mi := &file_lockkeeper__wire_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1792,7 @@ func (x *DowngradeRequest) String() string {
 func (*DowngradeRequest) ProtoMessage() {}
 
 func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[15]
+	mi := &file_lockkeeper__wire_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1805,7 @@ func (x *DowngradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeRequest.ProtoReflect.Descriptor instead.
 func (*DowngradeRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{15}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DowngradeRequest) GetSession() *SessionCredentials {
@@ -1632,7 +1844,7 @@ type DowngradeResponse struct {
 
 func (x *DowngradeResponse) Reset() {
 	*x = DowngradeResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[16]
+	mi := &file_lockkeeper__wire_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1644,7 +1856,7 @@ func (x *DowngradeResponse) String() string {
 func (*DowngradeResponse) ProtoMessage() {}
 
 func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[16]
+	mi := &file_lockkeeper__wire_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1657,7 +1869,7 @@ func (x *DowngradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DowngradeResponse.ProtoReflect.Descriptor instead.
 func (*DowngradeResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{16}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{19}
 }
 
 type ForceReleaseRequest struct {
@@ -1674,7 +1886,7 @@ type ForceReleaseRequest struct {
 
 func (x *ForceReleaseRequest) Reset() {
 	*x = ForceReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[17]
+	mi := &file_lockkeeper__wire_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1898,7 @@ func (x *ForceReleaseRequest) String() string {
 func (*ForceReleaseRequest) ProtoMessage() {}
 
 func (x *ForceReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[17]
+	mi := &file_lockkeeper__wire_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1911,7 @@ func (x *ForceReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ForceReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{17}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ForceReleaseRequest) GetSession() *SessionCredentials {
@@ -1753,7 +1965,7 @@ type ForceReleaseResponse struct {
 
 func (x *ForceReleaseResponse) Reset() {
 	*x = ForceReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[18]
+	mi := &file_lockkeeper__wire_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1765,7 +1977,7 @@ func (x *ForceReleaseResponse) String() string {
 func (*ForceReleaseResponse) ProtoMessage() {}
 
 func (x *ForceReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[18]
+	mi := &file_lockkeeper__wire_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1778,7 +1990,7 @@ func (x *ForceReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ForceReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{18}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ForceReleaseResponse) GetCount() uint32 {
@@ -1802,7 +2014,7 @@ type RequestReleaseRequest struct {
 
 func (x *RequestReleaseRequest) Reset() {
 	*x = RequestReleaseRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[19]
+	mi := &file_lockkeeper__wire_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1814,7 +2026,7 @@ func (x *RequestReleaseRequest) String() string {
 func (*RequestReleaseRequest) ProtoMessage() {}
 
 func (x *RequestReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[19]
+	mi := &file_lockkeeper__wire_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1827,7 +2039,7 @@ func (x *RequestReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestReleaseRequest.ProtoReflect.Descriptor instead.
 func (*RequestReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{19}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RequestReleaseRequest) GetSession() *SessionCredentials {
@@ -1881,7 +2093,7 @@ type RequestReleaseResponse struct {
 
 func (x *RequestReleaseResponse) Reset() {
 	*x = RequestReleaseResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	mi := &file_lockkeeper__wire_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1893,7 +2105,7 @@ func (x *RequestReleaseResponse) String() string {
 func (*RequestReleaseResponse) ProtoMessage() {}
 
 func (x *RequestReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[20]
+	mi := &file_lockkeeper__wire_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1906,7 +2118,7 @@ func (x *RequestReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestReleaseResponse.ProtoReflect.Descriptor instead.
 func (*RequestReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{20}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RequestReleaseResponse) GetCount() uint32 {
@@ -1930,7 +2142,7 @@ type SuspendRequest struct {
 
 func (x *SuspendRequest) Reset() {
 	*x = SuspendRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	mi := &file_lockkeeper__wire_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1942,7 +2154,7 @@ func (x *SuspendRequest) String() string {
 func (*SuspendRequest) ProtoMessage() {}
 
 func (x *SuspendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[21]
+	mi := &file_lockkeeper__wire_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1955,7 +2167,7 @@ func (x *SuspendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendRequest.ProtoReflect.Descriptor instead.
 func (*SuspendRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{21}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SuspendRequest) GetSession() *SessionCredentials {
@@ -2009,7 +2221,7 @@ type SuspendResponse struct {
 
 func (x *SuspendResponse) Reset() {
 	*x = SuspendResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[22]
+	mi := &file_lockkeeper__wire_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2021,7 +2233,7 @@ func (x *SuspendResponse) String() string {
 func (*SuspendResponse) ProtoMessage() {}
 
 func (x *SuspendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[22]
+	mi := &file_lockkeeper__wire_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2034,7 +2246,7 @@ func (x *SuspendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendResponse.ProtoReflect.Descriptor instead.
 func (*SuspendResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{22}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SuspendResponse) GetCount() uint32 {
@@ -2057,7 +2269,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[23]
+	mi := &file_lockkeeper__wire_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2281,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[23]
+	mi := &file_lockkeeper__wire_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2294,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{23}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ResumeRequest) GetSession() *SessionCredentials {
@@ -2128,7 +2340,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[24]
+	mi := &file_lockkeeper__wire_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2140,7 +2352,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[24]
+	mi := &file_lockkeeper__wire_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2153,7 +2365,127 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{24}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{27}
+}
+
+type ResizeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Session       *SessionCredentials    `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	Slot          uint32                 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Capacity      uint32                 `protobuf:"varint,5,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	Unset         bool                   `protobuf:"varint,6,opt,name=unset,proto3" json:"unset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResizeRequest) Reset() {
+	*x = ResizeRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResizeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResizeRequest) ProtoMessage() {}
+
+func (x *ResizeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResizeRequest.ProtoReflect.Descriptor instead.
+func (*ResizeRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *ResizeRequest) GetSession() *SessionCredentials {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *ResizeRequest) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *ResizeRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ResizeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ResizeRequest) GetCapacity() uint32 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *ResizeRequest) GetUnset() bool {
+	if x != nil {
+		return x.Unset
+	}
+	return false
+}
+
+type ResizeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResizeResponse) Reset() {
+	*x = ResizeResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResizeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResizeResponse) ProtoMessage() {}
+
+func (x *ResizeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResizeResponse.ProtoReflect.Descriptor instead.
+func (*ResizeResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{29}
 }
 
 type AttachRequest struct {
@@ -2166,7 +2498,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[25]
+	mi := &file_lockkeeper__wire_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2178,7 +2510,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[25]
+	mi := &file_lockkeeper__wire_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2191,7 +2523,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{25}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AttachRequest) GetHello() *ClientHello {
@@ -2221,7 +2553,7 @@ type ClientHello struct {
 
 func (x *ClientHello) Reset() {
 	*x = ClientHello{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[26]
+	mi := &file_lockkeeper__wire_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2233,7 +2565,7 @@ func (x *ClientHello) String() string {
 func (*ClientHello) ProtoMessage() {}
 
 func (x *ClientHello) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[26]
+	mi := &file_lockkeeper__wire_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2246,7 +2578,7 @@ func (x *ClientHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientHello.ProtoReflect.Descriptor instead.
 func (*ClientHello) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{26}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ClientHello) GetSession() *SessionCredentials {
@@ -2301,6 +2633,8 @@ type NumberedRequest struct {
 	//	*NumberedRequest_RequestRelease
 	//	*NumberedRequest_Suspend
 	//	*NumberedRequest_Resume
+	//	*NumberedRequest_AcquireAny
+	//	*NumberedRequest_Resize
 	Operation     isNumberedRequest_Operation `protobuf_oneof:"operation"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2308,7 +2642,7 @@ type NumberedRequest struct {
 
 func (x *NumberedRequest) Reset() {
 	*x = NumberedRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[27]
+	mi := &file_lockkeeper__wire_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2654,7 @@ func (x *NumberedRequest) String() string {
 func (*NumberedRequest) ProtoMessage() {}
 
 func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[27]
+	mi := &file_lockkeeper__wire_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2667,7 @@ func (x *NumberedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedRequest.ProtoReflect.Descriptor instead.
 func (*NumberedRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{27}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *NumberedRequest) GetSlot() uint32 {
@@ -2456,6 +2790,24 @@ func (x *NumberedRequest) GetResume() *ResumeRequest {
 	return nil
 }
 
+func (x *NumberedRequest) GetAcquireAny() *AcquireAnyRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*NumberedRequest_AcquireAny); ok {
+			return x.AcquireAny
+		}
+	}
+	return nil
+}
+
+func (x *NumberedRequest) GetResize() *ResizeRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*NumberedRequest_Resize); ok {
+			return x.Resize
+		}
+	}
+	return nil
+}
+
 type isNumberedRequest_Operation interface {
 	isNumberedRequest_Operation()
 }
@@ -2504,6 +2856,14 @@ type NumberedRequest_Resume struct {
 	Resume *ResumeRequest `protobuf:"bytes,13,opt,name=resume,proto3,oneof"`
 }
 
+type NumberedRequest_AcquireAny struct {
+	AcquireAny *AcquireAnyRequest `protobuf:"bytes,14,opt,name=acquire_any,json=acquireAny,proto3,oneof"`
+}
+
+type NumberedRequest_Resize struct {
+	Resize *ResizeRequest `protobuf:"bytes,15,opt,name=resize,proto3,oneof"`
+}
+
 func (*NumberedRequest_Acquire) isNumberedRequest_Operation() {}
 
 func (*NumberedRequest_Release) isNumberedRequest_Operation() {}
@@ -2526,6 +2886,10 @@ func (*NumberedRequest_Suspend) isNumberedRequest_Operation() {}
 
 func (*NumberedRequest_Resume) isNumberedRequest_Operation() {}
 
+func (*NumberedRequest_AcquireAny) isNumberedRequest_Operation() {}
+
+func (*NumberedRequest_Resize) isNumberedRequest_Operation() {}
+
 type AttachResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Welcome       *Welcome               `protobuf:"bytes,1,opt,name=welcome,proto3" json:"welcome,omitempty"`
@@ -2539,7 +2903,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	mi := &file_lockkeeper__wire_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2915,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[28]
+	mi := &file_lockkeeper__wire_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2564,7 +2928,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{28}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AttachResponse) GetWelcome() *Welcome {
@@ -2615,7 +2979,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	mi := &file_lockkeeper__wire_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2627,7 +2991,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[29]
+	mi := &file_lockkeeper__wire_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2640,7 +3004,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{29}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Welcome) GetSession() *SessionCredentials {
@@ -2696,6 +3060,8 @@ type NumberedReply struct {
 	//	*NumberedReply_RequestRelease
 	//	*NumberedReply_Suspend
 	//	*NumberedReply_Resume
+	//	*NumberedReply_AcquireAny
+	//	*NumberedReply_Resize
 	Result        isNumberedReply_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2703,7 +3069,7 @@ type NumberedReply struct {
 
 func (x *NumberedReply) Reset() {
 	*x = NumberedReply{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[30]
+	mi := &file_lockkeeper__wire_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2715,7 +3081,7 @@ func (x *NumberedReply) String() string {
 func (*NumberedReply) ProtoMessage() {}
 
 func (x *NumberedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[30]
+	mi := &file_lockkeeper__wire_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2728,7 +3094,7 @@ func (x *NumberedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NumberedReply.ProtoReflect.Descriptor instead.
 func (*NumberedReply) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{30}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *NumberedReply) GetSlot() uint32 {
@@ -2860,6 +3226,24 @@ func (x *NumberedReply) GetResume() *ResumeResponse {
 	return nil
 }
 
+func (x *NumberedReply) GetAcquireAny() *AcquireAnyResponse {
+	if x != nil {
+		if x, ok := x.Result.(*NumberedReply_AcquireAny); ok {
+			return x.AcquireAny
+		}
+	}
+	return nil
+}
+
+func (x *NumberedReply) GetResize() *ResizeResponse {
+	if x != nil {
+		if x, ok := x.Result.(*NumberedReply_Resize); ok {
+			return x.Resize
+		}
+	}
+	return nil
+}
+
 type isNumberedReply_Result interface {
 	isNumberedReply_Result()
 }
@@ -2912,6 +3296,14 @@ type NumberedReply_Resume struct {
 	Resume *ResumeResponse `protobuf:"bytes,14,opt,name=resume,proto3,oneof"`
 }
 
+type NumberedReply_AcquireAny struct {
+	AcquireAny *AcquireAnyResponse `protobuf:"bytes,15,opt,name=acquire_any,json=acquireAny,proto3,oneof"`
+}
+
+type NumberedReply_Resize struct {
+	Resize *ResizeResponse `protobuf:"bytes,16,opt,name=resize,proto3,oneof"`
+}
+
 func (*NumberedReply_Refusal) isNumberedReply_Result() {}
 
 func (*NumberedReply_Acquire) isNumberedReply_Result() {}
@@ -2936,6 +3328,10 @@ func (*NumberedReply_Suspend) isNumberedReply_Result() {}
 
 func (*NumberedReply_Resume) isNumberedReply_Result() {}
 
+func (*NumberedReply_AcquireAny) isNumberedReply_Result() {}
+
+func (*NumberedReply_Resize) isNumberedReply_Result() {}
+
 type SessionEnded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        SessionEndReason       `protobuf:"varint,1,opt,name=reason,proto3,enum=lockkeeper.wire.SessionEndReason" json:"reason,omitempty"`
@@ -2945,7 +3341,7 @@ type SessionEnded struct {
 
 func (x *SessionEnded) Reset() {
 	*x = SessionEnded{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[31]
+	mi := &file_lockkeeper__wire_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2957,7 +3353,7 @@ func (x *SessionEnded) String() string {
 func (*SessionEnded) ProtoMessage() {}
 
 func (x *SessionEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[31]
+	mi := &file_lockkeeper__wire_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2970,7 +3366,7 @@ func (x *SessionEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionEnded.ProtoReflect.Descriptor instead.
 func (*SessionEnded) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{31}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SessionEnded) GetReason() SessionEndReason {
@@ -2993,7 +3389,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3401,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[32]
+	mi := &file_lockkeeper__wire_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3414,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{32}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Refusal) GetCode() RefusalCode {
@@ -3068,7 +3464,7 @@ type ListClaimsRequest struct {
 
 func (x *ListClaimsRequest) Reset() {
 	*x = ListClaimsRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3476,7 @@ func (x *ListClaimsRequest) String() string {
 func (*ListClaimsRequest) ProtoMessage() {}
 
 func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[33]
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3489,7 @@ func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ListClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{33}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListClaimsRequest) GetName() string {
@@ -3134,7 +3530,7 @@ type ListClaimsResponse struct {
 
 func (x *ListClaimsResponse) Reset() {
 	*x = ListClaimsResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[34]
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3146,7 +3542,7 @@ func (x *ListClaimsResponse) String() string {
 func (*ListClaimsResponse) ProtoMessage() {}
 
 func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[34]
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3159,7 +3555,7 @@ func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ListClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{34}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListClaimsResponse) GetClaims() []*ClaimState {
@@ -3187,7 +3583,7 @@ type ResultUsage struct {
 
 func (x *ResultUsage) Reset() {
 	*x = ResultUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[35]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3199,7 +3595,7 @@ func (x *ResultUsage) String() string {
 func (*ResultUsage) ProtoMessage() {}
 
 func (x *ResultUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[35]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3212,7 +3608,7 @@ func (x *ResultUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultUsage.ProtoReflect.Descriptor instead.
 func (*ResultUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{35}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ResultUsage) GetCount() uint32 {
@@ -3252,13 +3648,14 @@ type NameState struct {
 	Interventions      []*NameIntervention    `protobuf:"bytes,12,rep,name=interventions,proto3" json:"interventions,omitempty"`
 	Usage              *NameUsage             `protobuf:"bytes,13,opt,name=usage,proto3" json:"usage,omitempty"`
 	Revision           uint64                 `protobuf:"varint,14,opt,name=revision,proto3" json:"revision,omitempty"`
+	Capacity           *uint32                `protobuf:"varint,15,opt,name=capacity,proto3,oneof" json:"capacity,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *NameState) Reset() {
 	*x = NameState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3270,7 +3667,7 @@ func (x *NameState) String() string {
 func (*NameState) ProtoMessage() {}
 
 func (x *NameState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[36]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3283,7 +3680,7 @@ func (x *NameState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameState.ProtoReflect.Descriptor instead.
 func (*NameState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{36}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NameState) GetName() string {
@@ -3384,6 +3781,13 @@ func (x *NameState) GetRevision() uint64 {
 	return 0
 }
 
+func (x *NameState) GetCapacity() uint32 {
+	if x != nil && x.Capacity != nil {
+		return *x.Capacity
+	}
+	return 0
+}
+
 type ClaimState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -3410,7 +3814,7 @@ type ClaimState struct {
 
 func (x *ClaimState) Reset() {
 	*x = ClaimState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3826,7 @@ func (x *ClaimState) String() string {
 func (*ClaimState) ProtoMessage() {}
 
 func (x *ClaimState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[37]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3839,7 @@ func (x *ClaimState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimState.ProtoReflect.Descriptor instead.
 func (*ClaimState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{37}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ClaimState) GetId() uint64 {
@@ -3574,7 +3978,7 @@ type NameSuspension struct {
 
 func (x *NameSuspension) Reset() {
 	*x = NameSuspension{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3586,7 +3990,7 @@ func (x *NameSuspension) String() string {
 func (*NameSuspension) ProtoMessage() {}
 
 func (x *NameSuspension) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3599,7 +4003,7 @@ func (x *NameSuspension) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameSuspension.ProtoReflect.Descriptor instead.
 func (*NameSuspension) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NameSuspension) GetLeftMs() uint64 {
@@ -3629,7 +4033,7 @@ type NameIntervention struct {
 
 func (x *NameIntervention) Reset() {
 	*x = NameIntervention{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3641,7 +4045,7 @@ func (x *NameIntervention) String() string {
 func (*NameIntervention) ProtoMessage() {}
 
 func (x *NameIntervention) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3654,7 +4058,7 @@ func (x *NameIntervention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIntervention.ProtoReflect.Descriptor instead.
 func (*NameIntervention) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *NameIntervention) GetKind() InterventionKind {
@@ -3707,7 +4111,7 @@ type NameUsage struct {
 
 func (x *NameUsage) Reset() {
 	*x = NameUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3719,7 +4123,7 @@ func (x *NameUsage) String() string {
 func (*NameUsage) ProtoMessage() {}
 
 func (x *NameUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3732,7 +4136,7 @@ func (x *NameUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameUsage.ProtoReflect.Descriptor instead.
 func (*NameUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *NameUsage) GetGrants() uint64 {
@@ -3794,7 +4198,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3806,7 +4210,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3819,7 +4223,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *WatchRequest) GetName() string {
@@ -3847,7 +4251,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3859,7 +4263,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3872,7 +4276,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *WatchResponse) GetState() *NameState {
@@ -3908,7 +4312,7 @@ type ClaimChange struct {
 
 func (x *ClaimChange) Reset() {
 	*x = ClaimChange{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3920,7 +4324,7 @@ func (x *ClaimChange) String() string {
 func (*ClaimChange) ProtoMessage() {}
 
 func (x *ClaimChange) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3933,7 +4337,7 @@ func (x *ClaimChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimChange.ProtoReflect.Descriptor instead.
 func (*ClaimChange) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ClaimChange) GetRevision() uint64 {
@@ -3975,7 +4379,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3987,7 +4391,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4000,7 +4404,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Topology) GetLeaderId() uint32 {
@@ -4036,7 +4440,7 @@ type TopologyMember struct {
 
 func (x *TopologyMember) Reset() {
 	*x = TopologyMember{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4452,7 @@ func (x *TopologyMember) String() string {
 func (*TopologyMember) ProtoMessage() {}
 
 func (x *TopologyMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4465,7 @@ func (x *TopologyMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologyMember.ProtoReflect.Descriptor instead.
 func (*TopologyMember) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *TopologyMember) GetId() uint32 {
@@ -4100,7 +4504,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4112,7 +4516,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4125,7 +4529,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
 }
 
 type GetStatusResponse struct {
@@ -4155,7 +4559,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4167,7 +4571,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4584,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *GetStatusResponse) GetClusterId() string {
@@ -4327,7 +4731,7 @@ type ResourceReserve struct {
 
 func (x *ResourceReserve) Reset() {
 	*x = ResourceReserve{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4339,7 +4743,7 @@ func (x *ResourceReserve) String() string {
 func (*ResourceReserve) ProtoMessage() {}
 
 func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4352,7 +4756,7 @@ func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceReserve.ProtoReflect.Descriptor instead.
 func (*ResourceReserve) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ResourceReserve) GetResource() ResourceKind {
@@ -4396,7 +4800,7 @@ type PortStatus struct {
 
 func (x *PortStatus) Reset() {
 	*x = PortStatus{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4408,7 +4812,7 @@ func (x *PortStatus) String() string {
 func (*PortStatus) ProtoMessage() {}
 
 func (x *PortStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4421,7 +4825,7 @@ func (x *PortStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortStatus.ProtoReflect.Descriptor instead.
 func (*PortStatus) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PortStatus) GetConnections() uint32 {
@@ -4520,7 +4924,7 @@ type CallStart struct {
 
 func (x *CallStart) Reset() {
 	*x = CallStart{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4532,7 +4936,7 @@ func (x *CallStart) String() string {
 func (*CallStart) ProtoMessage() {}
 
 func (x *CallStart) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4545,7 +4949,7 @@ func (x *CallStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallStart.ProtoReflect.Descriptor instead.
 func (*CallStart) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CallStart) GetMethod() string {
@@ -4621,7 +5025,24 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0fAcquireResponse\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12%\n" +
 	"\x0epermit_numbers\x18\x02 \x03(\rR\rpermitNumbers\x12B\n" +
-	"\rstored_result\x18\x03 \x01(\v2\x1d.lockkeeper.wire.StoredResultR\fstoredResult\"8\n" +
+	"\rstored_result\x18\x03 \x01(\v2\x1d.lockkeeper.wire.StoredResultR\fstoredResult\"\xb7\x02\n" +
+	"\x11AcquireAnyRequest\x12=\n" +
+	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
+	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x14\n" +
+	"\x05names\x18\x04 \x03(\tR\x05names\x12\x14\n" +
+	"\x05count\x18\x05 \x01(\rR\x05count\x12\x14\n" +
+	"\x05label\x18\x06 \x01(\tR\x05label\x12\x14\n" +
+	"\x05owner\x18\a \x01(\tR\x05owner\x12\"\n" +
+	"\rlock_delay_ms\x18\b \x01(\x04R\vlockDelayMs\x12\x1e\n" +
+	"\vmin_hold_ms\x18\t \x01(\x04R\tminHoldMs\x12!\n" +
+	"\ftrace_parent\x18\n" +
+	" \x01(\tR\vtraceParent\"H\n" +
+	"\x12AcquireAnyResponse\x122\n" +
+	"\x06grants\x18\x01 \x03(\v2\x1a.lockkeeper.wire.NameGrantR\x06grants\"7\n" +
+	"\tNameGrant\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\"8\n" +
 	"\fStoredResult\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\tR\x04data\"\x86\x02\n" +
@@ -4687,7 +5108,15 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x12\n" +
 	"\x04note\x18\x05 \x01(\tR\x04note\"\x10\n" +
-	"\x0eResumeResponse\"\x81\x01\n" +
+	"\x0eResumeResponse\"\xba\x01\n" +
+	"\rResizeRequest\x12=\n" +
+	"\asession\x18\x01 \x01(\v2#.lockkeeper.wire.SessionCredentialsR\asession\x12\x12\n" +
+	"\x04slot\x18\x02 \x01(\rR\x04slot\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1a\n" +
+	"\bcapacity\x18\x05 \x01(\rR\bcapacity\x12\x14\n" +
+	"\x05unset\x18\x06 \x01(\bR\x05unset\"\x10\n" +
+	"\x0eResizeResponse\"\x81\x01\n" +
 	"\rAttachRequest\x122\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1c.lockkeeper.wire.ClientHelloR\x05hello\x12<\n" +
 	"\brequests\x18\x02 \x03(\v2 .lockkeeper.wire.NumberedRequestR\brequests\"\xce\x01\n" +
@@ -4699,7 +5128,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"cluster_id\x18\x04 \x01(\tR\tclusterId\x12$\n" +
 	"\vfounding_id\x18\x05 \x01(\x04H\x00R\n" +
 	"foundingId\x88\x01\x01B\x0e\n" +
-	"\f_founding_id\"\x9d\x06\n" +
+	"\f_founding_id\"\x9e\a\n" +
 	"\x0fNumberedRequest\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12;\n" +
@@ -4715,7 +5144,10 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	" \x01(\v2$.lockkeeper.wire.ForceReleaseRequestH\x00R\fforceRelease\x12Q\n" +
 	"\x0frequest_release\x18\v \x01(\v2&.lockkeeper.wire.RequestReleaseRequestH\x00R\x0erequestRelease\x12;\n" +
 	"\asuspend\x18\f \x01(\v2\x1f.lockkeeper.wire.SuspendRequestH\x00R\asuspend\x128\n" +
-	"\x06resume\x18\r \x01(\v2\x1e.lockkeeper.wire.ResumeRequestH\x00R\x06resumeB\v\n" +
+	"\x06resume\x18\r \x01(\v2\x1e.lockkeeper.wire.ResumeRequestH\x00R\x06resume\x12E\n" +
+	"\vacquire_any\x18\x0e \x01(\v2\".lockkeeper.wire.AcquireAnyRequestH\x00R\n" +
+	"acquireAny\x128\n" +
+	"\x06resize\x18\x0f \x01(\v2\x1e.lockkeeper.wire.ResizeRequestH\x00R\x06resizeB\v\n" +
 	"\toperation\"\xb1\x02\n" +
 	"\x0eAttachResponse\x122\n" +
 	"\awelcome\x18\x01 \x01(\v2\x18.lockkeeper.wire.WelcomeR\awelcome\x128\n" +
@@ -4729,7 +5161,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12\x17\n" +
 	"\anode_id\x18\x04 \x01(\rR\x06nodeId\x125\n" +
-	"\btopology\x18\x05 \x01(\v2\x19.lockkeeper.wire.TopologyR\btopology\"\xd9\x06\n" +
+	"\btopology\x18\x05 \x01(\v2\x19.lockkeeper.wire.TopologyR\btopology\"\xdc\a\n" +
 	"\rNumberedReply\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x124\n" +
@@ -4746,7 +5178,10 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\rforce_release\x18\v \x01(\v2%.lockkeeper.wire.ForceReleaseResponseH\x00R\fforceRelease\x12R\n" +
 	"\x0frequest_release\x18\f \x01(\v2'.lockkeeper.wire.RequestReleaseResponseH\x00R\x0erequestRelease\x12<\n" +
 	"\asuspend\x18\r \x01(\v2 .lockkeeper.wire.SuspendResponseH\x00R\asuspend\x129\n" +
-	"\x06resume\x18\x0e \x01(\v2\x1f.lockkeeper.wire.ResumeResponseH\x00R\x06resumeB\b\n" +
+	"\x06resume\x18\x0e \x01(\v2\x1f.lockkeeper.wire.ResumeResponseH\x00R\x06resume\x12F\n" +
+	"\vacquire_any\x18\x0f \x01(\v2#.lockkeeper.wire.AcquireAnyResponseH\x00R\n" +
+	"acquireAny\x129\n" +
+	"\x06resize\x18\x10 \x01(\v2\x1f.lockkeeper.wire.ResizeResponseH\x00R\x06resizeB\b\n" +
 	"\x06result\"I\n" +
 	"\fSessionEnded\x129\n" +
 	"\x06reason\x18\x01 \x01(\x0e2!.lockkeeper.wire.SessionEndReasonR\x06reason\"\xb8\x01\n" +
@@ -4769,7 +5204,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\n" +
 	"used_bytes\x18\x02 \x01(\x04R\tusedBytes\x12\x1f\n" +
 	"\vquota_bytes\x18\x03 \x01(\x04R\n" +
-	"quotaBytes\"\xa6\x05\n" +
+	"quotaBytes\"\xd4\x05\n" +
 	"\tNameState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x125\n" +
 	"\aholders\x18\x02 \x03(\v2\x1b.lockkeeper.wire.ClaimStateR\aholders\x12!\n" +
@@ -4787,7 +5222,9 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x15stored_result_left_ms\x18\v \x01(\x04R\x12storedResultLeftMs\x12G\n" +
 	"\rinterventions\x18\f \x03(\v2!.lockkeeper.wire.NameInterventionR\rinterventions\x120\n" +
 	"\x05usage\x18\r \x01(\v2\x1a.lockkeeper.wire.NameUsageR\x05usage\x12\x1a\n" +
-	"\brevision\x18\x0e \x01(\x04R\brevision\"\xb2\x04\n" +
+	"\brevision\x18\x0e \x01(\x04R\brevision\x12\x1f\n" +
+	"\bcapacity\x18\x0f \x01(\rH\x00R\bcapacity\x88\x01\x01B\v\n" +
+	"\t_capacity\"\xb2\x04\n" +
 	"\n" +
 	"ClaimState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
@@ -4998,7 +5435,7 @@ func file_lockkeeper__wire_proto_rawDescGZIP() []byte {
 }
 
 var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_lockkeeper__wire_proto_goTypes = []any{
 	(NoticeKind)(0),                // 0: lockkeeper.wire.NoticeKind
 	(ClaimMode)(0),                 // 1: lockkeeper.wire.ClaimMode
@@ -5018,49 +5455,54 @@ var file_lockkeeper__wire_proto_goTypes = []any{
 	(*ClaimNotice)(nil),            // 15: lockkeeper.wire.ClaimNotice
 	(*AcquireRequest)(nil),         // 16: lockkeeper.wire.AcquireRequest
 	(*AcquireResponse)(nil),        // 17: lockkeeper.wire.AcquireResponse
-	(*StoredResult)(nil),           // 18: lockkeeper.wire.StoredResult
-	(*ReleaseRequest)(nil),         // 19: lockkeeper.wire.ReleaseRequest
-	(*ReleaseResponse)(nil),        // 20: lockkeeper.wire.ReleaseResponse
-	(*CancelRequest)(nil),          // 21: lockkeeper.wire.CancelRequest
-	(*CancelResponse)(nil),         // 22: lockkeeper.wire.CancelResponse
-	(*UpdateRequest)(nil),          // 23: lockkeeper.wire.UpdateRequest
-	(*UpdateResponse)(nil),         // 24: lockkeeper.wire.UpdateResponse
-	(*DowngradeRequest)(nil),       // 25: lockkeeper.wire.DowngradeRequest
-	(*DowngradeResponse)(nil),      // 26: lockkeeper.wire.DowngradeResponse
-	(*ForceReleaseRequest)(nil),    // 27: lockkeeper.wire.ForceReleaseRequest
-	(*ForceReleaseResponse)(nil),   // 28: lockkeeper.wire.ForceReleaseResponse
-	(*RequestReleaseRequest)(nil),  // 29: lockkeeper.wire.RequestReleaseRequest
-	(*RequestReleaseResponse)(nil), // 30: lockkeeper.wire.RequestReleaseResponse
-	(*SuspendRequest)(nil),         // 31: lockkeeper.wire.SuspendRequest
-	(*SuspendResponse)(nil),        // 32: lockkeeper.wire.SuspendResponse
-	(*ResumeRequest)(nil),          // 33: lockkeeper.wire.ResumeRequest
-	(*ResumeResponse)(nil),         // 34: lockkeeper.wire.ResumeResponse
-	(*AttachRequest)(nil),          // 35: lockkeeper.wire.AttachRequest
-	(*ClientHello)(nil),            // 36: lockkeeper.wire.ClientHello
-	(*NumberedRequest)(nil),        // 37: lockkeeper.wire.NumberedRequest
-	(*AttachResponse)(nil),         // 38: lockkeeper.wire.AttachResponse
-	(*Welcome)(nil),                // 39: lockkeeper.wire.Welcome
-	(*NumberedReply)(nil),          // 40: lockkeeper.wire.NumberedReply
-	(*SessionEnded)(nil),           // 41: lockkeeper.wire.SessionEnded
-	(*Refusal)(nil),                // 42: lockkeeper.wire.Refusal
-	(*ListClaimsRequest)(nil),      // 43: lockkeeper.wire.ListClaimsRequest
-	(*ListClaimsResponse)(nil),     // 44: lockkeeper.wire.ListClaimsResponse
-	(*ResultUsage)(nil),            // 45: lockkeeper.wire.ResultUsage
-	(*NameState)(nil),              // 46: lockkeeper.wire.NameState
-	(*ClaimState)(nil),             // 47: lockkeeper.wire.ClaimState
-	(*NameSuspension)(nil),         // 48: lockkeeper.wire.NameSuspension
-	(*NameIntervention)(nil),       // 49: lockkeeper.wire.NameIntervention
-	(*NameUsage)(nil),              // 50: lockkeeper.wire.NameUsage
-	(*WatchRequest)(nil),           // 51: lockkeeper.wire.WatchRequest
-	(*WatchResponse)(nil),          // 52: lockkeeper.wire.WatchResponse
-	(*ClaimChange)(nil),            // 53: lockkeeper.wire.ClaimChange
-	(*Topology)(nil),               // 54: lockkeeper.wire.Topology
-	(*TopologyMember)(nil),         // 55: lockkeeper.wire.TopologyMember
-	(*GetStatusRequest)(nil),       // 56: lockkeeper.wire.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 57: lockkeeper.wire.GetStatusResponse
-	(*ResourceReserve)(nil),        // 58: lockkeeper.wire.ResourceReserve
-	(*PortStatus)(nil),             // 59: lockkeeper.wire.PortStatus
-	(*CallStart)(nil),              // 60: lockkeeper.wire.CallStart
+	(*AcquireAnyRequest)(nil),      // 18: lockkeeper.wire.AcquireAnyRequest
+	(*AcquireAnyResponse)(nil),     // 19: lockkeeper.wire.AcquireAnyResponse
+	(*NameGrant)(nil),              // 20: lockkeeper.wire.NameGrant
+	(*StoredResult)(nil),           // 21: lockkeeper.wire.StoredResult
+	(*ReleaseRequest)(nil),         // 22: lockkeeper.wire.ReleaseRequest
+	(*ReleaseResponse)(nil),        // 23: lockkeeper.wire.ReleaseResponse
+	(*CancelRequest)(nil),          // 24: lockkeeper.wire.CancelRequest
+	(*CancelResponse)(nil),         // 25: lockkeeper.wire.CancelResponse
+	(*UpdateRequest)(nil),          // 26: lockkeeper.wire.UpdateRequest
+	(*UpdateResponse)(nil),         // 27: lockkeeper.wire.UpdateResponse
+	(*DowngradeRequest)(nil),       // 28: lockkeeper.wire.DowngradeRequest
+	(*DowngradeResponse)(nil),      // 29: lockkeeper.wire.DowngradeResponse
+	(*ForceReleaseRequest)(nil),    // 30: lockkeeper.wire.ForceReleaseRequest
+	(*ForceReleaseResponse)(nil),   // 31: lockkeeper.wire.ForceReleaseResponse
+	(*RequestReleaseRequest)(nil),  // 32: lockkeeper.wire.RequestReleaseRequest
+	(*RequestReleaseResponse)(nil), // 33: lockkeeper.wire.RequestReleaseResponse
+	(*SuspendRequest)(nil),         // 34: lockkeeper.wire.SuspendRequest
+	(*SuspendResponse)(nil),        // 35: lockkeeper.wire.SuspendResponse
+	(*ResumeRequest)(nil),          // 36: lockkeeper.wire.ResumeRequest
+	(*ResumeResponse)(nil),         // 37: lockkeeper.wire.ResumeResponse
+	(*ResizeRequest)(nil),          // 38: lockkeeper.wire.ResizeRequest
+	(*ResizeResponse)(nil),         // 39: lockkeeper.wire.ResizeResponse
+	(*AttachRequest)(nil),          // 40: lockkeeper.wire.AttachRequest
+	(*ClientHello)(nil),            // 41: lockkeeper.wire.ClientHello
+	(*NumberedRequest)(nil),        // 42: lockkeeper.wire.NumberedRequest
+	(*AttachResponse)(nil),         // 43: lockkeeper.wire.AttachResponse
+	(*Welcome)(nil),                // 44: lockkeeper.wire.Welcome
+	(*NumberedReply)(nil),          // 45: lockkeeper.wire.NumberedReply
+	(*SessionEnded)(nil),           // 46: lockkeeper.wire.SessionEnded
+	(*Refusal)(nil),                // 47: lockkeeper.wire.Refusal
+	(*ListClaimsRequest)(nil),      // 48: lockkeeper.wire.ListClaimsRequest
+	(*ListClaimsResponse)(nil),     // 49: lockkeeper.wire.ListClaimsResponse
+	(*ResultUsage)(nil),            // 50: lockkeeper.wire.ResultUsage
+	(*NameState)(nil),              // 51: lockkeeper.wire.NameState
+	(*ClaimState)(nil),             // 52: lockkeeper.wire.ClaimState
+	(*NameSuspension)(nil),         // 53: lockkeeper.wire.NameSuspension
+	(*NameIntervention)(nil),       // 54: lockkeeper.wire.NameIntervention
+	(*NameUsage)(nil),              // 55: lockkeeper.wire.NameUsage
+	(*WatchRequest)(nil),           // 56: lockkeeper.wire.WatchRequest
+	(*WatchResponse)(nil),          // 57: lockkeeper.wire.WatchResponse
+	(*ClaimChange)(nil),            // 58: lockkeeper.wire.ClaimChange
+	(*Topology)(nil),               // 59: lockkeeper.wire.Topology
+	(*TopologyMember)(nil),         // 60: lockkeeper.wire.TopologyMember
+	(*GetStatusRequest)(nil),       // 61: lockkeeper.wire.GetStatusRequest
+	(*GetStatusResponse)(nil),      // 62: lockkeeper.wire.GetStatusResponse
+	(*ResourceReserve)(nil),        // 63: lockkeeper.wire.ResourceReserve
+	(*PortStatus)(nil),             // 64: lockkeeper.wire.PortStatus
+	(*CallStart)(nil),              // 65: lockkeeper.wire.CallStart
 }
 var file_lockkeeper__wire_proto_depIdxs = []int32{
 	10, // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
@@ -5069,79 +5511,86 @@ var file_lockkeeper__wire_proto_depIdxs = []int32{
 	0,  // 3: lockkeeper.wire.ClaimNotice.kind:type_name -> lockkeeper.wire.NoticeKind
 	10, // 4: lockkeeper.wire.AcquireRequest.session:type_name -> lockkeeper.wire.SessionCredentials
 	1,  // 5: lockkeeper.wire.AcquireRequest.mode:type_name -> lockkeeper.wire.ClaimMode
-	18, // 6: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
-	10, // 7: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 8: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 9: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 10: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 11: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 12: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 13: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	10, // 14: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
-	36, // 15: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
-	37, // 16: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
-	10, // 17: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
-	16, // 18: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
-	19, // 19: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
-	21, // 20: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
-	11, // 21: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
-	13, // 22: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
-	23, // 23: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
-	25, // 24: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
-	27, // 25: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
-	29, // 26: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
-	31, // 27: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
-	33, // 28: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
-	39, // 29: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
-	40, // 30: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
-	54, // 31: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
-	41, // 32: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
-	15, // 33: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
-	10, // 34: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
-	54, // 35: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
-	42, // 36: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
-	17, // 37: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
-	20, // 38: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
-	22, // 39: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
-	12, // 40: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
-	14, // 41: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
-	24, // 42: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
-	26, // 43: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
-	28, // 44: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
-	30, // 45: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
-	32, // 46: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
-	34, // 47: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
-	2,  // 48: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
-	3,  // 49: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
-	4,  // 50: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
-	47, // 51: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
-	47, // 52: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
-	47, // 53: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
-	47, // 54: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
-	48, // 55: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
-	18, // 56: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
-	49, // 57: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
-	50, // 58: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
-	1,  // 59: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
-	5,  // 60: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
-	46, // 61: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
-	53, // 62: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
-	6,  // 63: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
-	47, // 64: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
-	7,  // 65: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
-	55, // 66: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
-	8,  // 67: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
-	54, // 68: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
-	58, // 69: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
-	59, // 70: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
-	59, // 71: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
-	45, // 72: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
-	9,  // 73: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
-	74, // [74:74] is the sub-list for method output_type
-	74, // [74:74] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	21, // 6: lockkeeper.wire.AcquireResponse.stored_result:type_name -> lockkeeper.wire.StoredResult
+	10, // 7: lockkeeper.wire.AcquireAnyRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	20, // 8: lockkeeper.wire.AcquireAnyResponse.grants:type_name -> lockkeeper.wire.NameGrant
+	10, // 9: lockkeeper.wire.ReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 10: lockkeeper.wire.CancelRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 11: lockkeeper.wire.UpdateRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 12: lockkeeper.wire.DowngradeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 13: lockkeeper.wire.ForceReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 14: lockkeeper.wire.RequestReleaseRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 15: lockkeeper.wire.SuspendRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 16: lockkeeper.wire.ResumeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	10, // 17: lockkeeper.wire.ResizeRequest.session:type_name -> lockkeeper.wire.SessionCredentials
+	41, // 18: lockkeeper.wire.AttachRequest.hello:type_name -> lockkeeper.wire.ClientHello
+	42, // 19: lockkeeper.wire.AttachRequest.requests:type_name -> lockkeeper.wire.NumberedRequest
+	10, // 20: lockkeeper.wire.ClientHello.session:type_name -> lockkeeper.wire.SessionCredentials
+	16, // 21: lockkeeper.wire.NumberedRequest.acquire:type_name -> lockkeeper.wire.AcquireRequest
+	22, // 22: lockkeeper.wire.NumberedRequest.release:type_name -> lockkeeper.wire.ReleaseRequest
+	24, // 23: lockkeeper.wire.NumberedRequest.cancel:type_name -> lockkeeper.wire.CancelRequest
+	11, // 24: lockkeeper.wire.NumberedRequest.keep_alive:type_name -> lockkeeper.wire.KeepAliveRequest
+	13, // 25: lockkeeper.wire.NumberedRequest.close_session:type_name -> lockkeeper.wire.CloseSessionRequest
+	26, // 26: lockkeeper.wire.NumberedRequest.update:type_name -> lockkeeper.wire.UpdateRequest
+	28, // 27: lockkeeper.wire.NumberedRequest.downgrade:type_name -> lockkeeper.wire.DowngradeRequest
+	30, // 28: lockkeeper.wire.NumberedRequest.force_release:type_name -> lockkeeper.wire.ForceReleaseRequest
+	32, // 29: lockkeeper.wire.NumberedRequest.request_release:type_name -> lockkeeper.wire.RequestReleaseRequest
+	34, // 30: lockkeeper.wire.NumberedRequest.suspend:type_name -> lockkeeper.wire.SuspendRequest
+	36, // 31: lockkeeper.wire.NumberedRequest.resume:type_name -> lockkeeper.wire.ResumeRequest
+	18, // 32: lockkeeper.wire.NumberedRequest.acquire_any:type_name -> lockkeeper.wire.AcquireAnyRequest
+	38, // 33: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
+	44, // 34: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
+	45, // 35: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
+	59, // 36: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
+	46, // 37: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
+	15, // 38: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
+	10, // 39: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
+	59, // 40: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
+	47, // 41: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
+	17, // 42: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
+	23, // 43: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
+	25, // 44: lockkeeper.wire.NumberedReply.cancel:type_name -> lockkeeper.wire.CancelResponse
+	12, // 45: lockkeeper.wire.NumberedReply.keep_alive:type_name -> lockkeeper.wire.KeepAliveResponse
+	14, // 46: lockkeeper.wire.NumberedReply.close_session:type_name -> lockkeeper.wire.CloseSessionResponse
+	27, // 47: lockkeeper.wire.NumberedReply.update:type_name -> lockkeeper.wire.UpdateResponse
+	29, // 48: lockkeeper.wire.NumberedReply.downgrade:type_name -> lockkeeper.wire.DowngradeResponse
+	31, // 49: lockkeeper.wire.NumberedReply.force_release:type_name -> lockkeeper.wire.ForceReleaseResponse
+	33, // 50: lockkeeper.wire.NumberedReply.request_release:type_name -> lockkeeper.wire.RequestReleaseResponse
+	35, // 51: lockkeeper.wire.NumberedReply.suspend:type_name -> lockkeeper.wire.SuspendResponse
+	37, // 52: lockkeeper.wire.NumberedReply.resume:type_name -> lockkeeper.wire.ResumeResponse
+	19, // 53: lockkeeper.wire.NumberedReply.acquire_any:type_name -> lockkeeper.wire.AcquireAnyResponse
+	39, // 54: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
+	2,  // 55: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
+	3,  // 56: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
+	4,  // 57: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
+	52, // 58: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
+	52, // 59: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
+	52, // 60: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
+	52, // 61: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
+	53, // 62: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
+	21, // 63: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
+	54, // 64: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
+	55, // 65: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
+	1,  // 66: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
+	5,  // 67: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
+	51, // 68: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
+	58, // 69: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
+	6,  // 70: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
+	52, // 71: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
+	7,  // 72: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
+	60, // 73: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
+	8,  // 74: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
+	59, // 75: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
+	63, // 76: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
+	64, // 77: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
+	64, // 78: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
+	50, // 79: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
+	9,  // 80: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
+	81, // [81:81] is the sub-list for method output_type
+	81, // [81:81] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_lockkeeper__wire_proto_init() }
@@ -5149,8 +5598,8 @@ func file_lockkeeper__wire_proto_init() {
 	if File_lockkeeper__wire_proto != nil {
 		return
 	}
-	file_lockkeeper__wire_proto_msgTypes[26].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[27].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[31].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[32].OneofWrappers = []any{
 		(*NumberedRequest_Acquire)(nil),
 		(*NumberedRequest_Release)(nil),
 		(*NumberedRequest_Cancel)(nil),
@@ -5162,8 +5611,10 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedRequest_RequestRelease)(nil),
 		(*NumberedRequest_Suspend)(nil),
 		(*NumberedRequest_Resume)(nil),
+		(*NumberedRequest_AcquireAny)(nil),
+		(*NumberedRequest_Resize)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[30].OneofWrappers = []any{
+	file_lockkeeper__wire_proto_msgTypes[35].OneofWrappers = []any{
 		(*NumberedReply_Refusal)(nil),
 		(*NumberedReply_Acquire)(nil),
 		(*NumberedReply_Release)(nil),
@@ -5176,17 +5627,20 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedReply_RequestRelease)(nil),
 		(*NumberedReply_Suspend)(nil),
 		(*NumberedReply_Resume)(nil),
+		(*NumberedReply_AcquireAny)(nil),
+		(*NumberedReply_Resize)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[37].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[41].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[44].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[42].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[46].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[49].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockkeeper__wire_proto_rawDesc), len(file_lockkeeper__wire_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   51,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

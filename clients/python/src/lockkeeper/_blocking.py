@@ -11,7 +11,16 @@ from . import _wire_pb2 as wire
 from ._claim import BaseLock, Claim
 from ._core import Core, release
 from ._errors import InvalidError, LockLostError, LockTimeoutError, log
-from ._input import Duration, Names, checked_name, claim_request, permits_request, to_seconds
+from ._input import (
+    Duration,
+    Names,
+    any_request,
+    checked_name,
+    claim_request,
+    permits_request,
+    resize_request,
+    to_seconds,
+)
 from ._once import Turn
 from ._reads import Holder, LeaderWatch, holders
 from ._settings import Settings, Token
@@ -116,9 +125,27 @@ class Keeper:
         except LockTimeoutError:
             return None
 
+    def try_lock_any(self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = "") -> list[Lock]:
+        """Locks the first `count` of up to 128 names that are free now, each with a `Lock` of its own.
+
+        It returns fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter.
+        """
+        return [Lock(claim) for claim in self._core.hold_any(any_request(names, count, lock_delay, label)).block()]
+
     def semaphore(self, name: str, capacity: int) -> Semaphore:
-        """All users of a semaphore must give the same capacity."""
+        """All users of a semaphore must give the same capacity, unless it was resized."""
         return Semaphore(self._core, checked_name(name), capacity)
+
+    def resize(self, name: str, capacity: int) -> None:
+        """Sets the capacity of a semaphore, which may be in use. It needs the permission `force`.
+
+        From now on it replaces the capacity that programs give. Holders keep their permits.
+        """
+        self._core.resize(resize_request(name, capacity)).block()
+
+    def unset_capacity(self, name: str) -> None:
+        """Undoes `resize`. It is refused while the resized semaphore has holders or waiters."""
+        self._core.resize(wire.ResizeRequest(name=checked_name(name), unset=True)).block()
 
     def election(self, name: str) -> Election:
         return Election(self._core, checked_name(name))

@@ -50,6 +50,18 @@ class Core:
         assert isinstance(claim, Claim), "only work that is done once has a stored result"
         return claim
 
+    def hold_any(self, request: wire.AcquireAnyRequest) -> Job[list[Claim]]:
+        async def acquire() -> list[Claim]:
+            return await self.session().acquire_any(request)
+
+        return Job(acquire, lambda claims: [claim.release_soon() for claim in claims])
+
+    def resize(self, request: wire.ResizeRequest) -> Job[None]:
+        async def resize() -> None:
+            await self.session().resize(request)
+
+        return Job(resize)
+
     def campaign(self, request: wire.AcquireRequest) -> Job[Claim]:
         """Is like `hold`, but continues through outages of any length."""
 

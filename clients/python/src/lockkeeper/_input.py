@@ -19,6 +19,8 @@ Names = str | Iterable[str]
 
 DAY = 86_400
 KEPT_MAX = 31 * DAY
+# A node reads 64 KiB, which include the slot and seq.
+_REQUEST_BYTES_MAX = 65_500
 
 
 def to_seconds(duration: Duration | None) -> float | None:
@@ -45,6 +47,20 @@ def checked_name(name: str) -> str:
     return checked_text("the name", name, 512)
 
 
+def _checked_names(names: Names, most: int) -> list[str]:
+    listed = [names] if isinstance(names, str | bytes) or not isinstance(names, Iterable) else names
+    unique = list(dict.fromkeys(map(checked_name, listed)))
+    if not 1 <= len(unique) <= most:
+        raise InvalidError(f"the lock has {len(unique)} names; give from 1 to {most}")
+    return unique
+
+
+def _checked_count(what: str, count: int, most: int) -> int:
+    if type(count) is not int or not 1 <= count <= most:
+        raise InvalidError(f"{what} is {count!r}; give a whole number from 1 to {most}")
+    return count
+
+
 def claim_request(
     names: Names,
     mode: wire.ClaimMode,
@@ -53,13 +69,9 @@ def claim_request(
     label: str = "",
     value: str = "",
 ) -> wire.AcquireRequest:
-    listed = [names] if isinstance(names, str | bytes) or not isinstance(names, Iterable) else names
-    unique = list(dict.fromkeys(map(checked_name, listed)))
-    if not 1 <= len(unique) <= 64:
-        raise InvalidError(f"the lock has {len(unique)} names; give from 1 to 64")
     wait_ms = None if timeout is None else to_ms("timeout", timeout, 0, DAY)
     return wire.AcquireRequest(
-        names=unique,
+        names=_checked_names(names, 64),
         mode=mode,
         wait_ms=wait_ms,
         if_available=wait_ms == 0,
@@ -75,6 +87,22 @@ def permits_request(name: str, capacity: int, permits: int, timeout: Duration | 
     request = claim_request([name], wire.CLAIM_MODE_PERMITS, timeout)
     request.permits, request.capacity = permits, capacity
     return request
+
+
+def any_request(names: Names, count: int, lock_delay: Duration, label: str) -> wire.AcquireAnyRequest:
+    request = wire.AcquireAnyRequest(
+        names=_checked_names(names, 128),
+        count=_checked_count("count", count, 128),
+        lock_delay_ms=to_ms("lock_delay", lock_delay, 0, KEPT_MAX),
+        label=checked_text("the label", label, 256),
+    )
+    if request.ByteSize() > _REQUEST_BYTES_MAX:
+        raise InvalidError(f"the request has {request.ByteSize()} bytes; use fewer names, or shorter ones")
+    return request
+
+
+def resize_request(name: str, capacity: int) -> wire.ResizeRequest:
+    return wire.ResizeRequest(name=checked_name(name), capacity=_checked_count("capacity", capacity, 65_536))
 
 
 def unquote(text: str) -> str:

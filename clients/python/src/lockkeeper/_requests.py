@@ -18,6 +18,10 @@ class Request:
     outcome: asyncio.Future[wire.NumberedReply | LockkeeperError]
     is_postponed: bool = False
 
+    @property
+    def acquires(self) -> bool:
+        return self.message.WhichOneof("operation") in ("acquire", "acquire_any")
+
     def resolve(self, outcome: wire.NumberedReply | LockkeeperError) -> None:
         if not self.outcome.done():
             self.outcome.set_result(outcome)
@@ -44,7 +48,7 @@ class Requests:
         request = Request(message, asyncio.get_running_loop().create_future())
         if self._end:
             request.resolve(self._end)
-        elif len(self.pending) >= _ACQUIRES_MAX and message.HasField("acquire"):
+        elif len(self.pending) >= _ACQUIRES_MAX and request.acquires:
             request.resolve(RefusedError(f"{_ACQUIRES_MAX} requests are in progress; try again later", code="LIMIT"))
         else:
             message.slot, message.seq = self._free.pop() if self._free else (len(self.pending) + 1, 1)
@@ -58,8 +62,9 @@ class Requests:
             request.resolve(cause)
             request.message.cancel.SetInParent()
             self._send(request.message)
-        elif isinstance(reply := request.outcome.result(), wire.NumberedReply) and reply.acquire.token:
-            self.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=reply.acquire.token)))
+        elif isinstance(reply := request.outcome.result(), wire.NumberedReply):
+            for token in filter(None, [reply.acquire.token, *(grant.token for grant in reply.acquire_any.grants)]):
+                self.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=token)))
 
     def settle(self, reply: wire.NumberedReply, refusal: RefusedError | None) -> None:
         request = self.pending.get(reply.slot)

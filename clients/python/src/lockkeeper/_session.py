@@ -3,6 +3,7 @@ from __future__ import annotations
 import asyncio
 import copy
 import secrets
+from collections.abc import Iterable
 
 from . import _wire_pb2 as wire
 from ._attach import stay_attached
@@ -57,28 +58,47 @@ class Session:
     async def acquire(self, wanted: wire.AcquireRequest) -> Claim | wire.StoredResult:
         """After an error or a cancellation, nothing is held and nothing waits."""
         limit = wanted.wait_ms / 1000 + _TIMEOUT_GRACE if wanted.wait_ms else None
-        request = self.requests.submit(wire.NumberedRequest(acquire=wanted))
+        if wanted.if_available:
+            limit = self.settings.connect_timeout
         try:
-            await asyncio.wait(
-                [request.outcome], timeout=self.settings.connect_timeout if wanted.if_available else limit
-            )
-            if not request.outcome.done():
-                raise self.route.outage()
-        except (asyncio.CancelledError, UnavailableError):
-            self.requests.withdraw(request, self.route.outage())
-            raise
-        try:
-            grant = (await request.reply()).acquire
+            grant = (await self._perform(wire.NumberedRequest(acquire=wanted), limit)).acquire
         except LockkeeperError as error:
             if error.code != "TIMEOUT":
                 raise
             late = f"{', '.join(map(repr, wanted.names))} was not granted within {wanted.wait_ms / 1000:g} s"
             raise LockTimeoutError(late, code=error.code) from None
-        return grant.stored_result if grant.HasField("stored_result") else self._granted(wanted, grant)
+        return grant.stored_result if grant.HasField("stored_result") else self._granted(wanted.names, grant)
 
-    def _granted(self, wanted: wire.AcquireRequest, grant: wire.AcquireResponse) -> Claim:
+    async def acquire_any(self, wanted: wire.AcquireAnyRequest) -> list[Claim]:
+        """Leaves out the locks that were lost before the reply arrived."""
+        reply = await self._perform(wire.NumberedRequest(acquire_any=wanted), self.settings.connect_timeout)
+        return [
+            self._granted([wanted.names[grant.index]], wire.AcquireResponse(token=grant.token))
+            for grant in reply.acquire_any.grants
+            if grant.token not in self._losses
+        ]
+
+    async def resize(self, wanted: wire.ResizeRequest) -> None:
+        try:
+            await self._perform(wire.NumberedRequest(resize=wanted), self.settings.connect_timeout)
+        except (UnavailableError, ClosedError) as error:
+            raise type(error)(str(error), outcome="unknown") from None
+
+    async def _perform(self, message: wire.NumberedRequest, timeout: float | None) -> wire.NumberedReply:
+        """Withdraws the request after the timeout or a cancellation."""
+        request = self.requests.submit(message)
+        try:
+            await asyncio.wait([request.outcome], timeout=timeout)
+            if not request.outcome.done():
+                raise self.route.outage()
+        except (asyncio.CancelledError, UnavailableError):
+            self.requests.withdraw(request, self.route.outage())
+            raise
+        return await request.reply()
+
+    def _granted(self, names: Iterable[str], grant: wire.AcquireResponse) -> Claim:
         self._assert_usable()
-        claim = self.claims[grant.token] = Claim(self, wanted.names, grant)
+        claim = self.claims[grant.token] = Claim(self, names, grant)
         if grant.token in self._losses:
             claim.end("lost", self._losses[grant.token])
             raise claim.loss()
@@ -248,7 +268,7 @@ class Session:
                 if claim.cooldown_on_close_ms:
                     claim.release_with(wire.ReleaseRequest(cooldown_ms=claim.cooldown_on_close_ms))
             for request in list(self.requests.pending.values()):
-                if request.message.HasField("acquire"):
+                if request.acquires:
                     self.requests.withdraw(request, closed)
             self._close_if_drained()
             await asyncio.wait([self._end], timeout=_CLOSE_TIMEOUT)

@@ -262,6 +262,44 @@ class AcquireResponse(_message.Message):
     stored_result: StoredResult
     def __init__(self, token: _Optional[int] = ..., permit_numbers: _Optional[_Iterable[int]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ...) -> None: ...
 
+class AcquireAnyRequest(_message.Message):
+    __slots__ = ("session", "slot", "seq", "names", "count", "label", "owner", "lock_delay_ms", "min_hold_ms", "trace_parent")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    SLOT_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    NAMES_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    LABEL_FIELD_NUMBER: _ClassVar[int]
+    OWNER_FIELD_NUMBER: _ClassVar[int]
+    LOCK_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    MIN_HOLD_MS_FIELD_NUMBER: _ClassVar[int]
+    TRACE_PARENT_FIELD_NUMBER: _ClassVar[int]
+    session: SessionCredentials
+    slot: int
+    seq: int
+    names: _containers.RepeatedScalarFieldContainer[str]
+    count: int
+    label: str
+    owner: str
+    lock_delay_ms: int
+    min_hold_ms: int
+    trace_parent: str
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., names: _Optional[_Iterable[str]] = ..., count: _Optional[int] = ..., label: _Optional[str] = ..., owner: _Optional[str] = ..., lock_delay_ms: _Optional[int] = ..., min_hold_ms: _Optional[int] = ..., trace_parent: _Optional[str] = ...) -> None: ...
+
+class AcquireAnyResponse(_message.Message):
+    __slots__ = ("grants",)
+    GRANTS_FIELD_NUMBER: _ClassVar[int]
+    grants: _containers.RepeatedCompositeFieldContainer[NameGrant]
+    def __init__(self, grants: _Optional[_Iterable[_Union[NameGrant, _Mapping]]] = ...) -> None: ...
+
+class NameGrant(_message.Message):
+    __slots__ = ("index", "token")
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    TOKEN_FIELD_NUMBER: _ClassVar[int]
+    index: int
+    token: int
+    def __init__(self, index: _Optional[int] = ..., token: _Optional[int] = ...) -> None: ...
+
 class StoredResult(_message.Message):
     __slots__ = ("token", "data")
     TOKEN_FIELD_NUMBER: _ClassVar[int]
@@ -426,6 +464,26 @@ class ResumeResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class ResizeRequest(_message.Message):
+    __slots__ = ("session", "slot", "seq", "name", "capacity", "unset")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    SLOT_FIELD_NUMBER: _ClassVar[int]
+    SEQ_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    CAPACITY_FIELD_NUMBER: _ClassVar[int]
+    UNSET_FIELD_NUMBER: _ClassVar[int]
+    session: SessionCredentials
+    slot: int
+    seq: int
+    name: str
+    capacity: int
+    unset: bool
+    def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., slot: _Optional[int] = ..., seq: _Optional[int] = ..., name: _Optional[str] = ..., capacity: _Optional[int] = ..., unset: bool = ...) -> None: ...
+
+class ResizeResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
 class AttachRequest(_message.Message):
     __slots__ = ("hello", "requests")
     HELLO_FIELD_NUMBER: _ClassVar[int]
@@ -449,7 +507,7 @@ class ClientHello(_message.Message):
     def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., label: _Optional[str] = ..., cluster_id: _Optional[str] = ..., founding_id: _Optional[int] = ...) -> None: ...
 
 class NumberedRequest(_message.Message):
-    __slots__ = ("slot", "seq", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume")
+    __slots__ = ("slot", "seq", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize")
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     ACQUIRE_FIELD_NUMBER: _ClassVar[int]
@@ -463,6 +521,8 @@ class NumberedRequest(_message.Message):
     REQUEST_RELEASE_FIELD_NUMBER: _ClassVar[int]
     SUSPEND_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
+    ACQUIRE_ANY_FIELD_NUMBER: _ClassVar[int]
+    RESIZE_FIELD_NUMBER: _ClassVar[int]
     slot: int
     seq: int
     acquire: AcquireRequest
@@ -476,7 +536,9 @@ class NumberedRequest(_message.Message):
     request_release: RequestReleaseRequest
     suspend: SuspendRequest
     resume: ResumeRequest
-    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., cancel: _Optional[_Union[CancelRequest, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveRequest, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeRequest, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseRequest, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseRequest, _Mapping]] = ..., suspend: _Optional[_Union[SuspendRequest, _Mapping]] = ..., resume: _Optional[_Union[ResumeRequest, _Mapping]] = ...) -> None: ...
+    acquire_any: AcquireAnyRequest
+    resize: ResizeRequest
+    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., acquire: _Optional[_Union[AcquireRequest, _Mapping]] = ..., release: _Optional[_Union[ReleaseRequest, _Mapping]] = ..., cancel: _Optional[_Union[CancelRequest, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveRequest, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionRequest, _Mapping]] = ..., update: _Optional[_Union[UpdateRequest, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeRequest, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseRequest, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseRequest, _Mapping]] = ..., suspend: _Optional[_Union[SuspendRequest, _Mapping]] = ..., resume: _Optional[_Union[ResumeRequest, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyRequest, _Mapping]] = ..., resize: _Optional[_Union[ResizeRequest, _Mapping]] = ...) -> None: ...
 
 class AttachResponse(_message.Message):
     __slots__ = ("welcome", "replies", "topology", "session_ended", "notices")
@@ -507,7 +569,7 @@ class Welcome(_message.Message):
     def __init__(self, session: _Optional[_Union[SessionCredentials, _Mapping]] = ..., ttl_ms: _Optional[int] = ..., cluster_id: _Optional[str] = ..., node_id: _Optional[int] = ..., topology: _Optional[_Union[Topology, _Mapping]] = ...) -> None: ...
 
 class NumberedReply(_message.Message):
-    __slots__ = ("slot", "seq", "refusal", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume")
+    __slots__ = ("slot", "seq", "refusal", "acquire", "release", "cancel", "keep_alive", "close_session", "update", "downgrade", "force_release", "request_release", "suspend", "resume", "acquire_any", "resize")
     SLOT_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     REFUSAL_FIELD_NUMBER: _ClassVar[int]
@@ -522,6 +584,8 @@ class NumberedReply(_message.Message):
     REQUEST_RELEASE_FIELD_NUMBER: _ClassVar[int]
     SUSPEND_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
+    ACQUIRE_ANY_FIELD_NUMBER: _ClassVar[int]
+    RESIZE_FIELD_NUMBER: _ClassVar[int]
     slot: int
     seq: int
     refusal: Refusal
@@ -536,7 +600,9 @@ class NumberedReply(_message.Message):
     request_release: RequestReleaseResponse
     suspend: SuspendResponse
     resume: ResumeResponse
-    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., refusal: _Optional[_Union[Refusal, _Mapping]] = ..., acquire: _Optional[_Union[AcquireResponse, _Mapping]] = ..., release: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., cancel: _Optional[_Union[CancelResponse, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveResponse, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionResponse, _Mapping]] = ..., update: _Optional[_Union[UpdateResponse, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeResponse, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseResponse, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseResponse, _Mapping]] = ..., suspend: _Optional[_Union[SuspendResponse, _Mapping]] = ..., resume: _Optional[_Union[ResumeResponse, _Mapping]] = ...) -> None: ...
+    acquire_any: AcquireAnyResponse
+    resize: ResizeResponse
+    def __init__(self, slot: _Optional[int] = ..., seq: _Optional[int] = ..., refusal: _Optional[_Union[Refusal, _Mapping]] = ..., acquire: _Optional[_Union[AcquireResponse, _Mapping]] = ..., release: _Optional[_Union[ReleaseResponse, _Mapping]] = ..., cancel: _Optional[_Union[CancelResponse, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAliveResponse, _Mapping]] = ..., close_session: _Optional[_Union[CloseSessionResponse, _Mapping]] = ..., update: _Optional[_Union[UpdateResponse, _Mapping]] = ..., downgrade: _Optional[_Union[DowngradeResponse, _Mapping]] = ..., force_release: _Optional[_Union[ForceReleaseResponse, _Mapping]] = ..., request_release: _Optional[_Union[RequestReleaseResponse, _Mapping]] = ..., suspend: _Optional[_Union[SuspendResponse, _Mapping]] = ..., resume: _Optional[_Union[ResumeResponse, _Mapping]] = ..., acquire_any: _Optional[_Union[AcquireAnyResponse, _Mapping]] = ..., resize: _Optional[_Union[ResizeResponse, _Mapping]] = ...) -> None: ...
 
 class SessionEnded(_message.Message):
     __slots__ = ("reason",)
@@ -589,7 +655,7 @@ class ResultUsage(_message.Message):
     def __init__(self, count: _Optional[int] = ..., used_bytes: _Optional[int] = ..., quota_bytes: _Optional[int] = ...) -> None: ...
 
 class NameState(_message.Message):
-    __slots__ = ("name", "holders", "holder_count", "waiters", "waiter_count", "members", "member_count", "cooldown_left_ms", "suspension", "stored_result", "stored_result_left_ms", "interventions", "usage", "revision")
+    __slots__ = ("name", "holders", "holder_count", "waiters", "waiter_count", "members", "member_count", "cooldown_left_ms", "suspension", "stored_result", "stored_result_left_ms", "interventions", "usage", "revision", "capacity")
     NAME_FIELD_NUMBER: _ClassVar[int]
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
     HOLDER_COUNT_FIELD_NUMBER: _ClassVar[int]
@@ -604,6 +670,7 @@ class NameState(_message.Message):
     INTERVENTIONS_FIELD_NUMBER: _ClassVar[int]
     USAGE_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
+    CAPACITY_FIELD_NUMBER: _ClassVar[int]
     name: str
     holders: _containers.RepeatedCompositeFieldContainer[ClaimState]
     holder_count: int
@@ -618,7 +685,8 @@ class NameState(_message.Message):
     interventions: _containers.RepeatedCompositeFieldContainer[NameIntervention]
     usage: NameUsage
     revision: int
-    def __init__(self, name: _Optional[str] = ..., holders: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., holder_count: _Optional[int] = ..., waiters: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., waiter_count: _Optional[int] = ..., members: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., member_count: _Optional[int] = ..., cooldown_left_ms: _Optional[int] = ..., suspension: _Optional[_Union[NameSuspension, _Mapping]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., stored_result_left_ms: _Optional[int] = ..., interventions: _Optional[_Iterable[_Union[NameIntervention, _Mapping]]] = ..., usage: _Optional[_Union[NameUsage, _Mapping]] = ..., revision: _Optional[int] = ...) -> None: ...
+    capacity: int
+    def __init__(self, name: _Optional[str] = ..., holders: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., holder_count: _Optional[int] = ..., waiters: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., waiter_count: _Optional[int] = ..., members: _Optional[_Iterable[_Union[ClaimState, _Mapping]]] = ..., member_count: _Optional[int] = ..., cooldown_left_ms: _Optional[int] = ..., suspension: _Optional[_Union[NameSuspension, _Mapping]] = ..., stored_result: _Optional[_Union[StoredResult, _Mapping]] = ..., stored_result_left_ms: _Optional[int] = ..., interventions: _Optional[_Iterable[_Union[NameIntervention, _Mapping]]] = ..., usage: _Optional[_Union[NameUsage, _Mapping]] = ..., revision: _Optional[int] = ..., capacity: _Optional[int] = ...) -> None: ...
 
 class ClaimState(_message.Message):
     __slots__ = ("id", "session_id", "session_label", "ttl_left_ms", "names", "mode", "token", "elapsed_ms", "label", "data", "owner", "priority", "permits", "capacity", "permit_numbers", "hold_count", "trace_parent", "never_expires")

@@ -20,7 +20,16 @@ from ._claim import BaseLock, Claim
 from ._core import Core, release
 from ._entering import Entering
 from ._errors import LockLostError, LockTimeoutError, log
-from ._input import Duration, Names, checked_name, claim_request, permits_request, to_seconds
+from ._input import (
+    Duration,
+    Names,
+    any_request,
+    checked_name,
+    claim_request,
+    permits_request,
+    resize_request,
+    to_seconds,
+)
 from ._once import Turn
 from ._reads import Holder, LeaderWatch, holders
 from ._settings import Settings, Token
@@ -144,8 +153,22 @@ class Keeper:
         except LockTimeoutError:
             return None
 
+    async def try_lock_any(
+        self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = ""
+    ) -> list[Lock]:
+        """Locks the first `count` names that are free now. After an exception or a cancellation, none is held."""
+        claims = await self._core.hold_any(any_request(names, count, lock_delay, label)).wait()
+        # The loop may have been blocked since the grant.
+        return [Lock(claim) for claim in claims if claim.state in ("held", "unsure")]
+
     def semaphore(self, name: str, capacity: int) -> Semaphore:
         return Semaphore(self._core, checked_name(name), capacity)
+
+    async def resize(self, name: str, capacity: int) -> None:
+        await self._core.resize(resize_request(name, capacity)).wait()
+
+    async def unset_capacity(self, name: str) -> None:
+        await self._core.resize(wire.ResizeRequest(name=checked_name(name), unset=True)).wait()
 
     def election(self, name: str) -> Election:
         return Election(self._core, checked_name(name))

@@ -31,7 +31,7 @@ export function kindText(state: NameInfo): string {
   if (kind === 'unused') return 'No claims'
   if (kind !== 'semaphore') return sentenceCase(kind)
   const { holders, holderCount, waiters } = state
-  const { capacity } = (holders[0] ?? waiters[0])!
+  const capacity = state.capacity ?? (holders[0] ?? waiters[0])!.capacity
   const used = holders.reduce((sum, { permits }) => sum + permits, 0)
   return `Semaphore, ${used}${holders.length < holderCount ? '+' : ''} of ${capacity}`
 }

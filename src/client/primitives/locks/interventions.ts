@@ -61,6 +61,17 @@ export async function resume(
   await context.perform({ $case: 'resume', value: { ...UNNUMBERED, name, note } })
 }
 
+export async function resize(
+  context: ClientContext,
+  name: string,
+  capacity: number,
+  unset: boolean,
+): Promise<void> {
+  assertText('a name', name)
+  const value = { ...UNNUMBERED, name, capacity: toCount('capacity', capacity), unset }
+  await context.perform({ $case: 'resize', value })
+}
+
 function holdersOf(name: string, options: HolderOptions) {
   assertKnown(options, { token: true, note: true })
   const { token = 0, note = '' } = options

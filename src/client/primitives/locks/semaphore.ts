@@ -11,7 +11,7 @@ import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from '../claim-opt
 import { type HandleSession, type Held, HeldClaim } from '../held.js'
 
 export interface SemaphoreOptions {
-  /** The number of permits, the same for all users of the name. Another number is refused with `CONFLICT`. */
+  /** The number of permits, the same for all users of the name. Another number is refused with `CONFLICT`, until `keeper.resize()` overrides all. */
   readonly capacity: number
 }
 

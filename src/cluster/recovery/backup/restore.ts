@@ -76,7 +76,7 @@ export async function restoreBackup(
 }
 
 function keptIn({ access: { policy }, nameAttributes, interventions }: Machine): Kept {
-  const counts = { storedResult: 0, suspension: 0, cooldown: 0 }
+  const counts = { storedResult: 0, suspension: 0, cooldown: 0, capacity: 0 }
   for (const { kind } of nameAttributes.values()) counts[kind]++
   return {
     hasAccessControl: policy.isEnabled,

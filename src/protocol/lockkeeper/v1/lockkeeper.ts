@@ -181,7 +181,7 @@ export enum AccessVerb {
   WATCH = 3,
   /** RELEASE_OTHERS - RequestRelease. */
   RELEASE_OTHERS = 4,
-  /** FORCE - ForceRelease, Suspend, Resume, and to acquire with `steal`. */
+  /** FORCE - ForceRelease, Suspend, Resume, Resize, and to acquire with `steal`. */
   FORCE = 5,
   /** ADMIN - GetAccessPolicy and SetAccessPolicy. */
   ADMIN = 6,
@@ -302,7 +302,7 @@ export interface AcquireRequest {
   minHoldMs: number;
   /** With PERMITS: how many to acquire, up to 1,024. */
   permits: number;
-  /** With PERMITS: how many the semaphore has, up to 65,536. All claims on the name must give the same number. */
+  /** With PERMITS: how many the semaphore has, up to 65,536. All claims on the name must give the same number, unless it was resized. */
   capacity: number;
   /** With ONCE: identifies the work. Refused with CONFLICT if the name has a stored result or a claim with another fingerprint. */
   fingerprint: string;
@@ -320,6 +320,36 @@ export interface AcquireResponse {
   permitNumbers: number[];
   /** With ONCE: the work has been done, and nothing was granted. */
   storedResult: StoredResult | undefined;
+}
+
+export interface AcquireAnyRequest {
+  session: SessionCredentials | undefined;
+  slot: number;
+  seq: number;
+  /**
+   * 1 to 128 different names, in the order of preference. A name is skipped if it has a holder, a waiter, a cooldown, a suspension
+   * or a stored result. The permission is needed for all of them.
+   */
+  names: string[];
+  /** The most that are granted, from 1 to 128. */
+  count: number;
+  /** These apply to each claim, as in AcquireRequest. */
+  label: string;
+  owner: string;
+  lockDelayMs: number;
+  minHoldMs: number;
+  traceParent: string;
+}
+
+export interface AcquireAnyResponse {
+  /** In the order of the names. Empty if none is free. */
+  grants: NameGrant[];
+}
+
+export interface NameGrant {
+  /** The position of the name in the request, from 0. */
+  index: number;
+  token: number;
 }
 
 /** The result of work that is done once. */
@@ -439,6 +469,24 @@ export interface ResumeRequest {
 export interface ResumeResponse {
 }
 
+/** Refused with CONFLICT if the name is in use, and not as a semaphore. */
+export interface ResizeRequest {
+  session: SessionCredentials | undefined;
+  slot: number;
+  seq: number;
+  name: string;
+  /**
+   * From 1 to 65,536. It replaces the capacity that present and later claims give, and stays while the name is not in use.
+   * A claim for more permits than this is refused with CONFLICT; if it waits already, when it is first in the queue.
+   */
+  capacity: number;
+  /** Instead of a capacity: claims give it again. Refused with CONFLICT while the resized semaphore has holders or waiters. */
+  unset: boolean;
+}
+
+export interface ResizeResponse {
+}
+
 /**
  * A frame from the client. The first one has a hello and nothing else. Send requests when a frame with a welcome has come; the replies
  * come in any order. If the stream breaks, attach again, to any node, and repeat the requests that have no reply.
@@ -480,6 +528,8 @@ export interface NumberedRequest {
     | { $case: "requestRelease"; value: RequestReleaseRequest }
     | { $case: "suspend"; value: SuspendRequest }
     | { $case: "resume"; value: ResumeRequest }
+    | { $case: "acquireAny"; value: AcquireAnyRequest }
+    | { $case: "resize"; value: ResizeRequest }
     | undefined;
 }
 
@@ -523,6 +573,8 @@ export interface NumberedReply {
     | { $case: "requestRelease"; value: RequestReleaseResponse }
     | { $case: "suspend"; value: SuspendResponse }
     | { $case: "resume"; value: ResumeResponse }
+    | { $case: "acquireAny"; value: AcquireAnyResponse }
+    | { $case: "resize"; value: ResizeResponse }
     | undefined;
 }
 
@@ -651,6 +703,8 @@ export interface NameState {
     | undefined;
   /** To watch the name from here on: see WatchRequest. */
   revision: number;
+  /** Set if the semaphore was resized. It replaces the capacity of its claims. */
+  capacity?: number | undefined;
 }
 
 export interface ClaimState {
@@ -1986,6 +2040,265 @@ export const AcquireResponse: MessageFns<AcquireResponse> = {
   },
 };
 
+function createBaseAcquireAnyRequest(): AcquireAnyRequest {
+  return {
+    session: undefined,
+    slot: 0,
+    seq: 0,
+    names: [],
+    count: 0,
+    label: "",
+    owner: "",
+    lockDelayMs: 0,
+    minHoldMs: 0,
+    traceParent: "",
+  };
+}
+
+export const AcquireAnyRequest: MessageFns<AcquireAnyRequest> = {
+  encode(message: AcquireAnyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== undefined) {
+      SessionCredentials.encode(message.session, writer.uint32(10).fork()).join();
+    }
+    if (message.slot !== 0) {
+      writer.uint32(16).uint32(message.slot);
+    }
+    if (message.seq !== 0) {
+      writer.uint32(24).uint64(message.seq);
+    }
+    for (const v of message.names) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.count !== 0) {
+      writer.uint32(40).uint32(message.count);
+    }
+    if (message.label !== "") {
+      writer.uint32(50).string(message.label);
+    }
+    if (message.owner !== "") {
+      writer.uint32(58).string(message.owner);
+    }
+    if (message.lockDelayMs !== 0) {
+      writer.uint32(64).uint64(message.lockDelayMs);
+    }
+    if (message.minHoldMs !== 0) {
+      writer.uint32(72).uint64(message.minHoldMs);
+    }
+    if (message.traceParent !== "") {
+      writer.uint32(82).string(message.traceParent);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcquireAnyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcquireAnyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = SessionCredentials.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.slot = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.label = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.lockDelayMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.minHoldMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.traceParent = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAcquireAnyResponse(): AcquireAnyResponse {
+  return { grants: [] };
+}
+
+export const AcquireAnyResponse: MessageFns<AcquireAnyResponse> = {
+  encode(message: AcquireAnyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.grants) {
+      NameGrant.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcquireAnyResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcquireAnyResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.grants.push(NameGrant.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseNameGrant(): NameGrant {
+  return { index: 0, token: 0 };
+}
+
+export const NameGrant: MessageFns<NameGrant> = {
+  encode(message: NameGrant, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).uint32(message.index);
+    }
+    if (message.token !== 0) {
+      writer.uint32(16).uint64(message.token);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NameGrant {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNameGrant();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.token = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseStoredResult(): StoredResult {
   return { token: 0, data: "" };
 }
@@ -3109,6 +3422,142 @@ export const ResumeResponse: MessageFns<ResumeResponse> = {
   },
 };
 
+function createBaseResizeRequest(): ResizeRequest {
+  return { session: undefined, slot: 0, seq: 0, name: "", capacity: 0, unset: false };
+}
+
+export const ResizeRequest: MessageFns<ResizeRequest> = {
+  encode(message: ResizeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== undefined) {
+      SessionCredentials.encode(message.session, writer.uint32(10).fork()).join();
+    }
+    if (message.slot !== 0) {
+      writer.uint32(16).uint32(message.slot);
+    }
+    if (message.seq !== 0) {
+      writer.uint32(24).uint64(message.seq);
+    }
+    if (message.name !== "") {
+      writer.uint32(34).string(message.name);
+    }
+    if (message.capacity !== 0) {
+      writer.uint32(40).uint32(message.capacity);
+    }
+    if (message.unset !== false) {
+      writer.uint32(48).bool(message.unset);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResizeRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResizeRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = SessionCredentials.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.slot = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.seq = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.capacity = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.unset = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseResizeResponse(): ResizeResponse {
+  return {};
+}
+
+export const ResizeResponse: MessageFns<ResizeResponse> = {
+  encode(_: ResizeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResizeResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResizeResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseAttachRequest(): AttachRequest {
   return { hello: undefined, requests: [] };
 }
@@ -3302,6 +3751,12 @@ export const NumberedRequest: MessageFns<NumberedRequest> = {
       case "resume":
         ResumeRequest.encode(message.operation.value, writer.uint32(106).fork()).join();
         break;
+      case "acquireAny":
+        AcquireAnyRequest.encode(message.operation.value, writer.uint32(114).fork()).join();
+        break;
+      case "resize":
+        ResizeRequest.encode(message.operation.value, writer.uint32(122).fork()).join();
+        break;
     }
     return writer;
   },
@@ -3424,6 +3879,22 @@ export const NumberedRequest: MessageFns<NumberedRequest> = {
             }
 
             message.operation = { $case: "resume", value: ResumeRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.operation = { $case: "acquireAny", value: AcquireAnyRequest.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.operation = { $case: "resize", value: ResizeRequest.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3668,6 +4139,12 @@ export const NumberedReply: MessageFns<NumberedReply> = {
       case "resume":
         ResumeResponse.encode(message.result.value, writer.uint32(114).fork()).join();
         break;
+      case "acquireAny":
+        AcquireAnyResponse.encode(message.result.value, writer.uint32(122).fork()).join();
+        break;
+      case "resize":
+        ResizeResponse.encode(message.result.value, writer.uint32(130).fork()).join();
+        break;
     }
     return writer;
   },
@@ -3795,6 +4272,22 @@ export const NumberedReply: MessageFns<NumberedReply> = {
             }
 
             message.result = { $case: "resume", value: ResumeResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.result = { $case: "acquireAny", value: AcquireAnyResponse.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.result = { $case: "resize", value: ResizeResponse.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4681,6 +5174,7 @@ function createBaseNameState(): NameState {
     interventions: [],
     usage: undefined,
     revision: 0,
+    capacity: undefined,
   };
 }
 
@@ -4727,6 +5221,9 @@ export const NameState: MessageFns<NameState> = {
     }
     if (message.revision !== 0) {
       writer.uint32(112).uint64(message.revision);
+    }
+    if (message.capacity !== undefined) {
+      writer.uint32(120).uint32(message.capacity);
     }
     return writer;
   },
@@ -4854,6 +5351,14 @@ export const NameState: MessageFns<NameState> = {
             }
 
             message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.capacity = reader.uint32();
             continue;
           }
         }
@@ -8342,6 +8847,19 @@ export const LockkeeperService = {
     responseSerialize: (value: AcquireResponse): Buffer => Buffer.from(AcquireResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AcquireResponse => AcquireResponse.decode(value),
   },
+  /**
+   * Locks the first names of a list that are free now, each as an exclusive claim of its own. It never waits, and passes no waiter.
+   * Needs feature level 4.
+   */
+  acquireAny: {
+    path: "/lockkeeper.v1.Lockkeeper/AcquireAny" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AcquireAnyRequest): Buffer => Buffer.from(AcquireAnyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AcquireAnyRequest => AcquireAnyRequest.decode(value),
+    responseSerialize: (value: AcquireAnyResponse): Buffer => Buffer.from(AcquireAnyResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AcquireAnyResponse => AcquireAnyResponse.decode(value),
+  },
   /** Releases a claim that was granted. */
   release: {
     path: "/lockkeeper.v1.Lockkeeper/Release" as const,
@@ -8352,7 +8870,7 @@ export const LockkeeperService = {
     responseSerialize: (value: ReleaseResponse): Buffer => Buffer.from(ReleaseResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReleaseResponse => ReleaseResponse.decode(value),
   },
-  /** Cancels the Acquire with the same slot and seq, whether it waits, was granted, or has yet to arrive. */
+  /** Cancels the Acquire or AcquireAny with the same slot and seq, whether it waits, was granted, or has yet to arrive. */
   cancel: {
     path: "/lockkeeper.v1.Lockkeeper/Cancel" as const,
     requestStream: false as const,
@@ -8424,6 +8942,19 @@ export const LockkeeperService = {
     requestDeserialize: (value: Buffer): ResumeRequest => ResumeRequest.decode(value),
     responseSerialize: (value: ResumeResponse): Buffer => Buffer.from(ResumeResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResumeResponse => ResumeResponse.decode(value),
+  },
+  /**
+   * Sets the capacity of a semaphore, which may be in use. Holders keep their permits, and are not notified. Needs the permission
+   * `force`, and feature level 4.
+   */
+  resize: {
+    path: "/lockkeeper.v1.Lockkeeper/Resize" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ResizeRequest): Buffer => Buffer.from(ResizeRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ResizeRequest => ResizeRequest.decode(value),
+    responseSerialize: (value: ResizeResponse): Buffer => Buffer.from(ResizeResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ResizeResponse => ResizeResponse.decode(value),
   },
   /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
   endSession: {
@@ -8665,9 +9196,14 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
    * broken connection, after which the request is sent again and must find its place. To leave the queue, call Cancel.
    */
   acquire: handleUnaryCall<AcquireRequest, AcquireResponse>;
+  /**
+   * Locks the first names of a list that are free now, each as an exclusive claim of its own. It never waits, and passes no waiter.
+   * Needs feature level 4.
+   */
+  acquireAny: handleUnaryCall<AcquireAnyRequest, AcquireAnyResponse>;
   /** Releases a claim that was granted. */
   release: handleUnaryCall<ReleaseRequest, ReleaseResponse>;
-  /** Cancels the Acquire with the same slot and seq, whether it waits, was granted, or has yet to arrive. */
+  /** Cancels the Acquire or AcquireAny with the same slot and seq, whether it waits, was granted, or has yet to arrive. */
   cancel: handleUnaryCall<CancelRequest, CancelResponse>;
   /** Replaces the data of a claim that is held. */
   update: handleUnaryCall<UpdateRequest, UpdateResponse>;
@@ -8681,6 +9217,11 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
   suspend: handleUnaryCall<SuspendRequest, SuspendResponse>;
   /** Ends a suspension. */
   resume: handleUnaryCall<ResumeRequest, ResumeResponse>;
+  /**
+   * Sets the capacity of a semaphore, which may be in use. Holders keep their permits, and are not notified. Needs the permission
+   * `force`, and feature level 4.
+   */
+  resize: handleUnaryCall<ResizeRequest, ResizeResponse>;
   /** Lets the session of another client expire now, with all its claims. Needs the permission `admin`. NameState does not list this. */
   endSession: handleUnaryCall<EndSessionRequest, EndSessionResponse>;
   /** Sets the quota of stored results: see ResultUsage. Needs the permission `admin`, and feature level 2. */
