@@ -34,6 +34,7 @@ type Lock struct {
 
 	// session.mu guards these.
 	final           State
+	cause           error
 	cooldownOnClose time.Duration
 }
 
@@ -62,10 +63,12 @@ func (l *Lock) State() State {
 	return state
 }
 
-// Err returns nil while the lock is [Held] or [Unsure], and then the cause of its context.
+// Err returns nil while the lock is [Held] or [Unsure], and then why it is lost or released.
 func (l *Lock) Err() error {
 	l.State()
-	return context.Cause(l.ctx)
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	return l.cause
 }
 
 // Release cancels the lock's context and releases it. It waits for the cluster for at most ConnectTimeout;
@@ -77,11 +80,14 @@ func (l *Lock) Release() error {
 		select {
 		case got := <-r.done:
 			if errors.Is(got.err, Code("NOT_HELD")) {
-				return failure(Unknown, "%w: %w", got.err, ErrLost)
+				l.session.mu.Lock()
+				l.final, l.cause = Lost, failure(NotDone, "%w: %w", got.err, ErrLost)
+				l.session.mu.Unlock()
 			}
 		case <-time.After(l.session.config.ConnectTimeout):
 		}
-	} else if cause := context.Cause(l.ctx); errors.Is(cause, ErrLost) {
+	}
+	if cause := l.Err(); errors.Is(cause, ErrLost) {
 		return &Error{Outcome: Unknown, Err: cause}
 	}
 	return nil
@@ -121,7 +127,7 @@ func (l *Lock) lose(reason string) {
 
 func (l *Lock) end(state State, cause error) {
 	if l.final == "" {
-		l.final = state
+		l.final, l.cause = state, cause
 		l.cancel(cause)
 		delete(l.session.locks, l.token)
 	}

@@ -51,6 +51,18 @@ describe('on a failing network, every client', { skip: NO_TOOLS }, () => {
     assert.equal(await releasing, 'released')
   })
 
+  scenario('learns from its release that the lock was taken by force', async (language, name) => {
+    await using proxy = await TcpProxy.listen(node.address)
+    await using client = await ClientDriver.connect(language, proxy.address)
+    const token = await client.call('lock', { name })
+    proxy.refuse()
+    await node.other.forceRelease(name)
+    const releasing = client.call('release', { token })
+    await client.call('state', { token })
+    proxy.heal()
+    assert.equal(await releasing, 'lost')
+  })
+
   scenario(
     'does not keep a grant that was cancelled or taken while its reply was lost',
     async (language, name) => {
