@@ -230,17 +230,17 @@ func (c command) increment(ctx context.Context, lock *lockkeeper.Lock) error {
 	if err := guard.Install(ctx); err != nil {
 		return err
 	}
-	return guard.Transaction(ctx, lock, func(tx *sql.Tx) error {
+	return guard.Transaction(ctx, lock, func(tx *sqlguard.Tx) error {
 		var n int
-		if err := tx.QueryRow("select n from counters where name = $1", c.Name).Scan(&n); err != nil {
+		if err := tx.QueryRowContext(ctx, "select n from counters where name = $1", c.Name).Scan(&n); err != nil {
 			return err
 		}
 		if err := c.work(); err != nil {
 			return err
 		}
-		_, err := tx.Exec("update counters set n = $1 where name = $2", n+1, c.Name)
+		_, err := tx.ExecContext(ctx, "update counters set n = $1 where name = $2", n+1, c.Name)
 		if err == nil && c.SQL != "" {
-			_, err = tx.Exec(c.SQL)
+			_, err = tx.ExecContext(ctx, c.SQL)
 		}
 		return err
 	})

@@ -60,7 +60,12 @@ describe('the SQL guard of every client', { skip: NO_TOOLS || NO_POSTGRES }, () 
       const row = await counters.create(`ending/${k}`)
       const token = await client.call('lock', { name: row.name })
       await client.call('increment', { ...row, token })
-      for (const sql of ['commit', 'rollback', 'delete from lockkeeper_fences'])
+      for (const sql of [
+        'commit',
+        'rollback',
+        'rollback; update counters set n = 7',
+        'delete from lockkeeper_fences',
+      ])
         await assert.rejects(client.call('increment', { ...row, token, sql }))
       assert.equal(await counters.read(row.name), 1)
     }

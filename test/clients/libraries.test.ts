@@ -11,5 +11,5 @@ describe('the tests of what is special to one language', { skip: NO_TOOLS || NO_
     console.log(await shell(script, { LOCKKEEPER_ADDRESSES: node.address, DATABASE_URL: counters.url }))
 
   it('pass in Python', () => run('pytest --quiet --tb=short -p no:cacheprovider python/tests'))
-  it('pass in Go, with the race detector', () => run('go -C go test -race -vet=off -count=1 .'))
+  it('pass in Go, with the race detector', () => run('go -C go test -race -vet=off -count=1 ./...'))
 })

@@ -72,10 +72,10 @@ func (g Guard) Install(ctx context.Context) error {
 
 // Transaction runs work in a transaction that commits only if no later holder has used a guard of this
 // database. After a serialization failure or a deadlock, the work runs again, up to 10 times in all.
-// The work must not end the transaction: its commit fails, and it rolls back by returning an error.
+// The work can't end the transaction: it rolls back by returning an error.
 //
 // The outcome of an error is [lockkeeper.NotDone], or [lockkeeper.Unknown] if the commit got no reply.
-func (g Guard) Transaction(ctx context.Context, claim Claim, work func(*sql.Tx) error) error {
+func (g Guard) Transaction(ctx context.Context, claim Claim, work func(*Tx) error) error {
 	rows := fencesOf(claim)
 	if rows.token == 0 || len(rows.all) == 0 {
 		return notDone(fmt.Errorf("%w: a guard needs a lock with a name and a token", lockkeeper.ErrInvalid))
@@ -99,7 +99,7 @@ func (g Guard) Transaction(ctx context.Context, claim Claim, work func(*sql.Tx) 
 	}
 }
 
-func (g Guard) attempt(ctx context.Context, rows fences, work func(*sql.Tx) error) error {
+func (g Guard) attempt(ctx context.Context, rows fences, work func(*Tx) error) error {
 	if err := g.run(ctx, sql.LevelReadCommitted, func(tx *sql.Tx) error { return rows.raise(ctx, tx) }); err != nil {
 		return notDone(errors.Unwrap(err)) // Whatever became of the token, the work has not begun.
 	}
@@ -107,7 +107,11 @@ func (g Guard) attempt(ctx context.Context, rows fences, work func(*sql.Tx) erro
 		if _, err := tx.ExecContext(ctx, forbidCommit); err != nil {
 			return err
 		}
-		workErr := work(tx)
+		fenced := &Tx{inner: tx}
+		workErr := work(fenced)
+		if refused := fenced.failure(); refused != nil && !errors.Is(workErr, lockkeeper.ErrInvalid) {
+			workErr = errors.Join(refused, workErr)
+		}
 		_, err := tx.ExecContext(ctx, allowCommit)
 		if stateOf(err) == noSuchCursor {
 			return unknown(errors.Join(errors.New("the work has ended the transaction, so its later statements were not fenced"), workErr))

@@ -87,11 +87,25 @@ def test_the_block_cannot_commit_by_itself(connection, row, end):
 
 @pytest.mark.parametrize("end", ["commit", "rollback"])
 def test_psycopg_cannot_write_after_sql_text_has_ended_the_transaction(row, end):
+    earlier_cursor = row.db.cursor()
     with pytest.raises(psycopg.errors.ReadOnlySqlTransaction), guard.transaction(row.db, row.lock):
         with suppress(psycopg.Error):
-            row.db.execute(end)
+            earlier_cursor.execute(end)
         row.increment(row.db)
     assert (row.read(), row.db.autocommit, row.db.read_only) == (0, True, None)
+
+
+@pytest.mark.parametrize("end", ["ROLLBACK", "select '--', $$'$$; /* /* ' */ */ abort"])
+def test_refuses_text_that_ends_the_transaction_even_if_the_block_goes_on(connection, row, end):
+    text = str if hasattr(connection, "pgconn") else sqlalchemy.text
+    with pytest.raises(lockkeeper.InvalidError), guard.transaction(connection, row.lock):
+        row.increment(connection)
+        with suppress(lockkeeper.InvalidError):
+            connection.execute(text(f"{end}; update counters set n = 7 where name = '{row.lock.names[0]}'"))
+    with guard.transaction(connection, row.lock):
+        connection.execute(text("savepoint a; select '; end'; rollback to a"))
+        row.increment(connection)
+    assert row.read() == 1
 
 
 def test_psycopg_with_asyncio_cannot_write_after_a_rollback(row):
@@ -101,7 +115,7 @@ def test_psycopg_with_asyncio_cannot_write_after_a_rollback(row):
                 await row.increment(db)
             with pytest.raises(psycopg.errors.ReadOnlySqlTransaction):
                 async with guard.async_transaction(db, row.lock):
-                    await db.execute("rollback")
+                    await psycopg.AsyncCursor(db).execute("rollback")
                     await row.increment(db)
             assert (row.read(), db.autocommit, db.read_only) == (1, True, None)
 

@@ -16,6 +16,7 @@ from typing import TypeVar
 from .._errors import LockkeeperError, may_have_taken_effect
 from .._input import Duration
 from ._fences import Fenced, Fences, create_table
+from ._gate import gate
 from ._libraries import begin, forget_objects, read_only, read_only_async, run, run_async, sql_state
 
 __all__ = ["Fenced", "async_install", "async_transaction", "install", "transaction"]
@@ -54,7 +55,8 @@ def transaction(connection: C, lock: Fenced, *, idle_timeout: Duration = 10) -> 
         forget_objects(connection)
         with read_only(connection), begin(connection, is_async=False):
             run(connection, fences.before_work())
-            yield connection
+            with gate(connection):
+                yield connection
             run(connection, fences.after_work())
             is_committing = True
     except BaseException as error:
@@ -72,7 +74,8 @@ async def async_transaction(connection: C, lock: Fenced, *, idle_timeout: Durati
         forget_objects(connection)
         async with read_only_async(connection), begin(connection, is_async=True):
             await run_async(connection, fences.before_work())
-            yield connection
+            with gate(connection):
+                yield connection
             await run_async(connection, fences.after_work())
             is_committing = True
     except BaseException as error:
