@@ -195,6 +195,13 @@ describe('a frame of Attach', () => {
     assert.deepEqual(split(frame).pieces, ['64 takes', '8 takes', '1 keeps', '1 takes', '1 takes'])
   })
 
+  it('gets no reserve for an acquire that ends with a number in the field of a renewal', () => {
+    const frame = Buffer.from([...frameOf([acquire('a')]), 6 << 3, 0])
+    frame[1] += 2
+    assert.equal(AttachRequest.decode(frame).requests[0].operation.$case, 'acquire')
+    assert.deepEqual(split(frame).pieces, ['1 takes'])
+  })
+
   it('loses no byte, however it is damaged', () => {
     const frame = frameOf([acquire('a'), KEEP_ALIVE, CANCEL])
     for (const at of frame.keys())

@@ -21,11 +21,12 @@ const PER_FRAME = { renewalsMax: 8, refusalsMax: 1_024 } as const
 
 /** The tags of `AttachRequest.requests`, and of the slot and the seq of a `NumberedRequest`. */
 const TAG = { requests: (2 << 3) | 2, slot: 1 << 3, seq: 2 << 3 } as const
+/** By their tags: the core skips a field with another wire type. */
 const OPERATIONS: Readonly<Record<number, string>> = {
-  4: 'release',
-  5: 'cancel',
-  6: 'keepAlive',
-  7: 'closeSession',
+  [(4 << 3) | 2]: 'release',
+  [(5 << 3) | 2]: 'cancel',
+  [(6 << 3) | 2]: 'keepAlive',
+  [(7 << 3) | 2]: 'closeSession',
 }
 const FIELDS_MAX = 8
 
@@ -70,7 +71,7 @@ function requestIn(reader: RequestReader, refusesTakes: boolean): RequestNumbers
     if (tag === TAG.slot) slot = reader.uint32()
     else if (tag === TAG.seq) seq = refusesTakes ? Number(reader.uint64()) : reader.uint32()
     else {
-      operation = OPERATIONS[tag >>> 3] ?? ''
+      operation = OPERATIONS[tag] ?? ''
       reader.skipField(tag & 7)
     }
   }

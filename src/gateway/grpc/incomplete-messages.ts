@@ -3,8 +3,11 @@ import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 
 /** How often each connection is measured. */
 export const MEASURE_MS = 50
-/** The bytes of HTTP/2 that belong to no message: headers with each one, and pings and window updates meanwhile. */
-const OVERHEAD = { bytesPerMessage: 256, bytesPerMeasurement: 4 * 1024 } as const
+/**
+ * The bytes of HTTP/2 that belong to no message: headers with each one, and pings and window updates meanwhile. Those two
+ * go with bytes that the node writes, so time alone does not lower the estimate.
+ */
+const OVERHEAD = { bytesPerMessage: 256, bytesPerWrittenByte: 2, bytesPerMeasurement: 4 * 1024 } as const
 
 /**
  * grpc-js buffers a message until it is complete, and neither limits nor reveals the sum of those buffers. This estimates
@@ -14,6 +17,7 @@ export class IncompleteMessages {
   readonly #accepted: AcceptedConnection
   #expectingCalls = 0
   #explainedBytes = 0
+  #writtenBytes = 0
   #bytes = 0
 
   constructor(accepted: AcceptedConnection) {
@@ -30,8 +34,11 @@ export class IncompleteMessages {
   }
 
   measure(): void {
-    const { bytesRead } = this.#accepted.socket
-    const unexplained = bytesRead - this.#explainedBytes - OVERHEAD.bytesPerMeasurement
+    const { bytesRead, bytesWritten = 0 } = this.#accepted.socket
+    const controlBytes = Math.max(0, bytesWritten - this.#writtenBytes) * OVERHEAD.bytesPerWrittenByte
+    this.#writtenBytes = bytesWritten
+    const unexplained =
+      bytesRead - this.#explainedBytes - Math.min(controlBytes, OVERHEAD.bytesPerMeasurement)
     const bytes = Math.max(0, Math.min(unexplained, this.#expectingCalls * MESSAGE_BYTES_MAX.attach))
     this.#explainedBytes = bytesRead - bytes
     this.#accepted.heldBytes += bytes - this.#bytes
