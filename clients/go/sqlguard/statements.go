@@ -11,7 +11,7 @@ var (
 	lexeme = regexp.MustCompile(`(?s)--[^\n\r]*|[eE]'(?:[^'\\]|\\.|'\s*')*'|'[^']*'|"[^"]*"|/\*|` +
 		`\$(?:[a-zA-Z_[:^ascii:]][\w[:^ascii:]]*)?\$|([\w[:^ascii:]][\w$[:^ascii:]]*|;)`)
 	commentMark = regexp.MustCompile(`/\*|\*/`)
-	// The "end" of a function's body is no statement.
+	// The "end" of a function's body is not a statement.
 	functionBody = regexp.MustCompile(` begin atomic (?:.*?; )??end `)
 	ending       = regexp.MustCompile(`; (commit|end|abort|rollback|prepare transaction) `)
 	toSavepoint  = regexp.MustCompile(` rollback (?:work |transaction )?to `)

@@ -16,7 +16,7 @@ _LEXEME = re.compile(
     re.DOTALL,
 )
 _COMMENT_MARK = re.compile(r"/\*|\*/")
-# The "end" of a function's body is no statement.
+# The "end" of a function's body is not a statement.
 _FUNCTION_BODY = re.compile(r" begin atomic (?:.*?; )??end ")
 _ENDING = re.compile(r"; (commit|end|abort|prepare transaction|rollback(?! (?:work |transaction )?to )) ")
 
