@@ -33,6 +33,8 @@ nodes:
     data: ./data/three/1
     # Optional: the directory with the certificates of the node, for TLS. See secure.yaml.
     # tls: ./certs/nodes/1
+    # Optional: from 0 to 100. The healthy node with the highest one becomes the leader. None counts as 1.
+    # leaderPriority: 2
 
   - id: 2
     peer: 127.0.0.1:7202

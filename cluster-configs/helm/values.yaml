@@ -8,6 +8,9 @@ clusterId: ""
 # 1, 3, 5 or 7. Change it with `helm upgrade`, which also changes the members; `kubectl scale` does not.
 nodes: 3
 
+# The leaderPriority of node 1, 2 and so on, from 0 to 100, such as [1, 1, 0]. A change restarts the pods one by one.
+leaderPriorities: []
+
 image:
   repository: lockkeeper
   tag: 0.3.0

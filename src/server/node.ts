@@ -9,6 +9,7 @@ import { KnownDisks } from '../cluster/membership/known-disks.js'
 import { knownFoundingId } from '../cluster/membership/known-founding-id.js'
 import { LeaderRequests } from '../cluster/membership/leader-requests.js'
 import { MembershipService } from '../cluster/membership/membership.js'
+import { type LeaderPreference, PreferredLeader } from '../cluster/membership/preferred-leader.js'
 import { MembershipReconciler } from '../cluster/membership/reconciler.js'
 import type { PeerHandlers, PeerTransport } from '../cluster/transport/index.js'
 import type { Clock } from '../platform/clock.js'
@@ -35,6 +36,7 @@ import type { DirectoryCheck } from '../storage/node-disk/index.js'
 import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
 import type { Heap } from './process/heap.js'
+import { isFitToLead } from './readiness.js'
 
 /** Which node this is, and how it works. */
 export interface NodeSettings {
@@ -47,6 +49,7 @@ export interface NodeSettings {
   readonly joins: boolean
   readonly raft: Omit<RaftConfig, 'id'>
   readonly tickMs: number
+  readonly preference?: LeaderPreference | undefined
   /** Bytes of log entries from one checkpoint to the next. */
   readonly checkpointBytes: number
   readonly applyBudget: ApplyBudget
@@ -116,9 +119,9 @@ export async function createNode(settings: NodeSettings, ports: NodePorts): Prom
   const firstNumber = randomKey(ports)
   const proposals = new Proposals({ self, replica, transport, clock, firstNumber, limits })
   const attachments = new Attachments(replica.machine.hashSeed)
-  const members = createMembership(settings, ports, consensus, proposals, firstNumber)
   const reserves = createReserves(settings, ports, replica)
   const served = { replica, proposals, attachments, reserves }
+  const members = createMembership(settings, ports, consensus, served, firstNumber)
   const servedClients = createServedClients(settings, ports, served, members)
   const reconciler = new MembershipReconciler({
     ...members,
@@ -177,6 +180,7 @@ export class Node {
       await reserves.start()
       // A sole voter could grant locks although it is fenced off, until it is stopped.
       if (!fencing.isLost) await api.listen()
+      this.parts.preferredLeader.start()
     } catch (error) {
       this.#stopGauges()
       await replica.stop()
@@ -187,11 +191,13 @@ export class Node {
 
   /** Stops in an order in which no request fails: each step uses the parts that are stopped after it. */
   async stop(): Promise<void> {
-    const { replica, proposals, servedClients, api } = this.parts
+    const { replica, proposals, servedClients, preferredLeader, api } = this.parts
     const { transport, disk } = this.#ports
     const led = replica.status.role === 'leader'
     this.#stopGauges()
-    await replica.transferLeadership()
+    preferredLeader.stop()
+    const successor = preferredLeader.successor()
+    await replica.transferLeadership((peer) => successor === undefined || peer === successor)
     // This node forwards its pending requests to the new leader and still answers them, while its clients move there.
     if (led && replica.status.role !== 'leader') await servedClients.untilDrained(DRAIN_MS)
     // Tells the remaining clients to use another node.
@@ -235,6 +241,7 @@ export class Node {
         api.setServing(leader !== 0)
         servedClients.onStatus()
         reconciler.onStatus()
+        this.parts.preferredLeader.onStatus()
         metrics.onStatus(status)
       },
       onTermApplied: () => reconciler.onTermApplied(),
@@ -273,7 +280,7 @@ export class Node {
   #peerHandlers(): PeerHandlers {
     const { raft, replica, proposals, reserves, reconciler, fencing, knownDisks, durableIndexGossip } =
       this.parts
-    const { leaderRequests } = this.parts
+    const { leaderRequests, preferredLeader } = this.parts
     const onFailed = (error: unknown): void => fail(this.#ports, error)
     return {
       onItem: (from, item) => {
@@ -284,6 +291,7 @@ export class Node {
         else if (item.kind === 'low') reserves.onReceived(from, item)
         else if (item.kind === 'member_request') leaderRequests.onRequest(from, item).catch(onFailed)
         else if (item.kind === 'member_reply') leaderRequests.onReply(from, item)
+        else if (item.kind === 'priority' || item.kind === 'chosen') preferredLeader.onReceived(from, item)
         else replica.onSnapshotItem(from, item)
       },
       onConnected: (peer) => {
@@ -293,6 +301,7 @@ export class Node {
       onDisconnected: (peer) => {
         replica.onDisconnected(peer)
         leaderRequests.onDisconnected(peer)
+        preferredLeader.onDisconnected(peer)
       },
       onHello: (hello, isAccepted) => reconciler.onHello(hello, isAccepted),
       onGreeted: () => reconciler.announce(),
@@ -343,6 +352,7 @@ interface MemberParts {
   readonly directory: Directory
   readonly membership: MembershipService
   readonly leaderRequests: LeaderRequests
+  readonly preferredLeader: PreferredLeader
   readonly featureLevel: FeatureLevel
   readonly diskRegistration: DiskRegistration
   readonly fencing: Fencing
@@ -352,10 +362,10 @@ interface MemberParts {
 }
 
 function createMembership(
-  { self, nodes }: NodeSettings,
+  { self, nodes, preference }: NodeSettings,
   ports: NodePorts,
   { raft, replica, loggedAddresses }: Consensus,
-  proposals: Proposals,
+  { proposals, reserves }: Pick<NodeParts, 'proposals' | 'reserves'>,
   firstNumber: number,
 ): MemberParts {
   const { identity, transport, clock, wallMs, logger } = ports
@@ -366,10 +376,15 @@ function createMembership(
   const clusterStart = new ClusterStart({ foundingId: randomKey(ports), wallMs, onClockBehind: onFatal })
   const shared = { self, replica, proposals, directory }
   const membership = new MembershipService({ ...shared, connected: () => transport.connected() })
+  const peers = { replica, transport, clock }
+  const isHealthy = (): boolean => isFitToLead(replica, reserves)
+  const isChangingMembers = (): boolean => membership.isChanging()
+  const preferredLeader = new PreferredLeader({ ...peers, preference, logger, isHealthy, isChangingMembers })
   return {
     directory,
+    preferredLeader,
     membership,
-    leaderRequests: new LeaderRequests({ membership, replica, transport, clock, firstNumber }),
+    leaderRequests: new LeaderRequests({ ...peers, membership, preferredLeader, firstNumber }),
     featureLevel: new FeatureLevel({ ...shared, clusterStart, levels: () => transport.levels() }),
     diskRegistration: new DiskRegistration({ ...shared, disk }),
     fencing: new Fencing({
@@ -441,7 +456,7 @@ function createMetrics(
 // ---- clients
 
 function createServedClients(
-  { clusterId, self, workBudgetMs, renewalsPerSecondMax }: NodeSettings,
+  { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference }: NodeSettings,
   { clock, transport, identity, heap, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing }: MemberParts,
@@ -452,6 +467,7 @@ function createServedClients(
     leaderRequests,
     clusterId,
     nodeId: self,
+    leaderPriority: preference?.priority,
     version,
     clock,
     workQueue: new WorkQueue(clock, workBudgetMs),

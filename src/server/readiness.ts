@@ -39,6 +39,14 @@ export function checksOf({
   ]
 }
 
+/** Whether this node has caught up, and has all its reserves. */
+export function isFitToLead(
+  replica: CheckedParts['replica'],
+  { readings }: CheckedParts['reserves'],
+): boolean {
+  return lagProblem(replica) === undefined && readings.every((each) => each.freeBytes >= each.reserveBytes)
+}
+
 function lagProblem({ lag: { entries }, hasAppliedTerm }: CheckedParts['replica']): string | undefined {
   if (entries > 0) return `${entries} committed log entries are not applied yet: wait`
   return hasAppliedTerm ? undefined : 'no log entry of the current leader is applied yet: wait'

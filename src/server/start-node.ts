@@ -116,6 +116,8 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
   const { id, clusterId, joins, timing, storage, metricsPrefixes } = config
   const { tickMs, heartbeatTicks, electionTicks } = timing
   const self = disk.identity.nodeId
+  const hasPriorities = config.nodes.some(({ leaderPriority }) => leaderPriority !== undefined)
+  const preference = { priority: config.leaderPriority ?? 1, roundMs: tickMs * electionTicks }
   return {
     clusterId,
     self,
@@ -123,6 +125,7 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     joins,
     raft: { ...RAFT_DEFAULTS, heartbeatTicks, electionTicks },
     tickMs,
+    preference: hasPriorities ? preference : undefined,
     checkpointBytes: storage.checkpointMiB * BYTES_PER_MIB,
     applyBudget: APPLY_BUDGET,
     proposalLimits: proposalLimits(heap.limitBytes),

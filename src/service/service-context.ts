@@ -14,6 +14,7 @@ import type { Reserves } from './reserves/reserves.js'
 export interface ServiceContext {
   readonly clusterId: string
   readonly nodeId: number
+  readonly leaderPriority: number | undefined
   readonly version: string
   readonly directory: Directory
   readonly leaderRequests: LeaderRequests

@@ -51,6 +51,13 @@ describe('a configuration file', () => {
   for (const [what, content] of Object.entries(SAME))
     it(`means the same with ${what}`, () => assert.deepEqual(load(content), load(PLAIN)))
 
+  it('takes a priority from 0 to 100', () => {
+    const priority = (text: string) => load(`${PLAIN}    leaderPriority: ${text}\n`).leaderPriority
+    assert.deepEqual(['0', '"100"'].map(priority), [0, 100])
+    for (const text of ['-1', '101', '1.5', 'high'])
+      assert.throws(() => priority(text), /leaderPriority.* is .*number/)
+  })
+
   const REFUSED = [
     [
       'an IPv6 address without quotes',

@@ -45,6 +45,8 @@ export interface ClusterParts {
   readonly peers: PeerNetwork
   readonly clients: ClientNetwork
   readonly tuning: NodeTuning
+  /** Each start of a node draws another priority. */
+  readonly hasPriorities: boolean
   readonly upgrade: Upgrade
   readonly busyness: number
   /** For every disk that no fault slows down. */
@@ -232,6 +234,7 @@ export class Cluster {
       clients,
       random: own,
       tuning,
+      preference: this.#parts.hasPriorities ? { priority: random.integer(0, 3), roundMs: 50 } : undefined,
       observer: this.checks,
       upgrade: this.#parts.upgrade,
     }).then(

@@ -90,6 +90,10 @@ export class SimulatedNode {
     this.#node.parts.fencing.othersLead()
   }
 
+  ignorePriorities(): void {
+    this.#node.parts.preferredLeader.stop()
+  }
+
   view(): NodeView {
     return this.#node.parts.raft.view()
   }

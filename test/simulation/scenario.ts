@@ -37,6 +37,7 @@ export interface Scenario {
   readonly tuning: NodeTuning
   /** The part of the faults for which the cluster stays at feature level 1: see `Upgrade`. */
   readonly level1Share: number
+  readonly hasPriorities: boolean
 }
 
 interface Workload {
@@ -99,6 +100,7 @@ export function drawScenario(random: Random, company: Random, machine: Random): 
     level1Share,
     keyClients,
     etcdClients: machine.pick([0, 3]),
+    hasPriorities: machine.chance(0.25),
     tuning: { ...scenario.tuning, proposalLimits, heapBytes, workMax },
   }
 }

@@ -133,6 +133,7 @@ export class Simulation {
       peers: this.#peers,
       clients: this.#clientNetwork,
       tuning: scenario.tuning,
+      hasPriorities: scenario.hasPriorities,
       upgrade: this.#upgrade,
       busyness: scenario.busyness,
       syncMs: scenario.syncMs,
@@ -193,6 +194,8 @@ export class Simulation {
   async #peace(faults: Faults): Promise<void> {
     await this.#demand('P10 availability: a leader', LEADER_WITHIN_MS, () => this.#isLed())
     await this.#tidyUp()
+    // A probation may end at any time, and the checks that follow allow no election.
+    for (const node of this.#members) node.ignorePriorities()
     await this.#until(SETTLING_MS, () => false)
     await this.#demand('P10 availability: a leader, still', LEADER_WITHIN_MS, () => this.#isLed())
     this.#calm = { sinceMs: this.#world.nowMs, pausedMs: 0 }

@@ -18,6 +18,9 @@ nodes:
     admin: "[::]:7301"
     listen: { peer: "[::]:7201", client: "[::]:7101"{{ if $redisPort }}, redis: "[::]:{{ $redisPort }}"{{ end }} }
     data: /data/node
+    {{- if lt $k (len ($.Values.leaderPriorities | default list)) }}
+    leaderPriority: {{ index $.Values.leaderPriorities $k }}
+    {{- end }}
     {{- if include "lockkeeper.hasTls" $ }}
     tls: /etc/lockkeeper/tls
     {{- end }}

@@ -65,6 +65,9 @@ spec:
       labels: {{- merge (include "lockkeeper.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ .Values.config | default dict | toJson | sha256sum }}
+        {{- with .Values.leaderPriorities }}
+        checksum/leader-priorities: {{ toJson . | sha256sum }}
+        {{- end }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -22,14 +22,14 @@ export function addTransfer(program: Command): void {
     .command('transfer')
     .summary('transfer leadership to another node')
     .description('Transfers leadership to another node. No request of a client fails.')
-    .argument('[node]', 'the new leader (default: the voter with the longest log)', member)
+    .argument('[node]', 'the new leader (default: an up-to-date voter, by priority)', member)
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (to: number | undefined, _: object, self: Command) => {
       using operator = new Operator(addressesOf(self))
       const before = await operator.members()
       if (to !== undefined) assertIncarnation(before, to)
-      // 0: the voter with the longest log.
+      // 0: the leader chooses.
       await operator.change('transferLeadership', { id: to ?? 0 }, ({ leaderId }) =>
         to === undefined ? leaderId !== before.leaderId : leaderId === to,
       )

@@ -22,7 +22,9 @@ const WARNING_DAYS = 30
 export function statusText(reports: readonly Report[]): string {
   const rows = rowsOf(reports)
   const warnings = [...warningsOf(reports, rows), ...addressWarnings(reports, rows)]
-  return [summaryOf(reports, rows), ...warnings, '', renderTable(NODES, rows)].join('\n')
+  const hasPriorities = rows.some(({ status }) => status?.leaderPriority !== undefined)
+  const columns = hasPriorities ? [...NODES, PRIORITY] : NODES
+  return [summaryOf(reports, rows), ...warnings, '', renderTable(columns, rows)].join('\n')
 }
 
 /** A client with a wrong address works until the nodes at its right ones are down. A single node has no others to list. */
@@ -133,6 +135,8 @@ function remedyFor(rows: readonly NodeRow[]): string {
 const figure = (title: string, pick: (status: NodeInfo) => number | string): Column<NodeRow> => {
   return { title, align: 'right', cell: ({ status }) => (status ? String(pick(status)) : '-') }
 }
+
+const PRIORITY = figure('PRIORITY', ({ leaderPriority }) => leaderPriority ?? '-')
 
 export const NODES: readonly Column<NodeRow>[] = [
   { title: 'NODE', align: 'right', cell: ({ id }) => (id === undefined ? '?' : memberName(id)) },

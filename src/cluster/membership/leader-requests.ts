@@ -11,9 +11,11 @@ import type { Transport } from '../../replica/ports/transport.js'
 import type { Replica } from '../../replica/replica.js'
 import { ChangeRefused } from './change-refused.js'
 import type { MembershipService } from './membership.js'
+import type { PreferredLeader } from './preferred-leader.js'
 
 export interface LeaderRequestsParts {
   readonly membership: MembershipService
+  readonly preferredLeader: Pick<PreferredLeader, 'successor' | 'keepLeader'>
   readonly replica: Pick<Replica, 'status'>
   readonly transport: Pick<Transport, 'send' | 'connected'>
   readonly clock: Clock
@@ -101,12 +103,20 @@ export class LeaderRequests {
     })
   }
 
+  /** 0 leaves the choice to this node. */
+  async #transfer(to: NodeId): Promise<NodeId> {
+    const { membership, preferredLeader } = this.#parts
+    const leader = await membership.transfer(to || (preferredLeader.successor() ?? 0))
+    if (to === 0 || to === leader) preferredLeader.keepLeader()
+    return leader
+  }
+
   async #perform(request: MemberRequest): Promise<MemberReply> {
     const { membership } = this.#parts
     try {
       if (request.op === 'list') return { kind: 'listed', ...(await membership.list()) }
       const { op, id } = request
-      if (op === 'transfer') return { kind: 'transferred', leader: await membership.transfer(id) }
+      if (op === 'transfer') return { kind: 'transferred', leader: await this.#transfer(id) }
       if (op === 'add' || op === 'update')
         await membership[op](id, { peer: request.peer, client: request.client })
       else await membership[op](id)

@@ -60,7 +60,7 @@ export class MembershipService {
   forgetRemovedMembers(): void {
     const { replica, proposals } = this.#parts
     const { serving, config } = this.#status
-    if (!serving || !replica.hasAppliedTerm || this.#isChanging()) return
+    if (!serving || !replica.hasAppliedTerm || this.isChanging()) return
     const members = new Set(membersOf(config))
     const { machine } = replica
     const registered = new Set([...machine.members.all.map(({ id }) => id), ...machine.disks.all.keys()])
@@ -83,7 +83,7 @@ export class MembershipService {
       match: member.id === self ? lastIndex : (matches.get(member.id) ?? 0),
       connected: member.id === self || streams.has(member.id),
     }))
-    return { leader: self, lastIndex, members, changing: this.#isChanging() }
+    return { leader: self, lastIndex, members, changing: this.isChanging() }
   }
 
   /** Adds a node as a learner. Does nothing if it is a member with these addresses. */
@@ -168,13 +168,13 @@ export class MembershipService {
     return this.#parts.replica.status
   }
 
-  #isChanging(): boolean {
+  isChanging(): boolean {
     const { config, configCommitted } = this.#status
     return this.#changing || !configCommitted || isJoint(config)
   }
 
   async #exclusively<T>(operation: () => Promise<T>): Promise<T> {
-    if (this.#isChanging() || this.#status.transferring) {
+    if (this.isChanging() || this.#status.transferring) {
       throw this.#ignored('change_in_progress')
     }
     this.#changing = true
@@ -279,7 +279,7 @@ export class MembershipService {
 
   /** Whether the effect of an operation is there already and committed, on the leader, as of now. */
   async #isDone(isThere: boolean): Promise<boolean> {
-    if (!isThere || this.#isChanging()) return false
+    if (!isThere || this.isChanging()) return false
     await this.#readAsLeader(() => undefined)
     return true
   }

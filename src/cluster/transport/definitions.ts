@@ -118,6 +118,8 @@ export const NODE_ITEM = union('NodeItem', 'Item', 'kind', '', {
   snapshot_chunk: { number: 22, common: { index: [COUNT], data: [bytes] } },
   member_request: { number: 23, common: { number: [COUNT], request: [MEMBER_REQUEST] } },
   member_reply: { number: 24, common: { number: [COUNT], reply: [MEMBER_REPLY] } },
+  priority: { number: 25, since: 4, common: { priority: [COUNT], canLead: [flag] } },
+  chosen: { number: 26, since: 4, common: { term: [COUNT] } },
 })
 
 export const HELLO = struct('Hello', {

@@ -183,6 +183,10 @@ export function writeNodeItem(value: NodeItem): unknown[] {
       return [23, value.number, writeMemberRequest(value.request)]
     case 'member_reply':
       return [24, value.number, writeMemberReply(value.reply)]
+    case 'priority':
+      return [25, value.priority, value.canLead]
+    case 'chosen':
+      return [26, value.term]
   }
 }
 
@@ -653,6 +657,10 @@ export function readNodeItem(tuple: unknown): NodeItem | undefined {
       return readMemberRequestItem(tuple)
     case 24:
       return readMemberReplyItem(tuple)
+    case 25:
+      return readPriorityItem(tuple)
+    case 26:
+      return readChosenItem(tuple)
     default:
       return undefined
   }
@@ -748,6 +756,20 @@ function readMemberReplyItem(
   if (tuple.length !== 3 || !isInteger(number, 0, Number.MAX_SAFE_INTEGER) || reply === undefined)
     return undefined
   return { kind: 'member_reply', number, reply }
+}
+
+function readPriorityItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: 'priority' }> | undefined {
+  const priority = tuple[1]
+  const canLead = tuple[2]
+  if (tuple.length !== 3 || !isInteger(priority, 0, Number.MAX_SAFE_INTEGER) || typeof canLead !== 'boolean')
+    return undefined
+  return { kind: 'priority', priority, canLead }
+}
+
+function readChosenItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: 'chosen' }> | undefined {
+  const term = tuple[1]
+  if (tuple.length !== 2 || !isInteger(term, 0, Number.MAX_SAFE_INTEGER)) return undefined
+  return { kind: 'chosen', term }
 }
 
 export function readHello(tuple: unknown): Hello | undefined {
@@ -920,4 +942,6 @@ export const LEVELS: Readonly<Record<Message['kind'] | NodeItem['kind'], number>
   snapshot_chunk: 1,
   member_request: 1,
   member_reply: 1,
+  priority: 4,
+  chosen: 4,
 }

@@ -58,6 +58,7 @@ const CLUSTER_ID = expect('1 to 64 letters, digits, ".", "_" or "-", for example
 const NODE_ID = expect('a whole number from 1 to 999 that no other node has')
 const DATA = expect('a directory that only this node uses, for example /var/lib/lockkeeper/1')
 const TLS = expect('the directory with the certificates of this node, or leave it out')
+const PRIORITY = expect('a whole number from 0 (lead only if no other node can) to 100, or leave it out')
 const TICK_MS = expect('milliseconds from 1 to 100 (10 is the default)')
 const TICKS = expect('a whole number of ticks, 1 or more')
 const CHECKPOINT_MIB = expect('a whole number of MiB from 1 to 16 (2 is the default)')
@@ -106,8 +107,13 @@ const node = section(
       .optional()
       .describe('The directory with its certificates. Either all nodes have one, or none.'),
     listen: listen.optional(),
+    leaderPriority: between(0, 100, PRIORITY)
+      .optional()
+      .describe(
+        'The healthy node with the highest one [becomes the leader](../operate/routine-work.md#prefer-a-leader). None counts as 1.',
+      ),
   },
-  'id, peer, client and data of a node, and admin, redis, tls and listen if it has them',
+  'id, peer, client and data of a node, and admin, redis, tls, listen and leaderPriority if it has them',
 )
 
 /** The ticks are those of `RAFT_DEFAULTS` (raft/config.ts). A test checks that they are equal. */

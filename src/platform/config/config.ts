@@ -38,6 +38,7 @@ export interface NodeConfig {
   readonly data: string
   /** Absolute path of the directory with its certificates; undefined: no TLS. */
   readonly tls?: string | undefined
+  readonly leaderPriority?: number | undefined
   /** All nodes of the file, including this one: the first voters of a new cluster. */
   readonly nodes: readonly ConfiguredNode[]
   /** The node joins a running cluster, and learns the members from it. Only has an effect at the first start. */

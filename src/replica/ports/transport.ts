@@ -11,6 +11,7 @@ export type NodeItem =
   | DigestItem
   | DurableIndexItem
   | LowItem
+  | PreferenceItem
   | MemberRequestItem
   | MemberReplyItem
   | SnapshotItem
@@ -38,6 +39,12 @@ export interface LowItem {
   readonly freeBytes: number
   readonly reserveBytes: number
 }
+
+/** See `preferred-leader.ts`. May be lost. */
+export type PreferenceItem =
+  | { readonly kind: 'priority'; readonly priority: number; readonly canLead: boolean }
+  /** An operator has made the receiver the leader of this term. */
+  | { readonly kind: 'chosen'; readonly term: number }
 
 /** The transfer of a checkpoint to a peer. Each item may be lost: the sender repeats its offer. */
 export type SnapshotItem =

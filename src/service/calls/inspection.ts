@@ -154,6 +154,7 @@ export class Inspection {
       nameCount: replica.machine.claims.queues.size,
       results: { count, usedBytes, quotaBytes },
       featureLevel: replica.machine.level,
+      leaderPriority: this.#servedClients.context.leaderPriority,
       fenceReason: fencedOff(),
       shortage: reserves.shortage ?? '',
       reserves: reserves.readings.map(({ resource, freeBytes, reserveBytes }) => ({

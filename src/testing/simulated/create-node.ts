@@ -16,7 +16,7 @@ export interface NodeTuning
 }
 
 export interface NodeEnvironment
-  extends Pick<NodeSettings, 'self' | 'nodes' | 'joins'>,
+  extends Pick<NodeSettings, 'self' | 'nodes' | 'joins' | 'preference'>,
     Pick<NodePorts, 'wallMs' | 'logger' | 'onFatal'> {
   readonly process: Process
   readonly disk: MemoryDisk
@@ -28,7 +28,7 @@ export interface NodeEnvironment
 
 /** `createNode` in a simulated process. */
 export function createSimulatedNode(environment: NodeEnvironment): Promise<Node> {
-  const { self, nodes, joins, tuning } = environment
+  const { self, nodes, joins, preference, tuning } = environment
   const { heapBytes: _, ...tuned } = tuning
   return createNode(
     {
@@ -37,6 +37,7 @@ export function createSimulatedNode(environment: NodeEnvironment): Promise<Node>
       self,
       nodes,
       joins,
+      preference,
       // The clock does not advance during a simulated turn, so each turn does one step.
       workBudgetMs: 0,
       metricsPrefixes: [],

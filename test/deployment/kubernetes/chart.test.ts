@@ -82,6 +82,16 @@ describe('the manifests for Kubernetes', () => {
 })
 
 describe('the chart', { skip: needs('helm') }, () => {
+  it('gives nodes their priorities, and restarts them for a change', () => {
+    const { config, template } = render({ leaderPriorities: [2, 0] })
+    assert.deepEqual(
+      config().nodes.map(({ leaderPriority }) => leaderPriority),
+      [2, 0, undefined],
+    )
+    assert.notDeepEqual(template, render({ leaderPriorities: [2, 1] }).template)
+    assert.match(helm({ leaderPriorities: [-1] }).stderr, /leaderPriorities/)
+  })
+
   it('has made those manifests, and has the same alerts as the monitoring folder', () => {
     assert.equal(readText(MANIFESTS).split('\n').slice(1).join('\n'), helm({}, '--no-hooks').stdout)
     assert.equal(

@@ -4553,6 +4553,7 @@ type GetStatusResponse struct {
 	CertificateExpiresMs uint64                 `protobuf:"varint,17,opt,name=certificate_expires_ms,json=certificateExpiresMs,proto3" json:"certificate_expires_ms,omitempty"`
 	Shortage             string                 `protobuf:"bytes,18,opt,name=shortage,proto3" json:"shortage,omitempty"`
 	Results              *ResultUsage           `protobuf:"bytes,19,opt,name=results,proto3" json:"results,omitempty"`
+	LeaderPriority       *uint32                `protobuf:"varint,20,opt,name=leader_priority,json=leaderPriority,proto3,oneof" json:"leader_priority,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -4718,6 +4719,13 @@ func (x *GetStatusResponse) GetResults() *ResultUsage {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *GetStatusResponse) GetLeaderPriority() uint32 {
+	if x != nil && x.LeaderPriority != nil {
+		return *x.LeaderPriority
+	}
+	return 0
 }
 
 type ResourceReserve struct {
@@ -5292,7 +5300,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0eclient_address\x18\x02 \x01(\tR\rclientAddress\x12!\n" +
 	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\x12\x1c\n" +
 	"\tconnected\x18\x04 \x01(\bR\tconnected\"\x12\n" +
-	"\x10GetStatusRequest\"\x9c\x06\n" +
+	"\x10GetStatusRequest\"\xde\x06\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -5316,7 +5324,9 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0fdescriptors_max\x18\x10 \x01(\rR\x0edescriptorsMax\x124\n" +
 	"\x16certificate_expires_ms\x18\x11 \x01(\x04R\x14certificateExpiresMs\x12\x1a\n" +
 	"\bshortage\x18\x12 \x01(\tR\bshortage\x126\n" +
-	"\aresults\x18\x13 \x01(\v2\x1c.lockkeeper.wire.ResultUsageR\aresults\"\x90\x01\n" +
+	"\aresults\x18\x13 \x01(\v2\x1c.lockkeeper.wire.ResultUsageR\aresults\x12,\n" +
+	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01B\x12\n" +
+	"\x10_leader_priority\"\x90\x01\n" +
 	"\x0fResourceReserve\x129\n" +
 	"\bresource\x18\x01 \x01(\x0e2\x1d.lockkeeper.wire.ResourceKindR\bresource\x12\x1d\n" +
 	"\n" +
@@ -5634,6 +5644,7 @@ func file_lockkeeper__wire_proto_init() {
 	file_lockkeeper__wire_proto_msgTypes[42].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[46].OneofWrappers = []any{}
 	file_lockkeeper__wire_proto_msgTypes[49].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[52].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -865,7 +865,11 @@ export interface GetStatusResponse {
   certificateExpiresMs: number;
   /** Why new sessions and locks are refused on all nodes now, and what to do; empty if they are accepted. */
   shortage: string;
-  results: ResultUsage | undefined;
+  results:
+    | ResultUsage
+    | undefined;
+  /** The healthy voter with the highest one becomes the leader. Absent if the configuration of this node has no priorities. */
+  leaderPriority?: number | undefined;
 }
 
 /** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
@@ -6418,6 +6422,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     certificateExpiresMs: 0,
     shortage: "",
     results: undefined,
+    leaderPriority: undefined,
   };
 }
 
@@ -6479,6 +6484,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.results !== undefined) {
       ResultUsage.encode(message.results, writer.uint32(154).fork()).join();
+    }
+    if (message.leaderPriority !== undefined) {
+      writer.uint32(160).uint32(message.leaderPriority);
     }
     return writer;
   },
@@ -6646,6 +6654,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.results = ResultUsage.decode(reader, reader.uint32());
+            continue;
+          }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.leaderPriority = reader.uint32();
             continue;
           }
         }

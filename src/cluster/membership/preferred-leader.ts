@@ -1,0 +1,184 @@
+import { type LogIndex, type NodeId, quorumValue } from '../../../raft/index.js'
+import type { Clock, Timer } from '../../platform/clock.js'
+import type { Logger } from '../../platform/log/logger.js'
+import type { PreferenceItem, Transport } from '../../replica/ports/transport.js'
+import type { Replica } from '../../replica/replica.js'
+
+export interface LeaderPreference {
+  /** Of this node. */
+  readonly priority: number
+  /** The time between two reports, and between two decisions. */
+  readonly roundMs: number
+}
+
+export interface PreferredLeaderParts {
+  /** Without it, the node sends nothing and keeps its leadership. */
+  readonly preference: LeaderPreference | undefined
+  readonly replica: Pick<Replica, 'status' | 'progress' | 'transferTo'>
+  readonly transport: Pick<Transport, 'send' | 'connected'>
+  readonly clock: Clock
+  readonly logger: Pick<Logger, 'info'>
+  readonly isHealthy: () => boolean
+  readonly isChangingMembers: () => boolean
+}
+
+/** With the default timing, these are 6 s, which double up to 51 minutes, and two hours. */
+const PROBATION_ROUNDS = 10
+const DOUBLINGS_MAX = 9
+const MEMORY_ROUNDS = 12_000
+const REPORT_ROUNDS = 2
+
+interface HealthyPeer {
+  readonly priority: number
+  readonly reportedIn: number
+  /** For how many rounds in a row it has kept up with this leader. */
+  goodRounds: number
+}
+
+/**
+ * Moves leadership to the healthy voter with the highest priority. Each node reports its own priority, so files that differ
+ * cause no cycle. Every recent chance that a peer had to lead doubles its probation.
+ */
+export class PreferredLeader {
+  readonly #parts: PreferredLeaderParts
+  readonly #healthy = new Map<NodeId, HealthyPeer>()
+  readonly #chances = new Map<NodeId, { count: number; readonly lastIn: number }>()
+  #timer: Timer | undefined
+  #round = 0
+  #committedBefore: LogIndex = 0
+  #lastLeader: NodeId = 0
+  /** Its chance is counted already. */
+  #transferee: NodeId = 0
+  /** The term whose leader an operator has chosen. */
+  #chosenTerm = 0
+
+  constructor(parts: PreferredLeaderParts) {
+    this.#parts = parts
+  }
+
+  start(): void {
+    const { preference, clock } = this.#parts
+    if (preference === undefined) return
+    this.#timer = clock.after(preference.roundMs, () => {
+      this.start()
+      this.#report(this.#canLead())
+      this.#observe()
+      this.#decide(preference.priority)
+    })
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#report(false)
+  }
+
+  onReceived(from: NodeId, item: PreferenceItem): void {
+    if (item.kind === 'chosen') this.#chosenTerm = Math.max(this.#chosenTerm, item.term)
+    else if (item.canLead) {
+      const goodRounds = this.#healthy.get(from)?.goodRounds ?? 0
+      this.#healthy.set(from, { priority: item.priority, reportedIn: this.#round, goodRounds })
+    } else this.#healthy.delete(from)
+  }
+
+  onDisconnected(peer: NodeId): void {
+    this.#healthy.delete(peer)
+  }
+
+  onStatus(): void {
+    const { preference, replica } = this.#parts
+    const { id, leader } = replica.status
+    if (preference === undefined || leader === 0 || leader === this.#lastLeader) return
+    // A leader that has made way for a better one has not failed.
+    const ofLast = this.#chances.get(this.#lastLeader)
+    const lastPriority = this.#healthy.get(this.#lastLeader)?.priority ?? Number.POSITIVE_INFINITY
+    const priority = leader === id ? preference.priority : (this.#healthy.get(leader)?.priority ?? 0)
+    if (ofLast !== undefined && lastPriority < priority) ofLast.count--
+    if (leader !== this.#transferee) this.#countChance(leader)
+    this.#lastLeader = leader
+    this.#transferee = 0
+  }
+
+  /** An operator has chosen the present leader. It stays until the next election. */
+  keepLeader(): void {
+    const { preference, replica, transport } = this.#parts
+    const { id, leader, term } = replica.status
+    this.#chosenTerm = term
+    if (preference !== undefined && leader !== id) transport.send(leader, { kind: 'chosen', term })
+  }
+
+  /** The best voter that can take over at once, for a leader that has to go. Undefined: priorities do not decide. */
+  successor(): NodeId | undefined {
+    const current = this.#votersWith(this.#parts.replica.status.commitIndex)
+    return this.#bestAbove(0, (id, { goodRounds }) => {
+      const failsOften = this.#chancesOf(id) > 1
+      return current.has(id) && goodRounds >= (failsOften ? this.#probationOf(id) : 1)
+    })
+  }
+
+  #canLead(): boolean {
+    const { replica, transport, isHealthy } = this.#parts
+    const { id: self, config } = replica.status
+    const connected = transport.connected()
+    if (!config.voters.includes(self) || !isHealthy()) return false
+    return quorumValue(config, (id) => (id === self || connected.has(id) ? 1 : 0)) === 1
+  }
+
+  #report(canLead: boolean): void {
+    const { preference, transport } = this.#parts
+    if (preference === undefined) return
+    for (const peer of transport.connected())
+      transport.send(peer, { kind: 'priority', priority: preference.priority, canLead })
+  }
+
+  #observe(): void {
+    this.#round++
+    const current = this.#votersWith(this.#committedBefore)
+    this.#committedBefore = this.#parts.replica.status.commitIndex
+    for (const [id, peer] of this.#healthy) {
+      peer.goodRounds = current.has(id) ? peer.goodRounds + 1 : 0
+      if (this.#round - peer.reportedIn > REPORT_ROUNDS) this.#healthy.delete(id)
+    }
+    for (const [id, { lastIn }] of this.#chances)
+      if (this.#round - lastIn > MEMORY_ROUNDS) this.#chances.delete(id)
+  }
+
+  #decide(ownPriority: number): void {
+    const { replica, logger, isChangingMembers } = this.#parts
+    const { serving, transferring, term } = replica.status
+    if (!serving || transferring || term === this.#chosenTerm || isChangingMembers()) return
+    const to = this.#bestAbove(ownPriority, (id, { goodRounds }) => goodRounds >= this.#probationOf(id))
+    if (to === undefined) return
+    this.#transferee = to
+    this.#countChance(to)
+    this.#healthy.get(to)!.goodRounds = 0
+    logger.info({ to }, 'transferring leadership to a node with a higher priority')
+    replica.transferTo(to, (reason) => logger.info({ to, reason }, 'the preferred node did not take over'))
+  }
+
+  /** Empty unless this node leads. */
+  #votersWith(index: LogIndex): ReadonlySet<NodeId> {
+    const { replica, transport } = this.#parts
+    const connected = transport.connected()
+    const ids = replica
+      .progress()
+      .flatMap(({ id, match, inSnapshot }) => (match >= index && !inSnapshot ? id : []))
+    return new Set(ids.filter((id) => connected.has(id) && replica.status.config.voters.includes(id)))
+  }
+
+  #bestAbove(priority: number, isEligible: (id: NodeId, peer: HealthyPeer) => boolean): NodeId | undefined {
+    const better = [...this.#healthy].filter(([id, peer]) => peer.priority > priority && isEligible(id, peer))
+    return better.sort(([, one], [, other]) => other.priority - one.priority)[0]?.[0]
+  }
+
+  #probationOf(id: NodeId): number {
+    return PROBATION_ROUNDS * 2 ** Math.min(this.#chancesOf(id), DOUBLINGS_MAX)
+  }
+
+  #chancesOf(id: NodeId): number {
+    return this.#chances.get(id)?.count ?? 0
+  }
+
+  #countChance(id: NodeId): void {
+    this.#chances.set(id, { count: this.#chancesOf(id) + 1, lastIn: this.#round })
+  }
+}
