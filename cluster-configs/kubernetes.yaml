@@ -249,7 +249,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job runs once and can't be changed, so each revision has its own.
-  name: lockkeeper-members-307b1aae
+  name: lockkeeper-members-4f467c8a
   labels:
     app.kubernetes.io/name: lockkeeper-job
     app.kubernetes.io/instance: lockkeeper
