@@ -60,7 +60,15 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
     using client = await redis()
     assert.match(await client.line('AUTH wrong'), /^-WRONGPASS/)
     assert.match(await client.line('HELLO 3 AUTH default wrong'), /^-WRONGPASS/)
-    for (const command of ['SET orders/1 v NX', 'GET orders/1', 'DEL orders/1', 'SENTINEL masters'])
+    for (const command of [
+      'SET orders/1 v NX',
+      'GET orders/1',
+      'DEL orders/1',
+      'SENTINEL masters',
+      'KEYS *',
+      'SCAN 0',
+      'SUBSCRIBE redisson_lock__channel:{orders/1}',
+    ])
       assert.match(await client.line(command), /^-NOAUTH/)
     assert.match(await client.call('EVAL', "return redis.pcall('get', 'orders/1')", 0), /^-NOAUTH/)
   })
@@ -124,6 +132,31 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
     client.socket.destroy()
     await using waiter = await keeper.lock('orders/4', { waitMs: WITHIN_MS })
     assert.ok(waiter.token > nextToken)
+  })
+
+  it('lists and publishes only what the user may see, also for a native holder and an expiry', async () => {
+    await lockkeeper('role', 'set', 'viewer', '--allow', 'read:seen/', '--allow', 'watch:seen/')
+    await lockkeeper('user', 'set', 'shipping', '--role', 'viewer', '--role', 'orders')
+    using viewer = await redis('shipping', 2)
+    using administrator = await redis('certificate', 3)
+    const native = await keeper.lock('seen/1')
+    assert.equal(await administrator.line('MSETNX seen/2 v orders/unseen v'), ':1')
+    assert.equal(await viewer.line('KEYS *'), '*2 $6 seen/1 $6 seen/2')
+    assert.equal(await viewer.line('SCAN 0 MATCH orders/*'), '*2 $1 0 *0')
+    const subscribe = (key) => viewer.line(`SUBSCRIBE redisson_lock__channel:{${key}}`)
+    for (const key of ['orders/unseen', 'orders/free', 'payouts'])
+      assert.match(await subscribe(key), new RegExp(`^-NOPERM .*[^{]${key}`))
+    for (const [key, free] of [
+      ['seen/1', () => native.release()],
+      ['seen/2', () => administrator.line('PEXPIRE seen/2 50')],
+    ]) {
+      assert.match(await subscribe(key), /subscribe/)
+      const [message] = await Promise.all([viewer.send(''), free()])
+      assert.match(message, new RegExp(`message .*${key}`))
+    }
+    assert.equal(await viewer.line('KEYS *'), '*0')
+    await lockkeeper('user', 'set', 'shipping', '--role', 'orders')
+    await viewer.closed
   })
 
   it('keeps databases apart, and refuses keys and values that are not valid', async () => {

@@ -37,6 +37,13 @@ class Twins implements Disposable {
     return ours!
   }
 
+  /** The order of the keys is not defined. */
+  async list(words: readonly string[]): Promise<void> {
+    const replies = await Promise.all(this.clients.map((client) => client.call(...words)))
+    const [ours, theirs] = replies.map((reply) => reply.split(' ').sort())
+    assert.deepEqual(ours, theirs, words.join(' '))
+  }
+
   async clear(): Promise<void> {
     for (const database of DATABASES.toReversed())
       for (const client of this.clients)
@@ -119,6 +126,31 @@ describe('Lockkeeper replies as a real Redis does', { skip: NO_REDIS, timeout: 3
       assert.deepEqual([...outcomes].sort(), ['*', '+', '-', 'changed'])
     })
   }
+
+  it('to random patterns of KEYS and SCAN', async () => {
+    const random = new Random(30)
+    const textOf = (parts) => Array.from({ length: random.integer(1, 4) }, () => random.pick(parts)).join('')
+    using twins = await connect(2)
+    for (const database of ['9', '0']) {
+      await twins.call(['SELECT', database])
+      const keys = Array.from({ length: 30 }, () => `g${textOf([...'aabbc*-]^\\'])}`)
+      await Promise.all([...keys, 'g\xc3\xa9'].map((key) => twins.call(['SETNX', key, 'v'])))
+      for (let step = 0; step < STEPS; step++) {
+        const pattern = random.pick(['g', '*']) + textOf([...'ab**?[]^-\\', '[a-c]', '[^b]', '[c-a]'])
+        await twins.list(step % 2 ? ['KEYS', pattern] : ['SCAN', '0', 'MATCH', pattern, 'COUNT', '1000'])
+      }
+    }
+  })
+
+  it('to the commands on a hash with one field', async () => {
+    using twins = await connect(3)
+    const add = "redis.call('exists', KEYS[1]) return redis.call('hincrby', KEYS[1], 'a:1', ARGV[1])"
+    for (const step of ['x', '1', '2', '-3', '-1']) {
+      await twins.call(['EVAL', add, '1', 'hash', step])
+      for (const command of ['HGET', 'HEXISTS'])
+        for (const field of ['a:1', 'a']) await twins.call([command, 'hash', field])
+    }
+  })
 
   it('to the loading of scripts', async () => {
     using twins = await connect(2)

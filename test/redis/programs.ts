@@ -18,6 +18,10 @@ export const CURRENT = {
   python: ['env', `PYTHONPATH=${INSTALLED}/python`, 'python3'],
   redsync: [`${INSTALLED}/redsync`],
   jedis: ['java', '-XX:TieredStopAtLevel=1', '-cp', `${INSTALLED}/java:${INSTALLED}/java/*`, 'Worker'],
+  redisson(version: number): string[] {
+    const jars = `${INSTALLED}/redisson-${version}`
+    return ['java', '-XX:TieredStopAtLevel=1', '-cp', `${jars}:${jars}/*`, 'RedissonWorker']
+  },
 }
 
 export function needsCurrentClients(): string | false {

@@ -16,6 +16,13 @@ export const REDIS_LIMITS = {
   rememberedValueBytesMax: 128,
   databasesMax: 65_536,
   channelsMax: 32,
+  patternBytesMax: 512,
+  /** The names that one SCAN examines. So many fit into a reply. */
+  pageNamesMax: 100,
+  /** The pages that one KEYS examines. */
+  keysPagesMax: 100,
+  /** The cursors of SCAN that a node remembers. */
+  cursorsMax: 8_192,
   scriptBytesMax: 16 * 1024,
   /** The source of all scripts that a node remembers. */
   cachedScriptBytesMax: 512 * 1024,

@@ -95,12 +95,13 @@ export class Pipeline {
     this.#advanceSoon()
   }
 
-  /** Sends a message that no command has asked for, after the replies that are due. */
+  /** Sends a message that no command has asked for, after the replies that are due. It disconnects a slow consumer. */
   push(message: RespReply): void {
     if (this.#isEnding || !this.#socket.writable) return
     const place: ReplyPlace = { encoded: undefined, commandBytes: 0 }
     this.#places.push(place)
     this.#fill(place, message)
+    if (this.#socket.writableLength > pipelinedBytesMax) this.end()
     this.#advanceSoon()
   }
 

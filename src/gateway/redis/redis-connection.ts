@@ -6,14 +6,16 @@ import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
 import { scriptOperationOf } from './keys/compound-operations.js'
 import { KeyAccess, type KeyAccessOptions, type RedisCalls } from './keys/key-access.js'
 import { type KeyOperation, keyOperationOf } from './keys/key-commands.js'
+import { keysReply, type ListingContext, type ScanCursors, scanReply } from './keys/key-listing.js'
 import { Multi } from './multi.js'
 import type { NodeMonitor } from './node-monitor.js'
 import { type CommandHandler, Pipeline, PipelinedJob } from './pipeline.js'
 import type { CommandWords } from './resp/command-reader.js'
 import { OK, quoted, RespError, type RespReply, type RespVersion } from './resp/reply.js'
 import type { ScriptCache } from './script-cache.js'
-import { FailoverSubscriptions, type RedisAddresses, sentinelReply } from './sentinel.js'
+import { type RedisAddresses, sentinelReply } from './sentinel.js'
 import { helloReply, infoReply, ROLE_REPLY } from './server-facts.js'
+import { Subscriptions } from './subscriptions.js'
 import { TimeSlice } from './time-slice.js'
 
 /** The name of a client is a part of the label of its locks. */
@@ -30,6 +32,7 @@ export interface RedisConnectionOptions {
   /** For the limits of the port: see `AcceptedConnection`. */
   readonly buffers: { heldBytes: number }
   readonly scripts: ScriptCache
+  readonly cursors: ScanCursors
   readonly addresses: RedisAddresses
   readonly health: Pick<ServingHealth, 'isHealthy'>
   readonly monitor: Pick<NodeMonitor, 'subscribe' | 'unsubscribe'>
@@ -64,10 +67,12 @@ export class RedisConnection implements CommandHandler {
       EXEC: [[0, 0], (it) => it.#jobOf(it.#multi.close())],
       DISCARD: [[0, 0], (it) => it.#multi.discard()],
       SENTINEL: [[1, 2], (it, words) => alone(() => sentinelReply(words, it.#options.addresses, it.#access))],
-      SUBSCRIBE: [[1], (it, words) => it.#changeSubscriptions(words)],
-      PSUBSCRIBE: [[1], (it, words) => it.#changeSubscriptions(words)],
-      UNSUBSCRIBE: [[0], (it, words) => it.#changeSubscriptions(words)],
-      PUNSUBSCRIBE: [[0], (it, words) => it.#changeSubscriptions(words)],
+      SCAN: [[1], (it, words) => alone(() => scanReply(words, it.#listing))],
+      KEYS: [[1, 1], (it, [, pattern]) => alone(() => keysReply(pattern!, it.#listing))],
+      SUBSCRIBE: [[1], (it, words) => alone(() => it.#changeSubscriptions(words))],
+      PSUBSCRIBE: [[1], (it, words) => alone(() => it.#changeSubscriptions(words))],
+      UNSUBSCRIBE: [[0], (it, words) => alone(() => it.#changeSubscriptions(words))],
+      PUNSUBSCRIBE: [[0], (it, words) => alone(() => it.#changeSubscriptions(words))],
     }),
   )
 
@@ -76,10 +81,11 @@ export class RedisConnection implements CommandHandler {
   readonly #accessOptions: KeyAccessOptions
   readonly #pipeline: Pipeline
   readonly #multi = new Multi()
-  readonly #subscriptions = new FailoverSubscriptions()
+  readonly #subscriptions: Subscriptions
   #access: KeyAccess
   #database = 0
   #name = ''
+  #isClosed = false
 
   constructor(socket: Duplex, options: RedisConnectionOptions) {
     const { calls, logger, peer } = options
@@ -90,7 +96,11 @@ export class RedisConnection implements CommandHandler {
     this.#pipeline = new Pipeline(socket, this, slice, (err) =>
       logger.error({ err }, 'a Redis command failed unexpectedly'),
     )
-    socket.once('close', () => options.monitor.unsubscribe(this.#onNodeLost))
+    this.#subscriptions = new Subscriptions(this.#pipeline)
+    socket.once('close', () => {
+      this.#isClosed = true
+      options.monitor.unsubscribe(this.#onNodeLost)
+    })
   }
 
   get isInTransaction(): boolean {
@@ -147,9 +157,15 @@ export class RedisConnection implements CommandHandler {
     })
   }
 
-  #changeSubscriptions(words: CommandWords): RespReply {
-    const reply = this.#subscriptions.change(words)
-    if (this.#subscriptions.wantsSwitches) this.#options.monitor.subscribe(this.#onNodeLost)
+  get #listing(): ListingContext {
+    const { slice } = this.#accessOptions
+    return { access: this.#access, database: this.#database, cursors: this.#options.cursors, slice }
+  }
+
+  async #changeSubscriptions(words: CommandWords): Promise<RespReply> {
+    const reply = await this.#subscriptions.change(words, this.#access, this.#database)
+    if (this.#subscriptions.wantsSwitches && !this.#isClosed)
+      this.#options.monitor.subscribe(this.#onNodeLost)
     else this.#options.monitor.unsubscribe(this.#onNodeLost)
     return reply
   }

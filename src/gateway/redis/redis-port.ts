@@ -9,6 +9,8 @@ import { Listener } from '../../platform/net/listener.js'
 import { ClientConnection } from '../admission/client-connection.js'
 import { clientLimits, type GatewayParts } from '../gateway-parts.js'
 import type { ServingHealth } from '../node-health.js'
+import { redisCallsOf } from './core-calls.js'
+import { ScanCursors } from './keys/key-listing.js'
 import { REDIS_LIMITS } from './limits.js'
 import { NodeMonitor } from './node-monitor.js'
 import { RedisConnection } from './redis-connection.js'
@@ -19,20 +21,26 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
   const { config, relay, credentials: files, logger } = parts
   const others = config.nodes.flatMap(({ id, redis }) => (id === config.id ? [] : (redis ?? [])))
   const monitor = new NodeMonitor(others, files)
-  const shared = { health, monitor, scripts: new ScriptCache(), addresses: { own, others }, logger }
+  const shared = {
+    health,
+    monitor,
+    scripts: new ScriptCache(),
+    cursors: new ScanCursors(),
+    addresses: { own, others },
+    logger,
+  }
 
   function onConnection(accepted: AcceptedConnection): void {
     // The pipeline bounds the calls and their bytes, so the connection never has to be paused for the core.
-    const client = new ClientConnection(relay, accepted, { callsMax: REDIS_LIMITS.pipelinedMax })
+    const client = new ClientConnection(relay, accepted, {
+      callsMax: REDIS_LIMITS.pipelinedMax + REDIS_LIMITS.channelsMax,
+    })
     const connection = new RedisConnection(accepted.socket, {
       ...shared,
       id: client.number,
       peer: accepted.key,
       buffers: accepted,
-      calls: {
-        readKeys: (request, authorization) => client.call('readKeys', request, authorization),
-        swap: (request, authorization) => client.call('swap', request, authorization),
-      },
+      calls: redisCallsOf(client),
     })
     accepted.onDrain = () => connection.drain()
     accepted.socket.once('close', () => client.close())

@@ -3,11 +3,10 @@
  * next one, and stays there.
  */
 import { parseAddress } from '../../platform/net/address.js'
-import { NodeDownError, notForLocks, unknownSubcommand, wrongArguments } from './errors.js'
+import { NodeDownError, unknownSubcommand, wrongArguments } from './errors.js'
 import type { KeyAccess } from './keys/key-access.js'
-import { REDIS_LIMITS } from './limits.js'
 import type { CommandWords } from './resp/command-reader.js'
-import { NULL_ARRAY, quoted, RespPushes, type RespReply } from './resp/reply.js'
+import { NULL_ARRAY, type RespReply } from './resp/reply.js'
 
 /** Any name finds the master. Some clients look for theirs in a list, and `mymaster` is the usual one. */
 const MASTER_NAMES = ['lockkeeper', 'mymaster']
@@ -62,61 +61,7 @@ function hostAndPort(address: string): readonly [string, string] {
   return [host.replace(/^\[|\]$/g, ''), `${port}`]
 }
 
-/** The events of Sentinel, and the channel on which clients of StackExchange.Redis announce a new master. */
-const FAILOVER_CHANNEL =
-  /^(\*|(\[-\+\]|[-+])?(switch-master|[so]down|slave|replica|sentinel)[\w-]{0,32}|__Booksleeve_MasterChanged)$/
-const SWITCH_MASTER = '+switch-master'
-const SWITCH_MASTER_PATTERNS = ['*', SWITCH_MASTER, '[-+]switch-master']
-
-/**
- * Clients subscribe to news of a failover. They get `+switch-master` when another node is lost. Other channels
- * are refused: a client that waited for a message about a lock would wait forever.
- */
-export class FailoverSubscriptions {
-  readonly #channels = new Set<string>()
-  readonly #patterns = new Set<string>()
-
-  get count(): number {
-    return this.#channels.size + this.#patterns.size
-  }
-
-  get wantsSwitches(): boolean {
-    return this.#switchHeads.length > 0
-  }
-
-  /** The messages that say that the master has moved. */
-  switchMessages(from: string, to: string): RespPushes {
-    const texts = MASTER_NAMES.map((name) => [name, ...hostAndPort(from), ...hostAndPort(to)].join(' '))
-    return new RespPushes(
-      this.#switchHeads.flatMap((head) => texts.map((text) => [...head, SWITCH_MASTER, text])),
-    )
-  }
-
-  get #switchHeads(): string[][] {
-    const heads = SWITCH_MASTER_PATTERNS.filter((each) => this.#patterns.has(each)).map((each) => [
-      'pmessage',
-      each,
-    ])
-    return this.#channels.has(SWITCH_MASTER) ? [['message'], ...heads] : heads
-  }
-
-  /** SUBSCRIBE, UNSUBSCRIBE, and the same with P in front. */
-  change([command, ...channels]: CommandWords): RespReply {
-    const kind = command.toLowerCase()
-    const subscribed = kind.startsWith('p') ? this.#patterns : this.#channels
-    const adds = !kind.includes('un')
-    const other = channels.find((channel) => !FAILOVER_CHANNEL.test(channel))
-    if (adds && other !== undefined) throw notForLocks(`nothing is published on ${quoted(other)}`)
-    if (adds && this.count + channels.length > REDIS_LIMITS.channelsMax)
-      throw notForLocks('too many channels')
-    const changed = channels.length > 0 ? channels : [...subscribed]
-    if (changed.length === 0) return new RespPushes([[kind, null, this.count]])
-    return new RespPushes(
-      changed.map((channel) => {
-        if (adds) subscribed.add(channel)
-        else subscribed.delete(channel)
-        return [kind, channel, this.count]
-      }),
-    )
-  }
+/** What is published on `+switch-master` when the master has moved. */
+export function switchTexts(from: string, to: string): string[] {
+  return MASTER_NAMES.map((name) => [name, ...hostAndPort(from), ...hostAndPort(to)].join(' '))
 }

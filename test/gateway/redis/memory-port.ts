@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { readSparingHolders } from '../../../src/gateway/admission/holder-reads.js'
+import { ScanCursors } from '../../../src/gateway/redis/keys/key-listing.js'
 import { RedisConnection } from '../../../src/gateway/redis/redis-connection.js'
 import { ScriptCache } from '../../../src/gateway/redis/script-cache.js'
 import { ABSENT } from '../../../src/protocol/key-calls.js'
@@ -21,17 +22,32 @@ export class MemoryPort implements Disposable {
   readonly health: { isHealthy: boolean | Promise<boolean> } = { isHealthy: true }
   /** A test calls these to report a lost node. */
   readonly lossListeners = new Set<(address: string) => void>()
+  /** A test calls these listeners to report a change. */
+  readonly watches = new Set()
   #revision = 1
   readonly #server = createServer({ noDelay: true }).listen(0, '127.0.0.1')
   readonly #listening = once(this.#server, 'listening')
 
   constructor() {
     const scripts = new ScriptCache()
+    const cursors = new ScanCursors()
     const logger = { warn: (_, text) => this.warnings.push(text), error: console.error }
     const addresses = { own: 'node-1.example:7401', others: ['[::1]:7402'] }
     const calls = {
       readKeys: (request) => readSparingHolders((each) => this.#read(each), request),
       swap: (request) => this.#swap(request),
+      listNames: ({ prefix, after, pageSize }) => {
+        const names = [...this.keys.keys()].filter((name) => name.startsWith(prefix) && name > after).sort()
+        return {
+          names: names.slice(0, pageSize).map((name) => ({ name, holderCount: 1 })),
+          hasMore: names.length > pageSize,
+        }
+      },
+      watchKeys: (request, _, listener) => {
+        this.watches.add(listener)
+        this.#read(request).then(listener.onSnapshot, listener.onEnd)
+        return () => this.watches.delete(listener)
+      },
     }
     this.#server.on('connection', (socket) => {
       const id = this.sockets.push(socket)
@@ -41,6 +57,7 @@ export class MemoryPort implements Disposable {
         calls,
         buffers: this.buffers,
         scripts,
+        cursors,
         addresses,
         health: this.health,
         monitor: {

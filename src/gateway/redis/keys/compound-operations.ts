@@ -1,11 +1,14 @@
 /** Scripts and transactions: several commands on one overlay, which commit in one swap. */
+import { KEY_LIMITS } from '../../../protocol/key-calls.js'
 import { EXEC_ABORTED } from '../errors.js'
+import type { LuaScript } from '../lua/script.js'
 import type { CommandWords } from '../resp/command-reader.js'
 import { NULL_ARRAY, OK, RespError, type RespReply, UnsupportedError } from '../resp/reply.js'
 import type { ScriptCache } from '../script-cache.js'
 import { checkArity, databaseOf, integerOf, nameOfKey } from './arguments.js'
 import { type KeyOperation, keyOperationOf } from './key-commands.js'
 import type { Overlay } from './overlay.js'
+import { checkRedissonObject, isSideKey, sideKeyReply, WATCHDOG_SHA } from './redisson.js'
 
 const NO_SCRIPT = new RespError('NOSCRIPT No matching script. Please use EVAL.')
 
@@ -16,15 +19,14 @@ export function scriptOperationOf(words: CommandWords, database: number, scripts
     const count = integerOf(keyCount!)
     if (count < 0) throw new RespError("ERR Number of keys can't be negative")
     if (count > rest.length) throw new RespError("ERR Number of keys can't be greater than number of args")
-    const script = scripts.get(command.toUpperCase() === 'EVAL' ? scripts.load(text!) : text!)
+    const sha = command.toUpperCase() === 'EVAL' ? scripts.load(text!) : text!
+    const script = scripts.get(sha)
     if (script === undefined) throw NO_SCRIPT
     const [keys, args] = [rest.slice(0, count), rest.slice(count)]
-    return {
-      names: keys.map((key) => nameOfKey(key, database)),
-      mayUseAnyName: count === 0,
-      isCompound: true,
-      run: (overlay) => script(keys, args, commandsOfScript(overlay, database), overlay),
-    }
+    const operation = callOfScript(script, keys, args, database)
+    if (sha !== WATCHDOG_SHA || args.length !== count + 1 || count > KEY_LIMITS.keysMax) return operation
+    const extensions = keys.map((key, k) => callOfScript(script, [key], [args[0]!, args[k + 1]!], database))
+    return { ...operation, extensions }
   } catch (error) {
     if (!(error instanceof RespError) || error instanceof UnsupportedError) throw error
     // In a transaction, Redis reports these among the replies of EXEC.
@@ -32,10 +34,32 @@ export function scriptOperationOf(words: CommandWords, database: number, scripts
   }
 }
 
+function callOfScript(
+  script: LuaScript,
+  keys: readonly string[],
+  args: readonly string[],
+  database: number,
+): KeyOperation {
+  for (const key of keys) checkRedissonObject(key)
+  return {
+    names: keys.filter((key) => !isSideKey(key)).map((key) => nameOfKey(key, database)),
+    mayUseAnyName: keys.length === 0,
+    isCompound: true,
+    run: (overlay) => script(keys, args, commandsOfScript(overlay, database, keys[0] ?? ''), overlay),
+  }
+}
+
 /** SELECT lasts until the end of the script. */
-function commandsOfScript(overlay: Overlay, firstDatabase: number): (words: CommandWords) => RespReply {
+function commandsOfScript(
+  overlay: Overlay,
+  firstDatabase: number,
+  firstKey: string,
+): (words: CommandWords) => RespReply {
   let database = firstDatabase
+  const lock = { key: firstKey, name: nameOfKey(firstKey, database) }
   return (words) => {
+    const reply = sideKeyReply(overlay, lock, words)
+    if (reply !== undefined) return reply
     if (words[0].toUpperCase() !== 'SELECT') return keyOperationOf(words, database).run(overlay)
     checkArity(words, [1, 1])
     database = databaseOf(words[1]!)

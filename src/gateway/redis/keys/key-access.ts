@@ -7,8 +7,10 @@ import {
   type ReadKeysRequest,
   type SwapRequest,
   type SwapResponse,
+  type WatchKeysRequest,
   type WrittenKey,
 } from '../../../protocol/key-calls.js'
+import type { RequestTo, ResponseOf } from '../../../protocol/methods.js'
 import { internalRefusal, RefusalError } from '../../../protocol/refusal.js'
 import { errorOfRefusal, NodeBusyError, notForLocks } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
@@ -29,10 +31,18 @@ const NO_KEY: KnownKey = {
 /** Shorter values are constants such as `1`, which all holders share. */
 const UNIQUE_VALUE_BYTES_MIN = 16
 
-/** The calls to the core for one client. `authorization` is as in gRPC, or ''. Both reject with a `RefusalError`. */
+interface SnapshotListener {
+  onSnapshot(snapshot: KeysSnapshot): void
+  onEnd(error: unknown): void
+}
+
+/** The calls to the core for one client. `authorization` is as in gRPC, or ''. They fail with a `RefusalError`. */
 export interface RedisCalls {
   readKeys(request: ReadKeysRequest, authorization: string): Promise<KeysSnapshot>
   swap(request: SwapRequest, authorization: string): Promise<SwapResponse>
+  listNames(request: RequestTo<'listNames'>, authorization: string): Promise<ResponseOf<'listNames'>>
+  /** Returns a function that cancels the watch, without a call of `onEnd`. */
+  watchKeys(request: WatchKeysRequest, authorization: string, listener: SnapshotListener): () => void
 }
 
 export interface KeyAccessOptions {
@@ -67,8 +77,20 @@ export class KeyAccess {
 
   /** Rejects with a `RespError` if the core refuses. */
   perform(operation: KeyOperation): Promise<RespReply> {
+    if (operation.extensions !== undefined) return this.#extendEach(operation.extensions)
     const reply = this.#perform(operation, NONE_KNOWN)
     return operation.isCompound ? reply.catch((error) => this.#repeatAsHolder(operation, error)) : reply
+  }
+
+  /** In one swap, a lock that changes hands often, or whose permission is gone, would let all the others expire. */
+  async #extendEach(extensions: readonly KeyOperation[]): Promise<RespReply> {
+    const outcomes = await Promise.allSettled(extensions.map((each) => this.perform(each)))
+    return outcomes.map((outcome) => {
+      const reply: unknown = outcome.status === 'fulfilled' ? outcome.value : outcome.reason
+      if (Array.isArray(reply)) return reply[0]
+      if (reply instanceof RespError && reply.text.startsWith('NOPERM')) return 0
+      throw reply
+    })
   }
 
   /** Some scripts extend a key, or take it if it is absent. By a wrong guess, such a script is refused as one that takes. */
@@ -115,6 +137,26 @@ export class KeyAccess {
     const keys = await this.read(names)
     for (const [name, key] of keys) if (key.isOwn) this.#remember(name, key)
     return keys
+  }
+
+  async list(request: RequestTo<'listNames'>): Promise<ResponseOf<'listNames'>> {
+    try {
+      return await this.#options.calls.listNames(request, this.#authorization)
+    } catch (error) {
+      throw this.#errorOf(error, false)
+    }
+  }
+
+  /** Reports the keys that the user may watch, now and after each change, until the returned function is called. */
+  follow(names: readonly string[], { onSnapshot, onEnd }: SnapshotListener): () => void {
+    const keys = names.map((name) => ({ name, key: '' }))
+    const request = { keys, queues: [], omitsRefused: true, needsLeader: true }
+    const listener = { onSnapshot, onEnd: (error: unknown) => onEnd(this.#errorOf(error, false)) }
+    try {
+      return this.#options.calls.watchKeys(request, this.#authorization, listener)
+    } catch (error) {
+      throw this.#errorOf(error, false)
+    }
   }
 
   /** Resolves with the present keys if they are not as the overlay has read them. */

@@ -4,7 +4,9 @@ import { notForLocks, SYNTAX_ERROR, unknownCommand, wrongArguments } from '../er
 import type { CommandWords } from '../resp/command-reader.js'
 import { OK, quoted, RespError, type RespReply, RespStatus } from '../resp/reply.js'
 import { type Arity, checkArity, integerOf, nameOfKey, ttlMsOf } from './arguments.js'
+import { countOfField, hashOf, incrementField } from './lock-hash.js'
 import type { Overlay } from './overlay.js'
+import { removesLatch } from './redisson.js'
 
 interface KeyCommand {
   readonly arity: Arity
@@ -38,7 +40,20 @@ const KEY_COMMANDS = new Map<string, KeyCommand>(
     GETRANGE: withOneKey([3, 3], getRange),
     TTL: timeToLive(1_000),
     PTTL: timeToLive(1),
-    FENCE: withOneKey([2, 2], (overlay, [name, value]) => overlay.tokenOf(name, value!)),
+    FENCE: withOneKey([2, 2], (overlay, [name, value]) =>
+      overlay.tokenOf(name, hashOf(overlay, name)?.field === value ? overlay.examine(name)! : value!),
+    ),
+    HGET: withOneKey(
+      [2, 2],
+      (overlay, [name, field]) => countOfField(overlay, name, field!)?.toString() ?? null,
+    ),
+    HEXISTS: withOneKey([2, 2], (overlay, [name, field]) => {
+      overlay.isWokenByRelease = true
+      return Number(countOfField(overlay, name, field!) !== undefined)
+    }),
+    HINCRBY: withOneKey([3, 3], (overlay, [name, field, step]) =>
+      incrementField(overlay, name, field!, step!),
+    ),
     SET: withOneKey([2], set),
     SETEX: setWithTtl('setex', 1_000),
     PSETEX: setWithTtl('psetex', 1),
@@ -64,11 +79,14 @@ export interface KeyOperation {
   readonly mayUseAnyName?: boolean
   /** It is a script or a transaction. */
   readonly isCompound?: boolean
+  /** It extends unrelated locks. Each of these extends one of them, and replies with `[1]` or `[0]`. */
+  readonly extensions?: readonly KeyOperation[]
   readonly run: (overlay: Overlay) => RespReply
 }
 
 /** Throws a `RespError` for an unknown command, a wrong number of arguments or an invalid key. */
 export function keyOperationOf(words: CommandWords, database: number): KeyOperation {
+  if (removesLatch(words)) return { names: [], run: () => 0 }
   const command = KEY_COMMANDS.get(words[0].toUpperCase())
   if (command === undefined) throw unknownCommand(words[0])
   checkArity(words, command.arity)

@@ -8,6 +8,8 @@ import { PendingToken, UnsupportedError } from '../resp/reply.js'
 const HIDDEN_VALUE = `lockkeeper:taken:${randomUUID()}`
 /** Some clients wait for as long as PTTL says, and nobody knows when such a name will be free. */
 const TAKEN_TTL_MS = 100
+/** A client that a message wakes needs to ask again only in case that is lost. */
+const TAKEN_TTL_MS_IF_WOKEN = 10_000
 
 /** What is known or assumed about a key: see `KeyState`. */
 export interface KnownKey {
@@ -33,6 +35,8 @@ export class Overlay {
   readonly reads = new Map<string, KnownKey>()
   /** A revision says nothing about the time that is left, so a swap can't check what was concluded from that. */
   usesTime = false
+  /** The client has looked for its field in a hash, as Redisson does, which waits on a channel. */
+  isWokenByRelease = false
   /** The scripts of a transaction share the steps of one. */
   stepsLeft: number = REDIS_LIMITS.scriptStepsMax
   /** Null: the key is removed. */
@@ -77,7 +81,8 @@ export class Overlay {
     if (lifetime?.kind === 'ttl') return lifetime.ttlMs
     if (lifetime?.kind === 'forever') return undefined
     this.usesTime = true
-    return this.revisionOf(name) === TAKEN ? TAKEN_TTL_MS : this.#read(name).ttlLeftMs
+    if (this.revisionOf(name) !== TAKEN) return this.#read(name).ttlLeftMs
+    return this.isWokenByRelease ? TAKEN_TTL_MS_IF_WOKEN : TAKEN_TTL_MS
   }
 
   tokenOf(name: string, value: string): number | PendingToken | null {
@@ -85,12 +90,16 @@ export class Overlay {
     return this.#writes.get(name)?.holder ?? this.#read(name).token
   }
 
-  /** The same value keeps the claim and its token. Another value is another holder. */
-  put(name: string, value: string, lifetime: KeyLifetime): void {
+  checkExamined(name: string): void {
     if (!this.#examined.has(name))
       throw notForLocks(
         'a key is set only with NX, XX or IFEQ, or by a script or transaction that has read it',
       )
+  }
+
+  /** The same value keeps the claim and its token. Another value is another holder, unless `keepsHolder` is set. */
+  put(name: string, value: string, lifetime: KeyLifetime, { keepsHolder = false } = {}): void {
+    this.checkExamined(name)
     if (this.revisionOf(name) === TAKEN)
       throw new UnsupportedError(
         'ERR the name is in use by a client of another protocol, in cooldown or suspended',
@@ -101,7 +110,8 @@ export class Overlay {
     this.#writes.set(name, {
       value,
       lifetime: lifetime.kind === 'unchanged' ? kept : lifetime,
-      holder: present === value ? this.#keptHolder(name) : new PendingToken(),
+      holder:
+        present === value || (keepsHolder && present !== null) ? this.#keptHolder(name) : new PendingToken(),
     })
   }
 
