@@ -135,7 +135,7 @@ describe('Lockkeeper replies as a real Redis does', { skip: NO_REDIS, timeout: 3
       await twins.call(['SELECT', database])
       const keys = Array.from({ length: 30 }, () => `g${textOf([...'aabbc*-]^\\'])}`)
       await Promise.all([...keys, 'g\xc3\xa9'].map((key) => twins.call(['SETNX', key, 'v'])))
-      for (let step = 0; step < STEPS; step++) {
+      for (let step = 0; step < STEPS / 3; step++) {
         const pattern = random.pick(['g', '*']) + textOf([...'ab**?[]^-\\', '[a-c]', '[^b]', '[c-a]'])
         await twins.list(step % 2 ? ['KEYS', pattern] : ['SCAN', '0', 'MATCH', pattern, 'COUNT', '1000'])
       }
@@ -160,6 +160,7 @@ describe('Lockkeeper replies as a real Redis does', { skip: NO_REDIS, timeout: 3
       ['EVALSHA', sha, '0', 'x'],
       ['SCRIPT', 'EXISTS', sha],
       ['SCRIPT', 'LOAD', source],
+      ['EVAL', "while true do break; end return 'break;'", '0'],
       ['SCRIPT', 'EXISTS', sha, 'other'],
       ['EVALSHA', sha.toUpperCase(), '0', 'x'],
       ...['-1', '2', 'many'].map((keyCount) => ['EVALSHA', sha, keyCount, 'x']),

@@ -16,7 +16,8 @@ import { DatabaseServer, NO_REDIS } from '../guards/database-server.js'
 import { soakTest } from '../soak.js'
 import { CURRENT, needsCurrentClients } from './programs.js'
 
-const WATCHDOG_MS = 9_000
+/** A third of this exceeds the timeout of the worker, so a lock survives an extension that gets no reply. */
+const WATCHDOG_MS = 18_000
 const VERSIONS = [3, 4]
 const SCENARIO = [
   ['state', /^false false 0$/],

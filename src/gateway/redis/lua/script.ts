@@ -11,6 +11,13 @@ import { compileError, LuaScope, rangeOf } from './scope.js'
 import { StatementCompiler } from './statements.js'
 import { LuaTable, ScriptRun, type StepBudget } from './values.js'
 
+const PARSER_OPTIONS = {
+  luaVersion: '5.1',
+  encodingMode: 'pseudo-latin1',
+  locations: true,
+  ranges: true,
+} as const
+
 /** Returns the reply. Throws a `RespError` if the script fails, and passes on whatever else `perform` throws. */
 export type LuaScript = (
   keys: readonly string[],
@@ -38,16 +45,25 @@ export function compileScript(source: string): LuaScript {
 
 function parse(source: string): Chunk {
   try {
-    return luaparse.parse(source, {
-      luaVersion: '5.1',
-      encodingMode: 'pseudo-latin1',
-      locations: true,
-      ranges: true,
-    })
+    return luaparse.parse(withPlainBreaks(source), PARSER_OPTIONS)
   } catch (error) {
     // luaparse has no limit of its own for nesting, and runs out of stack.
     if (error instanceof RangeError) throw compileError('the script is nested too deeply')
     throw compileError((error as Error).message.replace(/^\[(\d+):\d+\]/, 'user_script:$1:').slice(0, 256))
+  }
+}
+
+/** Lua 5.1 allows a semicolon after `break`, and luaparse does not. A space replaces it. */
+function withPlainBreaks(source: string): string {
+  if (!source.includes('break')) return source
+  const lexer = luaparse.parse(source, { ...PARSER_OPTIONS, wait: true })
+  const bytes = [...source]
+  for (let previous = ''; ; ) {
+    const [start, end] = lexer.lex().range
+    const text = source.slice(start, end)
+    if (text === '') return bytes.join('')
+    if (previous === 'break' && text === ';') bytes[start] = ' '
+    previous = text
   }
 }
 

@@ -13,7 +13,7 @@ import org.redisson.config.Config;
 public class RedissonWorker {
   public static void main(String[] args) throws Exception {
     var config = new Config().setLockWatchdogTimeout(Long.getLong("watchdogMs")).setNettyThreads(2);
-    config.useSingleServer().setAddress(args[0]).setConnectionMinimumIdleSize(2).setTimeout(10_000);
+    config.useSingleServer().setAddress(args[0]).setConnectionMinimumIdleSize(2).setTimeout(5_000);
     var redisson = Redisson.create(config);
     var input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
