@@ -17,7 +17,7 @@ export const REDIS_LIMITS = {
   databasesMax: 65_536,
   channelsMax: 32,
   patternBytesMax: 512,
-  /** The names that one SCAN examines. So many fit into a reply. */
+  /** The names that one SCAN examines. This many fit into a reply. */
   pageNamesMax: 100,
   /** The pages that one KEYS examines. */
   keysPagesMax: 100,
