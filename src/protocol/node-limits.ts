@@ -19,7 +19,7 @@ export const NODE_LIMITS = {
     takes: { totalBytes: 4 * MIB, shareBytesMin: 2 * KIB, shareBytesMax: 2 * MIB },
     keeps: { totalBytes: 2 * MIB, shareBytesMin: 2 * KIB, shareBytesMax: 1 * MIB },
   },
-  /** A connection whose backlog is full is read until it has added this much that can't be refused: some 10,000 releases. */
+  /** A connection whose backlog is full is read until it has added this much that can't be refused: 500 small frames. */
   unrefusedBytesMax: 256 * KIB,
 
   /** Calls and streams of one connection. A TypeScript client puts at most 1,000 sessions on a native one. */
@@ -86,7 +86,7 @@ export function gatewayLimitsOf(ceilingBytes: number) {
     silentMsMax: 10_000,
     idleMsMax: 30_000,
   }
-  // The backlog is the requests that wait for credit or use it. 7 MiB hold the 65,536 acquires that a session may make at once.
+  // The backlog is the requests that wait for credit or use it. 7 MiB hold the 65,536 acquires of a session in large frames.
   const backlog = { totalBytes: (bufferedBytesMax * 2) / 3, shareBytesMin: 4 * KIB, shareBytesMax: 7 * MIB }
   const bytesForCalls = ceilingBytes - IDLE_BYTES - clients.bufferedBytesMax - admin.bufferedBytesMax
   const bytesPerCall = CALL_BYTES * (callParts.keeps.few + spareStreamsPart)

@@ -29,7 +29,7 @@ test('the command line starts with the libraries of the client, and without thos
 
 test('the client, the guards, the command line and the core of a node load gRPC only to fall back to it', async () => {
   const client = ['client/index', 'client/guards/index', 'client/renewal/background-renewer-worker']
-  const start = [...client, 'cli/main', 'server/node']
+  const start = [...client, 'cli/run', 'server/node']
   assert.ok(!(await librariesOf(start, /^(?!.*grpc-transport)/)).includes('@grpc/grpc-js'))
   assert.ok((await librariesOf(client, /./)).includes('@grpc/grpc-js'))
 })

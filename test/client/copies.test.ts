@@ -5,7 +5,7 @@ import { LockkeeperError, RefusedError } from '../../src/client/errors.js'
 const MODULES = [
   'client/errors',
   'client/primitives/retry',
-  'client/primitives/stored-result',
+  'client/primitives/once/stored-result',
   'client/guards/fence',
   'testing/errors',
 ]

@@ -5,7 +5,7 @@ import { CallRelay } from '../../src/gateway/admission/relay.js'
 import { admitStream } from '../../src/gateway/etcd/stream-room.js'
 
 it('idle streams of etcd leave the room for renewals, and make way for a stream that renews', () => {
-  const relay = new CallRelay(undefined as never, undefined as never, 32)
+  const relay = new CallRelay(undefined as never, undefined as never, { callsMax: 32 })
   const evicted: string[] = []
   const open = (name: string, isForRenewals: boolean) =>
     admitStream({ relay, callCount: 0 } as ClientConnection, isForRenewals, () => void evicted.push(name))

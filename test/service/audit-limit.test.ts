@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'
-import { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import type { AttachRequest } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { ANONYMOUS, type ClientIdentity } from '../../src/service/access/client-identity.js'
 import { Audit } from '../../src/service/audit-log/audit.js'
 import { CallTable } from '../../src/service/calls/call-table.js'

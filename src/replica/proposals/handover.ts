@@ -5,7 +5,7 @@ import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
  * A command that `queuesAfterHandover` waits this long for another one with which it can share a batch. Node.js rounds it up to
  * 1 ms. In the test kit, a longer wait would not end by itself.
  */
-export const SHARE_BATCH_MS = 0.4
+export const SHARE_BATCH_MS = 0.1
 
 /**
  * True if this acquire will only join the end of the queue of a lock that the last entry has handed over. It typically comes from
