@@ -23,7 +23,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund --omit=dev
 FROM $BASE AS build
 WORKDIR /app
 COPY package.json tsconfig.base.json tsconfig.json LICENSE ./
-COPY scripts/package ./scripts/package
+COPY scripts/build/package ./scripts/build/package
 COPY raft ./raft
 COPY src ./src
 RUN --mount=type=bind,from=all-modules,source=/node_modules,target=/app/node_modules npm run build

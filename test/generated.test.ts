@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { codeOf } from '../scripts/generate/code.js'
-import { generated } from '../scripts/generate/files.js'
-import { refuseNestedAdditions } from '../scripts/generate/levels.js'
-import { fieldRows } from '../scripts/generate/limits-page.js'
+import { codeOf } from '../scripts/build/generate/code.js'
+import { generated } from '../scripts/build/generate/files.js'
+import { refuseNestedAdditions } from '../scripts/build/generate/levels.js'
+import { fieldRows } from '../scripts/build/generate/limits-page.js'
 import { hashCommand } from '../src/machine/commands/generated.js'
 import {
   flag,

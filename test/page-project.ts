@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { Program } from './cluster/program.js'
+import { Program } from './cluster/harness/program.js'
 import { blocksOf } from './pages.js'
 
 const RUN_MS_MAX = 200_000

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { generatedPages } from '../scripts/pages/pages.js'
+import { generatedPages } from '../scripts/build/pages/pages.js'
 import { SHORTCUTS, WORDING } from './tidy/banned.js'
 import { asWords, bannedText, repeatedTypes, untestedFaults } from './tidy/checks.js'
 import { files, readText, sources } from './tidy/files.js'
@@ -15,7 +15,7 @@ import { datedPages, missingPages } from './tidy/manual.js'
 
 /** Style sheets, recordings, and what has to name the files, fields and types of format 0. */
 const HAS_OTHER_WORDS =
-  /\.css$|^test\/releases\/recorded\/|^(src\/cluster|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
+  /\.css$|\/format-0\.test\.ts$|^test\/releases\/recorded\/|^(src\/cluster|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
 
 function none(breaches: readonly string[]): void {
   assert.ok(breaches.length === 0, `\n${breaches.join('\n')}`)

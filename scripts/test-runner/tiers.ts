@@ -12,77 +12,66 @@ export interface Part {
 }
 
 /**
- * The parts, each with its folders and files below `test/`. A file belongs to the part with the longest matching entry.
+ * The parts, each with its folders below `test/`. A file belongs to the part with the longest matching entry.
  * The default tier may use only Node.js, npm, and the groups `checks` and `contract` of test/dependencies.
  */
 const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
   default: {
-    processes: 'cluster/failover',
+    processes: 'processes/',
     raft: 'raft/',
     machine: 'machine/ collections/ generated',
-    replica: 'replica/ proposals/ reserves/',
+    replica: 'replica/',
     storage: 'storage/ recovery/',
-    peers: 'transport/ membership/ tls/ dns/',
+    peers: 'transport/ membership/',
     platform: 'platform/',
-    api: 'service/ gateway/ attachments/ audit/ metrics/ protocol/ etcd/adapter etcd/confirmed-reads',
+    api: 'service/ gateway/ server/ protocol/',
     client: 'client/ testing/',
     cli: 'cli/',
     releases: 'releases/',
     lint: 'tidy tidy/ scripts/',
   },
   cluster: {
-    cluster: 'cluster/ client/process-end storage/install-snapshot releases/format-0/programs',
+    cluster: 'cluster/',
     examples: 'examples/',
-    // These need nothing but Node.js, and take too long for the default tier.
-    overload: 'service/slow-reader service/backups service/real-client service/identity',
-    'large state': `
-      machine/budget machine/bounded-steps machine/permit-numbers replica/snapshots replica/checkpoints performance/`,
-    'random runs': `
-      machine/twin machine/checkpoints replica/chaos storage/node-disk-damage storage/power-cuts
-      recovery/restore-disk recovery/restoration testing/test-cluster`,
+    overload: 'cluster/overload/',
+    'large state': 'cluster/large-state/',
+    'random runs': 'cluster/random-runs/',
     simulation: 'simulation/',
   },
   faults: {
-    disks: 'faults/ cluster/failing-disk cluster/full-disk cluster/system-calls',
-    'power cuts': 'cluster/power-cut cluster/restore-power-cut',
-    namespaces: 'container-start cluster/cli-process dns/names',
+    disks: 'faults/disks/',
+    'power cuts': 'faults/power-cuts/',
+    namespaces: 'faults/namespaces/',
   },
   integrations: {
     deployment: 'deployment/',
     guards: 'guards/',
     etcd: 'etcd/',
-    frameworks: 'nestjs/ testing/runners',
+    frameworks: 'nestjs/ frameworks/',
     migrating: 'migrating/',
     redis: 'redis/',
     monitoring: 'monitoring/',
-    browser: 'cluster/page',
-    shells: 'cli/shells',
+    browser: 'browser/',
   },
-  clients: {
-    conformance: 'clients/',
-    libraries: 'clients/libraries clients/checks clients/pages',
-  },
+  clients: { clients: 'clients/' },
   soak: {
-    'large state': `
-      machine/held-bytes machine/name-attributes-limit replica/slow-followers cluster/growth cluster/small-heap
-      cluster/learner-snapshot`,
-    'long stories': 'cluster/moving cluster/observer cluster/alerts cluster/sale',
-    kubernetes: 'deployment/kubernetes/procedures-timing',
-    benchmarks: 'cluster/bench cluster/failover-figures cluster/transfer-timing',
+    'large state': 'soak/large-state/',
+    'long stories': 'soak/stories/',
+    kubernetes: 'soak/kubernetes/',
+    benchmarks: 'soak/benchmarks/',
   },
 }
 
 /** These measure real time, or need all cores. Nothing else runs next to them. */
-const ALONE = /-timing$|^cluster\/(attacks|failover|small-heap)$/
+const ALONE = /-timing$|^processes\/|\/(attacks|small-heap)$/
 
 /** These start first, so that the other cores don't wait for one of them at the end. */
 const LONG = `
-  simulation/ machine/twin cluster/upgrade cluster/procedures/ deployment/installs deployment/image deployment/systemd
-  etcd/clients redis/libraries guards/postgres cluster/page`
+  simulation/ cluster/random-runs/twin cluster/releases/upgrade cluster/procedures/ deployment/installs deployment/image
+  deployment/systemd etcd/clients redis/libraries guards/postgres browser/`
 
 /** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
-const TOGETHER = `
-  raft/ machine/ replica/ proposals/ storage/ recovery/ membership/ attachments/ service/ client/`
+const TOGETHER = 'raft/ machine/ replica/ storage/ recovery/ membership/ service/ service/audit-log/ client/'
 
 /** A file that measures or changes its process gets its own. */
 const NEEDS_OWN_PROCESS =
@@ -90,8 +79,9 @@ const NEEDS_OWN_PROCESS =
 
 /** These depend on HTTP/2 and TLS of Node.js, its heap or its signals, and run again with the newest one. */
 const NEWEST_NODE = `
-  gateway/admin/ gateway/native service/identity service/stop service/unique-strings platform/listener platform/heap
-  transport/transport cluster/gateway cluster/tls cluster/orderly-stop cluster/small-heap cluster/debug`
+  gateway/admin/ gateway/native service/stop service/unique-strings platform/listener platform/heap transport/transport
+  cluster/overload/identity cluster/failures/gateway cluster/failures/orderly-stop cluster/protocols/tls cluster/cli/debug
+  soak/large-state/small-heap`
 
 /** Lists the sources, so that leftovers in dist/ don't run. */
 export function testFiles(directory = 'test', prefix = ''): string[] {

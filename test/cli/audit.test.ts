@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import { AuditFiles } from '../../src/service/audit-log/audit-files.js'
 import { hashOf, recordOf } from '../../src/service/audit-log/chain.js'
-import { runCli } from '../cluster/cli.js'
+import { runCli } from '../cluster/harness/cli.js'
 
 it('lockkeeper audit verify says whether lines are missing, and prints the last hash', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-'))

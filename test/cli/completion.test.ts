@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { MAIN, runCli } from '../cluster/cli.js'
+import { MAIN, runCli } from '../cluster/harness/cli.js'
 
 it('completes commands and options in a shell', async () => {
   const completed = async (...words: string[]): Promise<string[]> => {

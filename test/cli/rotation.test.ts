@@ -12,7 +12,7 @@ import { rotate } from '../../src/cli/certificates/rotation.js'
 import { EXIT } from '../../src/cli/exit-codes.js'
 import { ownerOf } from '../../src/platform/tls/certificate-names.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
-import { certificate, writeCredentials } from '../tls/pki.js'
+import { certificate, writeCredentials } from '../platform/tls/pki.js'
 
 const STEPS = ['trust', 'issue', 'retire'] as const
 

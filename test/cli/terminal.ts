@@ -1,7 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
-import { MAIN } from '../cluster/cli.js'
-import { eventually } from '../cluster/eventually.js'
+import { MAIN } from '../cluster/harness/cli.js'
+import { eventually } from '../cluster/harness/eventually.js'
 
 const SHOWN_MS_MAX = 60_000
 

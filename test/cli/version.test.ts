@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import { parse } from 'yaml'
 import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import { version } from '../../src/platform/version.js'
-import { runCli } from '../cluster/cli.js'
+import { runCli } from '../cluster/harness/cli.js'
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
 

@@ -13,7 +13,7 @@ import { systemClock } from '../../src/platform/clock.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
 import { CallFrameReader, CallFrameWriter, FRAME, PREFACE } from '../../src/protocol/frames.js'
 import { WatchResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { TestCertificates } from '../tls/certificates.js'
+import { TestCertificates } from '../platform/tls/certificates.js'
 import { http2Proxy, listening, tcpProxy } from './proxies.js'
 import { Served, until } from './served.js'
 

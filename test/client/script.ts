@@ -1,4 +1,4 @@
-import { Program } from '../cluster/program.js'
+import { Program } from '../cluster/harness/program.js'
 
 /** A program in plain JavaScript, in a process of its own. It can import 'lockkeeper', and has `addresses`. */
 export function script(addresses: string, code: string): Program {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { emptyFolder, NO_TOOLS, shell } from './tools.js'
 
-const BENCH = '../scripts/bench/peers/drivers'
+const BENCH = '../scripts/measure/bench/peers/drivers'
 const CHECKS = [
   `ruff check --config ruff.toml . ${BENCH}`,
   `ruff format --diff --config ruff.toml . ${BENCH}`,

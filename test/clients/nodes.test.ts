@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { BreakableCluster } from '../../scripts/cluster/breakable-cluster.js'
-import { eventually } from '../cluster/eventually.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { NO_POSTGRES } from '../guards/database-server.js'
 import { CounterDatabase } from './counters.js'
 import { type ClientDriver, connectAll, STEP_MS_MAX } from './driver.js'

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
-import { Program } from '../cluster/program.js'
+import { Program } from '../cluster/harness/program.js'
 
 export const NO_TOOLS = !existsSync(join(CLIENT_TOOLS, 'installed')) && 'needs Go and Python'
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
-import { Program } from '../cluster/program.js'
+import { Program } from '../cluster/harness/program.js'
 import { needs, needsNamespaces } from '../needs.js'
 import { copyRuntimeModules, run } from './installing.js'
 

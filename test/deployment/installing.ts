@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Program, type ProgramOptions } from '../cluster/program.js'
+import { Program, type ProgramOptions } from '../cluster/harness/program.js'
 
 const RUN_MS_MAX = 240_000
 

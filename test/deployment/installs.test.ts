@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { Program } from '../cluster/program.js'
+import { Program } from '../cluster/harness/program.js'
 import { soakTest } from '../soak.js'
 import { run } from './installing.js'
 import { LocalRegistry } from './local-registry.js'

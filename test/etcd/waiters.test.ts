@@ -5,7 +5,7 @@ import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
 import { createConnector } from '../../src/client/connector.js'
 import { connect, type Keeper } from '../../src/client/index.js'
 import * as wire from '../../src/gateway/etcd/wire/etcd.js'
-import { eventually } from '../cluster/eventually.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { failureOf, WireClient } from './wire-client.js'
 
 const WAIT_MS = 30_000

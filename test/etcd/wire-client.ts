@@ -7,7 +7,7 @@ import {
   status,
 } from '@grpc/grpc-js'
 import * as wire from '../../src/gateway/etcd/wire/etcd.js'
-import { eventually } from '../cluster/eventually.js'
+import { eventually } from '../cluster/harness/eventually.js'
 
 const WAIT_MS = 30_000
 const NOTHING = Buffer.alloc(0)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import type { Program } from '../cluster/program.js'
+import type { Program } from '../cluster/harness/program.js'
 import { Example } from './page.js'
 
 const COMMAND = 'node dist/examples/flash-sale.js ticket-1'

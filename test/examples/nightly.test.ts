@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { eventually } from '../cluster/eventually.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { Example } from './page.js'
 
 const HOST_A = 'node dist/examples/nightly.js host-a 2000'

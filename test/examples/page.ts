@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
-import { type Ended, Program } from '../cluster/program.js'
+import { type Ended, Program } from '../cluster/harness/program.js'
 import { blocksOf, commandsIn, outputPattern, type ShownCommand } from '../pages.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))

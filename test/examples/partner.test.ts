@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { eventually } from '../cluster/eventually.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { Example } from './page.js'
 
 const SERVER = 'node dist/examples/partner-api.js 8081'

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../src/client/index.js'
-import { runCli } from '../cluster/cli.js'
-import { eventually } from '../cluster/eventually.js'
+import { runCli } from '../cluster/harness/cli.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { Example } from './page.js'
 
 const HOSTS = ['host-a', 'host-b', 'host-c'] as const

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { runCli } from '../cluster/cli.js'
+import { runCli } from '../cluster/harness/cli.js'
 import { Example } from './page.js'
 
 it('workers divide the shards and take over those of a dead one, with TLS, a role and a killed node', async () => {

@@ -1,6 +1,6 @@
 import { serve } from '../../src/cli/local-cluster/remote-process.js'
 import { connect } from '../../src/client/index.js'
-import { eventually } from '../cluster/eventually.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { type AccountKind, openAccount } from './accounts.js'
 import { PausePoint } from './pause-point.js'
 

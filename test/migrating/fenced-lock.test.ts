@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
 import { test } from 'node:test'
-import { DevNode } from '../cluster/dev-node.js'
+import { DevNode } from '../cluster/harness/dev-node.js'
 import { PageProject } from '../page-project.js'
 import { CLASS_PATH, JAVA, NO_JAVA } from './old-systems.js'
 

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
-import { eventually } from '../cluster/eventually.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { DatabaseServer } from '../guards/database-server.js'
 import { needs } from '../needs.js'
 import type { PageProject } from '../page-project.js'

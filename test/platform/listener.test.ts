@@ -9,7 +9,7 @@ import { Listener } from '../../src/platform/net/listener.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
 import { FakeClock } from '../fake-clock.js'
 import { until } from '../service/one-node.js'
-import { TestCertificates } from '../tls/certificates.js'
+import { TestCertificates } from './tls/certificates.js'
 
 const LIMITS = {
   connectionsMax: 3,

@@ -69,15 +69,15 @@ describe('the test runner', () => {
 
   it('runs a file again in the tier soak if it or its suite does more there', () => {
     const names = jobsOf('soak').flatMap(({ name, env }) => (env?.SOAK ? name : []))
-    for (const file of ['cluster/members', 'storage/node-disk'])
+    for (const file of ['cluster/members/members', 'storage/node-disk'])
       assert.ok(names.includes(`test/${file}.test.ts (full length)`), file)
   })
 
   it('puts a file into the part that names it most exactly, and refuses one that is in no part', () => {
-    const tiers = partsOf(['cluster/power-cut', 'cluster/other']).flatMap(({ tier, files }) =>
-      files.map((file) => `${file} ${tier}`),
+    const tiers = partsOf(['cluster/overload/a', 'cluster/other']).flatMap(({ name, files }) =>
+      files.map((file) => `${file} ${name}`),
     )
-    assert.deepEqual(tiers, ['cluster/other cluster', 'cluster/power-cut faults'])
+    assert.deepEqual(tiers, ['cluster/other cluster', 'cluster/overload/a overload'])
     assert.throws(() => partsOf(['elsewhere/a']), /is in no part/)
   })
 

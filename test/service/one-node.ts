@@ -14,7 +14,7 @@ import { LockkeeperClient } from '../../src/protocol/grpc-client.js'
 import * as wire from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { GatewayProcess } from '../../src/server/gateway-process.js'
 import { type RunningNode, startNode } from '../../src/server/start-node.js'
-import { AS_LOCALHOST } from '../tls/certificates.js'
+import { AS_LOCALHOST } from '../platform/tls/certificates.js'
 import { InlineGateway } from './inline-gateway.js'
 
 /** The requests of the unary calls, by the names of the calls. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { describe, it } from 'node:test'
 import { Validator } from '@seriousme/openapi-schema-validator'
-import { openApiOf } from '../../scripts/openapi/document.js'
+import { openApiOf } from '../../scripts/build/openapi/document.js'
 import { LockkeeperService } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { readText } from '../tidy/files.js'
 

@@ -10,7 +10,7 @@ import { stringify } from 'yaml'
 import { initCertificates } from '../../src/cli/certificates/certificates.js'
 import { connect } from '../../src/client/index.js'
 import { CredentialFiles } from '../../src/platform/tls/credential-files.js'
-import { AS_LOCALHOST } from '../tls/certificates.js'
+import { AS_LOCALHOST } from '../platform/tls/certificates.js'
 import { CallError, OneNode } from './one-node.js'
 
 type ServiceClient = InstanceType<ServiceClientConstructor>

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
 import { openLog, RecoverableLog, type SegmentLogStore } from '../../src/storage/log/index.js'
-import { flipByteOf, recordsOfLog, segmentsIn } from '../cluster/damage.js'
+import { flipByteOf, recordsOfLog, segmentsIn } from '../cluster/harness/damage.js'
 import { effort } from '../soak.js'
 import { entry, plain, run, startAt, write } from '../suites/log-store-suite.js'
 

@@ -6,8 +6,8 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import { MAIN } from '../cli.js'
-import { Program } from '../program.js'
+import { MAIN } from '../harness/cli.js'
+import { Program } from '../harness/program.js'
 
 const COMMAND_MS_MAX = 120_000
 const DIRECTORIES = ['etc/default', 'etc/systemd/system', 'var/lib/lockkeeper']

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { blocksOf, type CodeBlock, commandsIn, outputPattern, sectionsOf } from '../../pages.js'
-import { eventually } from '../eventually.js'
+import { eventually } from '../harness/eventually.js'
 import { Machines } from './machines.js'
 import { UsingService } from './service.js'
 

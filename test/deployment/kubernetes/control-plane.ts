@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
-import { eventually } from '../../cluster/eventually.js'
-import { type Ended, Program } from '../../cluster/program.js'
+import { eventually } from '../../cluster/harness/eventually.js'
+import { type Ended, Program } from '../../cluster/harness/program.js'
 
 export const SOON_MS = 150_000
 export const CORE = '/api/v1/namespaces/default'

@@ -1,7 +1,7 @@
 import { get } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { IContainer, IPod } from 'kubernetes-models/v1'
-import type { Ended, Program } from '../../cluster/program.js'
+import type { Ended, Program } from '../../cluster/harness/program.js'
 import { CORE, type ControlPlane } from './control-plane.js'
 import { PodSandbox } from './sandbox.js'
 

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import type { IContainer, IPod, IVolume, IVolumeProjection } from 'kubernetes-models/v1'
-import { Program } from '../../cluster/program.js'
+import { Program } from '../../cluster/harness/program.js'
 import { CORE, type ControlPlane } from './control-plane.js'
 
 type VolumeFiles = Record<string, string>

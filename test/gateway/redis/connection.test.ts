@@ -3,7 +3,7 @@ import { after, before, describe, it, mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { purposeOf } from '../../../src/protocol/call-purpose.js'
 import { RefusalError } from '../../../src/protocol/refusal.js'
-import { eventually } from '../../cluster/eventually.js'
+import { eventually } from '../../cluster/harness/eventually.js'
 import { MemoryPort } from './memory-port.js'
 import { encodeCommand } from './raw-client.js'
 

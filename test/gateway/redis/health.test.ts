@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { ServingHealth } from '../../../src/gateway/node-health.js'
 import { NodeMonitor } from '../../../src/gateway/redis/node-monitor.js'
 import { RefusalError } from '../../../src/protocol/refusal.js'
-import { eventually } from '../../cluster/eventually.js'
+import { eventually } from '../../cluster/harness/eventually.js'
 import { MemoryPort } from './memory-port.js'
 
 const until = (what: string, holds: () => boolean) => eventually(what, 30_000, () => holds() || undefined)

@@ -1,0 +1,53 @@
+import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { posix } from 'node:path'
+import { createProgram } from '../../../src/cli/program.js'
+import { bundle } from './bundle.js'
+import { manualPage } from './man.js'
+import { clientManifest, entryPoints, own } from './manifest.js'
+import { bundlePrograms } from './programs.js'
+import { copyTypes } from './types.js'
+
+/**
+ * The last step of `npm run build`. Makes the bundles of the programs, the manual page, and the package `lockkeeper-client`: the
+ * `exports` of package.json, with their libraries inside, for ES modules and for CommonJS.
+ */
+
+const TARGET = 'dist/packages/client'
+const PROGRAMS = 'dist/programs'
+
+function writeTypes(directory: string): void {
+  for (const { name, file } of entryPoints) {
+    const module = posix.relative('dist', file)
+    copyTypes('dist', directory, module.replace(/\.js$/, '.d.ts'))
+    const path = posix.relative(posix.dirname(name), module)
+    writeFileSync(`${directory}/${name}.d.ts`, `export * from './${path}'\n`)
+  }
+}
+
+function licensesOf(inputs: readonly string[]): string {
+  const libraries = inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [])
+  return [...new Set(libraries)]
+    .sort()
+    .map((directory) => {
+      const file = readdirSync(directory).find((name) => /^licen[cs]e/i.test(name))
+      const { name, license } = JSON.parse(readFileSync(`${directory}/package.json`, 'utf8'))
+      return `${name} (${license})\n\n${file === undefined ? '' : readFileSync(`${directory}/${file}`, 'utf8')}`
+    })
+    .join(`\n${'-'.repeat(80)}\n\n`)
+}
+
+function writeManifest(directory: string, manifest: object): void {
+  writeFileSync(`${directory}/package.json`, `${JSON.stringify(manifest, undefined, 2)}\n`)
+}
+
+for (const directory of [TARGET, PROGRAMS]) rmSync(directory, { recursive: true, force: true })
+const [inputs, programInputs] = await Promise.all([bundle(TARGET), bundlePrograms(PROGRAMS)])
+writeFileSync(`${PROGRAMS}/THIRD-PARTY-LICENSES`, licensesOf(programInputs))
+writeTypes(`${TARGET}/esm`)
+writeTypes(`${TARGET}/cjs`)
+writeManifest(TARGET, clientManifest)
+writeManifest(`${TARGET}/cjs`, { type: 'commonjs' })
+copyFileSync('LICENSE', `${TARGET}/LICENSE`)
+copyFileSync('scripts/build/package/README.md', `${TARGET}/README.md`)
+writeFileSync(`${TARGET}/THIRD-PARTY-LICENSES`, licensesOf(inputs))
+writeFileSync('dist/lockkeeper.1', manualPage(createProgram([]), own.version))

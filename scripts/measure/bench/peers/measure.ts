@@ -1,0 +1,106 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
+import { reaper } from '../../../../src/cli/local-cluster/reaper.js'
+import type { LoadOptions } from '../load.js'
+import { type CycleTimes, type Measurement, summarize } from './figures.js'
+import { usageOf } from './process-usage.js'
+import type { BenchServer, Deployment } from './system.js'
+import type { Workload } from './workloads.js'
+
+/** For a driver to connect, and to finish. */
+const SPARE_MS = 240_000
+
+export type BenchTimes = Omit<LoadOptions, 'workers'>
+
+/** A warm-up continues while a round beats all earlier ones by this factor. */
+const STILL_RISING = 1.05
+const EMPTY_ROUNDS_MAX = 10
+
+/** The process of a driver. It runs any number of rounds, so that its client stays warm. */
+export class RunningDriver implements AsyncDisposable {
+  readonly #child: ChildProcessWithoutNullStreams
+  readonly #lines: AsyncIterator<string>
+  readonly #ended: Promise<[unknown[], string]>
+  #hasLostSessions = false
+
+  /** Clients get the address of the leader, or all addresses for a workload at a fixed rate. */
+  constructor(
+    [program, ...args]: Deployment['driver'],
+    readonly servers: readonly BenchServer[],
+    readonly workload: Workload,
+    readonly times: BenchTimes,
+  ) {
+    const { cycle, workers, clients, idleSessions = 0, rate } = workload
+    const addresses = (rate === undefined ? servers.slice(0, 1) : servers).map(({ address }) => address)
+    const load = [
+      addresses,
+      cycle,
+      workers,
+      clients,
+      idleSessions,
+      rate ?? 0,
+      times.warmUpMs,
+      times.measuredMs,
+    ]
+    this.#child = spawn(program, [...args, ...load.map(String)], { detached: true })
+    reaper.watch(this.#child)
+    // A driver that has ended is reported when its output is read.
+    this.#child.stdin.on('error', () => undefined)
+    this.#ended = Promise.all([
+      once(this.#child, 'close').catch((error) => [error]),
+      text(this.#child.stderr),
+    ])
+    this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]()
+  }
+
+  /** Runs rounds until they have had this many cycles, and have stopped getting faster. */
+  async warmUp(cyclesMin: number): Promise<void> {
+    for (let [cycles, best, emptyRounds, isRising] = [0, 0, 0, false]; cycles < cyclesMin || isRising; ) {
+      const { cyclesPerSecond } = await this.measure()
+      emptyRounds = cyclesPerSecond > 0 ? 0 : emptyRounds + 1
+      if (emptyRounds === EMPTY_ROUNDS_MAX) throw new Error('no cycle succeeds in the warm-up')
+      isRising = cyclesPerSecond > STILL_RISING * best
+      cycles += (cyclesPerSecond * this.times.measuredMs) / 1_000
+      best = Math.max(best, cyclesPerSecond)
+    }
+  }
+
+  /** Runs one round. Rejects if the driver fails. */
+  async measure(): Promise<Measurement> {
+    const { servers, workload, times } = this
+    const pids = [this.#child.pid!, ...servers.map(({ pid }) => pid)]
+    using _deadline = this.#killAfter(times.warmUpMs + times.measuredMs + SPARE_MS)
+    this.#child.stdin.write('\n')
+    await this.#nextLine()
+    const before = usageOf(pids)
+    if (workload.killsLeader) process.kill(servers[0]!.pid, 'SIGKILL')
+    const liveSessions = Number((await this.#nextLine())[1])
+    const after = usageOf(pids)
+    this.#hasLostSessions = liveSessions < (workload.idleSessions ?? 0)
+    this.#child.stdin.write('\n')
+    const cycles: CycleTimes[] = []
+    for (let words = await this.#nextLine(); words[0] !== 'done'; words = await this.#nextLine())
+      cycles.push([Number(words[0]), Number(words[1]), Number(words[2])])
+    return summarize({ cycles, liveSessions, before, after }, workload, times.measuredMs)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    using _deadline = this.#killAfter(SPARE_MS)
+    this.#child.stdin.end()
+    const [, errors] = await this.#ended
+    if (this.#hasLostSessions) process.stderr.write(errors.split('\n').slice(-4).join('\n'))
+  }
+
+  #killAfter(ms: number): Disposable {
+    return setTimeout(() => this.#child.kill('SIGKILL'), ms)
+  }
+
+  async #nextLine(): Promise<string[]> {
+    const line = await this.#lines.next()
+    if (!line.done) return line.value.split(' ')
+    const [[code, signal], errors] = await this.#ended
+    throw new Error(`the driver ended with ${code ?? signal}:\n${errors.slice(-2_000)}`)
+  }
+}

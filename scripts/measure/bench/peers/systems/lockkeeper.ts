@@ -1,0 +1,63 @@
+import { LocalCluster } from '../../../../../src/cli/local-cluster/local-cluster.js'
+import { nodeDriver } from '../server-processes.js'
+import type { Deployment, LockService } from '../system.js'
+
+/** The workload "sessions" looks for the limit of the machine, as it does for the other services. */
+const renewalsPerSecondMax = 3_000_000
+
+export const lockkeeper: LockService = {
+  packages: [],
+  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'unary'],
+  isReplicated: true,
+  start: async (route) =>
+    deploymentOf(
+      await LocalCluster.start({
+        renewalsPerSecondMax,
+        peerAddressSeenBy: (_, __, address) => route(address),
+      }),
+      nodeDriver('lockkeeper'),
+    ),
+}
+
+/** With TLS and certificates of clients, also between the nodes. The other services run without. */
+export const lockkeeperTls: LockService = {
+  ...lockkeeper,
+  cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
+  async start(route) {
+    const cluster = await LocalCluster.start({
+      isSecure: true,
+      renewalsPerSecondMax,
+      peerAddressSeenBy: (_, __, address) => route(address),
+    })
+    return deploymentOf(cluster, ['env', `LOCKKEEPER_TLS=${cluster.tls}`, ...nodeDriver('lockkeeper')])
+  },
+}
+
+/** The same three nodes, with the driver for Redis. That one has no sessions, and knows one address. */
+export const lockkeeperRedis: LockService = {
+  ...lockkeeper,
+  cycles: ['own'],
+  isReplicated: false,
+  async start() {
+    const cluster = await LocalCluster.start({ hasRedis: true })
+    return deploymentOf(cluster, nodeDriver('redis'), cluster.redisAddresses)
+  },
+}
+
+export function deploymentOf(
+  cluster: LocalCluster,
+  driver: Deployment['driver'],
+  addresses = cluster.clientAddresses,
+): Deployment {
+  return {
+    driver,
+    async servers() {
+      const leader = await cluster.settled()
+      return [leader, ...cluster.others(leader.id)].map(({ id, pid }) => ({
+        address: addresses[id - 1]!,
+        pid: pid!,
+      }))
+    },
+    [Symbol.asyncDispose]: () => cluster.stop(),
+  }
+}

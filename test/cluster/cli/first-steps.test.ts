@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { needs } from '../../needs.js'
+import { PageProject } from '../../page-project.js'
+import { blocksOf } from '../../pages.js'
+import { Cli, MAIN } from '../harness/cli.js'
+
+const GETTING_STARTED = 'docs/use/getting-started.md'
+
+describe('a newcomer with "lockkeeper dev"', () => {
+  let node: Cli
+  let project: PageProject
+  let client: string
+  let admin: string
+  before(async () => {
+    project = new PageProject(GETTING_STARTED)
+    node = new Cli(['dev', '--port', '0', '--temporary'])
+    const { text } = await node.line(/ready/)
+    client = /clients at ([^,]+)/.exec(text)![1]!
+    admin = /admin at ([^,]+)/.exec(text)![1]!
+  })
+  after(async () => {
+    project[Symbol.dispose]()
+    node.signal('SIGTERM')
+    await node.ended()
+  })
+
+  it('takes a lock with lock.mjs of the README, as a plain module', async () => {
+    const [{ code }] = blocksOf('README.md', { heading: 'Try it in your project', language: 'js' })
+    assert.ok(code.includes("'127.0.0.1:7101'"))
+    project.write('lock.mjs', code.replace('127.0.0.1:7101', client))
+    assert.match(await project.run(process.execPath, 'lock.mjs'), /^only me, with fencing token \d+\n$/)
+  })
+
+  it('runs a command under a lock', async () => {
+    const [{ code }] = blocksOf(GETTING_STARTED, { heading: 'Run a command under a lock' })
+    const command = code.replace('npx lockkeeper', `"$0" "$1" --connect ${client}`)
+    assert.match(await project.run('sh', '-c', command, process.execPath, MAIN), /^\d+\n$/)
+  })
+
+  it('runs two workers, which both get the lock', async () => {
+    const worker = () => project.run('env', `LOCKKEEPER_ADDRESSES=${client}`, process.execPath, 'worker.mjs')
+    const [first, second] = await Promise.all([worker(), worker()])
+    for (const output of [first, second]) assert.match(output, /^working with token \d+\n$/)
+    assert.notEqual(first, second)
+  })
+
+  it('takes a lock over HTTP', { skip: needs('curl', 'jq') }, async () => {
+    const blocks = blocksOf('docs/use/other-languages.md', { heading: 'JSON over HTTP' })
+    const script = blocks.map(({ code }) => code.replace('127.0.0.1:7301', admin)).join('')
+    assert.match(await project.run('sh', '-ec', script), /^\{"token":"\d+",.*\}\{\}$/)
+  })
+})

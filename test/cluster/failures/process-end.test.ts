@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { EXIT } from '../../../src/cli/exit-codes.js'
+import { script } from '../../client/script.js'
+import { Served, until } from '../../client/served.js'
+import { OneNode } from '../../service/one-node.js'
+import { Cli, runCli } from '../harness/cli.js'
+import type { Program } from '../harness/program.js'
+
+describe('a program that ends', () => {
+  const served = new Served()
+
+  async function holding(name: string, code: string, options = {}): Promise<Program> {
+    const program = script(
+      served.address,
+      `import { connect, releaseOnShutdown } from 'lockkeeper'
+      const keeper = await connect(addresses, { ttlMs: 600_000, connectTimeoutMs: 20_000, ...${JSON.stringify(options)} })
+      const lock = await keeper.lock('${name}')
+      lock.signal.onabort = () => console.log('aborted');
+      ${code}
+      console.log('holding')`,
+    )
+    await program.line(/holding/)
+    return program
+  }
+
+  it('releases its locks at SIGTERM with releaseOnShutdown, and ends by that signal', async () => {
+    await using program = await holding('term', 'releaseOnShutdown(keeper); setInterval(() => {}, 1_000)')
+    program.signal('SIGTERM')
+    assert.deepEqual(await program.ended(), { code: null, stdout: 'holding\naborted\n', stderr: '' })
+    await (await served.connect()).lock('term', { waitMs: 30_000 })
+  })
+
+  it('keeps its exit code if it listens to the signal itself', async () => {
+    await using program = await holding(
+      'own',
+      `process.once('SIGINT', () => { process.exitCode = 7 }); releaseOnShutdown(keeper)`,
+    )
+    program.signal('SIGINT')
+    assert.equal((await program.ended()).code, 7)
+  })
+
+  it('is warned if only an open keeper keeps it running', async () => {
+    await using server = await holding(
+      'server',
+      `(await import('node:net')).createServer().listen(0, '127.0.0.1')`,
+    )
+    await using waiter = await holding('waiter', `keeper.lock('server')`)
+    await using watcher = await holding('watcher', `keeper.election('server').onLeader({ onNext() {} })`)
+    await using finished = await holding('finished', '')
+    await using threaded = await holding('threaded', '', { maxStallMs: 600_000 })
+    for (const program of [finished, threaded])
+      await until(() => /LOCKKEEPER_NOT_CLOSED.*keeper\.close\(\)/.test(program.stderr), 60_000)
+    assert.deepEqual([server.stderr, waiter.stderr, watcher.stderr], ['', '', ''])
+  })
+})
+
+describe('the command line during an outage', () => {
+  for (const command of ['lock', 'once'])
+    it(`returns the exit code of "${command}" without waiting for the TTL`, async (t) => {
+      const node = await OneNode.start()
+      t.after(() => node.stop())
+      const job = 'trap "exit 7" TERM; echo running; while :; do sleep 0.1; done'
+      await using cli = new Cli([
+        command,
+        'a',
+        '--ttl',
+        '1h',
+        '--wait',
+        '1h',
+        '--connect',
+        node.address,
+        '--',
+        'sh',
+        '-c',
+        job,
+      ])
+      await cli.line(/running/)
+      await node.stopNode()
+      cli.signal('SIGTERM')
+      assert.equal((await cli.ended()).code, 7)
+    })
+
+  it('looks for a leader for as long as --wait says', async (t) => {
+    const node = await OneNode.start(3)
+    t.after(() => node.stop())
+    const { code, stderr } = await runCli([
+      'lock',
+      'a',
+      '--wait',
+      '3s',
+      '--connect',
+      node.address,
+      '--',
+      'true',
+    ])
+    assert.equal(code, EXIT.unavailable)
+    assert.match(stderr, /within 3000 ms/)
+    assert.doesNotMatch(stderr, /welcome|same request/)
+  })
+})

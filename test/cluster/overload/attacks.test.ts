@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { ATTACKS } from '../../../scripts/measure/attack/attacks.js'
+import { AttackTarget } from '../../../scripts/measure/attack/target.js'
+import { effort } from '../../soak.js'
+
+describe('no session is lost, no leader is deposed and no process of a node ends', () => {
+  let target: AttackTarget
+  before(async () => {
+    // With TLS in CI, and without it in the tier soak.
+    target = await AttackTarget.start(effort(true, false))
+  })
+  after(() => target?.[Symbol.asyncDispose]())
+
+  for (const [name, attack] of Object.entries(ATTACKS))
+    it(`${name}: ${attack.summary}`, async (t) => {
+      const { problems, ...figures } = await target.suffer(name, attack)
+      t.diagnostic(JSON.stringify(figures))
+      assert.deepEqual(problems, [])
+    })
+})

@@ -1,0 +1,114 @@
+import assert from 'node:assert/strict'
+import { readdir, rename, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { EXIT } from '../../../src/cli/exit-codes.js'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
+import { memberName } from '../../../src/platform/member-id.js'
+import { version } from '../../../src/platform/version.js'
+import { MAIN } from '../harness/cli.js'
+import { eventually, within } from '../harness/eventually.js'
+import { MixedVersionLoad } from '../harness/mixed-version-load.js'
+import { Program } from '../harness/program.js'
+import { needsCommit, ReleasedBuild } from '../harness/released-build.js'
+import { areVoters } from '../harness/voters.js'
+
+const PREVIOUS = { version: '0.2.0', commit: '974b39de', level: 3 }
+const NEXT_INCARNATION = 1_000
+const WITHIN_MS = 60_000
+
+test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`, {
+  skip: needsCommit(PREVIOUS.commit),
+  timeout: 600_000,
+}, async () => {
+  await using old = await ReleasedBuild.of(PREVIOUS.commit)
+  await using cluster = await LocalCluster.create({ hasRedis: true })
+  await Promise.all(cluster.nodes.map((node) => node.start({}, old.main)))
+  await cluster.leader()
+
+  const oldCli = (...args: string[]) =>
+    new Program(process.execPath, [old.main, '--connect', cluster.addresses, ...args])
+  const run = async (...args: string[]): Promise<string> => {
+    await using cli = oldCli(...args)
+    const { code, stdout, stderr } = await cli.ended(WITHIN_MS)
+    assert.equal(code, 0, `${args.join(' ')}: ${stderr}`)
+    return stdout
+  }
+  const { connect } = await old.client()
+  await using first = await connect(cluster.addresses, { ttlMs: 30_000 })
+  await using second = await connect(cluster.addresses, { ttlMs: 30_000 })
+  const held = await first.lock('held')
+  const waiting = second.lock('held')
+  waiting.catch(() => undefined)
+  await first.once('charge', () => 'charged', { ttl: '1h' })
+  const untilStopped = 'trap "exit 0" TERM; echo "$LOCKKEEPER_TOKEN"; while :; do sleep 1; done'
+  await using holder = oldCli('lock', 'held-by-cli', '--ttl', '30s', '--', 'sh', '-c', untilStopped)
+  const cliToken = Number((await holder.line(/^\d+$/)).text)
+  await using load = new MixedVersionLoad(cluster, [first, second])
+
+  const assertRefused = async (id: number): Promise<void> => {
+    const before = await filesIn(cluster.dataDirectory(id))
+    await assert.rejects(cluster.node(id).start({}, old.main), /written by a later version/)
+    assert.equal((await within('the old version stops', WITHIN_MS, cluster.node(id).ended))?.code, EXIT.fatal)
+    assert.deepEqual(await filesIn(cluster.dataDirectory(id)), before)
+  }
+  /** A node goes back as the manual says: without its data directory. */
+  const restart = async (id: number, main: string): Promise<void> => {
+    await load.avoid(id)
+    assert.deepEqual(await cluster.node(id).stop(), { code: 0, signal: null }, cluster.node(id).output())
+    const data = cluster.dataDirectory(id)
+    if (main === old.main) {
+      await assertRefused(id)
+      await rename(data, `${data}.upgraded`)
+    }
+    await cluster.node(id).start({}, main)
+    if (main === old.main) await areVoters(cluster, [NEXT_INCARNATION + id])
+  }
+  /** The node leads when it stops, so that the leadership passes between the versions. */
+  const replace = async (id: number, main: string, level: number): Promise<void> => {
+    await run('transfer', memberName((await cluster.status(id))!.nodeId))
+    await load.continues()
+    await Promise.all([restart(id, main), run('lock', 'short', '--', 'true')])
+    await load.continues()
+    await cluster.settled()
+    assert.equal((await cluster.status(id))?.version, main === MAIN ? version : PREVIOUS.version)
+    await eventually(`all nodes are on level ${level}`, WITHIN_MS, async () => {
+      const statuses = await Promise.all(cluster.nodes.map((node) => cluster.status(node.id)))
+      return statuses.every((status) => status?.featureLevel === level) || undefined
+    })
+  }
+  await replace(1, MAIN, PREVIOUS.level)
+  await replace(2, MAIN, PREVIOUS.level)
+  await replace(1, old.main, PREVIOUS.level)
+  await replace(3, MAIN, PREVIOUS.level)
+  await replace(1, MAIN, FEATURE_LEVEL)
+
+  // Now it is too late to go back, and the attempt does no harm.
+  await load.continues()
+  const late = cluster.node(2)
+  await load.avoid(late.id)
+  await late.stop()
+  await assertRefused(late.id)
+  await late.start()
+  await cluster.settled()
+  await load.continues()
+
+  assert.equal(await second.once('charge', () => 'charged again', { ttl: '1h' }), 'charged')
+  assert.equal(JSON.parse(await run('show', 'held-by-cli', '--json')).holders[0].token, cliToken)
+  holder.signal('SIGTERM')
+  assert.equal((await holder.ended()).code, 0, holder.stderr)
+  assert.equal(held.signal.aborted, false)
+  assert.equal((await second.get('held')).holders[0]?.token, held.token)
+  await held.release()
+  assert.ok((await waiting).token > cliToken)
+  for (const node of cluster.nodes) assert.ok(node.isRunning, node.output())
+})
+
+/** The name and the time of the last change of each file. */
+async function filesIn(directory: string): Promise<string[]> {
+  const names = (await readdir(directory, { recursive: true })).sort()
+  return await Promise.all(
+    names.map(async (name) => `${name} ${(await stat(join(directory, name))).mtimeMs}`),
+  )
+}

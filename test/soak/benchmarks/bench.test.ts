@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
+import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
+import { withKeepers } from '../../../scripts/measure/bench/load.js'
+import { comparisonChart } from '../../../scripts/measure/bench/peers/chart.js'
+import { compare } from '../../../scripts/measure/bench/peers/compare.js'
+import { type CycleTimes, isSustained, summarize } from '../../../scripts/measure/bench/peers/figures.js'
+import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
+import { comparisonReport } from '../../../scripts/measure/bench/peers/report.js'
+import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
+import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { NO_REDIS } from '../../guards/database-server.js'
+
+const TIMES = { warmUpMs: 0, measuredMs: 3_000 }
+/** A slow machine may finish no cycle in this time. */
+const BRIEFLY = { warmUpMs: 0, measuredMs: 500 }
+const ONE_ROUND = { ...BRIEFLY, sessions: [100], rounds: 1, warmUpCycles: 0, onProgress: () => undefined }
+
+test('the comparison runs each workload on the services that can run it', { skip: NO_REDIS }, async () => {
+  const chosen = { services: ['lockkeeper', 'redis'], workloads: ['16', 'semaphore'] }
+  const rows = await compare({ ...chosen, ...ONE_ROUND, ...TIMES })
+  assert.deepEqual(
+    rows.map(({ workload, service, rounds }) => [workload.cycle, service, rounds[0]?.failed]),
+    [
+      ['own', 'lockkeeper', 0],
+      ['own', 'redis', 0],
+      ['semaphore', 'lockkeeper', 0],
+    ],
+  )
+  assert.ok(rows[0]!.rounds[0]!.followerCpu > 0)
+  assert.match(comparisonReport(rows), /\| redis +\| [\d,.]+ +\| \S+ +\| \d+\.\d\d /)
+  assert.match(comparisonChart(rows), /^<svg.*16 workers: cycles\/s/s)
+})
+
+test('the comparison reports handovers, churn, unary calls, sessions and a failover', async () => {
+  const workloads = ['hot', 'churn', 'unary-1', 'idle', 'sessions', 'failover']
+  const rows = await compare({ ...ONE_ROUND, services: ['lockkeeper'], workloads })
+  assert.deepEqual(
+    rows.map(({ failure, rounds }) => [failure, rounds[0]?.failed, rounds[0]?.liveSessions]),
+    [0, 0, 0, 50, 100, 0].map((live) => [undefined, 0, live]),
+  )
+  assert.match(comparisonReport(rows), /next holder.*100 sessions.*leader killed.*Capacity of lockkeeper/s)
+})
+
+test('a driver is warmed up until it has had its cycles and has stopped getting faster', async () => {
+  const script =
+    'for n in 2 2 4 8 8 7; do read l || exit; echo begin; echo end 0; read l; yes 1 2 3 | head -$n; echo done; done'
+  const servers = [{ address: '', pid: process.pid }]
+  await using driver = new RunningDriver(['sh', '-c', script], servers, WORKLOADS['1']!, {
+    warmUpMs: 0,
+    measuredMs: 1_000,
+  })
+  await driver.warmUp(5)
+  assert.equal((await driver.measure()).cyclesPerSecond, 7)
+  await assert.rejects(driver.measure(), /the driver ended/)
+})
+
+test('cycles that fail, are slow or never run count against a fixed rate', () => {
+  const usage = Array(2).fill({ cpuMs: 0, memoryMiB: 0 })
+  const cycles: CycleTimes[] = [
+    [-1_000, 1, 2],
+    [0, Number.NaN, 5],
+    [1_000, 1_100, 1_200],
+    [2_000, 2_001, 2_002],
+  ]
+  const workload = { ...WORKLOADS.hot!, rate: 1, idleSessions: 1 }
+  const figures = summarize({ cycles, liveSessions: 1, before: usage, after: usage }, workload, 4_000)
+  assert.deepEqual(figures.windows, [
+    { failed: 1, late: 1 },
+    { failed: 0, late: 1 },
+  ])
+  assert.equal(figures.lossPercent, 50)
+  assert.equal(figures.handoverP50Ms, 901)
+  assert.equal(figures.outageMs, 1_999)
+  assert.equal(isSustained(workload, figures), false)
+})
+
+test('each client of the benchmark has its own TCP connection', async () => {
+  await using cluster = await LocalCluster.start({ nodes: 1 })
+  await withKeepers(cluster.addresses, 20, async () => {
+    const metrics = await (await fetch(`http://${cluster.adminAddresses[0]}/metrics`)).text()
+    const connections = Number(/^lockkeeper_port_connections\{.*client.*\} (\d+)/m.exec(metrics)?.[1])
+    assert.ok(connections >= 20, `${connections} connections`)
+  })
+})
+
+test('a full load reports elections and the longest turn of each node', async () => {
+  const { loads, nodes } = await measureFullLoad({
+    ...BRIEFLY,
+    workers: 4,
+    connections: 1,
+    nodes: 1,
+    stalls: true,
+  })
+  assert.ok('elections' in loads[0]!)
+  assert.equal(loads[0].failed, 0)
+  assert.ok(nodes![0]!.longestTurnMs >= 0)
+})
+
+test('a run with many locks reports their memory, a restart and a catch-up', async () => {
+  const { loads, summary } = await measureLargeState({
+    ...BRIEFLY,
+    workers: 4,
+    connections: 1,
+    nodes: 3,
+    held: 5_000,
+  })
+  assert.deepEqual(
+    loads.map(({ held, failed }) => [held, failed]),
+    [
+      [1_000, 0],
+      [5_000, 0],
+    ],
+  )
+  const { bytesPerLock, restartMs, catchUpMs } = summary[0]!
+  assert.ok([bytesPerLock, restartMs, catchUpMs].every(Number.isFinite), JSON.stringify(summary))
+})
+
+test('two builds are compared in pairs of slices', async () => {
+  const { builds } = await measureTwoBuilds({ workers: 4, warmUpMs: 500, measuredMs: 2_000 }, '.')
+  const { pairs, medianRatio } = builds[0]!
+  assert.equal(pairs, 5)
+  assert.ok(medianRatio! > 0, `${medianRatio}`)
+})
