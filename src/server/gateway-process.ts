@@ -136,6 +136,8 @@ export class GatewayProcess {
     try {
       this.#child = spawn(process.execPath, [...flags, MAIN], {
         stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
+        // By default, glibc raises this threshold after large messages, and then keeps their memory: see mallopt(3).
+        env: { MALLOC_MMAP_THRESHOLD_: `${MIB / 8}`, ...process.env },
       })
     } catch (error) {
       // Node.js emits only some errors, and throws the others, such as a lack of memory.

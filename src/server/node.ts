@@ -472,6 +472,7 @@ function createServedClients(
     clock,
     workQueue: new WorkQueue(clock, workBudgetMs),
     replyQueue: new WorkQueue(clock, workBudgetMs),
+    readQueue: new WorkQueue(clock, workBudgetMs),
     streamsMax: streamsMaxOf(heap.limitBytes),
     lateRenewals: new LateRenewals(served.replica),
     sessionBudget: new SessionBudget(served.replica, renewalsPerSecondMax),

@@ -23,10 +23,12 @@ export interface ServiceContext {
   readonly attachments: Attachments
   readonly reserves: Reserves
   readonly clock: Clock
-  /** Requests that take, pages and watches take turns here. */
+  /** Requests that take, and watches, take turns here. */
   readonly workQueue: WorkQueue
-  /** Sessions depend on replies, timeouts and the requests that keep, so those do not wait behind the other queue. */
+  /** Sessions depend on replies, timeouts and the requests that keep, so those do not wait behind other work. */
   readonly replyQueue: WorkQueue
+  /** A page takes a hundred times as long as a request, so requests do not take turns with reads. */
+  readonly readQueue: WorkQueue
   readonly streamsMax: number
   readonly lateRenewals: LateRenewals
   readonly sessionBudget: SessionBudget

@@ -16,7 +16,7 @@ function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
   const clock = new FakeClock()
   const unread: Buffer[] = []
   const calls = []
-  const [keeps, takes] = [new WorkQueue(clock), new WorkQueue(clock)]
+  const [keeps, takes, reads] = [1, 2, 3].map(() => new WorkQueue(clock))
   const state = { isGatewayReading: true }
   const core = new GatewayLink({
     clock,
@@ -25,7 +25,7 @@ function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
       return state.isGatewayReading
     },
     server: () => ({
-      queues: { keeps, takes },
+      queues: { keeps, takes, reads },
       open: (call, [address, credential, method]) => {
         const served = { call, address, credential, method, received: [], isGone: false }
         call.receiver = { receive: (request) => served.received.push(request) }
@@ -51,7 +51,7 @@ function linked({ callsMax = 16_384, readCredential = () => ['none'] } = {}) {
       connection.open({ method, request, authorization: '', timeoutMs: 0 }, { onResponse() {}, onEnd })
     return Object.assign(client, { connection, open })
   }
-  return { clock, core, gateway, relay, calls, state, read, connect }
+  return { clock, core, gateway, relay, calls, state, read, reads, connect }
 }
 
 describe('the link between the gateway and the core', () => {
@@ -70,22 +70,21 @@ describe('the link between the gateway and the core', () => {
     assert.equal(written, 1)
   })
 
-  it('begins only calls that keep while the gateway does not read', async () => {
-    const { core, calls, state, read, connect } = linked()
+  it('makes no pages while the gateway does not read, but begins other calls', async () => {
+    const { core, calls, state, read, reads, connect } = linked()
     const client = connect('a')
     client.open('listNames')
     await read()
     state.isGatewayReading = false
     calls[0].call.send(EMPTY)
-    for (const method of ['listNames', 'keepAlive']) client.open(method)
+    let pages = 0
+    reads.add(client, () => ++pages < 1)
+    client.open('keepAlive')
     await read()
-    assert.deepEqual(
-      calls.map(({ method }) => method),
-      ['listNames', 'keepAlive'],
-    )
+    assert.deepEqual([pages, calls.length], [0, 2])
     core.onDrained()
     await read()
-    assert.equal(calls.length, 3)
+    assert.equal(pages, 1)
   })
 
   it('keeps the order of requests that come while a token is verified, and drops a call that is cancelled meanwhile', async () => {

@@ -21,7 +21,7 @@ const CLIENT: ConnectedClient = {
   onGone: () => undefined,
 }
 
-const crowd = (queue: 'workQueue' | 'replyQueue' | 'workQueue') => (node: HandDrivenNode) => {
+const crowd = (queue: 'workQueue' | 'replyQueue' | 'readQueue') => (node: HandDrivenNode) => {
   for (let owner = 0; owner < 100 * TURNS; owner++) node.servedClients.context[queue].add(owner, () => true)
 }
 const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
@@ -30,7 +30,7 @@ const DELAYS: Readonly<Record<string, (node: HandDrivenNode) => void>> = {
   },
   'the work queue': crowd('workQueue'),
   'the reply queue': crowd('replyQueue'),
-  'the read queue': crowd('workQueue'),
+  'the read queue': crowd('readQueue'),
 }
 
 /** `connection` stands for all that the port keeps of a call. Returns how to end the call. */
@@ -148,7 +148,7 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
   const diagnose = async () => ({ cpuProfile: '', config: '', metrics: '', log: '' })
   const service = new CallTable(node.servedClients, () => 9, NO_PORTS, diagnose)
   const call = () => service.call('getDiagnostics', () => ({ nodeId: 0, profileMs: 0 }), CLIENT)
-  const other = node.servedClients.context.workQueue.add(BUSY_CONNECTION, () => true)
+  const other = node.servedClients.context.readQueue.add(BUSY_CONNECTION, () => true)
   const first = call()
   await passTurns(node)
   const refused = assert.rejects(call(), { code: 'BUSY' })
@@ -160,7 +160,7 @@ it('diagnostics are refused while the last ones wait to be encoded', async () =>
 
 it('calls that wait to list the members keep only the list that was asked for last', async () => {
   const node = await nodeWithSession()
-  const { leaderRequests, workQueue } = node.servedClients.context
+  const { leaderRequests, readQueue } = node.servedClients.context
   const lists: WeakRef<object>[] = []
   let arrive = (): void => undefined
   const ask = leaderRequests.ask.bind(leaderRequests)
@@ -174,7 +174,7 @@ it('calls that wait to list the members keep only the list that was asked for la
       })
     return reply
   }
-  const other = workQueue.add(BUSY_CONNECTION, () => true)
+  const other = readQueue.add(BUSY_CONNECTION, () => true)
   const service = serviceOf(node)
   const calls = Array.from({ length: 5 }, () => service.call('listMembers', () => ({}), CLIENT))
   await passTurns(node)

@@ -1,8 +1,14 @@
 import * as etcd from '../../../src/gateway/etcd/wire/etcd.js'
-import { callOver, remembered, type WireMethod } from './contract-client.js'
+import { callOver, remembered, type WireCall, type WireMethod } from './contract-client.js'
 import type { Endpoint } from './endpoint.js'
 import { GrpcWire } from './grpc.js'
-import { type CallLimits, type GrantedLock, NOT_HELD, type WaitingClient } from './lock-client.js'
+import {
+  type CallLimits,
+  DISCONNECTED,
+  type GrantedLock,
+  NOT_HELD,
+  type WaitingClient,
+} from './lock-client.js'
 
 interface EtcdCodec<Message> {
   decode(bytes: Uint8Array): Message
@@ -12,8 +18,11 @@ interface EtcdCodec<Message> {
 const GRANT = method('etcdserverpb.Lease/LeaseGrant', etcd.EtcdGrantRequest, etcd.EtcdLeaseResponse)
 const LOCK = method('v3lockpb.Lock/Lock', etcd.EtcdContendRequest, etcd.EtcdLockResponse)
 const UNLOCK = method('v3lockpb.Lock/Unlock', etcd.EtcdUnlockRequest, etcd.EtcdHeaderResponse)
-/** This stream is used like a unary call: one request, and one response. */
-const RENEW = method('etcdserverpb.Lease/LeaseKeepAlive', etcd.EtcdLeaseRequest, etcd.EtcdLeaseResponse)
+const RENEW = {
+  ...method('etcdserverpb.Lease/LeaseKeepAlive', etcd.EtcdLeaseRequest, etcd.EtcdLeaseResponse),
+  requestStream: true,
+  responseStream: true,
+}
 const CAMPAIGN = method('v3electionpb.Election/Campaign', etcd.EtcdContendRequest, etcd.EtcdCampaignResponse)
 const LEADER = method('v3electionpb.Election/Leader', etcd.EtcdLeaderRequest, etcd.EtcdLeaderResponse)
 const OBSERVE = { ...LEADER, path: '/v3electionpb.Election/Observe', responseStream: true }
@@ -60,11 +69,25 @@ export class EtcdLockClient implements WaitingClient {
     return (await callOver(this.#wire, GRANT, { ttl: this.#ttl })).id
   }
 
+  /** As etcd's clients do, it renews on a stream that stays open. */
   #holding(id: string, key: Buffer): GrantedLock {
-    return {
-      extend: async () => {
-        if ((await callOver(this.#wire, RENEW, { id })).ttl === 0) throw NOT_HELD
+    const request = { id, keys: false }
+    let stream: WireCall<etcd.EtcdLeaseRequest> | undefined
+    let settle = (_failure: unknown): void => undefined
+    const listener = {
+      onResponse: ({ ttl }: etcd.EtcdLeaseResponse) => settle(ttl === 0 ? NOT_HELD : undefined),
+      onEnd: (failure: unknown = DISCONNECTED) => {
+        stream = undefined
+        settle(failure)
       },
+    }
+    return {
+      extend: () =>
+        new Promise<void>((resolve, reject) => {
+          settle = (failure) => (failure === undefined ? resolve() : reject(failure))
+          if (stream === undefined) stream = this.#wire.open(RENEW, request, listener, undefined)
+          else void stream.send!(request)
+        }),
       release: () => callOver(this.#wire, UNLOCK, { key }),
     }
   }

@@ -2,8 +2,8 @@ import { FairQueue } from '../../collections/fair-queue.js'
 import type { Clock } from '../../platform/clock.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
-/** With this weight in a `FairQueue`, a connection begins four calls in its turn. */
-const CALL_WEIGHT = 1024
+/** With this weight in a `FairQueue`, a connection begins one call in its turn. */
+const CALL_WEIGHT = 4 * 1024
 
 /**
  * Begins only a few gRPC calls in each turn of the event loop, and lets connections take turns. HTTP/2 can't be paused,

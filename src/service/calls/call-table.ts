@@ -84,9 +84,9 @@ export class CallTable {
 
   /** In a step that is measured: the responses of hundreds of calls may be ready together. */
   #encoded(method: UnaryMethod, response: unknown, client: ConnectedClient): Promise<Buffer> {
-    const { workQueue } = this.#servedClients.context
+    const { readQueue } = this.#servedClients.context
     const definition = METHODS[method] as { responseSerialize: (response: unknown) => Buffer }
-    return encodedInStep(workQueue, client, definition, () => response)
+    return encodedInStep(readQueue, client, definition, () => response)
   }
 
   #perform<M extends UnaryMethod>(

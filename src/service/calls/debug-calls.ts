@@ -69,8 +69,8 @@ export class DebugCalls {
       const diagnostics = await this.#diagnose(profileMs, end.signal)
       end.signal.throwIfAborted()
       // Before the next call may begin: only encoded responses count towards the limits of the port.
-      const { workQueue } = this.#servedClients.context
-      return await encodedInStep(workQueue, caller, LockkeeperService.getDiagnostics, () => diagnostics)
+      const { readQueue } = this.#servedClients.context
+      return await encodedInStep(readQueue, caller, LockkeeperService.getDiagnostics, () => diagnostics)
     } finally {
       this.#isCollecting = false
       leave()

@@ -132,8 +132,8 @@ export class Inspection {
     )
 
   readonly getStatus = async (_: GetStatusRequest, caller: Caller): Promise<Buffer> => {
-    const { workQueue } = this.#servedClients.context
-    return await encodedInStep(workQueue, caller, LockkeeperService.getStatus, () => this.#statusFor(caller))
+    const { readQueue } = this.#servedClients.context
+    return await encodedInStep(readQueue, caller, LockkeeperService.getStatus, () => this.#statusFor(caller))
   }
 
   #statusFor({ permission }: Caller): GetStatusResponse {

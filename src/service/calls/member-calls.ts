@@ -84,8 +84,8 @@ export class MemberCalls {
   readonly listMembers = async (_: ListMembersRequest, caller: Caller): Promise<Buffer> => {
     caller.permission.check()
     await this.#within(caller, () => this.#refreshList())
-    const { workQueue } = this.#servedClients.context
-    return await encodedInStep(workQueue, caller, LockkeeperService.listMembers, () => this.#listFor(caller))
+    const { readQueue } = this.#servedClients.context
+    return await encodedInStep(readQueue, caller, LockkeeperService.listMembers, () => this.#listFor(caller))
   }
 
   async #refreshList(): Promise<void> {

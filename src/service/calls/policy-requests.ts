@@ -42,7 +42,7 @@ export class PolicyRequests {
     this.#inProgress++
     try {
       return await perform(
-        await inCallStep(this.#servedClients.context.workQueue, client, decode).catch(refuse),
+        await inCallStep(this.#servedClients.context.readQueue, client, decode).catch(refuse),
       )
     } finally {
       this.#inProgress--

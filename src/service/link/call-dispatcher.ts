@@ -32,8 +32,8 @@ export class CallDispatcher implements LinkServer {
   #metrics: Promise<string> | undefined
 
   constructor(parts: CallDispatcherParts) {
-    const { replyQueue, workQueue } = parts.servedClients.context
-    this.queues = { keeps: replyQueue, takes: workQueue }
+    const { replyQueue, workQueue, readQueue } = parts.servedClients.context
+    this.queues = { keeps: replyQueue, takes: workQueue, reads: readQueue }
     this.#parts = parts
   }
 

@@ -17,7 +17,7 @@ import { type CallLink, LinkedCall, LinkedConnection } from './linked-call.js'
 
 export interface LinkServer {
   /** Users take turns in these. */
-  readonly queues: Readonly<Record<CallPurpose, WorkQueue>>
+  readonly queues: Readonly<Record<CallPurpose | 'reads', WorkQueue>>
   open(call: LinkedCall, start: LinkedStart): void
 }
 
@@ -63,7 +63,7 @@ export class GatewayLink implements CallLink {
       if (this.#isClosed || options.write(bytes)) return
       this.#blocked ??= []
       // Pages would pile up in the link, with the replies to renewals behind them.
-      this.#pausedQueue ??= options.server()?.queues.takes
+      this.#pausedQueue ??= options.server()?.queues.reads
       this.#pausedQueue?.setPaused(true)
     })
   }

@@ -39,8 +39,8 @@ export class StateReads {
         caller.permission.check()
         return make()
       }
-      const { workQueue } = this.#servedClients.context
-      const read: Read = { answer: () => call.respond(workQueue, () => resolve(makeIfAllowed())) }
+      const { readQueue } = this.#servedClients.context
+      const read: Read = { answer: () => call.respond(readQueue, () => resolve(makeIfAllowed())) }
       this.#add(read)
     })
   }
