@@ -100,6 +100,19 @@ describe('a resize', () => {
     assert.deepEqual(decidedBy(machine, resize(2, 'pool', 2)), [])
     assert.deepEqual(decidedBy(machine, resize(2, 'pool', 1, 2)), ['DEADLOCK'])
   })
+
+  it('finds no deadlock through a waiter that no longer fits', () => {
+    const machine = machineWith(5, 4)
+    const claims = [
+      permit(1, 5, { owner: 'task' }),
+      permit(2, 5, { permits: 4 }),
+      permit(3, 5),
+      permit(4, 5, { permits: 5 }),
+    ]
+    for (const command of [...claims, resize(5, 'pool', 3)]) machine.do(command)
+    assert.equal(machine.do(permit(1, 5, { slot: 1, owner: 'task' })).kind, 'queued')
+    assert.deepEqual(decidedBy(machine, close(2)), ['granted', 'CONFLICT', 'granted'])
+  })
 })
 
 it('below feature level 4, both are read as the unknown requests that they are to an older node', () => {

@@ -141,7 +141,8 @@ class Search {
     }
     for (const other of queue.waiting) {
       if (other === waiter || this.#isExhausted()) return
-      yield other
+      // A waiter that no longer fits after a resize is refused when it is first.
+      if (other.mode.kind !== 'permits' || other.mode.permits <= capacityOf(queue, other.mode)) yield other
     }
   }
 

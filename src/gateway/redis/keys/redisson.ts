@@ -52,7 +52,7 @@ export function removesLatch(words: CommandWords): boolean {
 
 /**
  * Performs a command of a script on a side key of `lock`, its first key. Returns undefined for other commands.
- * The latch is stored in the lock, so a repeated unlock never counts twice, at any node.
+ * The lock stores the latch of its last unlock, so a repetition of that one does not count, at any node.
  */
 export function sideKeyReply(
   overlay: Overlay,
