@@ -9,8 +9,11 @@ import { ask, valuesIn } from '../../gateway/admin/operator.js'
 import { eventually } from '../harness/eventually.js'
 
 const WITHIN_MS = 30_000
-/** Half of it is less than the lowest ceiling of a gateway. */
-const SMALL_HEAP = { NODE_OPTIONS: '--max-old-space-size=256' }
+const LEAK_ON_SIGNAL = "process.on('SIGUSR2',()=>globalThis.leak=Buffer.alloc(2e8,1))"
+/** Half of this heap is less than the lowest ceiling of a gateway. */
+const SMALL_HEAP = {
+  NODE_OPTIONS: `--max-old-space-size=256 --import=data:text/javascript,${LEAK_ON_SIGNAL}`,
+}
 
 describe('the two processes of a node', { timeout: 180_000 }, () => {
   let cluster: LocalCluster
@@ -52,9 +55,8 @@ describe('the two processes of a node', { timeout: 180_000 }, () => {
       assert.match(cluster.node(1).output(), logged)
     })
 
-  it('restarts a gateway that exceeds its memory', async (t) => {
+  it('closes a connection with many incomplete gRPC messages, and keeps the gateway', async (t) => {
     const pid = gateway()
-    // No limit sees the messages that gRPC has not received completely.
     const nearlyWhole = Buffer.alloc(4_000_000, 1).fill(0, 0, 1)
     nearlyWhole.writeUInt32BE(nearlyWhole.length, 1)
     const client = dial(`http://${cluster.addresses}`, { maxSessionMemory: 1_000 }).on(
@@ -72,6 +74,18 @@ describe('the two processes of a node', { timeout: 180_000 }, () => {
         .request(headers)
         .on('error', () => undefined)
         .write(nearlyWhole)
+    await eventually(
+      'the connection is closed',
+      WITHIN_MS,
+      () => /bytes are buffered/.test(cluster.node(1).output()) || undefined,
+    )
+    await untilStatus('/readyz', 200)
+    assert.equal(gateway(), pid)
+  })
+
+  it('restarts a gateway that exceeds its memory', async () => {
+    const pid = gateway()
+    process.kill(pid, 'SIGUSR2')
     await untilEnded(pid)
     assert.match(cluster.node(1).output(), /it takes more than 201326592 bytes of memory/)
     await untilStatus('/readyz', 200)
