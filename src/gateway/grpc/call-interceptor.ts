@@ -3,6 +3,9 @@ import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { CallPacer } from './call-pacer.js'
 import type { ConnectionOfCall } from './contract-service.js'
 
+/** Each stream of a paused connection may still send a few frames of the size of a renewal: another one may be the cause. */
+const WHILE_PAUSED = { framesMax: 32, bytesMax: 64 } as const
+
 /**
  * Does for a connection what the handlers of its calls can't. It counts incomplete messages and all cancellations, also of
  * calls whose request has not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16
@@ -13,6 +16,7 @@ export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer
     const connection = connectionOf(call)
     const isPaced = path === LockkeeperService.attach.path
     let expectsRequest = true
+    let framesWhilePaused = 0
     let endedBy: 'client' | 'node' | undefined
     const expectNoMore = (): void => {
       if (expectsRequest) connection?.incomplete.expect(-1)
@@ -28,7 +32,10 @@ export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer
         // Only the small requests of health and reflection have no length.
         connection?.incomplete.onDelivered(request.length ?? 0)
         if (!requestStream) expectNoMore()
-        if (isPaced) connection?.admit(request, () => deliver(request))
+        framesWhilePaused = connection?.isPaused ? framesWhilePaused + 1 : 0
+        const isSpared =
+          request.length <= WHILE_PAUSED.bytesMax && framesWhilePaused <= WHILE_PAUSED.framesMax
+        if (isPaced && !isSpared) connection?.admit(request, () => deliver(request))
         else deliver(request)
       },
       // A client on Node.js ends its requests before it cancels, and the node may then be first to end the call.

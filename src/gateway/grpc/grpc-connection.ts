@@ -59,6 +59,10 @@ export class GrpcConnection {
     injector.injectConnection(accepted.socket)
   }
 
+  get isPaused(): boolean {
+    return this.#isPaused
+  }
+
   /** Keeps `client` open until `work` has settled, even if the socket closes. */
   async outlast<T>(work: () => Promise<T>): Promise<T> {
     if (this.#clientUsers === 0) throw CALLER_LEFT

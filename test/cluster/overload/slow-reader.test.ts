@@ -17,7 +17,8 @@ import { deliver, frameOf, streamByHand } from '../../service/stream-by-hand.js'
 /** Refused by the front end itself. Ten bytes, with a reply of about sixty. */
 const REFUSED = { slot: LIMITS.slotsPerSessionMax, seq: 1, operation: CANCEL }
 const PER_FRAME = 20_000
-const FRAMES = 20
+/** They exceed the backlog, so the connection is paused. */
+const FRAMES = 24
 
 describe('a client that reads slowly', () => {
   let node: OneNode
