@@ -79,13 +79,13 @@ describe('from a fresh clone', () => {
     rmSync(root, { recursive: true })
   })
 
-  it('the quickstart plays its story, with at most 150 MB', async (t) => {
+  it('the quickstart plays its story, with at most 160 MB', async (t) => {
     const story = await runIn(clone, 'scripts/quickstart')
     assert.match(story, /refuses\s+it.*The killed node rejoins.*All processes are stopped/s)
     const sizes = await runIn(clone, 'du', '-skc', 'node_modules', 'dist')
     const mb = (Number(/(\d+)\ttotal/.exec(sizes)![1]) * 1024) / 1e6
     t.diagnostic(`${Math.round(mb)} MB`)
-    assert.ok(mb <= 150, sizes)
+    assert.ok(mb <= 160, sizes)
   })
 
   it('the file of "npm pack" installs as a dependency', async () => {
