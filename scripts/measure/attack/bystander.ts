@@ -23,8 +23,8 @@ export interface BystanderReport {
   readonly maxMs: number
   /** The slowest renewal at the attacked node, in any protocol. */
   readonly renewalMs: number
-  /** The clients that have lost their session, lease or key. */
-  readonly lost: readonly string[]
+  /** Each says which client has lost its lock, or was refused a renewal. */
+  readonly problems: readonly string[]
 }
 
 const PAUSE_MS = 50
@@ -32,7 +32,7 @@ const PAUSE_MS = 50
 const { library, endpoints }: BystanderPlan = JSON.parse(process.argv[2]!)
 const { address, ...options } = library
 let tookMs: number[] = []
-const lost: string[] = []
+const problems: string[] = []
 let renewalMs = 0
 let isAsked = false
 
@@ -41,7 +41,7 @@ process.on('message', () => {
   isAsked = true
 })
 const keeper = await connect(address, { ...options, connectTimeoutMs: 30_000 })
-keeper.onSessionLost(() => lost.push('library'))
+keeper.onSessionLost(() => problems.push('the library has lost its session'))
 const renewers = await Promise.all(
   PROTOCOLS.map(({ name, connect }, k) => keepLock(name, () => connect(endpoints[k]!))),
 )
@@ -55,7 +55,7 @@ for (;;) {
   await sleep(PAUSE_MS)
 }
 
-/** Renews a lock three times in each TTL. The returned function resolves after one more renewal. */
+/** Renews a lock as often as the library does. The returned function resolves after one more renewal. */
 async function keepLock(protocol: string, connect: () => LockClient): Promise<() => Promise<void>> {
   let client = connect()
   let lock: GrantedLock | undefined
@@ -66,8 +66,9 @@ async function keepLock(protocol: string, connect: () => LockClient): Promise<()
       await lock.extend()
     } catch (failure) {
       const { code } = failure as CallFailure
+      if (code === 'BUSY' || code === 'LIMIT') problems.push(`the ${protocol} bystander was refused`)
       if (code !== 'NOT_HELD' && !code.startsWith('SESSION_')) return await sleep(PAUSE_MS).then(attempt)
-      lost.push(protocol)
+      problems.push(`the ${protocol} bystander has lost its lock`)
       client.close()
       client = connect()
       lock = undefined
@@ -99,7 +100,7 @@ function cycle(): Promise<boolean> {
 function report(): void {
   const ascending = tookMs.sort((a, b) => a - b)
   const [p99Ms = 0, maxMs = 0] = [0.99, 1].map((share) => Math.round(quantile(ascending, share)))
-  process.send!({ p99Ms, maxMs, renewalMs, lost: lost.splice(0) } satisfies BystanderReport)
+  process.send!({ p99Ms, maxMs, renewalMs, problems: problems.splice(0) } satisfies BystanderReport)
   tookMs = []
   renewalMs = 0
   isAsked = false

@@ -34,23 +34,26 @@ export interface AttackResult {
 /** A cluster of three nodes on this machine with well-behaved clients, for one attack after the other. */
 export class AttackTarget implements AsyncDisposable {
   readonly #cluster: LocalCluster
+  readonly #bystanderTtlsMs: readonly number[]
   readonly #bystander: ChildProcess
 
-  private constructor(cluster: LocalCluster, leader: number) {
+  private constructor(cluster: LocalCluster, leader: number, stayingTtlMs: number) {
+    this.#bystanderTtlsMs = [TTL_MS.bystander, stayingTtlMs]
     this.#cluster = cluster
     const plan: BystanderPlan = {
       library: { address: cluster.addresses, tls: cluster.tls, ttlMs: TTL_MS.bystander },
-      endpoints: PROTOCOLS.map((protocol) => this.#endpoint(protocol, leader, TTL_MS.bystander)),
+      endpoints: PROTOCOLS.map((protocol) => this.#endpoint(protocol, leader, stayingTtlMs)),
     }
     this.#bystander = fork(new URL('./bystander.js', import.meta.url), [JSON.stringify(plan)], {
       execArgv: [],
     })
   }
 
-  static async start(isSecure: boolean): Promise<AttackTarget> {
+  /** `stayingTtlMs` is the TTL of the bystanders that can't leave the attacked node. */
+  static async start(isSecure: boolean, stayingTtlMs: number = TTL_MS.bystander): Promise<AttackTarget> {
     const cluster = await LocalCluster.create({ hasRedis: true, isSecure })
     await startWatched(cluster, { NODE_OPTIONS })
-    return new AttackTarget(cluster, (await cluster.settled()).id - 1)
+    return new AttackTarget(cluster, (await cluster.settled()).id - 1, stayingTtlMs)
   }
 
   /** Attacks the leader, and then ends the sessions that the attack has left. Both are measured. */
@@ -75,7 +78,7 @@ export class AttackTarget implements AsyncDisposable {
       coreMiB: Math.max(...nodes.map(({ memoryMaxMiB }) => memoryMaxMiB)),
       gatewayMiB: Math.max(...nodes.map(({ gatewayMaxMiB }) => gatewayMaxMiB)),
       problems: [
-        ...new Set(bystander.lost.map((client) => `the ${client} bystander has lost its lock`)),
+        ...new Set(bystander.problems),
         ...(watch.elections() > 0 ? ['the leader was deposed'] : []),
         ...nodes.filter(({ isRunning }) => !isRunning).map(({ node }) => `node ${node} has ended`),
         ...watch.gatewayEnds().map((reason) => `a gateway has ended: ${reason}`),
@@ -109,7 +112,7 @@ export class AttackTarget implements AsyncDisposable {
       const client = NATIVE.connect(endpoint)
       try {
         const { sessions } = await client.call('listSessions', { pageSize: 1_000 })
-        const left = sessions.filter(({ ttlMs }) => ttlMs !== TTL_MS.bystander)
+        const left = sessions.filter(({ ttlMs }) => !this.#bystanderTtlsMs.includes(ttlMs))
         if (left.length === 0) return
         await times(left.length, (k) => client.call('endSession', { id: left[k]!.id }))
       } catch {

@@ -7,8 +7,8 @@ import { effort } from '../../soak.js'
 describe('no session is lost, no leader is deposed and no process of a node ends', () => {
   let target: AttackTarget
   before(async () => {
-    // With TLS in CI, and without it in the tier soak.
-    target = await AttackTarget.start(effort(true, false))
+    // The attackers share the processors with the nodes, so a renewal can take seconds on a slow machine. A refused one always fails.
+    target = await AttackTarget.start(effort(false, true), effort(15_000, 5_000))
   })
   after(() => target?.[Symbol.asyncDispose]())
 
