@@ -4,11 +4,13 @@ import { readFileSync } from 'node:fs'
 export const own = JSON.parse(readFileSync('package.json', 'utf8'))
 
 /** One for each of its `exports`: `./guards` has the name `guards`, and `.` the name `index`. */
-export const entryPoints = Object.entries<{ types: string }>(own.exports).map(([path, targets]) => ({
-  path,
-  name: path === '.' ? 'index' : path.slice('./'.length),
-  file: targets.types.replace(/\.d\.ts$/, '.js'),
-}))
+export const entryPoints = Object.entries<{ default: { types: string } }>(own.exports).map(
+  ([path, targets]) => ({
+    path,
+    name: path === '.' ? 'index' : path.slice('./'.length),
+    file: targets.default.types.replace(/\.d\.ts$/, '.js'),
+  }),
+)
 
 /** The package.json of `lockkeeper-client`. */
 export const clientManifest = {

@@ -29,7 +29,9 @@ export async function librarySurface(
 ): Promise<{ lines: string[]; required: Member[] }> {
   const { name, exports, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const entries = Object.keys(exports).map((path) => join(name, path))
-  const files = Object.values<{ types: string }>(exports).map(({ types }) => join(ROOT, types))
+  const files = Object.values<{ default: { types: string } }>(exports).map((targets) =>
+    join(ROOT, targets.default.types),
+  )
   const modules = await Promise.all(entries.map((entry) => import(entry)))
   const project = join(directory, 'tsconfig.json')
   const compilerOptions = { module: 'NodeNext', lib: ['ESNext'], strict: true, types: ['node'] }
