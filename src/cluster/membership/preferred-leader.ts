@@ -5,7 +5,7 @@ import type { PreferenceItem, Transport } from '../../replica/ports/transport.js
 import type { Replica } from '../../replica/replica.js'
 
 export interface LeaderPreference {
-  /** Of this node. */
+  /** This is the priority of this node. */
   readonly priority: number
   /** The time between two reports, and between two decisions. */
   readonly roundMs: number
