@@ -34,7 +34,7 @@ for (const release of releases())
       const { access, ...backup } = stored.backup
       assertAsRecorded(await readBackup(file), backup, 'backup')
       const [directory, nowMs] = [join(root, 'restored'), Date.parse(backup.header.takenAt) + 60_000]
-      const target = { clusterId: 'restored', nodeId: 1, voters: NODE_IDS, directory, nowMs }
+      const target = { clusterId: 'restored', nodeId: 1, voters: NODE_IDS, directory, wallMs: () => nowMs }
       assert.ok((await restoreBackup(file, target)).nextToken > backup.header.nextToken)
       const finding = await verifyDisk(directory, async ({ machine }) => {
         assertAsRecorded(machine.access, access, 'the access policy')

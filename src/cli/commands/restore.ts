@@ -59,7 +59,7 @@ export function addRestore(program: Command): void {
       const expected = [file, options.config, tls, audit?.directory, jwt?.keys].filter(
         (path) => path !== undefined,
       )
-      const target = { clusterId, nodeId: id, voters, directory: data, expected, nowMs: Date.now() }
+      const target = { clusterId, nodeId: id, voters, directory: data, expected, wallMs: Date.now }
       const source = { name: file === '-' ? 'stdin' : file, parts: partsOf(file) }
       const { from, takenAt, index, nextToken, kept } = await restoreBackup(
         source,

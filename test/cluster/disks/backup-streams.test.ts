@@ -66,7 +66,8 @@ describe('a backup', { timeout: 120_000 }, () => {
     await waiting.line(/ready|wait/)
     waiting.signal('SIGTERM')
     await waiting.ended()
-    const { stdout } = await shell(`lockkeeper backup - | lockkeeper restore - ${node.join(' ')}`)
+    // The restore starts before the backup is taken.
+    const { stdout } = await shell(`(sleep 1; lockkeeper backup -) | lockkeeper restore - ${node.join(' ')}`)
     assert.match(stdout, /^Kept: 1 stored result, 0 suspensions, .*\nAccess control is off: 0 roles/m)
     await next.node(1).start()
     await next.leader()

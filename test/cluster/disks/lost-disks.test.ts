@@ -131,7 +131,7 @@ async function restore(site: Site): Promise<void> {
       nodeId: id,
       voters: ALL,
       directory: data,
-      nowMs: Date.now(),
+      wallMs: () => Date.now(),
     })
 }
 

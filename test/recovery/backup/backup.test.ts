@@ -59,7 +59,7 @@ describe('a backup', () => {
 
   function target(nodeId: number, change: Partial<RestoreTarget> = {}): RestoreTarget {
     const clusterId = 'new'
-    return { clusterId, nodeId, voters: [3, 1, 2], directory: place(nodeId), nowMs: NOW_MS, ...change }
+    return { clusterId, nodeId, voters: [3, 1, 2], directory: place(nodeId), wallMs: () => NOW_MS, ...change }
   }
 
   function place(nodeId: number): string {
@@ -117,7 +117,7 @@ describe('a backup', () => {
   })
 
   it('is not restored if the wall clock is before the moment it was taken', async () => {
-    const early = target(4, { nowMs: Date.parse(TAKEN_AT) - 1 })
+    const early = target(4, { wallMs: () => Date.parse(TAKEN_AT) - 1 })
     await assert.rejects(restoreBackup(file, early), {
       name: 'ClockBehindError',
       message:

@@ -86,7 +86,7 @@ describe('a restore', () => {
     const [file, data] = [join(directory, 'backup'), join(directory, 'data')]
     saved = await writeBackup(machineWithEverything(), file, TAKEN_AT)
     const identity = { clusterId: 'new', nodeId: 1 }
-    report = await restoreBackup(file, { ...identity, voters: [1], directory: data, nowMs: NOW_MS })
+    report = await restoreBackup(file, { ...identity, voters: [1], directory: data, wallMs: () => NOW_MS })
     const disk = await openNodeDisk(data, identity)
     await disk.load((records) => restored.push(...records))
     await disk.close()
@@ -141,7 +141,13 @@ describe('a restore', () => {
     assert.equal(machine.claims.size, 4)
     const [file, data] = [join(directory, 'held'), join(directory, 'held-data')]
     await writeBackup(machine, file, TAKEN_AT)
-    await restoreBackup(file, { clusterId: 'new', nodeId: 1, voters: [1], directory: data, nowMs: NOW_MS })
+    await restoreBackup(file, {
+      clusterId: 'new',
+      nodeId: 1,
+      voters: [1],
+      directory: data,
+      wallMs: () => NOW_MS,
+    })
     let cooldowns: unknown
     const { kind } = await verifyDisk(data, async ({ machine }) => {
       cooldowns = [...machine.nameAttributes.values()].map(({ name, untilAt }) => `${name} ${untilAt}`)

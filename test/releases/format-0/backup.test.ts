@@ -14,7 +14,7 @@ const target = (name) => ({
   nodeId: 1,
   voters: [1],
   directory: join(root, name),
-  nowMs: 4e12,
+  wallMs: () => 4e12,
 })
 
 describe('a backup of format 0', () => {

@@ -17,8 +17,8 @@ export interface RestoreTarget {
   readonly directory: string
   /** Paths that may lie in the directory, such as the backup itself. */
   readonly expected?: readonly string[]
-  /** By the wall clock. */
-  readonly nowMs: number
+  /** The wall clock. It is read after the backup, which may be taken only while it is piped into this process. */
+  readonly wallMs: () => number
 }
 
 export interface Restored {
@@ -65,8 +65,9 @@ export async function restoreBackup(
   const successor = machine.restoredCluster(Date.parse(takenAt))
   successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
   const { earliestMs } = successor.founding
-  if (target.nowMs < earliestMs) throw new ClockBehindError(target.nowMs, earliestMs)
-  const nextToken = firstTokenAt(target.nowMs)
+  const nowMs = target.wallMs()
+  if (nowMs < earliestMs) throw new ClockBehindError(nowMs, earliestMs)
+  const nextToken = firstTokenAt(nowMs)
   const voters = [...target.voters].sort((a, b) => a - b)
   const start = { index, term, config: { voters, outgoing: [], learners: [] } }
   const identity = { clusterId: target.clusterId, nodeId: target.nodeId }
