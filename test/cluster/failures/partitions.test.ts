@@ -132,7 +132,7 @@ test('a leader that was frozen is replaced, and steps down when it continues', {
   await Promise.all(keepers.map((keeper) => keeper.close()))
 })
 
-test('if all processes are stopped for a while, waiting renewals are handled before anything expires', {
+test('if all cores are stopped for a while, waiting renewals are handled before anything expires', {
   timeout: 60_000,
 }, async () => {
   await using cluster = await LocalCluster.start()
@@ -143,7 +143,8 @@ test('if all processes are stopped for a while, waiting renewals are handled bef
   const tokens = await Promise.all(sessions.map((session, k) => session.acquire(`still/${k}`, 0)))
   for (const node of cluster.nodes) node.freeze()
   const renewals = sessions.map((session) => session.keepAlive(SOON_MS))
-  await sleep(3 * ttlMs)
+  // After three seconds, a gateway would take its core for hung, and refuse the renewals.
+  await sleep(1.5 * ttlMs)
   for (const node of cluster.nodes) node.thaw()
   await Promise.all(renewals)
   await Promise.all(sessions.map((session, k) => session.release(tokens[k]!)))
