@@ -32,6 +32,19 @@ function acquire(node: HandDrivenNode, name: string, data = ''): void {
   node.submit(claim(1, { ...numbers, names: [name], mode: SHARED, waitMs: 0, data }))
 }
 
+it('the first read of a new cluster sees its feature level', async () => {
+  const node = await HandDrivenNode.start({ isFounder: true })
+  const levels: number[] = []
+  const reads = new StateReads(node.servedClients)
+  node.diskStalled = true
+  for (let writes = 0; writes < 20; writes++) {
+    void reads.confirm(anonymousCaller(node.replica, 'test')).then(() => levels.push(node.machine.level))
+    await node.clock.pass(10)
+    await node.sync()
+  }
+  assert.deepEqual([...new Set(levels)], [node.machine.levelMax])
+})
+
 describe('reads that arrive together', () => {
   it('are confirmed together, and answered in turn for each connection', async () => {
     const { node, inspection } = await nodeInSlices()

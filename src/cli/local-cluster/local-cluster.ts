@@ -5,6 +5,7 @@ import { stringify } from 'yaml'
 import type { NodeConnector } from '../../client/connection/node-connector.js'
 import { createConnector } from '../../client/connector.js'
 import { type NodeInfo, toNodeInfo } from '../../client/reading/info.js'
+import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
 import { type ConfiguredNode, DEFAULT_STORAGE } from '../../platform/config/config.js'
 import type { LogLevel } from '../../platform/log/logger.js'
 import { numberOf } from '../../platform/member-id.js'
@@ -79,7 +80,11 @@ export class LocalCluster {
     const cluster = await LocalCluster.create(options)
     try {
       await Promise.all(cluster.nodes.map((node) => node.start()))
-      await cluster.leader()
+      // The level rises only when the leader has heard from the last node.
+      await cluster.#waitFor('the cluster has all its features', async () => {
+        const status = await cluster.status((await cluster.leader()).id)
+        return status?.featureLevel === FEATURE_LEVEL || undefined
+      })
       return cluster
     } catch (error) {
       await cluster.stop()

@@ -62,7 +62,8 @@ export class StateReads {
     const pending = this.#pending
     this.#pending = []
     replica.confirmRead((isConfirmed) => {
-      if (isConfirmed) for (const read of pending) read.answer?.()
+      // The entry that founds a new cluster also sets its feature level. An earlier answer would ask for an upgrade.
+      if (isConfirmed && replica.machine.founding.id !== 0) for (const read of pending) read.answer?.()
       else clock.after(RETRY_MS, () => this.#repeat(pending))
     })
   }
