@@ -7,6 +7,7 @@ import { JsonWire } from './json.js'
 import type { LockClient, WaitingClient } from './lock-client.js'
 import { NativeWire } from './native.js'
 import { RedisLockClient } from './redis.js'
+import { ReentrantLockClient } from './reentrant.js'
 
 export interface AttackProtocol<Client extends LockClient = LockClient> {
   readonly name: string
@@ -38,6 +39,13 @@ export const REDIS: AttackProtocol = {
   name: 'redis',
   addressesIn: (cluster) => cluster.redisAddresses,
   connect: (endpoint) => new RedisLockClient(endpoint),
+}
+
+/** A second recipe on the port of `REDIS`. */
+export const REENTRANT: AttackProtocol<ReentrantLockClient> = {
+  ...REDIS,
+  name: 'reentrant',
+  connect: (endpoint) => new ReentrantLockClient(endpoint),
 }
 
 /** It has no streams. */

@@ -8,10 +8,10 @@ import type { Endpoint } from '../../../scripts/cluster/protocols/endpoint.js'
 import type { CallFailure, GrantedLock, LockClient } from '../../../scripts/cluster/protocols/lock-client.js'
 import {
   type AttackProtocol,
-  ETCD,
   NATIVE,
   PROTOCOLS,
   REDIS,
+  REENTRANT,
 } from '../../../scripts/cluster/protocols/protocols.js'
 import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
@@ -57,6 +57,10 @@ function clientOf<Client extends LockClient>(
   return client
 }
 
+function clientElsewhere<Client extends LockClient>(t: TestContext, protocol: AttackProtocol<Client>) {
+  return clientOf(t, protocol, { address: protocol.addressesIn(network.cluster)[node % 3]! })
+}
+
 /** Prepares every cell, causes the trouble once, and checks each cell in a test of its own. */
 function scenario<State>(
   title: string,
@@ -71,7 +75,7 @@ function scenario<State>(
     const { id } = await network.cluster.settled()
     node = steps.atLeader ? id : network.cluster.others(id)[0]!.id
     scenarios++
-    const cells = PROTOCOLS.map((protocol) => ({
+    const cells = [...PROTOCOLS, REENTRANT].map((protocol) => ({
       protocol,
       client: clientOf(t, protocol),
       name: `orders/${scenarios}-${protocol.name}`,
@@ -101,7 +105,7 @@ const hold = ({ client, name }: Cell) => client.take(name)
 async function waitBehindHolder({ protocol, client, name }: Cell) {
   const holder = await root.lock(name)
   const outcome = outcomeOf(client.wait(name))
-  if (protocol === REDIS) await sleep(300)
+  if (protocol === REDIS || protocol === REENTRANT) await sleep(300)
   else await eventually('the client waits', WITHIN_MS, async () => (await claimsOn(name)) === 2 || undefined)
   return { holder, outcome }
 }
@@ -121,7 +125,7 @@ async function sessionOf({ protocol, client }: Cell, t: TestContext) {
   const own = client instanceof ContractClient ? (protocol as typeof NATIVE) : NATIVE
   const caller = clientOf(t, own)
   const { session } = await caller.call('openSession', { ttlMs: 300_000 })
-  const survivor = clientOf(t, own, { address: own.addressesIn(network.cluster)[node % 3]! })
+  const survivor = clientElsewhere(t, own)
   return { caller, survivor, session }
 }
 
@@ -210,7 +214,7 @@ describe('through every protocol', () => {
       const proxy = await TcpProxy.listen(cell.protocol.addressesIn(network.cluster)[node - 1])
       t.after(() => proxy[Symbol.asyncDispose]())
       // In our own protocols, the request can be repeated elsewhere, so it keeps its place until its session ends.
-      const ttlMs = cell.protocol === ETCD || cell.protocol === REDIS ? 300_000 : 4_000
+      const ttlMs = cell.client instanceof ContractClient ? 4_000 : 300_000
       const client = clientOf(t, cell.protocol, { address: proxy.address, ttlMs })
       return { proxy, ...(await waitBehindHolder({ ...cell, client })) }
     },
@@ -272,6 +276,31 @@ describe('through every protocol', () => {
     },
   })
 
+  scenario('a release wakes a subscriber at another node', {
+    prepare: async (cell, t) => ({
+      holding: await hold(cell),
+      outcome: outcomeOf(clientElsewhere(t, REENTRANT).wait(cell.name)),
+    }),
+    trouble: () => sleep(300),
+    check: async ({ holding, outcome }) => {
+      assert.equal(await Promise.race([outcome, sleep(0, 'waits')]), 'waits')
+      await holding.release()
+      assert.equal(await outcome, 'done')
+    },
+  })
+
+  scenario('SCAN lists the held names that its user may read, after their node is killed', {
+    prepare: async ({ client, name }) => {
+      await client.take(`${name}-held`)
+      await (await client.take(`${name}-released`)).release()
+      await root.lock(`secret/${name}-held`)
+    },
+    trouble: killNode,
+    check: async (_, { name }, t) => {
+      assert.deepEqual(await clientElsewhere(t, REENTRANT).read(`*${name}-*`), [`${name}-held`])
+    },
+  })
+
   for (const atLeader of [false, true]) {
     const role = atLeader ? 'leader' : 'follower'
 
@@ -281,7 +310,7 @@ describe('through every protocol', () => {
         atLeader,
         prepare: async (cell, t) => {
           const [name, reader] = [`${cell.name}-read`, clientOf(t, cell.protocol)]
-          const holding = await reader.take(name)
+          const holding = await clientOf(t, cell.protocol).take(name)
           const read = () => reader.read(name, [name])
           await read()
           return { read, holding, ...(await waitBehindHolder(cell)) }
