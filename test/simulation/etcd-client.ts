@@ -3,8 +3,8 @@ import { grantLease, renewLease, revokeLease } from '../../src/gateway/etcd/leas
 import { lock, unlock } from '../../src/gateway/etcd/lock-service.js'
 import { Actor } from './actor.js'
 import type { CallerParts } from './caller.js'
-import { SimulatedKeyCore } from './etcd-core.js'
 import { lockByRecipe, type RecipeParts, recipeKey, repeated } from './etcd-recipe.js'
+import { SimulatedKeyCore } from './key-core.js'
 import type { Seams } from './options.js'
 
 /** Where participants use priorities, steals, cooldowns, suspensions, shared claims and successors. */

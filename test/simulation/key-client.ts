@@ -17,7 +17,7 @@ const CALL_MS_MAX = 2_000
 const PAUSE_MS = 60
 const LEASE_TTL_MS = 2_000
 /** No native client uses it. Raw keys starve on names that always have waiters. */
-const QUIET_NAME = 'omega'
+export const QUIET_NAME = 'omega'
 const POLLS_MAX = 10
 const UNEXPECTED: ReadonlySet<string> = new Set(['INVALID', 'INTERNAL', 'STALE_REQUEST', 'SESSION_FOREIGN'])
 

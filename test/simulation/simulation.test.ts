@@ -47,6 +47,8 @@ const WAYS_TO_COORDINATE = [
   'queue key: granted',
   'oldest key holds',
   'swap: changed',
+  'redis: listed',
+  'redis: re-entered and released',
   'etcd: granted by mutex',
   'etcd: granted by election',
   'etcd: granted by service',

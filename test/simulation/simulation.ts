@@ -37,6 +37,7 @@ import { Observer } from './observer.js'
 import { type ClusterOperator, startOperators } from './operator.js'
 import { INTEGRITY, type Seams, type SimulationOptions, type SimulationResult } from './options.js'
 import { Participant } from './participant.js'
+import { RedisClient } from './redis-client.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { PARTICIPANTS_NAMES, story } from './stories.js'
 import { Upgrade } from './upgrade.js'
@@ -77,7 +78,7 @@ export class Simulation {
   readonly #peers: PeerNetwork
   readonly #cluster: Cluster
   readonly #clients: Client[] = []
-  readonly #callers: (UnaryCaller | KeyClient | EtcdClient)[] = []
+  readonly #callers: (UnaryCaller | KeyClient | EtcdClient | RedisClient)[] = []
   readonly #participants: readonly Participant[]
   readonly #observers: readonly Observer[]
   readonly #readers: NameReader[] = []
@@ -413,6 +414,8 @@ export class Simulation {
       const parts = { ...this.#partsOf(`e${k}`, 2_000, random.fork()), names: [names[0]!, ...ETCD_NAMES] }
       this.#callers.push(new EtcdClient(parts, this.#seams))
     }
+    if (keyClients > 0)
+      this.#callers.push(new RedisClient({ ...this.#partsOf('redis', 2_000, random.fork()), names }))
   }
 
   #startParticipant(k: number, random: Random): Participant {

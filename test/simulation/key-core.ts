@@ -10,7 +10,7 @@ const CALL_MS_MAX = 2_000
 const RETRY_MS = 200
 const UNEXPECTED: ReadonlySet<string> = new Set(['INVALID', 'INTERNAL', 'STALE_REQUEST', 'SESSION_FOREIGN'])
 
-/** What the etcd adapter reaches in place of its own node: any node, for each call. That is harder than in a gateway. */
+/** What an adapter reaches in place of its own node: any node, for each call. That is harder than in a gateway. */
 export class SimulatedKeyCore implements KeyCore {
   readonly #parts: CallerParts
   readonly #tamper: (snapshot: KeysSnapshot) => KeysSnapshot
@@ -26,7 +26,7 @@ export class SimulatedKeyCore implements KeyCore {
     return `${this.#parts.process.name}-${++this.#labels}`
   }
 
-  async call<M extends KeyMethod>(method: M, request: RequestTo<M>): Promise<ResponseOf<M>> {
+  async call<M extends KeyMethod | 'listNames'>(method: M, request: RequestTo<M>): Promise<ResponseOf<M>> {
     const { network, process, random, addresses } = this.#parts
     try {
       const response = await network.call(process, random.pick(addresses()), method, request, CALL_MS_MAX)
@@ -60,7 +60,7 @@ export class SimulatedKeyCore implements KeyCore {
 
   #refusalOf(error: unknown, request: unknown): RefusalError {
     if (!(error instanceof LockkeeperError) || UNEXPECTED.has(error.code))
-      this.#parts.history.broken('etcd client: unexpected error', { request, error })
+      this.#parts.history.broken('adapter: unexpected error', { request, error })
     const { code, message } = error as LockkeeperError
     return new RefusalError(code in RefusalCode ? (code as CodeName) : 'NO_LEADER', message)
   }
