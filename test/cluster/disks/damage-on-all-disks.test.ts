@@ -81,7 +81,7 @@ test('disks that are all damaged, but not all at one entry, are restored from ea
 })
 
 function endLost(_: readonly string[], directory: string): Promise<void> {
-  return zeroTailOfLog(directory)
+  return zeroTailOfLog(directory, EACH_ROUND / 3)
 }
 
 soakTest(

@@ -32,10 +32,10 @@ export async function flipByteOfCheckpoint(directory: string): Promise<void> {
   await flip(path, bytes, bytes.length >> 1)
 }
 
-/** The second half of the records reads as zeros. */
-export async function zeroTailOfLog(directory: string): Promise<void> {
+/** The last records read as zeros: by default, half of them. */
+export async function zeroTailOfLog(directory: string, count?: number): Promise<void> {
   const records = await recordsOfLog(directory)
-  const lost = records.slice(records.length >> 1)
+  const lost = records.slice(count === undefined ? records.length >> 1 : -count)
   for (const [k, { path, bytes, at }] of lost.entries())
     if (path !== lost[k - 1]?.path) await writeFile(path, bytes.fill(0, at))
 }
