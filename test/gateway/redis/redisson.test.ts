@@ -40,6 +40,15 @@ describe('the hash of a reentrant lock', () => {
     assert.equal(port.keys.size, 0)
   })
 
+  it('does not take a repeated unlock for Redlock with several nodes', async () => {
+    using port = new MemoryPort()
+    using first = await port.connect()
+    using second = await port.connect()
+    for (const client of [first, second]) await client.call('EVAL', ENTER, 1, 'a', 'me')
+    const leave = (client) => client.call('EVAL', LEAVE, 3, 'a', channelOf('a'), latchOf(1))
+    assert.deepEqual([await leave(first), await leave(second), port.warnings], [':1', ':-1', []])
+  })
+
   it('is not a counter or a map, and does not replace another holder', async () => {
     using port = new MemoryPort()
     using client = await port.connect()

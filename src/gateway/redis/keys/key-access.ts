@@ -205,9 +205,13 @@ export class KeyAccess {
     )
   }
 
-  #noticeOwnValue({ writes }: Overlay, present: KnownKeys): void {
-    for (const [name, put] of writes)
-      if ((put?.value?.length ?? 0) >= UNIQUE_VALUE_BYTES_MIN && put?.value === present.get(name)?.value)
+  #noticeOwnValue(swapped: Overlay, present: KnownKeys): void {
+    for (const [name, put] of swapped.writes)
+      if (
+        swapped.revisionOf(name) === ABSENT &&
+        (put?.value?.length ?? 0) >= UNIQUE_VALUE_BYTES_MIN &&
+        put?.value === present.get(name)?.value
+      )
         return this.#options.logger.warn(
           { reason: 'the key already has its value', client: this.#options.label() },
           'a Redis client did not get a lock that it holds itself. If it is Redlock with several nodes as instances, ' +
