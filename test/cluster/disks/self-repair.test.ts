@@ -23,7 +23,7 @@ type Damage = (directory: string, cluster: LocalCluster) => Promise<void>
 const LOSSES: readonly [what: string, damage: Damage, says: RegExp][] = [
   ['its directory is empty', empty, /the cluster knows this node on another disk/],
   ['a byte has changed', (directory) => flipByteOfLog(directory), /the log on disk is damaged: write/],
-  ['its end reads as zeros', zeroTailOfLog, /the log on disk is damaged at key/],
+  ['its end reads as zeros', (directory) => zeroTailOfLog(directory), /the log on disk is damaged at key/],
   ['its database is an earlier copy', rollBack, /the newest one found is write \d+: later writes are lost/],
   ['its directory is empty again', empty, /the cluster knows this node on another disk/],
 ]
