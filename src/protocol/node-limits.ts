@@ -25,8 +25,8 @@ export const NODE_LIMITS = {
   /** Calls and streams of one connection. A TypeScript client puts at most 1,000 sessions on a native one. */
   grpcCallsMax: 512,
   nativeCallsMax: 4_096,
-  /** A gRPC call costs the gateway up to 1 ms before V8 has optimised it, so those of one turn of its event loop take 16 ms. */
-  grpcCallsPerTurn: 16,
+  /** A gRPC call costs the gateway up to 1 ms before V8 has optimised it, so those of one turn of its event loop take 32 ms. */
+  grpcCallsPerTurn: 32,
   /** Calls that keep may exceed those: a gRPC connection with 512 waiting acquires can still make 32 renewals. */
   spareCalls: 32,
   /**

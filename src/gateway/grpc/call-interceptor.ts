@@ -26,7 +26,7 @@ export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer
     const listener: ServerListener = {
       onReceiveMetadata: (metadata, deliver) => {
         connection?.incomplete.onDelivered(Object.entries(metadata.getMap()).join().length)
-        pacer.add(connection, () => endedBy === undefined && deliver(metadata))
+        pacer.add(call.getPeer(), path, () => endedBy === undefined && deliver(metadata))
       },
       onReceiveMessage: (request, deliver) => {
         // Only the small requests of health and reflection have no length.

@@ -1,5 +1,4 @@
 import { FairQueue } from '../../collections/fair-queue.js'
-import type { Clock } from '../../platform/clock.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
 /** With this weight in a `FairQueue`, a connection begins one call in its turn. */
@@ -10,23 +9,26 @@ const CALL_WEIGHT = 4 * 1024
  * and thousands of calls at once would keep the gateway from the renewals of all protocols for seconds.
  */
 export class CallPacer {
-  readonly #clock: Pick<Clock, 'soon'>
   readonly #waiting: FairQueue<() => void>
   #begun = 0
 
   /** Calls beyond `waitingMax` begin at once: they take memory until they are served or refused. */
-  constructor(clock: Pick<Clock, 'soon'>, waitingMax: number) {
-    this.#clock = clock
+  constructor(waitingMax: number) {
     this.#waiting = new FairQueue(waitingMax * CALL_WEIGHT)
   }
 
-  add(connection: unknown, begin: () => void): void {
-    if (this.#begun < NODE_LIMITS.grpcCallsPerTurn || !this.#waiting.push(connection, begin, CALL_WEIGHT))
+  /** Each method of a connection has its own turn, so that a renewal does not wait behind the acquires of its client. */
+  add(connection: string, method: string, begin: () => void): void {
+    if (
+      this.#begun < NODE_LIMITS.grpcCallsPerTurn ||
+      !this.#waiting.push(connection + method, begin, CALL_WEIGHT)
+    )
       this.#begin(begin)
   }
 
   #begin(begin: () => void): void {
-    if (this.#begun++ === 0) this.#clock.soon(this.#nextTurn)
+    // `Clock.soon` would continue in the same turn, without reading any socket.
+    if (this.#begun++ === 0) setImmediate(this.#nextTurn)
     begin()
   }
 

@@ -1,5 +1,4 @@
 import { Server, ServerCredentials, setLogger } from '@grpc/grpc-js'
-import { systemClock } from '../../platform/clock.js'
 import type { LineLogger } from '../../platform/log/logger.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
@@ -36,7 +35,7 @@ export class GrpcServer {
     const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
     // It sends no pings: one that is due after a GOAWAY fails, and gRPC then ends the calls in progress. TCP has keepalive.
     this.#server = new Server({
-      interceptors: [callInterceptor(connectionOf, new CallPacer(systemClock, 2 * relay.callsMax))],
+      interceptors: [callInterceptor(connectionOf, new CallPacer(2 * relay.callsMax))],
       // Otherwise it counts every message, for statistics that are not used.
       'grpc.enable_channelz': 0,
       'grpc.max_concurrent_streams': grpcCallsMax + spareCalls + REFUSALS_PER_CONNECTION,
