@@ -83,7 +83,14 @@ describe('from a fresh clone', () => {
     const story = await runIn(clone, 'scripts/quickstart')
     assert.match(story, /refuses\s+it.*The killed node rejoins.*All processes are stopped/s)
     // If the install script of esbuild has run in this checkout, the registry serves a second copy of its binary.
-    const sizes = await runIn(clone, 'du', '-skc', '--exclude=node_modules/esbuild/bin', 'node_modules', 'dist')
+    const sizes = await runIn(
+      clone,
+      'du',
+      '-skc',
+      '--exclude=node_modules/esbuild/bin',
+      'node_modules',
+      'dist',
+    )
     const mb = (Number(/(\d+)\ttotal/.exec(sizes)![1]) * 1024) / 1e6
     t.diagnostic(`${Math.round(mb)} MB`)
     assert.ok(mb <= 160, sizes)
