@@ -1,7 +1,7 @@
 import { Fifo } from './fifo.js'
 
 /** What a flow may take before it is the next one's turn. */
-const QUANTUM_BYTES = 4 * 1024
+export const QUANTUM_BYTES = 4 * 1024
 
 export interface Queued<T> {
   readonly item: T

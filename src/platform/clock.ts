@@ -4,7 +4,10 @@ export interface Clock {
   nowMs(): number
   /** Runs `action` once, not before `delayMs` have passed. */
   after(delayMs: number, action: () => void): Timer
-  /** Runs `action` at the end of this turn of the event loop, after the input that is already there has been read. */
+  /**
+   * Runs `action` at the end of this turn of the event loop, after the input that is already there has been read.
+   * It does not yield: no socket is read between an action and one that it adds. To divide long work, use `after`.
+   */
   soon(action: () => void): void
 }
 

@@ -14,7 +14,7 @@ const WHILE_PAUSED = { framesMax: 32, bytesMax: 64 } as const
 export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer): ServerInterceptor {
   return ({ path, requestStream }, call) => {
     const connection = connectionOf(call)
-    const isPaced = path === LockkeeperService.attach.path
+    const isAttach = path === LockkeeperService.attach.path
     let expectsRequest = true
     let framesWhilePaused = 0
     let endedBy: 'client' | 'node' | undefined
@@ -35,7 +35,7 @@ export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer
         framesWhilePaused = connection?.isPaused ? framesWhilePaused + 1 : 0
         const isSpared =
           request.length <= WHILE_PAUSED.bytesMax && framesWhilePaused <= WHILE_PAUSED.framesMax
-        if (isPaced && !isSpared) connection?.admit(request, () => deliver(request))
+        if (isAttach && !isSpared) connection?.admit(request, () => deliver(request))
         else deliver(request)
       },
       // A client on Node.js ends its requests before it cancels, and the node may then be first to end the call.

@@ -1,8 +1,8 @@
-import { FairQueue } from '../../collections/fair-queue.js'
+import { FairQueue, QUANTUM_BYTES } from '../../collections/fair-queue.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 
-/** With this weight in a `FairQueue`, a connection begins one call in its turn. */
-const CALL_WEIGHT = 4 * 1024
+/** With this weight, each flow of the `FairQueue` begins one call in a round. */
+const CALL_WEIGHT = QUANTUM_BYTES
 
 /**
  * Begins only a few gRPC calls in each turn of the event loop, and lets connections take turns. HTTP/2 can't be paused,
@@ -17,7 +17,7 @@ export class CallPacer {
     this.#waiting = new FairQueue(waitingMax * CALL_WEIGHT)
   }
 
-  /** Each method of a connection has its own turn, so that a renewal does not wait behind the acquires of its client. */
+  /** Each method of a connection is a flow of its own, so that a renewal does not wait behind the acquires of its client. */
   add(connection: string, method: string, begin: () => void): void {
     if (
       this.#begun < NODE_LIMITS.grpcCallsPerTurn ||
@@ -27,7 +27,6 @@ export class CallPacer {
   }
 
   #begin(begin: () => void): void {
-    // `Clock.soon` would continue in the same turn, without reading any socket.
     if (this.#begun++ === 0) setImmediate(this.#nextTurn)
     begin()
   }
