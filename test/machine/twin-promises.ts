@@ -3,7 +3,7 @@
  * the claims that have ended, and the attributes that are due, are gone.
  */
 import type { Command } from '../../src/machine/commands/command.js'
-import { isHeld, type TwinClaim, type TwinNames } from './twin-names.js'
+import { isHeld, type TwinAttribute, type TwinClaim, type TwinNames } from './twin-names.js'
 import type { TwinSessions } from './twin-sessions.js'
 
 /** Whether nothing that counts at the time `at` keeps this waiter from its names, or from its stored result. */
@@ -26,11 +26,18 @@ export function wouldHold(claim: TwinClaim, at: number, twin: TwinSessions): boo
   })
 }
 
-/** The promise that this reply breaks, if any. `ended`: the tokens that had ended before the command. */
+interface BeforeCommand {
+  /** The tokens that had ended. */
+  readonly ended: readonly number[]
+  /** The stored results that had waiters. They count even if they are due. */
+  readonly awaited: readonly TwinAttribute[]
+}
+
+/** The promise that this reply breaks, if any. */
 export function brokenPromise(
   command: Command,
   reply: string,
-  ended: readonly number[],
+  { ended, awaited }: BeforeCommand,
   twin: TwinNames,
 ): string | undefined {
   const isAccepted = /^(granted|queued|released|done)/.test(reply)
@@ -52,6 +59,7 @@ export function brokenPromise(
   if (options.steal && reply.startsWith('queued') && others.some(isHeld)) return 'a steal leaves no holder'
   const hasAttribute = twin.nameAttributes.some(({ name, until }) => names.includes(name) && until > twin.at)
   const isRefused = ['TIMEOUT', 'CONFLICT', 'DEADLOCK'].includes(reply)
-  const hasCause = others.length > 0 || hasAttribute
+  const hasResult = reply === 'CONFLICT' && awaited.some(({ name }) => names.includes(name))
+  const hasCause = others.length > 0 || hasAttribute || hasResult
   return isRefused && !hasCause ? 'a name that only leftovers have is free' : undefined
 }

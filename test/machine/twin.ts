@@ -192,10 +192,11 @@ export class Twin extends TwinAny {
     )
     const token =
       command.op === 'acquire' ? command.options.upgradeToken : 'token' in command ? command.token : 0
+    const awaited = this.nameAttributes.filter((each) => this.isAwaited(each))
     this.removeIfEnded(this.claims.find((claim) => claim.token === token))
     const answer = this.mayAsk(command) ? this.answerTo(command) : 'PERMISSION_DENIED'
     if (this.level < 2) return answer
-    const promise = brokenPromise(command, answer, ended, this)
+    const promise = brokenPromise(command, answer, { ended, awaited }, this)
     if (promise !== undefined) this.broken(promise, { command, answer })
     return answer === 'LIMIT' && this.isBehind() ? 'BUSY' : answer
   }

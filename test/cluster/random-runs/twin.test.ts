@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { EntryCommands } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../fast-check.js'
-import { CheckedMachine, outcome } from '../../machine/commands.js'
+import { acquire, CheckedMachine, open, options, outcome, RAISE, release } from '../../machine/commands.js'
 import { crowdedEntriesWith } from '../../machine/crowded-stories.js'
 import { keyEntriesWith } from '../../machine/key-stories.js'
 import { poolEntriesWith } from '../../machine/pool-stories.js'
@@ -17,6 +17,9 @@ import {
   twinNamesInWords,
 } from '../../machine/twin-words.js'
 import { effort } from '../../soak.js'
+
+// The model finds every deadlock, so in this process the machine does, too. `deadlock.test.ts` has the limit of its search.
+Object.assign(LIMITS, { deadlockSearchMin: Infinity })
 
 /** What the stories must have come across, and how often in a thousand of them: a twin that is never asked agrees always. */
 const OFTEN_ENOUGH: readonly (readonly [what: string, times: number])[] = [
@@ -204,6 +207,31 @@ describe('the machine', () => {
       WITH_POOLS.filter((what) => !tally.has(what)),
       [],
     )
+  })
+
+  it('replies like the model to a deadlock at the end of a long queue', () => {
+    tally.clear()
+    const owners = [...Array.from({ length: 40 }, () => ''), 'p', 'p']
+    const claims = owners.map((owner, slot) => acquire(1, { slot, options: options({ owner }) }))
+    play([{ at: 10, commands: [RAISE, open(101, 1_000), ...claims] }])
+    assert.equal(tally.get('acquire: DEADLOCK'), 1)
+  })
+
+  it('replies like the model while an expired result is kept for its waiters', () => {
+    tally.clear()
+    const work = (slot: number, fingerprint: string) =>
+      acquire(1, { slot, options: options({ fingerprint }) })
+    for (let length = 1; length <= 12; length++) {
+      const claims = Array.from({ length }, (_, slot) => work(slot, 'work'))
+      const done = release(1, 1, { slot: 20, cooldownMs: 70, result: { result: 'done', resultTtlMs: 60 } })
+      const story = [
+        { at: 10, commands: [RAISE, open(101, 1_000), ...claims] },
+        { at: 10, commands: [done] },
+        { at: 100, commands: [work(21, 'other'), work(22, 'other')] },
+      ]
+      play(story, 2)
+    }
+    assert.ok(tally.has('acquire: CONFLICT'))
   })
 
   it('has the same state however the log is divided into entries', () => {
