@@ -121,11 +121,11 @@ export function sharedFolderOf(file: string): string | undefined {
   return file.slice(0, longestMatch(TOGETHER, file)) || undefined
 }
 
-/** True if the file imports test/soak.ts, itself or through a shared suite. */
+/** True if the file imports test/soak.ts or test/fast-check.ts, itself or through a shared suite. */
 export function doesMoreInSoak(file: string): boolean {
   const source = sourceOf(`${file}.test`)
   const suites = source.match(/suites\/[\w-]+-suite(?=\.js')/g) ?? []
-  return [source, ...suites.map(sourceOf)].some((text) => text.includes("/soak.js'"))
+  return [source, ...suites.map(sourceOf)].some((text) => /\/(soak|fast-check)\.js'/.test(text))
 }
 
 function sourceOf(module: string): string {

@@ -21,53 +21,53 @@ import { effort } from '../../soak.js'
 // The model finds every deadlock, so in this process the machine does, too. `deadlock.test.ts` has the limit of its search.
 Object.assign(LIMITS, { deadlockSearchMin: Infinity })
 
-/** What the stories must have come across, and how often in a thousand of them: a twin that is never asked agrees always. */
+/** What the stories must have come across, and how often: a twin that is never asked agrees always. */
 const OFTEN_ENOUGH: readonly (readonly [what: string, times: number])[] = [
-  ['acquire: granted', 6_000],
-  ['acquire: queued', 4_000],
-  ['acquire: storedResult', 100],
-  ['acquire: CONFLICT', 400],
-  ['acquire: DEADLOCK', 200],
-  ['repeated', 500],
-  ['another request', 500],
-  ['refused as before', 20],
-  ['unknownRequest: UNSUPPORTED', 60],
-  ['left expired', 200],
-  ['left forced', 800],
-  ['left storedResult', 40],
-  ['left timeout', 1_000],
-  ['left upgraded', 300],
-  ['cancelled what waited', 200],
-  ['cancelled what was granted', 200],
-  ['update: done', 300],
-  ['downgrade: done', 250],
-  ['forceRelease: done', 150],
-  ['requestRelease: done', 150],
-  ['suspend: done', 250],
-  ['resumed', 60],
-  ['waits for a suspension', 100],
-  ['suspension is over', 100],
-  ['cooldown', 500],
-  ['waits for a cooldown', 500],
-  ['cooldown is over', 1_000],
-  ['lock delay', 150],
-  ['minimum hold', 700],
-  ['successor', 80],
-  ['stolen', 300],
-  ['reentrant', 80],
-  ['reader behind a writer', 60],
-  ['stood before others by priority', 150],
-  ['waits to upgrade', 40],
-  ['upgrade behind another', 10],
-  ['fits, behind a greater', 40],
-  ['deadlock of exclusive', 60],
-  ['deadlock of shared', 60],
-  ['deadlock of permits', 15],
-  ['deadlock of one that is free', 10],
-  ['found while it waited', 40],
-  ['found no more', 4],
-  ['storedResult is over', 100],
-  ['no room for a result', 5],
+  ['acquire: granted', 9_000],
+  ['acquire: queued', 6_000],
+  ['acquire: storedResult', 150],
+  ['acquire: CONFLICT', 600],
+  ['acquire: DEADLOCK', 300],
+  ['repeated', 750],
+  ['another request', 750],
+  ['refused as before', 30],
+  ['unknownRequest: UNSUPPORTED', 90],
+  ['left expired', 300],
+  ['left forced', 1_200],
+  ['left storedResult', 60],
+  ['left timeout', 1_500],
+  ['left upgraded', 450],
+  ['cancelled what waited', 300],
+  ['cancelled what was granted', 300],
+  ['update: done', 450],
+  ['downgrade: done', 375],
+  ['forceRelease: done', 225],
+  ['requestRelease: done', 225],
+  ['suspend: done', 375],
+  ['resumed', 90],
+  ['waits for a suspension', 150],
+  ['suspension is over', 150],
+  ['cooldown', 750],
+  ['waits for a cooldown', 750],
+  ['cooldown is over', 1_500],
+  ['lock delay', 225],
+  ['minimum hold', 1_050],
+  ['successor', 120],
+  ['stolen', 450],
+  ['reentrant', 120],
+  ['reader behind a writer', 90],
+  ['stood before others by priority', 225],
+  ['waits to upgrade', 60],
+  ['upgrade behind another', 15],
+  ['fits, behind a greater', 60],
+  ['deadlock of exclusive', 90],
+  ['deadlock of shared', 90],
+  ['deadlock of permits', 23],
+  ['deadlock of one that is free', 15],
+  ['found while it waited', 60],
+  ['found no more', 6],
+  ['storedResult is over', 150],
+  ['no room for a result', 8],
 ]
 
 const WITH_LEFTOVERS = [
@@ -142,15 +142,23 @@ function play(story: readonly EntryCommands[], workMax?: number): void {
   for (const [rule, times] of twin.tally) count(rule, times)
 }
 
+function playWithBudgets(budgets: number[], storiesWith: typeof entriesWith, numRuns: number): void {
+  tally.clear()
+  const cases = budgets.map((workMax) => fc.tuple(storiesWith(workMax), fc.constant(workMax)))
+  fc.assert(
+    fc.property(fc.oneof(...cases), ([story, workMax]) => play(story, workMax)),
+    { numRuns },
+  )
+}
+
 describe('the machine', () => {
   it('replies like the naive model to random commands, and keeps its invariants', (t) => {
-    const numRuns = 1_500
     fc.assert(
       fc.property(entries, (story) => play(story)),
-      { numRuns },
+      { numRuns: effort(1_500, 6_000) },
     )
     for (const [what] of OFTEN_ENOUGH) t.diagnostic(`${what}: ${tally.get(what) ?? 0} times`)
-    const seldom = OFTEN_ENOUGH.filter(([what, times]) => (tally.get(what) ?? 0) < (times * numRuns) / 1_000)
+    const seldom = OFTEN_ENOUGH.filter(([what, times]) => (tally.get(what) ?? 0) < times)
     assert.deepEqual(
       seldom.map(([what, times]) => `${what}: ${tally.get(what) ?? 0}, not ${times}`),
       [],
@@ -161,7 +169,7 @@ describe('the machine', () => {
     it(`replies like the model with a budget of ${workMax} for each entry`, () => {
       fc.assert(
         fc.property(entriesWith(workMax), (story) => play(story, workMax)),
-        { numRuns: 300 },
+        { numRuns: effort(300, 1_200) },
       )
       for (const level of [2, 4])
         assert.ok(
@@ -171,12 +179,7 @@ describe('the machine', () => {
     })
 
   it('replies like the model when many claims end at once and commands meet what is left of them', () => {
-    tally.clear()
-    for (const workMax of [1, 2])
-      fc.assert(
-        fc.property(crowdedEntriesWith(workMax), (story) => play(story, workMax)),
-        { numRuns: 200 },
-      )
+    playWithBudgets([1, 2], crowdedEntriesWith, effort(400, 1_600))
     assert.deepEqual(
       WITH_LEFTOVERS.filter((what) => !tally.has(what)),
       [],
@@ -184,12 +187,7 @@ describe('the machine', () => {
   })
 
   it('replies like the model when adapters swap keys on the names of native claims', () => {
-    tally.clear()
-    for (const workMax of [1, 2, LIMITS.workMax])
-      fc.assert(
-        fc.property(keyEntriesWith(workMax), (story) => play(story, workMax)),
-        { numRuns: 150 },
-      )
+    playWithBudgets([1, 2, LIMITS.workMax], keyEntriesWith, effort(450, 1_800))
     assert.deepEqual(
       WITH_KEYS.filter((what) => !tally.has(what)),
       [],
@@ -197,12 +195,7 @@ describe('the machine', () => {
   })
 
   it('replies like the model when free names are taken and semaphores are resized', () => {
-    tally.clear()
-    for (const workMax of [1, 2, LIMITS.workMax])
-      fc.assert(
-        fc.property(poolEntriesWith(workMax), (story) => play(story, workMax)),
-        { numRuns: effort(80, 1_500) },
-      )
+    playWithBudgets([1, 2, LIMITS.workMax], poolEntriesWith, effort(240, 4_500))
     assert.deepEqual(
       WITH_POOLS.filter((what) => !tally.has(what)),
       [],
