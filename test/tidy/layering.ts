@@ -28,7 +28,8 @@ const LAYERS = `
                         src/gateway/admin/page-files.ts src/replica/ports/disk-errors.ts | src/gateway/admin/
   examples/
   scripts/              raft/index.ts src/
-  test/fast-check.ts
+  test/soak.ts
+  test/fast-check.ts    test/soak.ts
   test/raft/            raft/ test/fast-check.ts
   test/                 raft/index.ts src/ scripts/
 `

@@ -55,6 +55,9 @@ The search for one acquire looks at up to ${count(deadlockSearchMax)} claims, an
 When the acquires of one log entry have looked at ${count(deadlockLooksPerEntryMax)} claims together, each further one looks at up to ${count(deadlockSearchMin)}.
 A deadlock beyond that is not found, and ends with a wait limit.
 
+The search looks at the holders of a name first. Among the waiters, it counts a claim again for each one behind it, so a queue of about 30
+waiters reaches the limit if no holder leads to the deadlock.
+
 ## Requests
 
 The names are those of [lockkeeper.proto](../../src/protocol/lockkeeper/v1/lockkeeper.proto), in camel case. Texts are
