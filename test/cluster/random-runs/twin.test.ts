@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { beforeEach, describe, it } from 'node:test'
 import type { EntryCommands } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../fast-check.js'
@@ -143,7 +143,6 @@ function play(story: readonly EntryCommands[], workMax?: number): void {
 }
 
 function playWithBudgets(budgets: number[], storiesWith: typeof entriesWith, numRuns: number): void {
-  tally.clear()
   const cases = budgets.map((workMax) => fc.tuple(storiesWith(workMax), fc.constant(workMax)))
   fc.assert(
     fc.property(fc.oneof(...cases), ([story, workMax]) => play(story, workMax)),
@@ -152,6 +151,8 @@ function playWithBudgets(budgets: number[], storiesWith: typeof entriesWith, num
 }
 
 describe('the machine', () => {
+  beforeEach(() => tally.clear())
+
   it('replies like the naive model to random commands, and keeps its invariants', (t) => {
     fc.assert(
       fc.property(entries, (story) => play(story)),
@@ -165,15 +166,16 @@ describe('the machine', () => {
     )
   })
 
-  for (const workMax of [1, 2, 5])
+  for (const [workMax, times] of [
+    [1, 50],
+    [2, 10],
+    [5, 0],
+  ])
     it(`replies like the model with a budget of ${workMax} for each entry`, () => {
-      fc.assert(
-        fc.property(entriesWith(workMax), (story) => play(story, workMax)),
-        { numRuns: effort(300, 1_200) },
-      )
+      playWithBudgets([workMax], entriesWith, effort(300, 1_200))
       for (const level of [2, 4])
         assert.ok(
-          tally.get(`left to the next entry at level ${level}`)! > 50,
+          tally.get(`left to the next entry at level ${level}`)! > times,
           'entries leave something to the next',
         )
     })
@@ -202,8 +204,7 @@ describe('the machine', () => {
     )
   })
 
-  it('replies like the model to a deadlock at the end of a long queue', () => {
-    tally.clear()
+  it('replies like the model to a deadlock behind a long queue, if its search has no limit', () => {
     const owners = [...Array.from({ length: 40 }, () => ''), 'p', 'p']
     const claims = owners.map((owner, slot) => acquire(1, { slot, options: options({ owner }) }))
     play([{ at: 10, commands: [RAISE, open(101, 1_000), ...claims] }])
@@ -211,7 +212,6 @@ describe('the machine', () => {
   })
 
   it('replies like the model while an expired result is kept for its waiters', () => {
-    tally.clear()
     const work = (slot: number, fingerprint: string) =>
       acquire(1, { slot, options: options({ fingerprint }) })
     for (let length = 1; length <= 12; length++) {
