@@ -182,7 +182,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: node
-          image: lockkeeper:0.3.0
+          image: lockkeeper:0.4.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -299,7 +299,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: sync
-          image: lockkeeper:0.3.0
+          image: lockkeeper:0.4.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:

@@ -2,7 +2,7 @@ apiVersion: v2
 name: lockkeeper
 description: A Raft-replicated lock and coordination cluster
 type: application
-version: 0.3.0
-appVersion: 0.3.0
+version: 0.4.0
+appVersion: 0.4.0
 # Pods count from 1, as nodes do (ordinals of a StatefulSet), and have their number as a label.
 kubeVersion: ">=1.28.0-0"
