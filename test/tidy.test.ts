@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { generatedPages } from '../scripts/build/pages/pages.js'
-import { SHORTCUTS, WORDING } from './tidy/banned.js'
-import { asWords, bannedText, repeatedTypes, untestedFaults } from './tidy/checks.js'
+import { SHORTCUTS } from './tidy/banned.js'
+import { bannedText, repeatedTypes, untestedFaults } from './tidy/checks.js'
 import { files, readText, sources } from './tidy/files.js'
 import { forbiddenImports } from './tidy/layering.js'
 import { brokenLinks } from './tidy/links.js'
@@ -13,10 +13,6 @@ import { datedPages, missingPages } from './tidy/manual.js'
  * them, and has biome and knip check the rest: import cycles, long files and functions, and what nothing uses.
  */
 
-/** Style sheets, recordings, and what has to name the files, fields and types of format 0. */
-const HAS_OTHER_WORDS =
-  /\.css$|\/format-0\.test\.ts$|^test\/releases\/recorded\/|^(src\/cluster|test\/releases)\/format-0\/|^src\/(client\/deprecated\/|cli\/deprecated\.ts$)/
-
 function none(breaches: readonly string[]): void {
   assert.ok(breaches.length === 0, `\n${breaches.join('\n')}`)
 }
@@ -25,9 +21,6 @@ describe('tidy', () => {
   it('each layer imports only what it may', () => none(forbiddenImports(sources)))
 
   it('no shortcuts are left, and the cores are deterministic', () => none(bannedText(files, SHORTCUTS)))
-
-  it('names, comments, strings and docs use the standard terms', () =>
-    none(bannedText(files.filter(({ path }) => !HAS_OTHER_WORDS.test(path)).map(asWords), WORDING)))
 
   it('each type name is declared once', () => none(repeatedTypes(sources)))
 

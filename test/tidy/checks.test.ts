@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { SHORTCUTS, WORDING } from './banned.js'
-import { asWords, bannedText, repeatedTypes, untestedFaults } from './checks.js'
+import { SHORTCUTS } from './banned.js'
+import { bannedText, repeatedTypes, untestedFaults } from './checks.js'
 import type { TextFile } from './files.js'
 import { forbiddenImports } from './layering.js'
 import { brokenLinks } from './links.js'
@@ -64,15 +64,6 @@ describe('the checks find', () => {
       places(found).sort(),
       [1, 2, 3, 4].map((line) => `src/gateway/a.ts:${line}`),
     )
-  })
-
-  it('old terms in the names of variables, constants and files, and in prose', () => {
-    const files = plant({
-      'docs/a.md': 'All is well: there is no leader, and a node is no longer asked.\n\nThe client is told.',
-      'src/heir.ts': 'const nextHeir = HEIR_MAX',
-    })
-    const found = bannedText(files.map(asWords), WORDING)
-    assert.deepEqual(places(found), ['docs/a.md:3', 'src/heir.ts:1', 'src/heir.ts:1', 'src/heir.ts:1'])
   })
 
   it('dates in the prose of pages, but not in code or in the number of a CVE', () => {

@@ -18,11 +18,6 @@ function breachesOf([pattern, instead, where]: Ban, { path, text }: TextFile): s
   })
 }
 
-/** Reads `fooBar` and `FOO_BAR` as two words each. The path follows the text: the names of files count, too. */
-export function asWords({ path, text }: TextFile): TextFile {
-  return { path, text: `${text}${path}`.replace(/(?<=[a-z\d])(?=[A-Z])|_/g, ' ') }
-}
-
 const TYPE = /^(?:export )?(?:abstract |const )?(?:interface|type|class|enum) (\w+)/gm
 
 /** Names of types that the product declares, and that are declared again, be it in a test. Examples stand alone. */
