@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
+import { execSync } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { needs } from '../needs.js'
 import { SHORTCUTS } from './banned.js'
 import { bannedText, repeatedTypes, untestedFaults } from './checks.js'
-import type { TextFile } from './files.js'
+import { pathsIn, type TextFile } from './files.js'
 import { forbiddenImports } from './layering.js'
 import { brokenLinks } from './links.js'
 import { datedPages, missingPages } from './manual.js'
@@ -17,6 +22,13 @@ function plant(files: Record<string, string>): TextFile[] {
 function places(breaches: readonly string[]): string[] {
   return breaches.map((breach) => breach.split(' ')[0]!)
 }
+
+it('the checks skip what git ignores', { skip: needs('git') }, (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'lockkeeper-tidy-'))
+  t.after(() => rmSync(cwd, { recursive: true }))
+  execSync('git init -q && mkdir -p a/.venv && touch a/.venv/b a/c && echo .venv/ >.gitignore', { cwd })
+  assert.deepEqual(pathsIn(cwd), ['.gitignore', 'a/c'])
+})
 
 describe('the checks find', () => {
   it('imports from below, from another layer, and of values where only types are allowed', () => {

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,19 +11,24 @@ export interface TextFile {
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
+/** These are also skipped where there is no git to ask. */
 const NOT_OURS = new Set(['node_modules', 'dist', 'data', '.git'])
 
 /** All files of the repository, generated ones included. */
-export const files: readonly TextFile[] = pathsIn('').map((path) => ({ path, text: readText(path) }))
+export const files: readonly TextFile[] = pathsIn(ROOT).map((path) => ({ path, text: readText(path) }))
 export const sources = files.filter(({ path }) => /\.tsx?$/.test(path))
 
-function pathsIn(folder: string): string[] {
-  const entries = readdirSync(join(ROOT, folder), { withFileTypes: true })
-  return entries.flatMap((entry) => {
-    const path = posix.join(folder, entry.name)
-    if (NOT_OURS.has(entry.name)) return []
-    return entry.isDirectory() ? pathsIn(path) : [path]
-  })
+/** Lists the files below `root`, without those that git ignores. */
+export function pathsIn(root: string): string[] {
+  const args = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory']
+  const ignored = new Set(spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout?.split(/\/?\0/))
+  const below = (folder: string): string[] =>
+    readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+      const path = posix.join(folder, entry.name)
+      if (NOT_OURS.has(entry.name) || ignored.has(path)) return []
+      return entry.isDirectory() ? below(path) : [path]
+    })
+  return below('')
 }
 
 export function readText(path: string): string {
