@@ -4,6 +4,7 @@ import { emptyFolder, NO_TOOLS, shell } from './tools.js'
 
 const BENCH = '../scripts/measure/bench/peers/drivers'
 const CHECKS = [
+  'cmp ../LICENSE python/LICENSE',
   `ruff check --config ruff.toml . ${BENCH}`,
   `ruff format --diff --config ruff.toml . ${BENCH}`,
   `mypy --config-file python/pyproject.toml python/src ${BENCH}/python.py`,

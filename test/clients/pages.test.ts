@@ -42,7 +42,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
       pip wheel --no-deps ../lockkeeper/clients/python
       (cd ../lockkeeper; git init; git add .; git -c user.name=test -c user.email= commit --no-gpg-sign -m test)`)
     for (const source of [
-      'lockkeeper-*.whl',
+      'lockkeeper_client-*.whl',
       '"git+file://$(dirname "$PWD")/lockkeeper#subdirectory=clients/python"',
     ])
       assert.match(
