@@ -11,3 +11,8 @@ export function needsNamespaces(): string | false {
   const { status } = spawnSync('unshare', ['--pid', '--fork', '--mount-proc', '--net', 'true'])
   return status !== 0 && 'needs root on Linux, with the permission to make namespaces'
 }
+
+/** In the same way, for a test that uses `what`, which only Linux has. */
+export function needsLinux(what: string): string | false {
+  return process.platform !== 'linux' && `needs Linux for ${what}`
+}

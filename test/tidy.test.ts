@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { generatedPages } from '../scripts/build/pages/pages.js'
 import { SHORTCUTS } from './tidy/banned.js'
-import { bannedText, repeatedTypes, untestedFaults } from './tidy/checks.js'
+import { bannedText, repeatedTypes, undeclaredSoak, untestedFaults } from './tidy/checks.js'
 import { files, readText, sources } from './tidy/files.js'
 import { forbiddenImports } from './tidy/layering.js'
 import { brokenLinks } from './tidy/links.js'
@@ -21,6 +21,8 @@ describe('tidy', () => {
   it('each layer imports only what it may', () => none(forbiddenImports(sources)))
 
   it('no shortcuts are left, and the cores are deterministic', () => none(bannedText(files, SHORTCUTS)))
+
+  it('each file that does more in soak declares it', () => none(undeclaredSoak(sources)))
 
   it('each type name is declared once', () => none(repeatedTypes(sources)))
 

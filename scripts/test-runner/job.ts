@@ -22,6 +22,8 @@ export interface Counts {
   readonly failed: number
   /** The title of each skipped test, with the reason. */
   readonly skipped: readonly string[]
+  /** The number of tests that only the tier `soak` runs. They are not among the skipped ones. */
+  readonly leftToSoak?: number
 }
 
 export interface JobResult extends Counts {
@@ -37,8 +39,10 @@ const JOB_MS_MAX = 900_000
 export function countTests(output: string): Counts {
   const total = (name: string): number => lastNumber(output, new RegExp(`^ℹ ${name} (\\d+)$`, 'gm'))
   // The total of skipped tests leaves out whole suites, so the lines with a reason are collected.
-  const skipped = output.match(/(?<=^ *﹣ ).* \([\d.]+ms\) # .*/gm) ?? []
-  return { passed: total('pass'), failed: total('fail') + total('cancelled'), skipped }
+  const notRun = output.match(/(?<=^ *﹣ ).* \([\d.]+ms\) # .*/gm) ?? []
+  const skipped = notRun.filter((line) => !line.endsWith('# left to soak'))
+  const leftToSoak = notRun.length - skipped.length
+  return { passed: total('pass'), failed: total('fail') + total('cancelled'), skipped, leftToSoak }
 }
 
 /** Reads the last line of `npm run simulate`. */
@@ -58,14 +62,19 @@ export async function runJob(job: Job, logFile: string): Promise<JobResult> {
   const problem = await problemOf(job, log)
   await log.close()
   const output = readFileSync(logFile, 'utf8') + (problem ?? '')
-  const { passed, failed, skipped } = job.count?.(output) ?? {
+  const {
+    passed,
+    failed,
+    skipped,
+    leftToSoak = 0,
+  } = job.count?.(output) ?? {
     passed: problem === undefined ? 1 : 0,
     failed: 0,
     skipped: [],
   }
-  const hasFailed = problem !== undefined || passed + skipped.length === 0
+  const hasFailed = problem !== undefined || passed + skipped.length + leftToSoak === 0
   const seconds = (performance.now() - beganMs) / 1_000
-  return { job, seconds, output, passed, failed: Math.max(failed, hasFailed ? 1 : 0), skipped }
+  return { job, seconds, output, passed, failed: Math.max(failed, hasFailed ? 1 : 0), skipped, leftToSoak }
 }
 
 async function problemOf({ command, env }: Job, log: FileHandle): Promise<string | undefined> {

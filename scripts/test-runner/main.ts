@@ -5,8 +5,8 @@ import { delimiter, dirname, join } from 'node:path'
 import { type JobResult, runJob } from './job.js'
 import { jobsOf } from './plan.js'
 import { runAll } from './pool.js'
-import { conclusion, partLine, summary } from './report.js'
-import type { Tier } from './tiers.js'
+import { conclusion, partLine, summary, tierLine } from './report.js'
+import { type Tier, testFiles } from './tiers.js'
 
 const LOGS = 'dist/test-logs'
 
@@ -29,6 +29,8 @@ if (!path.includes(dirname(process.execPath)))
 mkdirSync(LOGS, { recursive: true })
 
 for (const tier of tiers) await runTier(tier)
+if (!tiers.includes('soak'))
+  console.log(`Only soak runs the ${testFiles('test/soak').length} files in test/soak.`)
 const { line, hasPassed } = conclusion(results, Boolean(process.env.CI))
 console.log([...summary(results, tiers.join() !== 'default'), '', line].join('\n'))
 process.exitCode = hasPassed ? 0 : 1
@@ -44,6 +46,6 @@ async function runTier(tier: Tier): Promise<void> {
     if (ofPart.length === jobs.filter(({ part }) => part === job.part).length)
       console.log(partLine(job.part, ofPart))
   })
-  console.log(`  in ${Math.round((performance.now() - beganMs) / 1_000)} s`)
+  console.log(tierLine(finished, (performance.now() - beganMs) / 1_000))
   results.push(...finished)
 }

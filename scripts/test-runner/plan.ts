@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { countSeeds, countTests, type Job } from './job.js'
@@ -17,7 +18,7 @@ import {
 const NEWEST_NODE = resolve('node_modules/.cache/newest-node/bin')
 /** `--test` would start a second process for each file, and `--enable-source-maps` would parse the map of each module. */
 const NODE = ['node', '--test-reporter=spec'] as const
-/** A change to Raft or the machine needs thousands: npm run simulate. */
+/** A change to Raft or the machine needs thousands: npm run simulate. Only `soak` draws new ones. */
 const SEEDS = { default: 2, cluster: 24, soak: 200 } as const
 
 /** The jobs of a tier, in the order in which they start. */
@@ -39,7 +40,7 @@ export function jobsOf(tier: Tier): Job[] {
       return [
         ...[...tests, ...atFullLength(files)].map((job) => ({ ...job, env: { SOAK: '1' } })),
         ...withNewestNode(files),
-        seeds(1 + SEEDS.default + SEEDS.cluster, SEEDS.soak),
+        seeds(randomInt(1, 2 ** 30), SEEDS.soak),
       ]
   }
 }

@@ -11,6 +11,11 @@ export function partLine(part: string, results: readonly JobResult[]): string {
   return `  ${part.padEnd(12)}${figures.join('')}${skipped > 0 ? `   ${skipped} skipped` : ''}`
 }
 
+export function tierLine(results: readonly JobResult[], seconds: number): string {
+  const left = results.reduce((sum, { leftToSoak = 0 }) => sum + leftToSoak, 0)
+  return `  in ${Math.round(seconds)} s; tests left to soak: ${left}`
+}
+
 /** Comes last, because a log of CI may keep only its end. */
 export function summary(results: readonly JobResult[], showsSlowest: boolean): string[] {
   const slowest = [...results].sort((a, b) => b.seconds - a.seconds).slice(0, showsSlowest ? SLOWEST : 0)

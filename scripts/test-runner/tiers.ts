@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
+import { type Declaration, declarationsIn } from './declarations.js'
 
 const TIERS = ['default', 'cluster', 'faults', 'integrations', 'clients', 'soak'] as const
 export type Tier = (typeof TIERS)[number]
@@ -71,11 +72,9 @@ const LONG = `
   deployment/systemd etcd/clients redis/libraries guards/postgres browser/`
 
 /** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
-const TOGETHER = 'raft/ machine/ replica/ storage/ recovery/ membership/ service/ service/audit-log/ client/'
-
-/** A file that measures or changes its process gets its own. */
-const NEEDS_OWN_PROCESS =
-  /heap-bytes|node:v8|memoryUsage|process\.(env|on|chdir|getActive)|globalThis|mock\.timers/
+const TOGETHER = `
+  raft/ machine/ collections/ replica/ storage/ recovery/ membership/ transport/ platform/ service/ service/audit-log/ gateway/
+  client/ cli/ releases/`
 
 /** These depend on HTTP/2 and TLS of Node.js, its heap or its signals, and run again with the newest one. */
 const NEWEST_NODE = `
@@ -117,19 +116,17 @@ export function startsFirst(file: string): boolean {
 
 /** Returns the folder whose process the file shares, if there is one. */
 export function sharedFolderOf(file: string): string | undefined {
-  if (runsAlone(file) || NEEDS_OWN_PROCESS.test(sourceOf(`${file}.test`))) return undefined
+  if (runsAlone(file) || declares(file, 'own-process')) return undefined
   return file.slice(0, longestMatch(TOGETHER, file)) || undefined
 }
 
-/** True if the file imports test/soak.ts or test/fast-check.ts, itself or through a shared suite. */
 export function doesMoreInSoak(file: string): boolean {
-  const source = sourceOf(`${file}.test`)
-  const suites = source.match(/suites\/[\w-]+-suite(?=\.js')/g) ?? []
-  return [source, ...suites.map(sourceOf)].some((text) => /\/(soak|fast-check)\.js'/.test(text))
+  return declares(file, 'soak')
 }
 
-function sourceOf(module: string): string {
-  return readFileSync(`test/${module}.ts`, 'utf8')
+function declares(file: string, declaration: Declaration): boolean {
+  const path = `test/${file}.test.ts`
+  return declarationsIn(path, readFileSync(path, 'utf8')).includes(declaration)
 }
 
 export function runsWithNewestNode(file: string): boolean {

@@ -1,3 +1,5 @@
+// runner: own-process
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { processClock } from '../../src/client/system.js'

@@ -1,3 +1,5 @@
+// runner: own-process, soak
+
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { hashOfKey } from '../../src/collections/linear-hash-map.js'

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Program } from '../cluster/harness/program.js'
-import { soakTest } from '../soak.js'
 import { run } from './installing.js'
 import { LocalRegistry } from './local-registry.js'
 
@@ -102,19 +101,19 @@ describe('from a fresh clone', () => {
     await assertWorks(join(application, 'node_modules/.bin/lockkeeper'), application)
   })
 
-  soakTest('the file of "npm pack" installs globally', async () => {
+  it('the file of "npm pack" installs globally', async () => {
     const prefix = folder('global')
     await runIn(root, 'npm', 'install', '--global', '--prefix', prefix, tarball)
     await assertWorks(join(prefix, 'bin/lockkeeper'))
   })
 
-  soakTest('the repository installs as a dependency', async () => {
+  it('the repository installs as a dependency', async () => {
     const application = folder('git')
     await runIn(application, 'npm', 'install', `git+file://${origin}`)
     await assertWorks(join(application, 'node_modules/.bin/lockkeeper'), application)
   })
 
-  soakTest('"npm run pack:client" makes the package lockkeeper-client', async () => {
+  it('"npm run pack:client" makes the package lockkeeper-client', async () => {
     const file = (await runIn(clone, 'npm', 'run', '--silent', 'pack:client')).trim()
     assert.match(file, /^lockkeeper-client-[\d.]+\.tgz$/)
     assert.match(await runIn(clone, 'tar', '-tzf', file), /^package\/esm\/index\.js$/m)

@@ -1,3 +1,5 @@
+// runner: soak
+
 /** Sends the same random requests to Lockkeeper and to etcd. What Lockkeeper refuses is not sent to etcd, so it must have no effect. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,3 +1,5 @@
+// runner: own-process, soak
+
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Claim, LinkedClaims, type Queue, type QueuePlace } from '../../src/machine/names/queues.js'

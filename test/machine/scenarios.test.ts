@@ -1,3 +1,5 @@
+// runner: own-process
+
 /** With REWRITE=1 the scenarios are recorded again: read the diff before you commit it. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'

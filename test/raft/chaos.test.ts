@@ -1,3 +1,5 @@
+// runner: own-process
+
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isJoint, membersOf, type NodeId } from '../../raft/index.js'

@@ -1,3 +1,5 @@
+// runner: own-process
+
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,3 +1,5 @@
+// runner: own-process, soak
+
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import * as msgpackr from 'msgpackr/pack'

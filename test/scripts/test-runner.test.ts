@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { declarationsIn } from '../../scripts/test-runner/declarations.js'
 import { countTests, type Job, runJob } from '../../scripts/test-runner/job.js'
 import { jobsOf } from '../../scripts/test-runner/plan.js'
 import { runAll } from '../../scripts/test-runner/pool.js'
-import { conclusion } from '../../scripts/test-runner/report.js'
+import { conclusion, tierLine } from '../../scripts/test-runner/report.js'
 import { partsOf, testFiles } from '../../scripts/test-runner/tiers.js'
 
 const directory = mkdtempSync(join(tmpdir(), 'lockkeeper-runner-'))
@@ -17,7 +18,13 @@ function runFile(source: string, ...before: string[]) {
   const file = join(directory, 'a.test.mjs')
   writeFileSync(file, `import { describe, it } from 'node:test'\n${source}`)
   const command = [process.execPath, '--test-reporter=spec', ...before, file] as const
-  const job = { name: 'a', part: 'a', command, env: { NODE_TEST_CONTEXT: undefined }, count: countTests }
+  const job = {
+    name: 'a',
+    part: 'a',
+    command,
+    env: { NODE_TEST_CONTEXT: undefined, SOAK: undefined },
+    count: countTests,
+  }
   return runJob(job, join(directory, 'log'))
 }
 
@@ -29,6 +36,20 @@ describe('the test runner', () => {
       describe('c', { skip: 'needs c' }, () => it('d', () => {}))`)
     assert.deepEqual(conclusion([result], false), { line: '1 passed, 0 failed, 2 skipped', hasPassed: true })
     assert.deepEqual(conclusion([result], true), { line: '1 passed, 2 failed', hasPassed: false })
+  })
+
+  it('counts the tests that are left to soak, and does not fail because of them', async () => {
+    const result = await runFile(`
+      import { soakTest } from '${new URL('../soak.js', import.meta.url)}'
+      soakTest('a', () => { throw new Error('no') })`)
+    assert.equal(tierLine([result], 2), '  in 2 s; tests left to soak: 1')
+    assert.equal(conclusion([result], true).hasPassed, true)
+  })
+
+  it('reads the declarations in the first line of a file, and refuses unknown ones', () => {
+    assert.deepEqual(declarationsIn('a', '// runner: own-process, soak\n'), ['own-process', 'soak'])
+    assert.deepEqual(declarationsIn('a', 'process.env.A = 1'), [])
+    assert.throws(() => declarationsIn('a', '// runner: saok'), /a declares "saok"/)
   })
 
   it('fails if a test fails, a file does not load, or a program is missing', async () => {
@@ -67,7 +88,7 @@ describe('the test runner', () => {
     assert.deepEqual(planned.sort(), files.map((file) => `dist/test/${file}.test.js`).sort())
   })
 
-  it('runs a file again in the tier soak if it or its suite does more there', () => {
+  it('runs a file again in the tier soak if it declares that', () => {
     const names = jobsOf('soak').flatMap(({ name, env }) => (env?.SOAK ? name : []))
     for (const file of ['cluster/members/members', 'storage/node-disk'])
       assert.ok(names.includes(`test/${file}.test.ts (full length)`), file)

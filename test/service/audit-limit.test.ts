@@ -1,3 +1,5 @@
+// runner: own-process
+
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { DEFAULT_USER_QUOTA } from '../../src/machine/commands/generated.js'

@@ -1,3 +1,5 @@
+// runner: own-process
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { json } from 'node:stream/consumers'

@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { connectOnlyTo } from '../../../scripts/cluster/client-proxies.js'

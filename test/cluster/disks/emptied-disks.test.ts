@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { cp, rename, rm } from 'node:fs/promises'

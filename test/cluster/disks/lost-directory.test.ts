@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { cp, readdir, rename, rm } from 'node:fs/promises'

@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { cp, readdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'

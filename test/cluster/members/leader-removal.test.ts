@@ -3,25 +3,20 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { credentials } from '@grpc/grpc-js'
 import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
-import { soakTest } from '../../soak.js'
 import { ChangingCluster } from '../harness/changing-cluster.js'
 
-soakTest(
-  'a leader that removes itself replies first, three times in a row',
-  { timeout: 300_000 },
-  async () => {
-    await using cluster = await ChangingCluster.start()
-    for (let id = 4; id < 7; id++) {
-      const { client } = await cluster.join(id)
-      cluster.addresses += `,${client}`
-      const { leaderId: leader } = await cluster.members()
-      const output = await cluster.operate('members', 'remove', String(leader))
-      assert.match(output, new RegExp(`Removed node ${leader}\\.`))
-      await cluster.operate('members', 'remove', String(leader))
-      await cluster.node(leader).kill()
-    }
-  },
-)
+test('a leader that removes itself replies first, three times in a row', { timeout: 300_000 }, async () => {
+  await using cluster = await ChangingCluster.start()
+  for (let id = 4; id < 7; id++) {
+    const { client } = await cluster.join(id)
+    cluster.addresses += `,${client}`
+    const { leaderId: leader } = await cluster.members()
+    const output = await cluster.operate('members', 'remove', String(leader))
+    assert.match(output, new RegExp(`Removed node ${leader}\\.`))
+    await cluster.operate('members', 'remove', String(leader))
+    await cluster.node(leader).kill()
+  }
+})
 
 // Without the command line, which would hide a refusal by asking another node.
 test('a leader replies to the call that removes it before it sends its clients away', async (t) => {

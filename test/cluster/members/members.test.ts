@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
@@ -12,7 +14,7 @@ const TTL_MS = 30_000
 /** More than a learner may be behind. */
 const ENTRIES = 150
 
-soakTest('a node joins as a learner, catches up, and gets a vote', TIMEOUT, async () => {
+test('a node joins as a learner, catches up, and gets a vote', TIMEOUT, async () => {
   await using cluster = await ChangingCluster.start()
   await using keeper = await connect(cluster.addresses, { ttlMs: TTL_MS })
   const lock = await keeper.lock('held')
@@ -56,7 +58,7 @@ test(
   },
 )
 
-soakTest(
+test(
   'a client that knows the first three nodes continues when all of them are replaced, one after the other, under load',
   TIMEOUT,
   async (t) => {
@@ -101,7 +103,7 @@ soakTest(
   },
 )
 
-soakTest('an invalid change is refused, and the error says what to do', TIMEOUT, async (t) => {
+test('an invalid change is refused, and the error says what to do', TIMEOUT, async (t) => {
   await using cluster = await ChangingCluster.start()
   await using keeper = await connect(cluster.addresses)
   for (let k = 0; k < ENTRIES; k++) await (await keeper.lock('log')).release()

@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import type { EntryCommands } from '../../../src/machine/commands/command.js'

@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'

@@ -1,0 +1,18 @@
+/**
+ * A test file says in its first line how it is run, as in `// runner: own-process, soak`.
+ *
+ * - `own-process`: it measures or changes its process, so it shares that with no other file.
+ * - `soak`: the tier `soak` runs it again, with the variable SOAK set.
+ */
+const DECLARATIONS = ['own-process', 'soak'] as const
+export type Declaration = (typeof DECLARATIONS)[number]
+
+/** Throws if the file declares something unknown. */
+export function declarationsIn(path: string, source: string): Declaration[] {
+  const words = /^\/\/ runner: (.*)/.exec(source)?.[1]?.split(', ') ?? []
+  return words.map((word) => {
+    const known = DECLARATIONS.find((declaration) => declaration === word)
+    if (known === undefined) throw new Error(`${path} declares "${word}"; write ${DECLARATIONS.join(' or ')}`)
+    return known
+  })
+}
