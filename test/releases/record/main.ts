@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { brotliCompressSync } from 'node:zlib'
 import { version } from '../../../src/platform/version.js'
 import { asRecorded, RECORDED, ROOT } from '../recordings.js'
+import { clientSurface } from '../surface/other-languages.js'
 import { surfaceOfBuild } from '../surface/surface.js'
 import { recordConversation } from './conversation.js'
 import { recordFiles } from './files.js'
@@ -18,6 +19,8 @@ const FILES: Readonly<Record<string, () => Promise<Buffer | string>>> = {
   'logs.json.br': async () => compressed(recordLogs()),
   'contract.binpb': async () => readFileSync(join(ROOT, 'src/protocol/lockkeeper.binpb')),
   'surface.txt': async () => `${[...(await surfaceOfBuild()).lines].join('\n')}\n`,
+  'python.txt': async () => `${(await clientSurface('python')).join('\n')}\n`,
+  'go.txt': async () => `${(await clientSurface('go')).join('\n')}\n`,
   'conversation.json.br': async () => compressed(await recordConversation()),
   'files.json.br': async () => compressed(await recordFiles()),
 }
