@@ -79,6 +79,15 @@ describe('config check', () => {
     return run(`config check a.yaml${more}`)
   }
 
+  it('prints a configuration that means the same, also if its values need escapes', async () => {
+    const prefixes = String.raw`metrics: { prefixes: ['a\*', 'b\,c', '\ d', 'e/\ f', '$G'] }`
+    for (const flag of ['', ' --json']) {
+      const first = await check(`${CONFIG}\n${prefixes}\naudit: { directory: /$$UNSET }`, flag)
+      assert.match(first.stdout, /\/\$\$UNSET/)
+      assert.deepEqual(await check(first.stdout, flag), first)
+    }
+  })
+
   it('prints the effective configuration, however the file is written', async () => {
     const { nodes, timing } = JSON.parse((await check(CONFIG, ' --json')).stdout)
     assert.deepEqual([nodes[0].data, timing.tickMs], [join(root, 'data'), 10])

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { posix, relative, sep } from 'node:path'
-import { build, type Plugin } from 'esbuild'
+import { build, type Metafile, type Plugin } from 'esbuild'
 import { own } from './manifest.js'
 
 /** With `node --conditions lockkeeper-modules`, the programs run from their compiled modules instead of the bundles. */
@@ -32,7 +32,16 @@ export async function bundlePrograms(target: string): Promise<string[]> {
     banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
     plugins: [originalLocations(target)],
   })
+  assertNamedExportsSurvive(metafile)
   return Object.keys(metafile.inputs)
+}
+
+/** In a bundle, `import()` of a CommonJS library gives only `default`. Node.js also finds its named exports, so tests would pass. */
+function assertNamedExportsSurvive({ inputs }: Metafile): void {
+  for (const [file, { imports }] of Object.entries(inputs))
+    for (const { kind, path } of imports)
+      if (file.startsWith('dist/') && kind === 'dynamic-import' && inputs[path]?.format === 'cjs')
+        throw new Error(`${file} loads ${path} with import(); load a module of ours that imports it instead`)
 }
 
 /** Our modules find other files relative to themselves, so `import.meta.url` stays that of the compiled module. */

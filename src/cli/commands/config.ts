@@ -49,12 +49,10 @@ export function addConfig(program: Command): void {
 async function check(file: string, { node, json = false }: CheckFlags): Promise<void> {
   const { loadCluster, nodeOf, withPaths } = await import('../../platform/config/config.js')
   const { sizeProblem } = await import('../../platform/config/config-schema.js')
-  const { stringify } = await import('yaml')
+  const { configText } = await import('../../platform/config/config-text.js')
   const written = loadCluster(file)
   nodeOf(file, written.nodes, node ?? written.nodes[0]?.id ?? 1)
-  const { yaml: _, ...effective } = withPaths(file, written, node)
-  const options = { lineWidth: 0, aliasDuplicateObjects: false }
-  print(json ? JSON.stringify(effective) : stringify(effective, options).trimEnd())
+  print(configText(withPaths(file, written, node), json ? 'json' : 'yaml', node))
   const problem = sizeProblem(written.nodes.length)
   if (problem !== undefined)
     printError(`warning: ${file} can't create a cluster, only join one: nodes ${problem}`)

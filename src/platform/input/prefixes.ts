@@ -14,3 +14,8 @@ export function parsePrefix(typed: string, refusal: (mistake: PrefixMistake) => 
   if (unescaped !== unescaped.trim()) throw refusal('space')
   return typed.replace(ESCAPED, '$1')
 }
+
+/** Returns what has to be typed to get this prefix. */
+export function escapePrefix(prefix: string): string {
+  return prefix.replace(/[,*]|(?<=\\|\/\s*)[;| ]|^ | $/g, '\\$&')
+}

@@ -22,3 +22,8 @@ export function expandVariables(text: string): string {
     )
   })
 }
+
+/** Returns what `expandVariables` turns into this text. */
+export function escapeVariables(text: string): string {
+  return text.replace(VARIABLE, (reference) => `$${reference}`)
+}
