@@ -28,6 +28,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     api: 'service/ gateway/ server/ protocol/',
     client: 'client/ testing/',
     cli: 'cli/',
+    commands: 'commands/',
     releases: 'releases/',
     lint: 'tidy tidy/ scripts/',
   },
@@ -68,7 +69,7 @@ const ALONE = /-timing$|^processes\/|\/(attacks|small-heap)$/
 
 /** These start first, so that the other cores don't wait for one of them at the end. */
 const LONG = `
-  simulation/ cluster/random-runs/twin cluster/releases/upgrade cluster/procedures/ deployment/installs deployment/image
+  commands/ simulation/ cluster/random-runs/twin cluster/releases/upgrade cluster/procedures/ deployment/installs deployment/image
   deployment/systemd etcd/clients redis/libraries guards/postgres browser/`
 
 /** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
