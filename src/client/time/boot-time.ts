@@ -51,8 +51,8 @@ function updateLead(): number {
 }
 
 /** Never too great. It is too small if the thread was interrupted between the two clocks, so it then reads them again. */
-function measureLead(): bigint {
-  if (process.platform !== 'linux') return 0n
+export function measureLead(platform: NodeJS.Platform = process.platform): bigint {
+  if (platform !== 'linux') return 0n
   for (let readings = 1; ; readings++) {
     const beforeMs = monotonicMs()
     const uptimeMs = uptime() * 1e3

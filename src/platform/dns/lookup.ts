@@ -24,6 +24,11 @@ const SRV_TARGETS_MAX = 32
  */
 export class Lookup {
   readonly #resolver = new Resolver(QUERY)
+  readonly #platform: NodeJS.Platform
+
+  constructor(platform: NodeJS.Platform = process.platform) {
+    this.#platform = platform
+  }
 
   /** Resolves with at least one. Rejects with an error of `node:dns`. */
   async find(address: string): Promise<IpEndpoint[]> {
@@ -44,7 +49,7 @@ export class Lookup {
   }
 
   async #ofHost(name: string, port: number): Promise<IpEndpoint[]> {
-    const ips = process.platform === 'linux' ? await this.#withoutThreadPool(name) : []
+    const ips = this.#platform === 'linux' ? await this.#withoutThreadPool(name) : []
     if (ips.length > 0) return ips.map((host) => ({ host, port }))
     const found = await lookup(name, { all: true })
     return found.map(({ address: host }) => ({ host, port }))
