@@ -13,38 +13,41 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  tier:
-    name: ${{ matrix.tier }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
+  # The two commands of the README. On these runners, the user is not root.
+  default:
     strategy:
       fail-fast: false
       matrix:
-        tier: [default, cluster, faults, integrations, clients]
-    # The tiers install Debian's packages as root, mount file systems, create namespaces, and leave orphaned processes to init.
-    container:
-      image: node:20-bookworm
-      options: --init --privileged --volume /dev:/dev
+        os: [ubuntu-24.04]
+        node: [20, 22, 24, 26]
+        include:
+          - { os: macos-15, node: 26 }
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
         with:
-          # The tests of upgrades build earlier releases from the history.
-          fetch-depth: 0
           persist-credentials: false
-      - name: Let git read the checkout as root
-        run: git config --system --add safe.directory '*'
-      - if: matrix.tier == 'integrations' || matrix.tier == 'clients'
-        uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-node@v5
         with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
-      # GitHub sets the variable CI, so a skipped test is a failure.
-      - if: matrix.tier == 'default'
-        run: scripts/test
-      - if: matrix.tier != 'default'
-        run: scripts/test ${{ matrix.tier }} --install
+          node-version: ${{ matrix.node }}
+      - run: test "$(id -u)" != 0
+      - run: scripts/quickstart
+      - run: scripts/test
+        env:
+          # With CI set, a skipped test is a failure, and other systems skip the tests that need Linux.
+          CI: ${{ runner.os == 'Linux' && 'true' || '' }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs-${{ matrix.tier }}
+          name: logs-${{ matrix.os }}-${{ matrix.node }}
           path: dist/test-logs
+
+  tier:
+    strategy:
+      fail-fast: false
+      matrix:
+        tier: [cluster, faults, integrations, clients]
+    uses: ./.github/workflows/tier.yml
+    with:
+      tier: ${{ matrix.tier }}

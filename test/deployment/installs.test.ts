@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Program } from '../cluster/harness/program.js'
+import { commandsSuite } from '../commands/commands-suite.js'
+import { TABLE } from '../commands/table.js'
+import { needs } from '../needs.js'
 import { run } from './installing.js'
 import { LocalRegistry } from './local-registry.js'
 
@@ -12,6 +15,11 @@ const PROGRAM = `
   const keeper = await connect(process.argv[1])
   console.log(await keeper.withLock('a', (lock) => lock.token))
   await keeper.close()`
+
+const STORY = /refuses\s+it.*The killed node rejoins.*All processes are stopped/s
+/** scripts/tools installs it. Without it, the Node.js of this machine is next on the PATH. */
+const IMAGE_NODE = resolve('node_modules/.cache/newest-node/bin')
+const WITH_IMAGE_NODE = { PATH: `${IMAGE_NODE}:${process.env.PATH}` }
 
 describe('from a fresh clone', () => {
   const root = mkdtempSync(join(tmpdir(), 'lockkeeper-installs-'))
@@ -80,7 +88,7 @@ describe('from a fresh clone', () => {
 
   it('the quickstart plays its story, with at most 160 MB', async (t) => {
     const story = await runIn(clone, 'scripts/quickstart')
-    assert.match(story, /refuses\s+it.*The killed node rejoins.*All processes are stopped/s)
+    assert.match(story, STORY)
     // If the install script of esbuild has run in this checkout, the registry serves a second copy of its binary.
     const sizes = await runIn(
       clone,
@@ -95,10 +103,47 @@ describe('from a fresh clone', () => {
     assert.ok(mb <= 160, sizes)
   })
 
-  it('the file of "npm pack" installs as a dependency', async () => {
+  it('the quickstart plays its story with TLS on the Node.js of the image', {
+    skip: needs(`${IMAGE_NODE}/node`),
+  }, async () => {
+    const options = { cwd: clone, env: { ...env, ...WITH_IMAGE_NODE } }
+    const [, major] = /^ARG BASE=node:(\d+)/m.exec(readFileSync('Dockerfile', 'utf8'))!
+    assert.match(await run(['node', '--version'], options), new RegExp(`^v${major}\\.`))
+    assert.match(await run(['scripts/quickstart', '--secure'], options), STORY)
+  })
+
+  describe('the file of "npm pack", installed in an empty folder', () => {
     const application = folder('local')
-    await runIn(application, 'npm', 'install', '--prefix', '.', tarball)
-    await assertWorks(join(application, 'node_modules/.bin/lockkeeper'), application)
+    const command = join(application, 'node_modules/.bin/lockkeeper')
+    before(() => runIn(application, 'npm', 'install', '--prefix', '.', tarball))
+
+    it('has a server and a client', () => assertWorks(command, application))
+
+    commandsSuite(command, TABLE, WITH_IMAGE_NODE)
+
+    it('has every entry point, for import and for require', async () => {
+      const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+      await runIn(application, 'npm', 'install', ...Object.keys(peerDependencies))
+      for (const name of Object.keys(exports).map((path) => join('lockkeeper', path))) {
+        const names = (loaded: string): string => `console.log(Object.keys(${loaded}).sort().join())`
+        const imported = await runIn(
+          application,
+          'node',
+          '--input-type=module',
+          '-e',
+          names(`await import('${name}')`),
+        )
+        const required = await runIn(
+          application,
+          'node',
+          '--no-experimental-require-module',
+          '-e',
+          names(`require('${name}')`),
+        )
+        assert.match(imported, /^\w/, name)
+        assert.equal(required, imported, name)
+      }
+    })
   })
 
   it('the file of "npm pack" installs globally', async () => {
