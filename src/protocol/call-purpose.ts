@@ -1,39 +1,63 @@
 import { ABSENT, type ReadKeysRequest, type SwapRequest } from './key-calls.js'
+import type { LinkedMethod } from './link.js'
+import { type CallPurpose, OPERATIONS } from './operations.js'
 
-/**
- * A call *keeps* if it renews, extends, releases or cancels, or is a read that a holder needs for that. Every other call
- * *takes*. A lock expires without renewals, and a release makes room, so limits on calls spare those that keep.
- */
-export type CallPurpose = 'keeps' | 'takes'
+/** A function says whether a request keeps. */
+type PurposeRow = { readonly purpose: CallPurpose | ((request: never) => boolean) }
 
-const KEEPING_CALLS: ReadonlySet<string> = new Set([
-  'keepAlive',
-  'keepAliveSessions',
-  'renewLease',
-  'revokeLease',
-  'closeSession',
-  'release',
-  'cancel',
+const KEEPS: PurposeRow = { purpose: 'keeps' }
+const TAKES: PurposeRow = { purpose: 'takes' }
+
+const CALLS: Readonly<Record<LinkedMethod, PurposeRow>> = {
+  ...OPERATIONS,
+  keepAliveSessions: KEEPS,
+  renewLease: KEEPS,
+  revokeLease: KEEPS,
   // A full node must not be taken for a dead one.
-  'readiness',
-  'metrics',
-])
-
-/**
- * @param name the name of a call, or of an operation of `Attach`
- * @param request the decoded request. Only `swap` and `readKeys` need it, and the gateway makes those itself.
- */
-export function purposeOf(name: string, request?: object): CallPurpose {
-  return KEEPING_CALLS.has(name) || (request !== undefined && keepsKeys(name, request)) ? 'keeps' : 'takes'
+  readiness: KEEPS,
+  metrics: KEEPS,
+  swap: { purpose: writesOnlyExistingKeys },
+  readKeys: { purpose: isReadOfHolder },
+  attach: TAKES,
+  openSession: TAKES,
+  getName: TAKES,
+  listClaims: TAKES,
+  listNames: TAKES,
+  listSessions: TAKES,
+  watch: TAKES,
+  backup: TAKES,
+  getStatus: TAKES,
+  listMembers: TAKES,
+  addMember: TAKES,
+  updateMember: TAKES,
+  promoteMember: TAKES,
+  removeMember: TAKES,
+  transferLeadership: TAKES,
+  getAccessPolicy: TAKES,
+  setAccessPolicy: TAKES,
+  endSession: TAKES,
+  setResultQuota: TAKES,
+  getDiagnostics: TAKES,
+  setLogLevel: TAKES,
+  checkAccess: TAKES,
+  watchKeys: TAKES,
+  getLease: TAKES,
+  grantLease: TAKES,
 }
 
-function keepsKeys(name: string, request: object): boolean {
-  if (name === 'swap') {
-    const written = (request as SwapRequest).keys.filter(({ write }) => write !== undefined)
-    return written.length > 0 && written.every(({ seen }) => seen !== ABSENT)
-  }
-  if (name !== 'readKeys') return false
-  const { keys, queues, isConfirmed, isOfHolder = false } = request as ReadKeysRequest
+/** @param request the decoded request. Only `swap` and `readKeys` need it, and the gateway makes those itself. */
+export function purposeOf(method: LinkedMethod, request?: object): CallPurpose {
+  const { purpose } = CALLS[method]
+  if (typeof purpose === 'string') return purpose
+  return request !== undefined && purpose(request as never) ? 'keeps' : 'takes'
+}
+
+function writesOnlyExistingKeys({ keys }: SwapRequest): boolean {
+  const written = keys.filter(({ write }) => write !== undefined)
+  return written.length > 0 && written.every(({ seen }) => seen !== ABSENT)
+}
+
+function isReadOfHolder({ keys, queues, isConfirmed, isOfHolder = false }: ReadKeysRequest): boolean {
   // A read of nothing checks the credential of a new connection, which may have come to release a key.
   return !isConfirmed || isOfHolder || keys.length + queues.length === 0
 }

@@ -13,8 +13,8 @@
  * | control | JSON: see `platform/gateway-control.ts`  | the same                                                |
  */
 import { Packr } from 'msgpackr/pack'
-import type { CallPurpose } from './call-purpose.js'
 import type { METHODS } from './methods.js'
+import type { CallPurpose } from './operations.js'
 import type { CodeName } from './refusal.js'
 
 /** The largest response is a few MiB. */

@@ -7,6 +7,7 @@ import {
   writeCommand,
 } from '../machine/commands/generated.js'
 import { DataError } from '../platform/data-error.js'
+import { traitsOf } from './command-traits/command-traits.js'
 import { isMigrated } from './migrated-entry.js'
 import { pack, unpackFromPeer } from './msgpack.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from './ports/proposal-batch.js'
@@ -165,17 +166,8 @@ export function commandsOf(
 
 /** Only the leader changes cluster settings. A node registers its own disk and no other, in a batch that `registrationsIn` finds. */
 function mayCarry(batch: ProposalBatch, command: Command): boolean {
-  switch (command.op) {
-    case 'setMemberAddresses':
-    case 'forgetMember':
-    case 'raiseFeatureLevel':
-    case 'foundCluster':
-      return isOfLeader(batch)
-    case 'registerDisk':
-      return command.node === batch.origin && isRegistration(batch)
-    default:
-      return true
-  }
+  if (command.op === 'registerDisk') return command.node === batch.origin && isRegistration(batch)
+  return isOfLeader(batch) || traitsOf(command).proposer === 'any node'
 }
 
 /**

@@ -5,8 +5,13 @@ import { ClientConnection } from '../../src/gateway/admission/client-connection.
 import { CoreLink } from '../../src/gateway/admission/core-link.js'
 import { CallRelay } from '../../src/gateway/admission/relay.js'
 import { purposeOf } from '../../src/protocol/call-purpose.js'
-import { AttachRequest, AttachResponse } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import {
+  AttachRequest,
+  AttachResponse,
+  NumberedRequest,
+} from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { CEILING_BYTES, gatewayLimitsOf, NODE_LIMITS } from '../../src/protocol/node-limits.js'
+import { OPERATIONS } from '../../src/protocol/operations.js'
 import { codeOf } from '../../src/protocol/refusal.js'
 import { CallTable } from '../../src/service/calls/call-table.js'
 import { CallDispatcher } from '../../src/service/link/call-dispatcher.js'
@@ -207,6 +212,13 @@ describe('a frame of Attach', () => {
     for (const at of frame.keys())
       for (const damaged of [frame.subarray(0, at), frame.with(at, 0xff), frame.with(at, 0x7b)])
         assert.deepEqual(split(damaged).bytes, Buffer.from(damaged))
+  })
+
+  it('has each operation in the field that its row says', () => {
+    for (const name of OPERATION_NAMES) {
+      const [tag] = NumberedRequest.encode({ slot: 0, seq: 0, operation: operation(name, {}) }).finish()
+      assert.equal(tag >> 3, OPERATIONS[name].field, name)
+    }
   })
 
   it('has exactly those operations refused that take', () => {

@@ -1,5 +1,6 @@
 import type { Clock } from '../../platform/clock.js'
 import { type AttachRequest, NumberedRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { operationTraitsOf } from '../../protocol/operations.js'
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import { RefusedError } from '../errors.js'
 
@@ -48,8 +49,7 @@ export class Outbox {
 
 /** @throws RefusedError `LIMIT` if nodes would not decode this request: they would end the stream, and the session with it. */
 export function assertFits(operation: NumberedRequest['operation']): void {
-  const names =
-    operation?.$case === 'acquire' || operation?.$case === 'acquireAny' ? operation.value.names.length : 0
+  const names = operation ? operationTraitsOf(operation).nameCount(operation.value) : 0
   if (names > NAMES_MAX) throw tooLarge(`${names} names`)
   if (bytesMax(operation) <= REQUEST_LIMITS.bytesMax) return
   const bytes = REST_BYTES + NumberedRequest.encode({ slot: 0, seq: 0, operation }).finish().length
@@ -77,32 +77,5 @@ function split(requests: NumberedRequest[]): NumberedRequest[][] {
 
 /** An upper bound: a UTF-16 unit becomes at most 3 bytes, a number with its tag at most 11. */
 function bytesMax(operation: NumberedRequest['operation']): number {
-  switch (operation?.$case) {
-    case 'acquire': {
-      const { names, label, data, owner, fingerprint, traceParent } = operation.value
-      let length = label.length + data.length + owner.length + fingerprint.length + traceParent.length
-      for (const name of names) length += 3 + name.length
-      return REST_BYTES + 3 * length
-    }
-    case 'acquireAny': {
-      const { names, label, owner, traceParent } = operation.value
-      return [...names, label, owner, traceParent].reduce(
-        (bytes, text) => bytes + 3 + 3 * text.length,
-        REST_BYTES,
-      )
-    }
-    case 'resize':
-      return REST_BYTES + 3 * operation.value.name.length
-    case 'release':
-      return REST_BYTES + 3 * operation.value.result.length
-    case 'update':
-      return REST_BYTES + 3 * operation.value.data.length
-    case 'forceRelease':
-    case 'requestRelease':
-    case 'suspend':
-    case 'resume':
-      return REST_BYTES + 3 * (operation.value.name.length + operation.value.note.length)
-    default:
-      return REST_BYTES
-  }
+  return REST_BYTES + (operation ? 3 * operationTraitsOf(operation).textLength(operation.value) : 0)
 }

@@ -5,7 +5,7 @@ import type {
   NumberedRequest,
   ReleaseRequest,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { Operation, OperationResponse } from '../../protocol/operations.js'
+import { type Operation, type OperationResponse, operationTraitsOf } from '../../protocol/operations.js'
 import { type LockkeeperError, RefusedError } from '../errors.js'
 import { backoffMs } from './backoff.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
@@ -116,7 +116,8 @@ export class SessionRequests {
    * @throws RefusedError `LIMIT` for an acquire that would leave too little room for releases
    */
   submit(operation: Operation, handlers: ReplyHandlers, limitMs = NEVER, onLimit?: OnLimit): Pending {
-    if (this.#pending.size >= ACQUIRES_MAX && 'names' in operation.value) throw tooMany()
+    if (this.#pending.size >= ACQUIRES_MAX && operationTraitsOf(operation).nameCount(operation.value) > 0)
+      throw tooMany()
     const { slot, seq } = this.#slots.take()
     const pending: Pending = {
       slot,

@@ -1,5 +1,4 @@
-/** Sorts the requests in a frame of `Attach` by their purpose. It reads only their outer fields; the core decodes them. */
-import { type CallPurpose, purposeOf } from '../../protocol/call-purpose.js'
+import { type CallPurpose, OPERATIONS } from '../../protocol/operations.js'
 import { RequestReader } from '../../protocol/request-reader.js'
 
 export interface RequestNumbers {
@@ -22,12 +21,7 @@ const PER_FRAME = { renewalsMax: 8, refusalsMax: 1_024 } as const
 /** The tags of `AttachRequest.requests`, and of the slot and the seq of a `NumberedRequest`. */
 const TAG = { requests: (2 << 3) | 2, slot: 1 << 3, seq: 2 << 3 } as const
 /** By their tags: the core skips a field with another wire type. */
-const OPERATIONS: Readonly<Record<number, string>> = {
-  [(4 << 3) | 2]: 'release',
-  [(5 << 3) | 2]: 'cancel',
-  [(6 << 3) | 2]: 'keepAlive',
-  [(7 << 3) | 2]: 'closeSession',
-}
+const OPERATION_BY_TAG = new Map(Object.values(OPERATIONS).map((row) => [(row.field << 3) | 2, row]))
 const FIELDS_MAX = 8
 
 /** Forwards the frame in pieces, and returns the requests that are left out because they are to be refused. */
@@ -65,21 +59,22 @@ function requestIn(reader: RequestReader, refusesTakes: boolean): RequestNumbers
   const outer = reader.uint32()
   if (outer !== TAG.requests) return void reader.skipField(outer & 7)
   const end = reader.uint32() + reader.pos
-  let [slot, seq, operation] = [0, 0, '']
+  let [slot, seq, operationTag] = [0, 0, 0]
   for (let fields = 0; reader.pos < end && fields < FIELDS_MAX; fields++) {
     const tag = reader.uint32()
     if (tag === TAG.slot) slot = reader.uint32()
     else if (tag === TAG.seq) seq = refusesTakes ? Number(reader.uint64()) : reader.uint32()
     else {
-      operation = OPERATIONS[tag] ?? ''
+      operationTag = tag
       reader.skipField(tag & 7)
     }
   }
   const isRead = reader.pos === end
   reader.pos = Math.min(end, reader.len)
   if (!isRead) return undefined
-  if (operation === 'keepAlive') return 'renewal'
-  return refusesTakes && purposeOf(operation) === 'takes' && Number.isSafeInteger(seq)
+  const operation = OPERATION_BY_TAG.get(operationTag)
+  if (operation === OPERATIONS.keepAlive) return 'renewal'
+  return refusesTakes && operation?.purpose !== 'keeps' && Number.isSafeInteger(seq)
     ? { slot, seq }
     : undefined
 }

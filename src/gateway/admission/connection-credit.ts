@@ -1,10 +1,10 @@
 import { PoolShare } from '../../collections/byte-pool.js'
 import { FairQueue } from '../../collections/fair-queue.js'
 import { copyIfSmallView } from '../../platform/small-views.js'
-import type { CallPurpose } from '../../protocol/call-purpose.js'
 import { FRAME } from '../../protocol/frames.js'
 import { accountOf, encodeWeight } from '../../protocol/link.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
+import type { CallPurpose } from '../../protocol/operations.js'
 import type { CoreLink, CreditSink } from './core-link.js'
 import type { CallRelay } from './relay.js'
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../../platform/clock.js'
-import type { CallPurpose } from '../../protocol/call-purpose.js'
 import { CallFrameReader, CallFrameWriter, FRAME } from '../../protocol/frames.js'
 import { connectionOfAccount, LINK_FRAME_BYTES_MAX, purposeOfAccount } from '../../protocol/link.js'
 import { Refusal } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { CallPurpose } from '../../protocol/operations.js'
 import { RefusalError } from '../../protocol/refusal.js'
 
 export interface CoreLinkOptions {

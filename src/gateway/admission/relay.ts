@@ -1,7 +1,7 @@
 import { BytePool } from '../../collections/byte-pool.js'
-import type { CallPurpose } from '../../protocol/call-purpose.js'
 import type { LinkedMethod } from '../../protocol/link.js'
 import { type GatewayLimits, NODE_LIMITS } from '../../protocol/node-limits.js'
+import type { CallPurpose } from '../../protocol/operations.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import type { ReadCredential } from '../credentials.js'

@@ -1,16 +1,16 @@
 import { NOBODY, type NodeId, type Status } from '../../../raft/index.js'
 import { FairQueue } from '../../collections/fair-queue.js'
 import type { Command, CommandReply } from '../../machine/commands/command.js'
-import { createsKey } from '../../machine/keys/steps.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { WorkQueue } from '../../platform/work-queue.js'
 import type { AppliedEntry } from '../applier.js'
+import { mayGainWeight, traitsOf, weightOf } from '../command-traits/command-traits.js'
+import { groupOf } from '../command-traits/lanes.js'
 import { encodeCommands } from '../payload.js'
 import { BATCH_COMMANDS_MAX, isOfLeader, type ProposalBatch } from '../ports/proposal-batch.js'
 import type { Transport } from '../ports/transport.js'
 import type { Replica } from '../replica.js'
 import { queuesAfterHandover, SHARE_BATCH_MS } from './handover.js'
-import { groupOf, isClaimUnknown, isUrgent, laneOf, mayGainWeight, weightOf } from './lanes.js'
 import { RenewalQueue } from './renewal-queue.js'
 import { SendWindow } from './send-window.js'
 
@@ -142,10 +142,11 @@ export class Proposals {
   submit(command: Command, listener: ReplyListener): boolean {
     if (this.#stopped) return false
     const { machine } = this.#parts.replica
-    const lane = laneOf(command, machine)
+    const traits = traitsOf(command)
+    const lane = traits.lane(command, machine)
     const bytes = weightOf(command, machine)
     const submitted = { command, listener, isWeightFinal: !mayGainWeight(command, machine) }
-    const isTaken = isUrgent(command)
+    const isTaken = traits.isUrgent(command)
       ? this.#urgent.waiting.push(groupOf(lane, machine), lane, submitted, bytes)
       : this.#normal.waiting.push(lane, submitted, bytes)
     if (!isTaken || this.#isFlushing) return isTaken
@@ -258,11 +259,11 @@ export class Proposals {
       const taken = queue.waiting.take()
       if (taken === undefined) break
       const { command, listener, isWeightFinal } = taken.item
-      if (listener.isGone && isDroppable(command)) continue
+      if (listener.isGone && traitsOf(command).isDroppable(command)) continue
       commands.push(command)
       listeners.push(listener)
       bytes += isWeightFinal ? taken.bytes : weightOf(command, machine)
-      if (!isWeightFinal && isClaimUnknown(command, machine)) break
+      if (!isWeightFinal && traitsOf(command).isClaimUnknown(command, machine)) break
     }
     if (commands.length === 0) return 0
     const batch = this.#batchOf(commands)
@@ -271,7 +272,7 @@ export class Proposals {
   }
 
   #sendAlone(command: Command, batch: ProposalBatch, listener: ReplyListener): void {
-    const queue = isUrgent(command) ? this.#urgent : this.#normal
+    const queue = traitsOf(command).isUrgent(command) ? this.#urgent : this.#normal
     this.#track(queue, batch, [listener], weightOf(command, this.#parts.replica.machine))
   }
 
@@ -352,11 +353,4 @@ export class Proposals {
       if (this.#pending.size > 0 && !this.#stopped) this.#repeatLater()
     })
   }
-}
-
-/** May be dropped if its client has left before it was sent. Commands that end or renew something may not. */
-function isDroppable(command: Command): boolean {
-  const { op } = command
-  if (op === 'swap') return command.steps.some(createsKey)
-  return 'names' in command || op === 'grantLease' || op === 'openSession' || op === 'setAccessPolicy'
 }

@@ -1,7 +1,7 @@
 import type { Queued } from '../../collections/fair-queue.js'
 import { FairScheduler, QUANTUM_MS } from '../../collections/fair-scheduler.js'
 import { Fifo } from '../../collections/fifo.js'
-import { COMMAND_BYTES } from './lanes.js'
+import { COMMAND_BYTES } from '../command-traits/command-traits.js'
 
 /** The user of all lanes whose items follow each other without a pause. A well-behaved session waits for the reply to a renewal. */
 const REPEATING = 'repeating'

@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.js'
 import { purposeOf } from '../../protocol/call-purpose.js'
 import type { SwapRequest } from '../../protocol/key-calls.js'
+import type { AnyMethod } from '../../protocol/methods.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { ClientIdentity } from '../access/client-identity.js'
 import type { ServiceContext } from '../service-context.js'
@@ -22,7 +23,7 @@ export class RequestRates {
    * `BUSY` if the quota of the user does not allow this request now. `name`: of a call, or of an operation. A call that stands for
    * several `requests` is not counted if it is refused: they then come one by one.
    */
-  refusalOf(name: string, principal: ClientIdentity, request?: object): RefusalError | undefined {
+  refusalOf(name: AnyMethod, principal: ClientIdentity, request?: object): RefusalError | undefined {
     const { policy, rules } = this.#context.replica.machine.access
     if (!policy.isEnabled || purposeOf(name, request) === 'keeps') return undefined
     const { requestsPerSecond: max } = rules.quotaOf(principal)

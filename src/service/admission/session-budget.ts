@@ -3,6 +3,7 @@ import type { Command } from '../../machine/commands/command.js'
 import { LOAD_PER_RENEWAL, renewalLoadOf } from '../../machine/sessions/renewal-load.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { SESSION_BUDGET_SETTING } from '../../protocol/request-limits.js'
+import { traitsOf } from '../../replica/command-traits/command-traits.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 
@@ -37,17 +38,16 @@ export class SessionBudget {
 
   /** Undefined if the command opens nothing that counts. */
   reserve(command: Command, listener: ReplyListener): SessionReservation | RefusalError | undefined {
-    if (command.op !== 'openSession' && command.op !== 'grantLease') return undefined
-    const { sessions } = this.#replica.machine
-    const isLease = command.op === 'grantLease'
-    if ((isLease ? sessions.withLease(command.lease) : sessions.withKey(command.key)) !== undefined)
-      return undefined
+    const { machine } = this.#replica
+    const opened = traitsOf(command).opened(command, machine)
+    if (opened === undefined) return undefined
     // The command of a client that has left may be dropped without a reply.
     while (this.#reservations.oldest?.isGone) this.#reservations.oldest.release()
-    const user = (isLease ? sessions.get(command.session) : command)?.principal.name ?? ''
+    const { sessions } = machine
+    const { user } = opened
     const count = (sessions.usages.get(user)?.sessions ?? 0) + (this.#reservedByUser.get(user) ?? 0)
     const loadMax = this.#loadMax * (count < SPARE.sessions ? 1 + SPARE.part : 1)
-    const load = renewalLoadOf({ use: isLease ? 'lease' : 'client', ttlMs: command.ttlMs })
+    const load = renewalLoadOf(opened)
     if (sessions.renewalLoad + this.#reservedLoad + load > loadMax) return this.#refusal
     return this.#add(user, load, listener)
   }

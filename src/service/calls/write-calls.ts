@@ -9,19 +9,11 @@ import {
   type SetAccessPolicyRequest,
   type SetResultQuotaRequest,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { OperationName, OperationRequests, OperationResponses } from '../../protocol/operations.js'
 import type { Caller } from '../access/caller.js'
 import { principalOf } from '../access/client-identity.js'
 import { boundKey } from '../access/session-key.js'
-import {
-  OPERATION_NAMES,
-  type OperationName,
-  type OperationRequests,
-  type OperationResponses,
-  refusalIn,
-  toClaimNotice,
-  toCommand,
-  toResponse,
-} from '../messages/operations.js'
+import { OPERATION_NAMES, refusalIn, toClaimNotice, toCommand, toResponse } from '../messages/operations.js'
 import { toPolicy } from '../messages/policy-messages.js'
 import { propose } from '../requests/proposal.js'
 import { openingOf, resumptionOf } from '../requests/session-commands.js'

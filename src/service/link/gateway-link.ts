@@ -1,6 +1,5 @@
 import type { Clock } from '../../platform/clock.js'
 import { WorkQueue } from '../../platform/work-queue.js'
-import type { CallPurpose } from '../../protocol/call-purpose.js'
 import { CallFrameReader, CallFrameWriter, FRAME } from '../../protocol/frames.js'
 import {
   connectionOfAccount,
@@ -11,6 +10,7 @@ import {
   purposeOfAccount,
 } from '../../protocol/link.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
+import type { CallPurpose } from '../../protocol/operations.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { Charge } from './charge.js'
 import { type CallLink, LinkedCall, LinkedConnection } from './linked-call.js'

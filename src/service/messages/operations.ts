@@ -21,19 +21,16 @@ import {
   NoticeKind,
   type ReleaseRequest,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { Operation, OperationResponse, OperationResult } from '../../protocol/operations.js'
+import type {
+  OperationName,
+  OperationRequests,
+  OperationResponses,
+  OperationResult,
+} from '../../protocol/operations.js'
 import { RefusalError, toRefusal } from '../../protocol/refusal.js'
-
-/** By the names of the operations. */
-export type OperationRequests = { readonly [O in Operation as O['$case']]: O['value'] }
-export type OperationResponses = {
-  readonly [R in OperationResponse as R['$case']]: R['value']
-}
 
 /** The reply to a command, after it has waited in a queue if it had to. */
 export type FinalReply = Exclude<CommandReply, { kind: 'queued' }>
-
-export type OperationName = keyof OperationRequests
 
 interface Conversion<Request, Response> {
   /** The numbers are those of the session and its slot; the ones in the request itself are ignored. */
@@ -42,7 +39,7 @@ interface Conversion<Request, Response> {
   readonly toResponse: (reply: FinalReply) => Response | undefined
 }
 
-/** One entry for each operation. Apart from the contract, this is all that the front end knows of an operation. */
+/** One entry for each operation. */
 const CONVERSIONS: {
   readonly [N in OperationName]: Conversion<OperationRequests[N], OperationResponses[N]>
 } = {

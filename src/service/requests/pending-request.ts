@@ -1,9 +1,10 @@
 import type { ClaimId, CommandReply } from '../../machine/commands/command.js'
+import type { OperationName } from '../../protocol/operations.js'
 import type { ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Attachments } from '../attachments/attachments.js'
 import type { EndAudit } from '../audit-log/audit.js'
 import type { Charge } from '../link/charge.js'
-import type { FinalReply, OperationName } from '../messages/operations.js'
+import type { FinalReply } from '../messages/operations.js'
 
 /** The stream or call that a request came from. */
 export interface RequestSource {

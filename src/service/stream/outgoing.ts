@@ -8,7 +8,7 @@ import {
   type Topology,
   type Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { OperationResult } from '../../protocol/operations.js'
+import { type OperationResult, operationTraitsOf } from '../../protocol/operations.js'
 import type { StreamBuffer } from '../admission/buffered-bytes.js'
 
 /** A frame with more than this is full: it takes a fraction of a millisecond to encode. */
@@ -144,18 +144,9 @@ export function sessionEndedFrame(reason: 'expired' | 'closed'): Uint8Array {
 }
 
 function bytesOf(result: OperationResult | undefined): number {
-  switch (result?.$case) {
-    case 'acquire': {
-      const { permitNumbers, storedResult } = result.value
-      return REST_BYTES + 8 * permitNumbers.length + (storedResult?.data.length ?? 0)
-    }
-    case 'acquireAny':
-      return REST_BYTES + 16 * result.value.grants.length
-    case 'refusal':
-      return REST_BYTES + result.value.message.length
-    default:
-      return REST_BYTES
-  }
+  if (result === undefined) return REST_BYTES
+  if (result.$case === 'refusal') return REST_BYTES + result.value.message.length
+  return REST_BYTES + operationTraitsOf(result).responseBytes(result.value)
 }
 
 function bytesOfNotice({ note }: ClaimNotice): number {

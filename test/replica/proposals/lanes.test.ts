@@ -4,8 +4,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command } from '../../../src/machine/commands/command.js'
 import { COMMAND } from '../../../src/machine/commands/definitions.js'
+import type { Machine } from '../../../src/machine/machine.js'
+import { mayGainWeight, traitsOf, weightOf } from '../../../src/replica/command-traits/command-traits.js'
 import { encodeCommands } from '../../../src/replica/payload.js'
-import { isClaimUnknown, isUrgent, mayGainWeight, weightOf } from '../../../src/replica/proposals/lanes.js'
 import fc from '../../fast-check.js'
 import { heapBytes } from '../../heap-bytes.js'
 import { anyOf } from '../../machine/any-value.js'
@@ -83,3 +84,11 @@ describe('the weight of a command', () => {
     assert.equal(isUrgent(command), false)
   })
 })
+
+function isUrgent(command: Command) {
+  return traitsOf(command).isUrgent(command)
+}
+
+function isClaimUnknown(command: Command, machine: Machine) {
+  return traitsOf(command).isClaimUnknown(command, machine)
+}

@@ -1,0 +1,236 @@
+/** What a node knows about a command before it is in the log. A new command does not compile without its row in `TRAITS`. */
+import type {
+  Command,
+  OpenSession,
+  Principal,
+  RequestId,
+  Resume,
+  SessionAndKey,
+  Token,
+} from '../../machine/commands/command.js'
+import { createsKey } from '../../machine/keys/steps.js'
+import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
+import * as growth from './growth.js'
+import { laneOfRenewals, laneOfSession, onlyRenewsKeys, SHARED_LANE } from './lanes.js'
+import * as weights from './weights.js'
+
+/** A waiting command: the object, its listener, and what surrounds both. Measured: 450 to 600 bytes. */
+export const COMMAND_BYTES = 512
+/** A name takes about as much time and memory in the state machine as a small command. */
+const NAME_BYTES = COMMAND_BYTES
+/** An access policy of short names takes up to this many times the memory of its JSON. */
+const POLICY_FACTOR = 8
+/** In names. Far less than the largest claim, or one cancel of an acquire that never arrived would fill the window. See `isClaimUnknown`. */
+const UNKNOWN_CLAIM_WORK = 16
+/** Each session of a batched renewal. It takes the machine about an eighth of the time of a small command. */
+const RENEWAL_BYTES = 64
+
+type InState<C, Answer> = (command: C, machine: ReadonlyMachine) => Answer
+
+interface CommandTraits<C> {
+  /** Only the leader changes the settings of the cluster. */
+  readonly proposer: 'leader' | 'any node'
+  readonly lane: InState<C, number>
+  /** Whether it overtakes other commands. Renewals do, because no other request depends on when its session is renewed. */
+  readonly isUrgent: (command: C) => boolean
+  /** Whether it may be dropped if its client has left before it was sent. Commands that end or renew something may not. */
+  readonly isDroppable: (command: C) => boolean
+  readonly renewedSessions: (command: C) => readonly SessionAndKey[]
+  /** The new session or lease, if it counts in the `SessionBudget`. */
+  readonly opened: InState<
+    C,
+    { readonly use: 'client' | 'lease'; readonly ttlMs: number; readonly user: string } | undefined
+  >
+  readonly textBytes: (command: C) => number
+  /** The work for the claims that it makes or ends. It must not be asked while `isClaimUnknown`. */
+  readonly work: InState<C, number>
+  /**
+   * Whether it may be about a claim that this node does not know yet: a client can make a node fall behind. It may then take longer
+   * than a full batch, whatever its weight, and so ends its batch.
+   */
+  readonly isClaimUnknown: InState<C, boolean>
+  /** Whether it makes the machine search among claims if its names are taken. */
+  readonly canSearch: (command: C) => boolean
+  /** If so, it is refused when a shortage is near. */
+  readonly growsLargeSession: InState<C, boolean>
+  /** Whether the cluster would keep more afterwards than before. If so, it is refused during a shortage. */
+  readonly growsState: InState<C, boolean>
+  /** Whether it takes a little memory even if it does not grow the state. If so, it is refused during a critical shortage. */
+  readonly takesMemory: InState<C, boolean>
+}
+
+const always = (): boolean => true
+const never = (): boolean => false
+const NO_SESSIONS: readonly SessionAndKey[] = []
+
+/** A command without texts that adds nothing to the state. */
+const SMALL: CommandTraits<unknown> = {
+  proposer: 'any node',
+  lane: () => SHARED_LANE.administrative,
+  isUrgent: never,
+  isDroppable: never,
+  renewedSessions: () => NO_SESSIONS,
+  opened: () => undefined,
+  textBytes: () => 0,
+  work: () => 0,
+  isClaimUnknown: never,
+  canSearch: never,
+  growsLargeSession: never,
+  growsState: never,
+  takesMemory: never,
+}
+/** The commands of the cluster itself are rare. */
+const OF_NODE: CommandTraits<unknown> = { ...SMALL, isUrgent: always }
+const OF_LEADER: CommandTraits<unknown> = { ...OF_NODE, proposer: 'leader' }
+const OF_ADMINISTRATOR: CommandTraits<{ readonly by: Principal }> = {
+  ...SMALL,
+  textBytes: ({ by }) => weights.bytesOfPrincipal(by),
+}
+/** A request that adds nothing but its reply. */
+const NUMBERED: CommandTraits<RequestId> = {
+  ...SMALL,
+  lane: laneOfSession,
+  growsLargeSession: inLargeSession(growth.takesNeedlessSlot),
+  growsState: growth.takesNeedlessSlot,
+  takesMemory: growth.storesReply,
+}
+const MAKES_CLAIMS: CommandTraits<RequestId> = {
+  ...NUMBERED,
+  isDroppable: always,
+  growsLargeSession: inLargeSession(growth.isNew),
+  growsState: growth.isNew,
+}
+const ON_HELD_CLAIM: CommandTraits<RequestId & { readonly token: Token }> = {
+  ...NUMBERED,
+  work: weights.workOfHeld,
+  isClaimUnknown: ({ token }, { claims }) => token >= claims.nextToken,
+}
+
+const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
+  unknown: OF_NODE,
+  unknownRequest: NUMBERED,
+  foundCluster: OF_LEADER,
+  raiseFeatureLevel: OF_LEADER,
+  setMemberAddresses: OF_LEADER,
+  forgetMember: OF_LEADER,
+  registerDisk: OF_NODE,
+  setAccessPolicy: {
+    ...OF_ADMINISTRATOR,
+    isDroppable: always,
+    textBytes: ({ policy, by }) =>
+      POLICY_FACTOR * weights.bytesOf(JSON.stringify(policy)) + weights.bytesOfPrincipal(by),
+  },
+  endSession: OF_ADMINISTRATOR,
+  setResultQuota: OF_ADMINISTRATOR,
+  openSession: {
+    ...SMALL,
+    lane: () => SHARED_LANE.opening,
+    isDroppable: always,
+    opened: ({ key, ttlMs, principal }, { sessions }) =>
+      sessions.withKey(key) ? undefined : { use: 'client', ttlMs, user: principal.name },
+    textBytes: bytesOfOpening,
+    growsState: ({ key }, { sessions }) => sessions.withKey(key) === undefined,
+  },
+  openAdapter: { ...OF_NODE, textBytes: bytesOfOpening },
+  keepAlive: { ...SMALL, lane: laneOfSession, isUrgent: always, renewedSessions: (command) => [command] },
+  keepAliveSessions: {
+    ...SMALL,
+    lane: laneOfRenewals,
+    isUrgent: always,
+    renewedSessions: ({ sessions }) => sessions,
+    textBytes: ({ sessions }) => RENEWAL_BYTES * sessions.length,
+  },
+  closeSession: { ...SMALL, lane: laneOfSession },
+  acquire: {
+    ...MAKES_CLAIMS,
+    textBytes: weights.bytesOfAcquire,
+    work: weights.workOfAcquire,
+    canSearch: weights.canSearch,
+    takesMemory: growth.acquireTakesMemory,
+  },
+  acquireAny: {
+    ...MAKES_CLAIMS,
+    textBytes: ({ names, label, owner, traceParent }) =>
+      weights.bytesOfAll([...names, label, owner, traceParent]),
+    work: weights.workOfAcquireAny,
+  },
+  release: {
+    ...ON_HELD_CLAIM,
+    textBytes: ({ result }) => weights.bytesOf(result?.result),
+    work: (command, machine) => weights.workOfHeld(command, machine) * (command.cooldownMs > 0 ? 2 : 1),
+    growsLargeSession: inLargeSession(growth.releaseTakesNeedlessSlot),
+    growsState: growth.releaseGrows,
+    takesMemory: growth.releaseTakesMemory,
+  },
+  cancel: {
+    ...NUMBERED,
+    work: weights.workOfCancel,
+    isClaimUnknown: ({ session, slot, seq }, { sessions }) =>
+      (sessions.get(session)?.slots.get(slot)?.seq ?? -1) < seq,
+    takesMemory: growth.takesSlot,
+  },
+  update: {
+    ...ON_HELD_CLAIM,
+    textBytes: ({ data }) => weights.bytesOf(data),
+    growsState: growth.updateGrows,
+  },
+  downgrade: ON_HELD_CLAIM,
+  forceRelease: { ...ON_HELD_CLAIM, textBytes: bytesOfIntervention },
+  requestRelease: { ...NUMBERED, textBytes: bytesOfIntervention },
+  suspend: { ...NUMBERED, textBytes: bytesOfIntervention, growsState: growth.isNew },
+  resume: { ...NUMBERED, textBytes: bytesOfIntervention },
+  resize: { ...NUMBERED, textBytes: ({ name }) => weights.bytesOf(name), growsState: growth.isNew },
+  swap: {
+    ...NUMBERED,
+    isUrgent: onlyRenewsKeys,
+    isDroppable: ({ steps }) => steps.some(createsKey),
+    textBytes: weights.bytesOfSwap,
+    work: weights.workOfSwap,
+    growsState: ({ steps }, machine) => steps.some((step) => growth.growsKey(step, machine)),
+    // A node has no more slots for swaps than it has had calls in progress.
+    takesMemory: never,
+  },
+  grantLease: {
+    ...NUMBERED,
+    isDroppable: always,
+    opened: ({ lease, ttlMs, session }, { sessions }) =>
+      sessions.withLease(lease)
+        ? undefined
+        : { use: 'lease', ttlMs, user: sessions.get(session)?.principal.name ?? '' },
+    textBytes: ({ label }) => weights.bytesOf(label),
+    growsState: always,
+  },
+}
+
+/** The functions of the result take only this command. */
+export function traitsOf({ op }: Command): CommandTraits<Command> {
+  return TRAITS[op] as CommandTraits<Command>
+}
+
+/**
+ * In bytes: about how much memory the command takes while it waits, never less than its length when encoded; and more
+ * for each name after the first, since each takes as long as a small command. Names count as in `workOf`.
+ */
+export function weightOf(command: Command, machine: ReadonlyMachine): number {
+  const traits = traitsOf(command)
+  const work = traits.isClaimUnknown(command, machine) ? UNKNOWN_CLAIM_WORK : traits.work(command, machine)
+  return COMMAND_BYTES + traits.textBytes(command) + NAME_BYTES * Math.max(0, work - 1)
+}
+
+/** Whether it must be weighed again when it is sent: by then, this node may know its claim, or its names may be taken. */
+export function mayGainWeight(command: Command, machine: ReadonlyMachine): boolean {
+  const traits = traitsOf(command)
+  return traits.canSearch(command) || traits.isClaimUnknown(command, machine)
+}
+
+function inLargeSession<C extends RequestId>(grows: InState<C, boolean>): InState<C, boolean> {
+  return (request, machine) => growth.isOfLargeSession(request, machine) && grows(request, machine)
+}
+
+function bytesOfOpening({ label, principal }: Pick<OpenSession, 'label' | 'principal'>): number {
+  return weights.bytesOf(label) + weights.bytesOfPrincipal(principal)
+}
+
+function bytesOfIntervention({ name, note }: Pick<Resume, 'name' | 'note'>): number {
+  return weights.bytesOf(name) + weights.bytesOf(note)
+}
