@@ -215,6 +215,7 @@ export class Machine {
       evictions: this.#lifecycle.evictions.all,
       recheckedUpTo: this.#lifecycle.recheckedUpTo,
       resultQuotaBytes: this.resultQuota.setting,
+      searchDebt: this.#lifecycle.deadlocks.debt,
     }
   }
 
@@ -343,6 +344,7 @@ export class Machine {
     for (const eviction of summary.evictions) this.#lifecycle.evictions.add(eviction)
     this.#lifecycle.recheckedUpTo = summary.recheckedUpTo
     this.resultQuota.setting = summary.resultQuotaBytes
+    this.#lifecycle.deadlocks.debt = summary.searchDebt
   }
 
   #digestStep(replies: readonly CommandReply[], events: readonly MachineEvent[]): void {

@@ -10,7 +10,6 @@ import { claimsAt } from './backlog/tasks.js'
 import { acquireAny } from './claims/acquire-any.js'
 import { type ClaimLifecycle, upgradeOf } from './claims/claim-lifecycle.js'
 import { grantOf, isBeforeAll } from './claims/claims.js'
-import { findDeadlock, looksAt } from './claims/deadlock.js'
 import { isGrantable, useOf } from './claims/grant-rule.js'
 import type { InterventionHandler } from './claims/intervention-handler.js'
 import { resize } from './claims/resize.js'
@@ -28,6 +27,7 @@ import type {
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
 import { hashRequest } from './commands/request-hash.js'
+import { looksAt } from './deadlocks/wait-for.js'
 import type { AdapterRequests } from './keys/adapter-requests.js'
 import type { Claim, Queue } from './names/queues.js'
 import type { RequestSlot, Session } from './sessions/sessions.js'
@@ -61,9 +61,9 @@ export class Requests {
     if (slot !== undefined && request.seq < slot.seq) return refusals.STALE_REQUEST
     if (slot !== undefined && this.#isBusy(slot, request)) return refusals.SLOT_BUSY
     const reply = refusal ?? this.#performNew(session, request)
+    const isFinal = reply !== refusals.LEFTOVERS_IN_THE_WAY && reply !== refusals.SEARCH_POSTPONED
     // An adapter reports `BUSY` as not done, so a copy of its request must not be performed later.
-    if (reply !== refusals.LEFTOVERS_IN_THE_WAY || session.use === 'adapter')
-      this.#remember(session, request, hash, reply)
+    if (isFinal || session.use === 'adapter') this.#remember(session, request, hash, reply)
     return reply
   }
 
@@ -226,7 +226,7 @@ export class Requests {
     const { waiters } = this.#quotaOf(session)
     if (isWaiting && waiters > 0 && session.usage.waiters > waiters)
       return refusals.limitReached('waiting claims of this user', waiters, 'try again later')
-    return findDeadlock(claim, this.#lifecycle)
+    return this.#lifecycle.deadlocks.check(claim)
   }
 
   /** A reply without a new claim: a refusal, a stored result, or a claim that the owner holds already. */

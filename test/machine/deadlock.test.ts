@@ -18,7 +18,7 @@ function ask(
 
 describe('a claim with a priority', () => {
   it('is refused if a task behind it holds what it waits for, although it has no owner itself', () => {
-    const machine = machineWith(3)
+    const machine = machineWith(3, 5)
     assert.equal(ask(machine, 1, 1, ['bread'], { owner: 'cook' }), 'granted')
     assert.equal(ask(machine, 2, 1, ['butter']), 'granted')
     assert.equal(ask(machine, 1, 2, ['butter'], { owner: 'cook' }), 'queued')
@@ -27,14 +27,14 @@ describe('a claim with a priority', () => {
   })
 
   it('is refused if it blocks a claim for which its own task waits', () => {
-    const machine = machineWith(2)
+    const machine = machineWith(2, 5)
     assert.equal(ask(machine, 2, 1, ['bread']), 'granted')
     assert.equal(ask(machine, 1, 1, ['bread'], { owner: 'cook' }), 'queued')
     assert.equal(ask(machine, 1, 2, ['bread'], { owner: 'cook', priority: 1 }), 'DEADLOCK')
   })
 
   it('is refused although the name is free, if the claims behind it block its task', () => {
-    const machine = machineWith(3)
+    const machine = machineWith(3, 5)
     assert.equal(ask(machine, 2, 1, ['butter']), 'granted')
     assert.equal(ask(machine, 3, 1, ['bread', 'butter']), 'queued')
     assert.equal(ask(machine, 1, 1, ['butter'], { owner: 'cook' }), 'queued')
@@ -43,7 +43,7 @@ describe('a claim with a priority', () => {
   })
 
   it('is granted if it closes no cycle', () => {
-    const machine = machineWith(3)
+    const machine = machineWith(3, 5)
     assert.equal(ask(machine, 1, 1, ['bread'], { owner: 'cook' }), 'granted')
     assert.equal(ask(machine, 2, 1, ['bread']), 'queued')
     assert.equal(ask(machine, 3, 1, ['bread'], { priority: 1 }), 'queued')
@@ -53,7 +53,7 @@ describe('a claim with a priority', () => {
 
 describe('a claim for permits', () => {
   it('is granted if it fits before claims for more permits, even next to one of its own task', () => {
-    const machine = machineWith(2)
+    const machine = machineWith(2, 5)
     const permits = (count: number): Partial<Acquire> => ({
       mode: { kind: 'permits', permits: count, capacity: 3 },
     })
@@ -70,7 +70,7 @@ describe('a task that waits for all holders of a semaphore', () => {
 
   /** The waiter has a tray and a knife and waits for a permit number; the baker, who has one, waits for the tray. */
   function kitchen({ seated = [BAKER, COOK] }: { seated?: readonly (readonly [number, string])[] } = {}) {
-    const machine = machineWith(5)
+    const machine = machineWith(5, 5)
     for (const [session, owner] of seated)
       assert.equal(ask(machine, session, 1, ['oven'], { owner }, onePermit), 'granted')
     assert.equal(ask(machine, 3, 1, ['tray'], { owner: 'waiter' }), 'granted')
@@ -114,7 +114,7 @@ describe('a claim for several permits', () => {
   })
 
   it('is refused if its own task holds too many of them, even if all others are released', () => {
-    const machine = machineWith(2)
+    const machine = machineWith(2, 5)
     assert.equal(ask(machine, 1, 1, ['oven'], { owner: 'cook' }, permits(2)), 'granted')
     assert.equal(ask(machine, 2, 1, ['oven'], {}, permits(1)), 'granted')
     assert.equal(ask(machine, 1, 2, ['oven'], { owner: 'cook' }, permits(2)), 'DEADLOCK')
@@ -122,7 +122,7 @@ describe('a claim for several permits', () => {
   })
 
   it('is refused behind a claim of its own task that will get too many of them', () => {
-    const machine = machineWith(2)
+    const machine = machineWith(2, 5)
     assert.equal(ask(machine, 2, 1, ['oven'], {}, permits(3)), 'granted')
     assert.equal(ask(machine, 1, 1, ['oven'], { owner: 'cook' }, permits(2)), 'queued')
     assert.equal(ask(machine, 1, 2, ['oven'], { owner: 'cook' }, permits(2)), 'DEADLOCK')
@@ -130,7 +130,7 @@ describe('a claim for several permits', () => {
   })
 
   it('is refused behind a claim that waits for this task elsewhere', () => {
-    const machine = machineWith(3)
+    const machine = machineWith(3, 5)
     assert.equal(ask(machine, 1, 1, ['tray'], { owner: 'cook' }), 'granted')
     assert.equal(ask(machine, 3, 1, ['oven'], { owner: 'baker' }, permits(3)), 'granted')
     assert.equal(ask(machine, 2, 1, ['oven'], {}, permits(1)), 'queued')
@@ -141,7 +141,7 @@ describe('a claim for several permits', () => {
 
 describe('a task that waits for two names', () => {
   it('blocks the claims behind it at one name until it has both', () => {
-    const machine = machineWith(3)
+    const machine = machineWith(3, 5)
     assert.equal(ask(machine, 3, 1, ['bread']), 'granted')
     assert.equal(ask(machine, 2, 1, ['butter'], { owner: 'baker' }), 'granted')
     assert.equal(ask(machine, 1, 1, ['bread'], { owner: 'cook' }), 'queued')
@@ -151,7 +151,7 @@ describe('a task that waits for two names', () => {
   })
 })
 
-describe('searches for deadlocks in one log entry', () => {
+describe('searches for deadlocks in one log entry, below feature level 5,', () => {
   const owned = (owner: string, slot: number, name: string, rest: Partial<Acquire> = {}): Acquire =>
     acquire(1, { slot, names: [name], options: options({ owner }), ...rest })
   const crowd = (name: string, count: number, from: number): Acquire[] =>
@@ -184,7 +184,7 @@ describe('searches for deadlocks in one log entry', () => {
 
 describe('the refusal of a deadlock', () => {
   it('names the first steps of a long cycle only, and the ends of long names', () => {
-    const machine = machineWith(1)
+    const machine = machineWith(1, 5)
     const LENGTH = 100
     const long = (k: number): string => `${'n'.repeat(200)}${k}`
     for (let k = 0; k < LENGTH; k++) ask(machine, 1, 2 * k, [long(k)], { owner: `o${k}` })
@@ -201,7 +201,7 @@ describe('the refusal of a deadlock', () => {
   })
 })
 
-it('a search for deadlocks looks at a limited number of claims of a task, even if they are first in their queues', () => {
+it('below feature level 5, a search for deadlocks looks at a limited number of claims of a task, even if they are first in their queues', () => {
   const waits = (count: number): string => {
     const machine = machineWith(2)
     const resting = Array.from({ length: count }, (_, k) => `resting/${k}`)

@@ -9,7 +9,7 @@ const takes = fc
   .record({
     by: requester,
     names: fc.shuffledSubarray([...'abcdeskgr'], { minLength: 1 }),
-    count: fc.integer({ min: 1, max: 3 }),
+    count: fc.integer({ min: 1, max: 5 }),
     owner: fc.constantFrom('', 'p'),
     rests,
   })
@@ -29,7 +29,7 @@ const resizes = fc
       (twin) => ({ ...resize(0, name, capacity), ...requestOf(by, twin) }),
   )
 
-/** They have no owner: the model knows no deadlock that a resize causes. `pools.test.ts` has that case. */
+/** They have no owner: the model knows no deadlock that a resize causes. `deadlock-freedom.test.ts` has that case. */
 const permits = fc
   .record({
     by: requester,

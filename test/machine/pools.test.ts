@@ -13,6 +13,7 @@ import {
   options,
   outcome,
   RAISE,
+  release,
   resize,
   SHARED,
 } from './commands.js'
@@ -48,6 +49,18 @@ describe('taking whichever is free', () => {
     machine.do(cancel(3))
     assert.equal(outcome(machine.do(request)), 'CANCELLED')
     assert.equal(machine.session(3)!.claimCount, 0)
+  })
+
+  it('remembers many grants only until the last of them has ended', () => {
+    const machine = machineWith(1, 5)
+    const request = acquireAny(1, [...'abcdefgh'], 8)
+    const reply = machine.do(request)
+    for (const { index, token } of reply.grants) {
+      assert.deepEqual(machine.do(request), reply)
+      machine.do(release(1, token, { seq: 1 + index }))
+    }
+    assert.equal(outcome(machine.do(request)), 'NOT_HELD')
+    assert.equal(machine.claims.size, 0)
   })
 
   it('is to be repeated if a name has more leftovers than an entry can remove', () => {

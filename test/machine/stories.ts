@@ -385,7 +385,7 @@ export const step = fc.record({
   wishes: fc.array(wish, { maxLength: 8 }),
 })
 
-const FIRST_LEVELS = [FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL, 3, 2, 2, 1, 1]
+const FIRST_LEVELS = [FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL, 4, 3, 2, 2, 1, 1]
 
 /**
  * Random logs, with time passing between entries. Some begin at level 1, and may rise. `workMax`: how much one entry

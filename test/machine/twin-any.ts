@@ -1,7 +1,9 @@
 /** The part of the naive model that takes whichever names are free. */
+
 import type { AcquireAny } from '../../src/machine/commands/command.js'
 import { acquire, options } from './commands.js'
 import { TwinKeys } from './twin-keys.js'
+import type { TwinClaim } from './twin-names.js'
 
 export class TwinAny extends TwinKeys {
   acquireAny({ session, names, count, label, owner, lockDelayMs, minHoldMs }: AcquireAny): string {
@@ -22,9 +24,25 @@ export class TwinAny extends TwinKeys {
     return `grantedAny ${grants.join()}`
   }
 
+  override leave(claim: TwinClaim, reason: string): void {
+    super.leave(claim, reason)
+    if (this.level < 5) return
+    for (const known of this.answers) {
+      const tokens = known.answer.startsWith('grantedAny') ? tokensIn(known.answer) : []
+      if (
+        tokens.length <= 3 ||
+        !tokens.includes(claim.token) ||
+        this.claims.some(({ token }) => tokens.includes(token))
+      )
+        continue
+      this.saw('grants forgotten')
+      known.answer = 'NOT_HELD'
+    }
+  }
+
   cancelAny(answer: string): void {
-    for (const token of answer.match(/(?<=\/)\d+/g) ?? []) {
-      const held = () => this.claims.find((claim) => claim.token === Number(token))
+    for (const token of tokensIn(answer)) {
+      const held = () => this.claims.find((claim) => claim.token === token)
       this.removeIfEnded(held())
       const claim = held()
       if (claim === undefined) continue
@@ -33,4 +51,8 @@ export class TwinAny extends TwinKeys {
       else this.leave(claim, 'cancelled')
     }
   }
+}
+
+function tokensIn(answer: string): number[] {
+  return (answer.match(/(?<=\/)\d+/g) ?? []).map(Number)
 }

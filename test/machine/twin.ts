@@ -345,6 +345,8 @@ export class Twin extends TwinAny {
     if (isRefused || isDeadlock) {
       this.drop(claim)
       this.stir(claim.names)
+      if (isDeadlock && this.level < 5 && this.claims.length > 20)
+        this.saw('deadlock in a crowd below level 5')
       if (isDeadlock) this.saw(`deadlock of ${isFree ? 'one that is free' : claim.kind}`)
       return isDeadlock ? 'DEADLOCK' : 'TIMEOUT'
     }

@@ -39,7 +39,7 @@ const WAYS_TO_COORDINATE = [
   'denied while it waited',
   'acquire: PERMISSION_DENIED',
   'left to the next entry at level 1',
-  'left to the next entry at level 4',
+  'left to the next entry at level 5',
   'level rose with work left',
   'cleared by who asked',
   'wait limit extended',

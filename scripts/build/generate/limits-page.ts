@@ -36,7 +36,7 @@ export function limitsPage(): string {
   )
   const fields = requests.flatMap(fieldRows)
   const totals = TOTALS.map(([what, max]) => [what, count(max)])
-  const { deadlockSearchMax, deadlockDepthMax, deadlockLooksPerEntryMax, deadlockSearchMin } = LIMITS
+  const { cycleLooksMin, cycleLooksMax, cycleDebtMax, deadlockLooksPerEntryMax, passingLooks } = LIMITS
   return `# Limits
 
 \`npm run generate\` writes this page from \`src/machine/commands/definitions.ts\`. A request beyond a limit is refused with
@@ -51,12 +51,14 @@ the measured capacity, and [Overload](overload.md) has the limits of a node.
 
 ## The search for deadlocks
 
-The search for one acquire looks at up to ${count(deadlockSearchMax)} claims, and follows up to ${count(deadlockDepthMax)} that wait for each other.
-When the acquires of one log entry have looked at ${count(deadlockLooksPerEntryMax)} claims together, each further one looks at up to ${count(deadlockSearchMin)}.
-A deadlock beyond that is not found, and ends with a wait limit.
+The search for one acquire takes up to ${count(cycleLooksMax)} steps. One step passes ${1 / passingLooks} claims that wait in no other queue, so even the longest queue of those
+hides nothing. A claim that also waits elsewhere takes two steps, and one more for each name. Steps count about twice if the cycle has a
+semaphore. A deadlock beyond that is not found, and ends with a wait limit.
 
-The search looks at the holders of a name first. Among the waiters, it counts a claim again for each one behind it, so a queue of about 30
-waiters reaches the limit if no holder leads to the deadlock.
+Searches of more than ${count(cycleLooksMin)} steps share a budget of ${count(cycleDebtMax)} steps, to which each log entry returns ${count(deadlockLooksPerEntryMax)}. While it is used up, an
+acquire that needs such a search is refused with \`BUSY\`, and the client libraries repeat it.
+
+Below feature level 5, about 30 waiters in one queue can hide a deadlock.
 
 ## Requests
 

@@ -32,6 +32,7 @@ export class Backlog extends BacklogSteps {
     const { lifecycle, workMax } = this
     const { budget, claims, sessions } = lifecycle
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
+    lifecycle.deadlocks.beginEntry()
     lifecycle.sweepBudget.refill(LIMITS.sweepLooksPerEntryMax)
     if (lifecycle.level < 2) return level1.beginEntry(this)
     claims.newWaiters.open()

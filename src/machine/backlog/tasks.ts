@@ -14,6 +14,10 @@ export class Tasks {
     this.#byKey = new LinearHashMap(hashSeed)
   }
 
+  get size(): number {
+    return this.#byKey.size
+  }
+
   get(session: SessionId, owner: string): Task | undefined {
     return this.#byKey.get(keyOf(session, owner))
   }

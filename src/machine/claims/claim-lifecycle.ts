@@ -3,6 +3,7 @@
  * `leave`. Each of these changes queues, session, cooldowns and replies together, and reports the change. The cluster
  * time is here, and nowhere else in the machine.
  */
+
 import { assert } from '../../../raft/assert.js'
 import type { AccessControl } from '../access/access-control.js'
 import { Budget, examinationOf, permissionWorkOf, workOf, workOfName } from '../backlog/budget.js'
@@ -20,6 +21,7 @@ import type {
 import { LIMITS } from '../commands/limits.js'
 import * as refusals from '../commands/refusals.js'
 import type { Deadlines } from '../deadlines.js'
+import { Deadlocks } from '../deadlocks/deadlocks.js'
 import type { EntryEvents } from '../entry-events.js'
 import { heapBytesOf } from '../held-bytes.js'
 import type { NameAttributes } from '../names/name-attributes.js'
@@ -29,14 +31,15 @@ import { ResultQuota } from '../names/result-quota.js'
 import type { Eviction, StoredResultRecord } from '../records/generated.js'
 import type { Session, Sessions } from '../sessions/sessions.js'
 import { type ClaimRequest, type Claims, checkPermits } from './claims.js'
-import { findDeadlock } from './deadlock.js'
+import { forgetEndedGrants } from './ended-grants.js'
 import { isGrantable } from './grant-rule.js'
 import type { InterventionLog } from './intervention-log.js'
 
 export class ClaimLifecycle {
   readonly resultQuota: ResultQuota
   readonly budget = new Budget()
-  /** For searches among claims: for deadlocks, and for those that an owner may hold again. */
+  readonly deadlocks: Deadlocks = new Deadlocks(this)
+  /** For searches for claims that an owner may hold again, and below level 5 for deadlocks. */
   readonly searchBudget = new Budget()
   /** For searches for leftovers. */
   readonly sweepBudget = new Budget()
@@ -164,14 +167,23 @@ export class ClaimLifecycle {
     }
   }
 
-  /** A waiter that was checked against an earlier capacity may be too large for this one, or now close a deadlock. */
-  #refuseAfterResize(claim: Claim): boolean {
-    const { queue } = claim.places[0]!
-    if (claim.mode.kind !== 'permits' || (queue.capacity?.id ?? 0) < claim.id) return false
-    const refusal = checkPermits(queue, claim.mode) ?? findDeadlock(claim, this)
-    if (refusal === undefined) return false
-    this.budget.spend(workOf(claim))
-    this.endWait(claim, refusal, 'cancelled')
+  /**
+   * A first waiter that was checked against an earlier capacity may be too large for this one, or may now be in a deadlock.
+   * False if it just goes on waiting.
+   */
+  #refuseAfterResize(first: Claim): boolean {
+    const { queue } = first.places[0]!
+    if (first.mode.kind !== 'permits' || (queue.capacity?.id ?? 0) < first.id) return false
+    const tooLarge = checkPermits(queue, first.mode)
+    const victim = tooLarge ? { claim: first, refusal: tooLarge } : this.deadlocks.victimOfResize(first)
+    if (victim === undefined) return false
+    if (victim === 'postponed') {
+      this.budget.spend(LIMITS.postponedSearchWork)
+      this.claims.grantQueue.add(first)
+    } else {
+      this.budget.spend(workOf(victim.claim))
+      this.endWait(victim.claim, victim.refusal, 'cancelled')
+    }
     return true
   }
 
@@ -310,6 +322,7 @@ export class ClaimLifecycle {
     if (claim.token === undefined) this.claims.waits.remove(claim.since)
     this.sessions.dropClaim(claim)
     this.claims.leave(claim)
+    if (this.level >= 5 && claim.keyed === undefined) forgetEndedGrants(this.sessions, this.claims, claim)
     this.entryEvents.change('left', claim, reason, this.at - claim.since)
     this.#startCooldowns(claim, cooldownEndOf(claim, reason, this.at))
   }

@@ -14,8 +14,10 @@
  * 4. A user needs no permission and no role to compare and remove its own keys. Taking over another user's key with its
  *    value needs `read`. A key may have a TTL of more than 31 days. One request takes whichever names are free. A
  *    semaphore can be resized.
+ * 5. Deadlocks are found behind long queues, and only a claim in the cycle is refused. Large replies to `acquireAny` are
+ *    forgotten with their claims.
  */
-export const FEATURE_LEVEL = 4
+export const FEATURE_LEVEL = 5
 
 /** The cluster is on a level that this version does not know: this node would apply the log differently. */
 export class FeatureLevelError extends Error {

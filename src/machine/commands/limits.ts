@@ -150,7 +150,22 @@ const LEVEL_4 = {
   longKeyTtlMsMax: 100_000 * 365.25 * 24 * 60 * 60 * 1000,
 } as const
 
-export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3, 4: LEVEL_4 } as const
+const LEVEL_5 = {
+  /** The looks at claims and names in the first turn of a search for a deadlock, their growth with each turn, and those of the last. */
+  cycleLooksMin: 64,
+  cycleLooksFactor: 8,
+  cycleLooksMax: 262_144,
+  /** Passing a claim that leads to no other queue counts as this part of a look. */
+  passingLooks: 1 / 8,
+  /** With this debt, searches get only their first turn. Each entry pays off `deadlockLooksPerEntryMax`. */
+  cycleDebtMax: 262_144,
+  /** The work of a search that is postponed after its first turn. */
+  postponedSearchWork: 16,
+  /** A reply to `acquireAny` with more grants is stored only until all its claims have ended. */
+  grantsRememberedMax: 3,
+} as const
+
+export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3, 4: LEVEL_4, 5: LEVEL_5 } as const
 
 /** Each node makes its own views, so their limits may change at any time. */
 const OF_VIEWS = {
@@ -164,4 +179,4 @@ const OF_VIEWS = {
   claimsShownMax: 100,
 } as const
 
-export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...LEVEL_3, ...LEVEL_4, ...OF_VIEWS } as const
+export const LIMITS = { ...LEVEL_1, ...LEVEL_2, ...LEVEL_3, ...LEVEL_4, ...LEVEL_5, ...OF_VIEWS } as const

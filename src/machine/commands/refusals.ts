@@ -16,7 +16,7 @@ export const REFUSAL_CODES = [
   'INVALID', // makes no sense
   'CONFLICT', // the name is in other use: another capacity, another fingerprint, suspended
   'DEADLOCK', // the owner would wait for itself
-  'BUSY', // a restored cluster has no founding id yet, or leftovers are in the way; to be repeated
+  'BUSY', // a restored cluster has no founding id yet, leftovers are in the way, or a search is postponed; to be repeated
   'UNSUPPORTED', // not on this feature level, or in no version
   'PERMISSION_DENIED', // the access policy does not allow it
 ] as const
@@ -66,6 +66,10 @@ export const LEFTOVERS_IN_THE_WAY = refuse(
   'BUSY',
   'not performed, because claims that have ended are still being removed; send the same request again in a moment',
 )
+export const SEARCH_POSTPONED = refuse(
+  'BUSY',
+  'not performed, because the cluster is busy with long searches for deadlocks; send the same request again in a moment',
+)
 export const TOKEN_NEVER_GRANTED = refuse(
   'NOT_HELD',
   'this token was never granted; release with the one you got',
@@ -103,6 +107,10 @@ export const TOKEN_GONE = refuse('NOT_HELD', 'this session has released the clai
 export const PERMITS_GONE = refuse(
   'NOT_HELD',
   'the permits were granted, but have been lost or released since; acquire them again',
+)
+export const GRANTS_GONE = refuse(
+  'NOT_HELD',
+  'the locks were granted, but have all been lost or released since; acquire them again',
 )
 export const STORED_RESULT_GONE = refuse(
   'STALE_REQUEST',
@@ -169,7 +177,7 @@ export function nameOfUser(user: string): string {
 
 export function permissionDenied(user: string, verb: string, name: string): Refused {
   const where = name === '' ? '' : ` for ${quoted(name)}`
-  // `join` copies its parts: see `findDeadlock`.
+  // `join` copies its parts: see `deadlockRefusal`.
   const message = [nameOfUser(user), ` has no permission '${verb}'`, where, '; see the access policy'].join(
     '',
   )

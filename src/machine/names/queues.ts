@@ -185,7 +185,7 @@ export function* claimsFrom(first: QueuePlace | undefined): Generator<Claim, voi
 }
 
 /** The order is the same in all queues that two claims share, so claims on several names can't block each other. */
-function isBefore(a: Claim, b: Claim): boolean {
+export function isBefore(a: Claim, b: Claim): boolean {
   return a.rank === b.rank ? a.id < b.id : a.rank > b.rank
 }
 

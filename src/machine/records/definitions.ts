@@ -146,7 +146,10 @@ export const RECORD = union(
         evictions: [list(EVICTION)],
         recheckedUpTo: [optional(TEXT), 'See `ClaimLifecycle`.'],
       },
-      later: { 2: { resultQuotaBytes: [NUMBER, 'See `ResultQuota.setting`.'] } },
+      later: {
+        2: { resultQuotaBytes: [NUMBER, 'See `ResultQuota.setting`.'] },
+        5: { searchDebt: [NUMBER, 'See `Deadlocks.debt`.'] },
+      },
     },
     session: {
       number: 2,

@@ -103,6 +103,8 @@ export interface SummaryRecord {
   readonly recheckedUpTo: string | undefined
   /** See `ResultQuota.setting`. */
   readonly resultQuotaBytes: number
+  /** See `Deadlocks.debt`. */
+  readonly searchDebt: number
 }
 
 export interface SessionRecord {
@@ -365,7 +367,8 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
     value.newestGroup.length === 0 &&
     value.evictions.length === 0 &&
     value.recheckedUpTo === undefined &&
-    value.resultQuotaBytes === 0
+    value.resultQuotaBytes === 0 &&
+    value.searchDebt === 0
   )
     return [
       1,
@@ -380,7 +383,7 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
       value.foundingId,
       value.awaitedAfter,
     ]
-  if (value.resultQuotaBytes === 0)
+  if (value.resultQuotaBytes === 0 && value.searchDebt === 0)
     return [
       1,
       value.format,
@@ -397,6 +400,25 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
       value.newestGroup,
       value.evictions.map(writeEviction),
       value.recheckedUpTo ?? null,
+    ]
+  if (value.searchDebt === 0)
+    return [
+      1,
+      value.format,
+      value.level,
+      value.at,
+      value.digest,
+      value.nextSession,
+      value.nextClaim,
+      value.nextToken,
+      value.revision,
+      value.foundingId,
+      value.awaitedAfter,
+      value.currentGroup,
+      value.newestGroup,
+      value.evictions.map(writeEviction),
+      value.recheckedUpTo ?? null,
+      value.resultQuotaBytes,
     ]
   return [
     1,
@@ -415,6 +437,7 @@ function writeSummaryRecord(value: SummaryRecord): unknown[] {
     value.evictions.map(writeEviction),
     value.recheckedUpTo ?? null,
     value.resultQuotaBytes,
+    value.searchDebt,
   ]
 }
 
@@ -928,6 +951,7 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
       evictions: [],
       recheckedUpTo: undefined,
       resultQuotaBytes: 0,
+      searchDebt: 0,
     }
   const currentGroup = tuple[11]
   const newestGroup = tuple[12]
@@ -958,9 +982,32 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
       evictions,
       recheckedUpTo: recheckedUpTo ?? undefined,
       resultQuotaBytes: 0,
+      searchDebt: 0,
     }
   const resultQuotaBytes = tuple[15]
-  if (tuple.length !== 16 || typeof resultQuotaBytes !== 'number') return undefined
+  if (typeof resultQuotaBytes !== 'number') return undefined
+  if (tuple.length === 16)
+    return {
+      kind: 'summary',
+      format,
+      level,
+      at,
+      digest,
+      nextSession,
+      nextClaim,
+      nextToken,
+      revision,
+      foundingId,
+      awaitedAfter,
+      currentGroup,
+      newestGroup,
+      evictions,
+      recheckedUpTo: recheckedUpTo ?? undefined,
+      resultQuotaBytes,
+      searchDebt: 0,
+    }
+  const searchDebt = tuple[16]
+  if (tuple.length !== 17 || typeof searchDebt !== 'number') return undefined
   return {
     kind: 'summary',
     format,
@@ -978,6 +1025,7 @@ function readSummaryRecord(tuple: readonly unknown[]): SummaryRecord | undefined
     evictions,
     recheckedUpTo: recheckedUpTo ?? undefined,
     resultQuotaBytes,
+    searchDebt,
   }
 }
 

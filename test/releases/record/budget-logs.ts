@@ -4,7 +4,7 @@
  */
 import type { Command, PolicyRole } from '../../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
-import { SHARED } from '../../machine/commands.js'
+import { resize, SHARED } from '../../machine/commands.js'
 import { put, remove } from '../../machine/key-commands.js'
 import { DAY_MS, type LogWriter, type RequestWriter, times } from './log-writer.js'
 
@@ -140,11 +140,20 @@ function search(log: LogWriter): void {
   log.append(times(61, (k) => by.acquire(`link/${k}`, { owner: `${k}` })))
   const link = (k: number): string[] => [`link/${k + 1}`, ...namesOf(`${k}`, k % 20)]
   log.append(times(60, (k) => by.acquire(link(k), { owner: `${k}` })))
-  log.append(times(90, () => by.acquire('link/0', { owner: '60' }, { waitMs: 1 })))
+  log.append(times(300, () => by.acquire('link/0', { owner: '60' }, { waitMs: 1 })))
   log.finishWork(1)
   log.append(times(100, (k) => by.acquire('shared', { owner: k < 99 ? 'other' : 'again' }, { mode: SHARED })))
   log.append(times(100, (k) => by.acquire(`own/${k}`, { owner: 'again' })))
   log.append(times(220, () => by.acquire('shared', { owner: 'again', reentrant: true }, { mode: SHARED })))
+}
+
+function shrink(log: LogWriter): void {
+  const by = log.open()
+  const permit = (owner: string) =>
+    by.acquire('pool', { owner }, { mode: { kind: 'permits', permits: 1, capacity: 3 } })
+  log.append(['ann', 'bob', ...times(600, () => ''), 'ann', 'bob'].map(permit))
+  log.append([{ ...resize(0, 'pool', 1), ...by.next() }])
+  log.finishWork()
 }
 
 function shareResult(log: LogWriter): void {
@@ -216,6 +225,7 @@ export const BUDGET_LOGS: Readonly<Record<string, (log: LogWriter) => void>> = {
   'acquires remove expired holders beyond the budget': overdraw,
   'many upgrades are granted or stolen from': upgrade,
   'searches for deadlocks exhaust their budget': search,
+  'a resize causes deadlocks behind a long queue': shrink,
   'searches for leftovers exhaust their budget': sweep,
   'many keys expire together': expireKeys,
   'the holder of a key loses its permission': demoteHolder,

@@ -1,60 +1,13 @@
-/**
- * Finds deadlocks, as cycles in the wait-for graph. A waiting claim waits for the holders of its names and for the
- * waiters before it. A holder with an owner waits for everything that this owner waits for. A holder without an owner
- * is a task of its own that waits for nothing, so independent tasks of one session never cause a false alarm.
- */
+/** The search for deadlocks below feature level 5. It looks at a waiter again for each one behind it, so a long queue exhausts it. */
 
-import type { AccessControl } from '../access/access-control.js'
-import type { Budget } from '../backlog/budget.js'
-import { claimsAt } from '../backlog/tasks.js'
-import type { PermitsMode, Refused } from '../commands/command.js'
+import { capacityOf, isGrantable } from '../claims/grant-rule.js'
+import type { PermitsMode } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
-import { quoted, refuse } from '../commands/refusals.js'
 import type { Claim, Queue } from '../names/queues.js'
-import type { Sessions } from '../sessions/sessions.js'
-import { capacityOf, isGrantable } from './grant-rule.js'
-
-/** What the search needs of `ClaimLifecycle`. */
-interface SearchedState {
-  readonly access: AccessControl
-  readonly sessions: Sessions
-  readonly searchBudget: Budget
-  hasEnded(claim: Claim): boolean
-}
-
-/** The length of the message is limited because it is stored as the reply of the request. */
-const STEPS_NAMED = 4
-
-/** `DEADLOCK`, with the cycle in the message, if this claim, which is not granted yet, closes one. */
-export function findDeadlock(claim: Claim, lifecycle: SearchedState): Refused | undefined {
-  const { sessions } = lifecycle
-  const task = claim.taskPlace?.task
-  const isAlone = task === undefined || task.held.size + task.waiting.size === 1
-  // No cycle is possible if nobody waits for this claim (it is last in its queues, and its task has no other claims),
-  // or if it waits for nobody (it is last, and can be granted).
-  if (claim.places.every(({ next }) => next === undefined) && (isAlone || isGrantable(claim)))
-    return undefined
-  const path = find(claim, lifecycle)
-  if (path === undefined) return undefined
-  const { principal } = sessions.get(claim.session)!
-  const { rules } = lifecycle.access
-  const isShown = (name: string): boolean => rules.authorize(principal, 'read', name).isAllowed
-  const steps = path.slice(0, STEPS_NAMED).map((step) => {
-    if (isShown(step.name)) return stepText(step, claim)
-    return claim.names.includes(step.name) ? quoted(step.name) : 'a name that it may not see'
-  })
-  if (path.length > STEPS_NAMED) steps.push(`${path.length - STEPS_NAMED} more`)
-  const { name, blocker } = path.at(-1)!
-  // The last claim of a cycle is of the same owner as the first.
-  const released = isShown(name) ? quoted(name) : 'what this owner holds'
-  const remedy = blocker.token === undefined ? 'Wait for one claim at a time' : `Release ${released} first`
-  // `join` copies its parts. A template would refer to them, and a part of a name keeps the whole name in memory.
-  const message = [`this claim would wait for ${steps.join(', which waits for ')}`, remedy].join('. ')
-  return refuse('DEADLOCK', message)
-}
+import { isInTheWay, isSameTask, looksAt, type SearchedState, type WaitForEdge, waitsOf } from './wait-for.js'
 
 /** The searches of one log entry have a common budget. A short search is always made. */
-function find(claim: Claim, lifecycle: SearchedState): Path {
+export function findCycle(claim: Claim, lifecycle: SearchedState): Path {
   const { searchBudget } = lifecycle
   const { deadlockSearchMin, deadlockSearchMax } = LIMITS
   const looksMax = Math.max(deadlockSearchMin, Math.min(deadlockSearchMax, searchBudget.left))
@@ -62,11 +15,6 @@ function find(claim: Claim, lifecycle: SearchedState): Path {
   const path = search.find()
   searchBudget.spend(search.looked)
   return path
-}
-
-interface WaitForEdge {
-  readonly name: string
-  readonly blocker: Claim
 }
 
 /** The steps from a claim to the task of the origin. Undefined: the claim does not wait for it. */
@@ -99,7 +47,7 @@ class Search {
 
   /** A claim with a priority may have entered before claims for which its own task waits. */
   find(): Path {
-    const path = this.#firstPath(this.#waitsOf(this.#origin), (claim) => {
+    const path = this.#firstPath(waitsOf(this.#origin), (claim) => {
       this.#looked += looksAt(claim)
       return isGrantable(claim) ? undefined : this.#pathFrom(claim, 0)
     })
@@ -167,19 +115,10 @@ class Search {
     if (this.#lifecycle.hasEnded(blocker)) return undefined
     const step = { name: queue.name, blocker }
     if (isSameTask(blocker, this.#origin)) return [step]
-    const path = this.#firstPath(this.#waitsOf(blocker), (next) =>
+    const path = this.#firstPath(waitsOf(blocker), (next) =>
       this.#isExhausted() ? undefined : this.#pathFrom(next, depth + 1),
     )
     return isWhole(path) ? [step, ...path] : path
-  }
-
-  /**
-   * A waiter will be granted some time, and then its owner must get everything else that it waits for before it
-   * releases.
-   */
-  #waitsOf(blocker: Claim): Iterable<Claim> {
-    if (blocker.taskPlace !== undefined) return claimsAt(blocker.taskPlace.task.waiting)
-    return blocker.token === undefined ? [blocker] : []
   }
 
   /** The first path that leads to the task of the origin; otherwise `OTHER_CYCLE` if there is one. */
@@ -200,36 +139,6 @@ class Search {
   }
 }
 
-/** The cost of looking at all its names, in claims. */
-export function looksAt({ names }: Claim): number {
-  return Math.ceil(names.length / LIMITS.namesPerLook)
-}
-
 function isWhole(path: Path): path is readonly WaitForEdge[] {
   return path !== undefined && path.length > 0
-}
-
-/**
- * Readers do not wait for holders that are readers, and an upgrade does not wait for the claim that it replaces. But a
- * reader never overtakes another that waits, because that may wait for another name.
- */
-function isInTheWay(holder: Claim, waiter: Claim): boolean {
-  if (waiter.mode.kind === 'shared' && holder.mode.kind === 'shared') return false
-  return holder.token !== waiter.options.upgradeToken
-}
-
-function isSameTask(a: Claim, b: Claim): boolean {
-  return a === b || (a.taskPlace !== undefined && a.taskPlace.task === b.taskPlace?.task)
-}
-
-function stepText({ name, blocker }: WaitForEdge, origin: Claim): string {
-  const relation = blocker.token === undefined ? 'behind' : 'held by'
-  return `${quoted(name)}, ${relation} ${whose(blocker, origin)}`
-}
-
-function whose(claim: Claim, origin: Claim): string {
-  if (claim === origin) return 'this claim'
-  if (isSameTask(claim, origin)) return 'the owner of this claim'
-  const { session, options } = claim
-  return options.owner === '' ? `session ${session}` : `${quoted(options.owner)} of session ${session}`
 }

@@ -1,0 +1,19 @@
+import { LIMITS } from '../commands/limits.js'
+import { GRANTS_GONE } from '../commands/refusals.js'
+import type { Claim } from '../names/queues.js'
+import type { Sessions } from '../sessions/sessions.js'
+import type { Claims } from './claims.js'
+
+/**
+ * To be called when a claim has left. No quota counts stored replies, so a large reply to `acquireAny` lasts only as long as one of its claims.
+ * Otherwise a session that holds nothing could keep half a GiB.
+ */
+export function forgetEndedGrants(sessions: Sessions, claims: Claims, left: Claim): void {
+  const slot = sessions.get(left.session)!.slots.get(left.slot)
+  if (slot?.seq !== left.seq || slot.reply.kind !== 'grantedAny') return
+  const { grants } = slot.reply
+  if (grants.length <= LIMITS.grantsRememberedMax) return
+  // Claims mostly end in the order of their grants, so the search begins with the last.
+  if (grants.every((_, k) => claims.withToken(grants.at(-1 - k)!.token) === undefined))
+    sessions.setReply(slot, GRANTS_GONE)
+}
