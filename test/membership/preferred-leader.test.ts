@@ -106,6 +106,18 @@ describe('a leader with priorities', () => {
     assert.deepEqual(sent.at(-1), { kind: 'chosen', term: 3 })
   })
 
+  it('offers to lead only while it reaches a majority', async () => {
+    const { config, pass, sent } = leaderWith(3, 1, 1)
+    for (const [added, canLead] of [
+      [[4, 5], true],
+      [[6], false],
+    ] as const) {
+      config.voters.push(...added)
+      await pass(1)
+      assert.deepEqual(sent.at(-1), { kind: 'priority', priority: 3, canLead })
+    }
+  })
+
   it('withdraws when it is unhealthy or stops, and names a successor that is up to date', async () => {
     const { rule, state, two, pass, sent, clock } = leaderWith(3, 2, 1)
     for (const canLead of [false, true]) {

@@ -66,6 +66,8 @@ describe('a log of format 1', () => {
       )
     }
     assert.ok(cuts.length > 10)
+    // LevelDB may keep a later write and lose an earlier one, so the marker must be durable before the old log is deleted.
+    assert.match(cuts.find(({ name }) => name.includes('write to db'))!.name, /synced write/)
   })
 
   it('is of another cluster to release 0.1.0 once it is converted, and not damaged', async () => {

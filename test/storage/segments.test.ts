@@ -1,13 +1,13 @@
 // runner: soak
 
 import assert from 'node:assert/strict'
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
 import { openLog, RecoverableLog, type SegmentLogStore } from '../../src/storage/log/index.js'
-import { flipByteOf, recordsOfLog, segmentsIn } from '../cluster/harness/damage.js'
+import { flipByteOf, recordsOfLog, segmentsIn, zeroTailOfLog } from '../cluster/harness/damage.js'
 import { effort } from '../soak.js'
 import { entry, plain, run, startAt, write } from '../suites/log-store-suite.js'
 
@@ -72,6 +72,23 @@ describe('a log in segments', () => {
         await append(4, 4, copy)
         assert.deepEqual(await load(copy), { ...before, entries: run(1, 4, 1) })
       }
+  })
+
+  it('writes its last segment again at its start, because a failed sync may have left it only in the page cache', async () => {
+    // The segment is so full that packing would not pay.
+    await onLog((log) => log.write(write({ entries: [entry(4, 1, 'x'.repeat(30 * BLOCK))] })))
+    const { path } = (await recordsOfLog(directory)).at(-1)!
+    const before = await stat(path)
+    await load()
+    assert.notEqual((await stat(path)).ino, before.ino)
+  })
+
+  it('counts all writes that it finds at its start, because the node acts on them', async () => {
+    await append(4, 4)
+    await rollBackCounter()
+    await load()
+    await zeroTailOfLog(directory, 1)
+    await assert.rejects(load(), /later writes are lost/)
   })
 
   it('notices any altered byte of an earlier write without the write counter', async () => {

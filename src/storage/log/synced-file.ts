@@ -1,22 +1,23 @@
 import { constants } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 
-/**
- * On Linux, `O_DSYNC` writes and syncs in one call. On macOS it leaves the data in the cache of the drive, which `datasync`
- * flushes, and Windows does not have it.
- */
-const SYNC_FLAG = process.platform === 'linux' ? constants.O_DSYNC : 0
-
 /** A file of which each write survives a power cut once it has resolved. */
 export class SyncedFile {
   readonly #handle: FileHandle
+  readonly #needsSync: boolean
 
-  private constructor(handle: FileHandle) {
+  private constructor(handle: FileHandle, needsSync: boolean) {
     this.#handle = handle
+    this.#needsSync = needsSync
   }
 
-  static async open(path: string, flags = 0): Promise<SyncedFile> {
-    return new SyncedFile(await open(path, constants.O_WRONLY | SYNC_FLAG | flags))
+  /**
+   * On Linux, `O_DSYNC` writes and syncs in one call. On macOS it leaves the data in the cache of the drive, which `datasync`
+   * flushes, and Windows does not have it.
+   */
+  static async open(path: string, flags = 0, platform = process.platform): Promise<SyncedFile> {
+    const syncFlag = platform === 'linux' ? constants.O_DSYNC : 0
+    return new SyncedFile(await open(path, constants.O_WRONLY | syncFlag | flags), syncFlag === 0)
   }
 
   /** The name of the new, empty file is durable only when its directory has been synced. */
@@ -29,7 +30,7 @@ export class SyncedFile {
     // A disk that fills up takes a part, and reports the error with the next write.
     if (bytesWritten < bytesOf(parts))
       await this.write([Buffer.concat(parts).subarray(bytesWritten)], at + bytesWritten)
-    else if (SYNC_FLAG === 0) await this.#handle.datasync()
+    else if (this.#needsSync) await this.#handle.datasync()
   }
 
   close(): Promise<void> {
