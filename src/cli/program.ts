@@ -27,6 +27,7 @@ import { addResults } from './commands/results.js'
 import { addResume } from './commands/resume.js'
 import { addRole } from './commands/role.js'
 import { addSale } from './commands/sale.js'
+import { addSalvage } from './commands/salvage.js'
 import { addServe } from './commands/serve.js'
 import { addSessions } from './commands/sessions.js'
 import { addShow } from './commands/show.js'
@@ -66,6 +67,7 @@ const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>
     addResults,
     addBackup,
     addRestore,
+    addSalvage,
     addVerify,
     addMigrate,
     addAudit,

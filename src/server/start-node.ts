@@ -61,7 +61,12 @@ export async function startNode(config: NodeConfig, processPorts: ProcessPorts):
   if (isEmpty(config.data)) await gateway.started
   await refuseOldDirectory(config.data)
   await prepare(config, logger)
-  const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id })
+  const disk = await openNodeDisk(config.data, { clusterId: config.clusterId, nodeId: config.id }, (torn) =>
+    logger.warn(
+      torn,
+      'dropped a torn write at the end of the log: a crash or a power failure has interrupted it',
+    ),
+  )
   try {
     const clients = new GatewayServing(config, gateway, logger)
     const ports = await openPorts(config, disk, processPorts, clients)
@@ -163,6 +168,7 @@ async function openPorts(
     random,
     logger,
   })
+  const identity = await IdentityFile.open(data, disk.identity.disk)
   return {
     logger,
     onFatal,
@@ -170,8 +176,8 @@ async function openPorts(
     wallMs: Date.now,
     random,
     disk,
-    identity: await IdentityFile.open(data, disk.identity.disk),
-    directoryCheck: await DirectoryCheck.of(data, disk.log),
+    identity,
+    directoryCheck: await DirectoryCheck.of(data, disk, identity),
     freeDiskBytes: () => freeBytes(data),
     heap: new Heap(),
     transport,

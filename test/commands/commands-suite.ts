@@ -45,6 +45,7 @@ class TableShell {
 
   async play(row: Row): Promise<string> {
     if (row.stops !== undefined) await this.stop(row.stops)
+    if (row.removes !== undefined) rmSync(join(this.cwd, row.removes))
     const output = await (row.until === undefined ? this.#finish(row) : this.#begin(row, row.until))
     await this.stop('printed')
     assert.match(output, row.prints)

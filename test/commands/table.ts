@@ -10,6 +10,8 @@ export interface Row {
   /** The command runs until it is interrupted: at once, or by a later row that `stops` this name. */
   readonly until?: 'printed' | 'holders' | 'nodes'
   readonly stops?: 'holders' | 'nodes'
+  /** This file is removed before the command runs. */
+  readonly removes?: string
   /** The command is repeated until it succeeds, because it depends on what a node does in the background. */
   readonly isPolled?: true
   /** Says why only the tier `integrations` runs it. */
@@ -94,6 +96,11 @@ const WITHOUT_THE_CLUSTER: Row[] = [
   {
     run: 'restore shop.backup --config restored.yaml --node 1',
     prints: /^Restored node 1 of cluster restored/,
+  },
+  {
+    run: 'salvage --config one.yaml --node 1',
+    prints: /^Salvaged node 1 of cluster shop/,
+    removes: 'data-1/write-counter',
   },
   { run: 'migrate --data format-0', prints: /migrated/i },
   { run: 'certs rotate trust', prints: /credentials/ },

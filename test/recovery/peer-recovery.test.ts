@@ -33,12 +33,12 @@ describe('an attempt to restore a disk from peers', { timeout: 20_000 }, () => {
   })
 
   it('can be repeated if the disk or a peer fails, and logs each reason once', async (t) => {
-    const error = Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', errno: -5 })
+    const error = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE', errno: -24 })
     const restore = failingReads(t, error)
     assert.equal(await recovery.attempt(), false)
     assert.equal(await recovery.attempt(), false)
     assert.deepEqual(
-      logged.map(({ reason }) => reason?.includes('EIO: i/o error')),
+      logged.map(({ reason }) => reason?.includes('EMFILE')),
       [true],
     )
     restore()

@@ -1,13 +1,18 @@
 // runner: soak
 
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, readdir, rename, rm } from 'node:fs/promises'
+import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Clock } from '../../src/platform/clock.js'
-import { DirectoryCheck, type LevelNodeDisk, openNodeDisk } from '../../src/storage/node-disk/index.js'
+import {
+  DirectoryCheck,
+  IdentityFile,
+  type LevelNodeDisk,
+  openNodeDisk,
+} from '../../src/storage/node-disk/index.js'
 import { writeCheckpoint } from '../suites/checkpoint.js'
 import { run, startAt, write } from '../suites/log-store-suite.js'
 import { put, transfer } from '../suites/node-disk-suite.js'
@@ -40,12 +45,12 @@ const LOSSES: readonly [what: string, loss: (directory: string) => Promise<void>
   [
     'the manifest is removed',
     (directory) => removeAll(join(directory, 'db'), /^MANIFEST/),
-    /db\/MANIFEST-\* has been removed/,
+    /db\/MANIFEST-\d+ has been removed/,
   ],
   [
     'the records are removed',
     (directory) => removeAll(directory, /^records-/),
-    /data\/records-\* has been removed/,
+    /data\/records-1 has been removed/,
   ],
 ]
 
@@ -54,6 +59,7 @@ describe('the data directory of a running node', () => {
   let directory: string
   let disk: LevelNodeDisk
   let checkAgain: (() => void) | undefined
+  let identity: IdentityFile
   let lost: unknown
   let stop: () => void
   const clock: Clock = {
@@ -70,8 +76,10 @@ describe('the data directory of a running node', () => {
     directory = join(root, 'data')
     disk = await openNodeDisk(directory, { clusterId: 'blue', nodeId: 1 })
     await disk.load(() => {})
+    identity = await IdentityFile.open(directory, disk.identity.disk)
+    await identity.save(identity.facts)
     lost = undefined
-    stop = (await DirectoryCheck.of(directory, disk.log)).watch(clock, (error) => {
+    stop = (await DirectoryCheck.of(directory, disk, identity)).watch(clock, (error) => {
       lost = error
     })
   })
@@ -97,6 +105,40 @@ describe('the data directory of a running node', () => {
       assert.match(String(await check()), says)
     })
 
+  it('is reported as lost when any one of its files is replaced by a copy', async () => {
+    const names = (await readdir(directory, { recursive: true })).filter((name) => !/LOG(\.old)?$/.test(name))
+    assert.ok(names.length >= 14)
+    const directoryCheck = await DirectoryCheck.of(directory, disk, identity)
+    for (const path of names.map((name) => join(directory, name))) {
+      lost = undefined
+      stop = directoryCheck.watch(clock, (error) => {
+        lost = error
+      })
+      await replaceByCopy(path)
+      assert.ok(String(await check()).includes(`${path} has been replaced`), path)
+      await rm(path, { recursive: true })
+      await rename(`${path}.away`, path)
+    }
+  })
+
+  it('is reported as lost when an earlier copy is written over a segment', async () => {
+    const { path } = disk.log.files.at(-1)!
+    const earlier = await readFile(path)
+    await disk.log.write(write({ hardState: { term: 1, vote: 1 } }))
+    await writeFile(path, earlier)
+    assert.match(String(await check()), /segment has been overwritten/)
+  })
+
+  it('is not reported as lost while segments are created, packed and removed', async () => {
+    for (let index = 1; index <= 110; index++) {
+      const written = disk.log.write(
+        write({ hardState: { term: 1, vote: 1 }, entries: run(index, index, 1) }),
+      )
+      const compacted = index % 50 === 0 ? disk.log.compact(startAt(index, 1)) : undefined
+      assert.equal((await Promise.all([check(), written, compacted]))[0], undefined)
+    }
+  })
+
   it('is not reported as lost when the node writes, compacts and installs a snapshot', async () => {
     const sender = await openNodeDisk(join(root, 'sender'), { clusterId: 'blue', nodeId: 2 })
     await sender.load(() => {})
@@ -107,6 +149,7 @@ describe('the data directory of a running node', () => {
     await disk.log.compact(startAt(5, 1))
     await disk.install(await transfer(sender, disk, startAt(50, 1)))
     await sender.close()
+    await identity.save(identity.facts)
     assert.equal(await check(), undefined)
   })
 })

@@ -27,7 +27,7 @@ describe('an error in the data directory', () => {
   afterEach(() => rm(directory, { recursive: true, force: true }))
 
   it('of the operating system is reported as an unusable directory', async (t) => {
-    failing(t, 'readFile', Object.assign(new Error('EIO: i/o error'), { code: 'EIO', errno: -5 }))
+    failing(t, 'readFile', Object.assign(new Error('EACCES'), { code: 'EACCES', errno: -13 }))
     await assert.rejects(openNodeDisk(directory, IDENTITY), UnusableDirectoryError)
     await assert.rejects(IdentityFile.open(directory, 7), UnusableDirectoryError)
   })
@@ -50,7 +50,10 @@ describe('an error in the data directory', () => {
     const disk = await openNodeDisk(directory, IDENTITY)
     const { clock, next } = manualClock()
     const reported: unknown[] = []
-    const stop = (await DirectoryCheck.of(directory)).watch(clock, (error) => reported.push(error))
+    const stop = (await DirectoryCheck.of(directory, disk, await IdentityFile.open(directory, 7))).watch(
+      clock,
+      (error) => reported.push(error),
+    )
     const restore = failing(t, 'stat', Object.assign(new Error('EMFILE'), { code: 'EMFILE', errno: -24 }))
     await next()
     assert.deepEqual(reported, [])

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
-import { openLog, RecoverableLog, type SegmentLogStore } from '../../src/storage/log/index.js'
+import { openLog, RecoverableLog, type SegmentLogStore, WriteCounter } from '../../src/storage/log/index.js'
 import { flipByteOf, recordsOfLog, segmentsIn, zeroTailOfLog } from '../cluster/harness/damage.js'
 import { effort } from '../soak.js'
 import { entry, plain, run, startAt, write } from '../suites/log-store-suite.js'
@@ -55,23 +55,41 @@ describe('a log in segments', () => {
     assert.equal(records[0]!.bytes.length, 32 * BLOCK)
   })
 
-  it('drops a last write of which any blocks are missing or garbled, unless it was acknowledged', async () => {
+  it('drops a last write of which any blocks are missing, unless it was acknowledged', async () => {
     const before = await load()
     const entries = [entry(3, 2, 'x'.repeat(2.5 * BLOCK))]
     await onLog((log) => log.write(write({ hardState: { term: 2, vote: 2 }, truncateFrom: 3, entries })))
-    for (let lost = 1; lost < 8; lost++)
-      for (const filling of [0, 0xa5]) {
-        const copy = join(root, `${lost}-${filling}`)
-        await cp(directory, copy, { recursive: true })
-        const { path, bytes } = (await recordsOfLog(copy)).at(-1)!
-        for (const k of [0, 1, 2].filter((block) => lost & (1 << block)))
-          bytes.fill(filling, k * BLOCK, (k + 1) * BLOCK)
-        await writeFile(path, bytes)
-        await assert.rejects(load(copy), /later writes are lost/)
-        await rollBackCounter(copy)
-        await append(4, 4, copy)
-        assert.deepEqual(await load(copy), { ...before, entries: run(1, 4, 1) })
-      }
+    for (let lost = 1; lost < 8; lost++) {
+      const copy = join(root, String(lost))
+      await cp(directory, copy, { recursive: true })
+      const { path, bytes } = (await recordsOfLog(copy)).at(-1)!
+      for (const k of [0, 1, 2].filter((block) => lost & (1 << block)))
+        bytes.fill(0, k * BLOCK, (k + 1) * BLOCK)
+      await writeFile(path, bytes)
+      await assert.rejects(load(copy), /later writes are lost/)
+      await rollBackCounter(copy)
+      const { log, torn } = await openLog(copy, IDENTITY)
+      await log.close()
+      assert.deepEqual(torn, lost === 7 ? undefined : { write: 5, file: basename(path) })
+      await append(4, 4, copy)
+      assert.deepEqual(await load(copy), { ...before, entries: run(1, 4, 1) })
+    }
+  })
+
+  it('notices a flipped bit in its last write without the write counter', async () => {
+    await append(4, 4)
+    await rollBackCounter()
+    await flipByteOf('payload 4', directory)
+    await assert.rejects(load(), /is altered after write 4/)
+  })
+
+  it('counts a write with a sector of zeros before it acknowledges it', async () => {
+    await onLog(async (log) => {
+      await log.write(write({ entries: [{ index: 4, term: 1, payload: Buffer.alloc(1024) }] }))
+      const found = (await WriteCounter.open(directory))!
+      await found.close()
+      assert.equal(found.synced, 5)
+    })
   })
 
   it('writes its last segment again at its start, because a failed sync may have left it only in the page cache', async () => {
@@ -130,17 +148,18 @@ describe('a log in segments', () => {
     await append(1, 9, join(root, 'other'))
     const { path, bytes } = (await segmentsIn(join(root, 'other'))).at(-1)!
     await onLog((log) => log.write(write({ entries: [{ index: 4, term: 1, payload: bytes }] })))
-    await flipByteOf('payload 9', directory)
+    const own = (await segmentsIn(directory)).findLast((each) => each.bytes.includes('payload 9'))!
+    await writeFile(own.path, own.bytes.fill(0, 0, 512))
     await rollBackCounter()
     assert.deepEqual((await load()).entries, run(1, 3, 1))
     await cp(path, join(directory, 'db', basename(path)))
     await assert.rejects(load(), /belongs to another log/)
   })
 
-  it('ignores a stale record after its end', async () => {
+  it('is damaged if a stale record follows its end, where a later one may have been', async () => {
     const { path, bytes } = (await recordsOfLog(directory)).at(-1)!
     await writeFile(path, bytes.copyWithin(3 * BLOCK, 0, BLOCK))
-    assert.deepEqual((await load()).entries, run(1, 3, 1))
+    await assert.rejects(load(), /is altered after write 4/)
   })
 
   it('removes compacted segments, and again if a power cut brings one back', async () => {

@@ -8,7 +8,8 @@ import { afterEach, beforeEach, describe, it } from 'node:test'
 import type { Write } from '../../raft/index.js'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
 import type { LogStore, RecoveredLog } from '../../src/replica/ports/log-store.js'
-import { openLog } from '../../src/storage/log/index.js'
+import { openLog, WriteCounter } from '../../src/storage/log/index.js'
+import { eventually } from '../cluster/harness/eventually.js'
 import { run, write } from '../suites/log-store-suite.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }
@@ -73,6 +74,18 @@ describe('a log and its write counter', () => {
     await assert.rejects(load(), /acknowledged write 3, and the newest one found is write 2/)
   })
 
+  it('count a write for the next process without waiting for a sync', async (t) => {
+    const counter = (await WriteCounter.open(directory))!
+    t.mock.method(counter, 'sync', async () => {})
+    counter.note(3)
+    await eventually('the write is counted', 20_000, async () => {
+      const found = (await WriteCounter.open(directory))!
+      await found.close()
+      return found.acknowledged === 3 || undefined
+    }).finally(() => counter.close())
+    await assert.rejects(load(), /acknowledged write 3/)
+  })
+
   it('are loaded when a power cut lost or tore the last note', async () => {
     const path = join(directory, 'write-counter')
     const noted = await readFile(path)
@@ -80,7 +93,7 @@ describe('a log and its write counter', () => {
     const last = await readFile(path)
     const slot = last.subarray(0, 4096).equals(noted.subarray(0, 4096)) ? 4096 : 0
     for (let torn = 0; torn <= 11; torn++) {
-      const bytes = Buffer.from(last)
+      const bytes = Buffer.from(last).fill(0xa5, 8192 + torn)
       bytes.set(noted.subarray(slot + torn, slot + 4096), slot + torn)
       await writeFile(path, bytes)
       assert.equal((await load()).entries.length, 4, `torn after ${torn} bytes`)

@@ -145,7 +145,7 @@ class Recorder {
   }
 
   #recordFiles(): void {
-    const { rm, copyFile, open } = fs
+    const { rm, open } = fs
     this.#replace(fs, 'rename', async (from: string, to: string) => {
       // The log renames in the background, while the cut after another step may be in progress.
       for (let awaited: unknown; awaited !== this.#cutting; await awaited) awaited = this.#cutting
@@ -156,10 +156,6 @@ class Recorder {
     this.#replace(fs, 'rm', async (path: string, options: object) => {
       await rm(path, options)
       if (this.#isInside(path)) await this.cut(`removal of ${this.#nameOf(path)}`)
-    })
-    this.#replace(fs, 'copyFile', async (from: string, to: string, mode?: number) => {
-      await copyFile(from, to, mode)
-      this.#synced.set(to, NOTHING)
     })
     this.#replace(fs, 'open', async (path: string, flags?: string | number) => {
       const handle = await open(path, flags)

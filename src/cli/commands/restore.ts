@@ -1,12 +1,11 @@
 import { createReadStream } from 'node:fs'
 import { access, constants, stat } from 'node:fs/promises'
 import type { Command } from 'commander'
-import type { Kept } from '../../cluster/recovery/backup/restore.js'
 import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { nodeNumber } from '../parsers.js'
-import { formatCount } from '../printing/count.js'
 import { exitCodes } from '../printing/help.js'
+import { keptText } from '../printing/kept.js'
 import { print, printError } from '../printing/print.js'
 
 const HELP = `
@@ -14,6 +13,7 @@ Examples:
   lockkeeper restore nightly --config new.yaml --node 1   on each machine
   lockkeeper serve --config new.yaml --node 1             when all are restored
   gunzip <nightly.gz | lockkeeper restore - --config new.yaml --node 1
+  lockkeeper restore --empty --config new.yaml --node 1   if no backup is left
 
 Restore every node from the same file before you start any of them. The new
 cluster must have a new cluster.id. It has no sessions and no holders. It keeps
@@ -37,6 +37,7 @@ ${exitCodes({
 interface RestoreFlags {
   readonly config: string
   readonly node: number
+  readonly empty?: boolean
   /** See `deprecated.ts`. */
   readonly tokensAfter?: number
 }
@@ -46,20 +47,28 @@ export function addRestore(program: Command): void {
     .command('restore')
     .summary('create a node of a new cluster from a backup')
     .description('Creates the data directory of one node of a new cluster from a backup.')
-    .argument('<file>', 'the backup, or "-" for stdin')
+    .argument('[file]', 'the backup, or "-" for stdin')
     .requiredOption('--config <file>', 'configuration file of the new cluster')
     .requiredOption('--node <id>', 'number of this node in the configuration', nodeNumber)
+    .option('--empty', 'without a backup: keep nothing, but issue greater tokens')
     .addHelpText('after', HELP)
-    .action(async (file: string, options: RestoreFlags) => {
+    .action(async (file: string | undefined, options: RestoreFlags) => {
+      if ((file === undefined) !== (options.empty === true))
+        throw new CliError(EXIT.usage, 'give either the file of a backup, or --empty if there is none')
       const { loadNodeConfig } = await import('../../platform/config/config.js')
-      const { restoreBackup } = await import('../../cluster/recovery/backup/restore.js')
-      await assertReadable(file)
+      const { restoreBackup, restoreEmpty } = await import('../../cluster/recovery/backup/restore.js')
+      if (file !== undefined) await assertReadable(file)
       const { id, clusterId, data, nodes, tls, audit, jwt } = loadNodeConfig(options.config, options.node)
       const voters = nodes.map((node) => node.id)
       const expected = [file, options.config, tls, audit?.directory, jwt?.keys].filter(
         (path) => path !== undefined,
       )
       const target = { clusterId, nodeId: id, voters, directory: data, expected, wallMs: Date.now }
+      if (file === undefined) {
+        const { nextToken } = await restoreEmpty(target, options.tokensAfter)
+        print(`Created node ${id} of cluster ${clusterId} in ${data}.`)
+        return print(`State: empty, and access control is off. Next token: at least ${nextToken}.`)
+      }
       const source = { name: file === '-' ? 'stdin' : file, parts: partsOf(file) }
       const { from, takenAt, index, nextToken, kept } = await restoreBackup(
         source,
@@ -77,22 +86,6 @@ export function addRestore(program: Command): void {
 
 const WITHOUT_TLS =
   'warning: access control is on, and this node has no "tls" in its configuration, so it will refuse clients that identify themselves by a certificate. Set it before you start the node'
-
-function keptText(kept: Kept): string {
-  const policy = [
-    formatCount(kept.roles, 'role'),
-    formatCount(kept.users, 'user'),
-    formatCount(kept.tokens, 'token'),
-  ]
-  const names = [
-    formatCount(kept.storedResults, 'stored result'),
-    formatCount(kept.suspensions, 'suspension'),
-    formatCount(kept.cooldowns, 'cooldown'),
-    formatCount(kept.interventions, 'intervention'),
-  ]
-  const state = kept.hasAccessControl ? 'on' : 'off'
-  return `Kept: ${names.join(', ')}.\nAccess control is ${state}: ${policy.join(', ')}.`
-}
 
 async function assertReadable(file: string): Promise<void> {
   if (file === '-' && process.stdin.isTTY)

@@ -46,7 +46,7 @@ export function saveDiskBackup(directory: string, file: string): Promise<SavedBa
   })
 }
 
-async function saveTo(
+export async function saveTo(
   file: string,
   save: (target: BackupTarget) => Promise<VerifiedBackup>,
 ): Promise<SavedBackup> {

@@ -1,7 +1,7 @@
 import { DataError } from '../../platform/data-error.js'
 
 const REMEDY =
-  'this node must not vote with it: "lockkeeper serve" repairs the node from the others in its configuration; restore a cluster of one node from a backup'
+  'this node must not vote with it: "lockkeeper serve" repairs the node from the others in its configuration; if there are none, or they cannot, run "lockkeeper salvage"'
 
 /** The disk of a node does not contain what was written. The message says what was found, and what to do. */
 export class DamagedDiskError extends DataError {

@@ -66,6 +66,11 @@ export class LevelRecordStore implements RecordStore {
     }
   }
 
+  /** The path of the database that is in force. */
+  get location(): string {
+    return this.#database.location
+  }
+
   start(): LogStart | undefined {
     return this.#start
   }

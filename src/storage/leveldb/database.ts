@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { Level } from 'level'
 import { codeOf, isDiskError, textOf, unusable } from './errors.js'
 import { exists, makeDirectory, syncDirectory } from './files.js'
+import { UnreadableFileError } from './read-file.js'
 import { faultInLogs } from './recoverable-rows.js'
 import { faultInTables } from './tables.js'
 
@@ -33,6 +34,7 @@ export async function openDatabase(spec: DatabaseSpec): Promise<Database> {
     // LevelDB would take files without its CURRENT for an empty database, and this node for a new one.
     return await openLevel(location, { createIfMissing: false })
   } catch (error) {
+    if (error instanceof UnreadableFileError) throw damaged('files', error.found, { cause: error })
     if (isDamage(error)) throw damaged('CURRENT', textOf(error), { cause: error })
     throw unusable(directory, error)
   }

@@ -37,6 +37,7 @@ export class UnusableDirectoryError extends DataError {
 
 /** As LevelDB and Node.js write it. */
 const FULL = /No space left|ENOSPC/
+const FAILING = /Input\/output error|\bEIO\b/
 /** What LevelDB reports of the disk. Its other codes are about wrong calls. */
 const REPORTS: readonly unknown[] = ['LEVEL_CORRUPTION', 'LEVEL_IO_ERROR', 'LEVEL_LOCKED']
 /** What the process lacks, and not the disk: the next process may read what this one can't. */
@@ -70,8 +71,14 @@ export function unusable(directory: string, error: unknown): unknown {
   const options = { cause: error }
   if (codeOf(error) === 'LEVEL_LOCKED') return new LockedDirectoryError(directory, options)
   const text = textOf(error)
-  const remedy = FULL.test(text) ? 'make room on its disk' : 'check its path and permissions'
-  return new UnusableDirectoryError(directory, text, remedy, options)
+  return new UnusableDirectoryError(directory, text, remedyFor(text), options)
+}
+
+function remedyFor(text: string): string {
+  if (FULL.test(text)) return 'make room on its disk'
+  return FAILING.test(text)
+    ? 'check its disk, or replace it by an empty one'
+    : 'check its path and permissions'
 }
 
 /** Does `work` in the data directory. If the disk can't be used, rejects with a `LockedDirectoryError` or an `UnusableDirectoryError`. */

@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { codeOf } from './errors.js'
 import { GAP, recordsIn } from './log-file.js'
+import { readStored } from './read-file.js'
 import { Varints } from './varints.js'
 
 /** The fields of an edit. (db/version_edit.cc of LevelDB) */
@@ -23,12 +23,12 @@ const MANIFEST = /^MANIFEST-\d+$/
  * level, and on level 0 in the table with the greatest number. Other tables were left unfinished by a crash, and LevelDB removes
  * them. Empty if the manifest is missing or can't be read: LevelDB notices that by itself.
  */
-export async function liveTables(location: string): Promise<ReadonlyMap<number, number>> {
+export async function liveTables(location: string, read = readStored): Promise<ReadonlyMap<number, number>> {
   const live = new Map<number, number>()
   try {
-    const name = (await readFile(join(location, 'CURRENT'), 'utf8')).trim()
+    const name = (await read(join(location, 'CURRENT'))).toString().trim()
     if (!MANIFEST.test(name)) return live
-    for (const edit of recordsIn(await readFile(join(location, name)))) if (edit !== GAP) apply(edit, live)
+    for (const edit of recordsIn(await read(join(location, name)))) if (edit !== GAP) apply(edit, live)
     return live
   } catch (error) {
     if (error instanceof RangeError || codeOf(error) === 'ENOENT') return new Map()

@@ -1,7 +1,8 @@
-import { readdir, readFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { GAP, recordsIn } from './log-file.js'
 import { liveTables } from './manifest.js'
+import { readRemains, readStored } from './read-file.js'
 import { PUT, type RecoverableRow, rowsOfTable, tableName } from './tables.js'
 import { Varints } from './varints.js'
 
@@ -23,7 +24,7 @@ export async function* recoverableRows(location: string): AsyncGenerator<Recover
     names.filter((name) => TABLE.test(name)),
   )
   for (const name of names.filter((each) => LOG.test(each)))
-    for (const batch of recordsIn(await readFile(join(location, name)))) {
+    for (const batch of recordsIn(await readRemains(join(location, name)))) {
       if (batch === GAP) yield GAP
       else yield* putsIn(batch)
     }
@@ -33,14 +34,14 @@ async function* rowsOfTables(
   location: string,
   names: readonly string[],
 ): AsyncGenerator<RecoverableRow | typeof GAP> {
-  const levels = await liveTables(location)
+  const levels = await liveTables(location, readRemains)
   const isLive = (name: string): boolean => levels.has(numberOf(name))
   const live = [...levels].sort(([a, levelA], [b, levelB]) => levelB - levelA || a - b)
   // Tables that a crash left unfinished were made of older ones.
   const ordered = [...names.filter((name) => !isLive(name)), ...live.map(([number]) => tableName(number))]
   let hasGap = false
   for (const name of ordered)
-    for (const row of names.includes(name) ? rowsOfTable(await readFile(join(location, name))) : [GAP]) {
+    for (const row of names.includes(name) ? rowsOfTable(await readRemains(join(location, name))) : [GAP]) {
       hasGap ||= row === GAP
       yield row
     }
@@ -58,7 +59,7 @@ function numberOf(name: string): number {
 export async function faultInLogs(location: string): Promise<string | undefined> {
   for (const name of (await readdir(location)).filter((each) => LOG.test(each))) {
     let afterGap = false
-    for (const record of recordsIn(await readFile(join(location, name)))) {
+    for (const record of recordsIn(await readStored(join(location, name)))) {
       if (afterGap && record !== GAP) return `log ${name}: it can't be read in the middle`
       afterGap ||= record === GAP
     }

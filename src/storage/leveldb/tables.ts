@@ -1,9 +1,9 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32c, unmasked } from './crc32c.js'
 import { codeOf } from './errors.js'
 import { GAP } from './log-file.js'
 import { liveTables } from './manifest.js'
+import { readStored } from './read-file.js'
 import { Varints } from './varints.js'
 
 /**
@@ -46,7 +46,7 @@ export function tableName(number: number): string {
 
 async function faultInFile(path: string): Promise<string | undefined> {
   try {
-    return faultInTable(await readFile(path))
+    return faultInTable(await readStored(path))
   } catch (error) {
     if (error instanceof RangeError) return 'it points beyond its end'
     // LevelDB knows which files it needs.

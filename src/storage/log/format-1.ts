@@ -1,9 +1,11 @@
 /** Format 1 has kept the log in LevelDB. This reads such a log, and converts it to segments. */
 import { randomBytes } from 'node:crypto'
+import { statfs } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { assert } from '../../../raft/index.js'
 import type { Database } from '../leveldb/database.js'
-import { failedRead } from '../leveldb/errors.js'
+import { failedRead, UnusableDirectoryError } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
 import { readRows } from '../leveldb/read-rows.js'
 import {
@@ -27,12 +29,16 @@ import type { WriteCounter } from './write-counter.js'
 
 const READ_AHEAD_BYTES = 4 * 1024 * 1024
 const ROWS_PER_READ = 4096
+const MIB = 1024 * 1024
+/** This covers the record of an entry, a copy of its row and the deletion of that row, all without the payload. */
+const ROOM_PER_ENTRY_BYTES = 200
 /** The start of the log and its entries. */
 const OLD_ROWS = { gte: LOG_START_KEY, lt: 'log0' } as const
 
 /**
  * Copies the log into segments, and resolves with their marker. The one write that stores the marker puts them in force; after a
- * crash before it, the next start begins again. Rejects with a `DamagedLogError` before it has changed anything.
+ * crash before it, the next start begins again. Rejects with a `DamagedLogError` or, for lack of room, an
+ * `UnusableDirectoryError` before it has changed anything.
  */
 export async function convertLog(
   database: Database,
@@ -43,6 +49,7 @@ export async function convertLog(
   const old = await readOldLog(database)
   writeCounter.check(old.head.writes)
   for (const abandoned of await Segment.list(location)) await abandoned.remove()
+  await checkRoom(dirname(location), old)
   const marker = randomBytes(MARKER_BYTES)
   try {
     await writeSegments(new Segment(location, marker, 1), old)
@@ -61,6 +68,22 @@ export async function convertLog(
     .put(IDENTITY_KEY, encodeConvertedIdentity(identity))
     .write({ sync: true })
   return marker
+}
+
+/** Each payload is copied to a segment, and LevelDB may copy it once more while it deletes the rows. */
+async function checkRoom(directory: string, { entries }: LoadedLog): Promise<void> {
+  if (entries.length === 0) return
+  const neededBytes = entries.reduce(
+    (sum, { payload }) => sum + 2 * payload.length + ROOM_PER_ENTRY_BYTES,
+    MIB,
+  )
+  const { bavail, bsize } = await statfs(directory)
+  if (bavail * bsize >= neededBytes) return
+  throw new UnusableDirectoryError(
+    directory,
+    `converting its log needs ${Math.ceil(neededBytes / MIB)} MiB, and ${Math.floor((bavail * bsize) / MIB)} MiB are free`,
+    'nothing was converted; make room on its disk, or start the earlier version again',
+  )
 }
 
 /** Frees the space of a log that has been converted. The hard state goes last, and until then shows that work is left. */

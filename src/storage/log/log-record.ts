@@ -16,6 +16,7 @@ import { crc32 } from 'node:zlib'
 import type { HardState, LogIndex } from '../../../raft/index.js'
 import { damageOf } from '../leveldb/checksum.js'
 import { decodeHardState, encodeHardState, HARD_STATE_BYTES, HARD_STATE_KEY, type Head } from './format.js'
+import { bytesBeforeZeroSector, isZeros, paddingAfter } from './sectors.js'
 import { bytesOf } from './synced-file.js'
 
 export const MARKER_BYTES = 8
@@ -37,8 +38,8 @@ export interface SegmentContent {
   readonly records: readonly LogRecord[]
   /** The greatest number of a write that was begun in the file, even if only its head is intact. */
   readonly newestWrite: number
-  /** True if something other than zeros follows the last intact record. */
-  readonly hasUnreadableEnd: boolean
+  /** What follows the last intact record: only zeros, what an interrupted write leaves, or anything else. */
+  readonly tail: 'empty' | 'torn' | 'damaged'
   /** True if packing would free most of the file. */
   readonly isSparse: boolean
 }
@@ -75,8 +76,44 @@ export function decodeSegment(marker: Buffer, file: Buffer): SegmentContent {
     end = at + bytes.length
     usedBytes += bytes.length
   }
-  const hasUnreadableEnd = !file.subarray(end).equals(Buffer.alloc(file.length - end))
-  return { records, newestWrite, hasUnreadableEnd, isSparse: usedBytes <= file.length / 2 }
+  return { records, newestWrite, tail: tailOf(marker, file, end), isSparse: usedBytes <= file.length / 2 }
+}
+
+function tailOf(marker: Buffer, file: Buffer, end: number): SegmentContent['tail'] {
+  if (isZeros(file.subarray(end))) return 'empty'
+  const next = end + paddingAfter(end)
+  return isZeros(file.subarray(end, next)) && isTorn(marker, file.subarray(next)) ? 'torn' : 'damaged'
+}
+
+/** An interrupted write leaves one record, which is well-formed up to a sector of zeros or the end of the file. */
+function isTorn(marker: Buffer, tail: Buffer): boolean {
+  if (tail.includes(marker, 1)) return false
+  const written = tail.subarray(0, bytesBeforeZeroSector(tail))
+  if (written.length === 0) return true
+  const hasHead =
+    damageOf(HARD_STATE_KEY, written.subarray(HEAD_AT, VALUES_AT), HARD_STATE_BYTES) === undefined
+  if (!hasHead || written.indexOf(marker) !== 0) return false
+  const length = written.readUInt32BE(LENGTH_AT)
+  return written.length < length && !contradictsLength(written, length)
+}
+
+/** An altered length would make the zeros after a complete record look like its missing part. */
+function contradictsLength(written: Buffer, length: number): boolean {
+  let end = VALUES_AT
+  while (end + FIELD_BYTES <= written.length) {
+    const valueBytes = written.readUInt32BE(end)
+    if (valueBytes === 0 && end > VALUES_AT) return true
+    end += FIELD_BYTES + valueBytes
+  }
+  if (end > written.length) return end > length
+  const corrected = Buffer.from(written.subarray(LENGTH_AT, end))
+  corrected.writeUInt32BE(end)
+  return crc32(corrected) === written.readUInt32BE(MARKER_BYTES)
+}
+
+/** True if the record has a sector of zeros by itself, so that any damage would make it look torn. */
+export function resemblesTorn(record: Buffer): boolean {
+  return bytesBeforeZeroSector(record) < record.length
 }
 
 /** The record replaces the log from this index on. */

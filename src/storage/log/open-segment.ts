@@ -1,10 +1,9 @@
 import { syncDirectory } from '../leveldb/files.js'
-import { encodeLogRecord, type LogRecord } from './log-record.js'
+import type { LogRecord } from './log-record.js'
+import { paddingAfter } from './sectors.js'
 import type { Segment } from './segment.js'
 import { SyncedFile } from './synced-file.js'
 
-/** Each write begins a block of its own, because a power cut may garble every block that is being written. */
-const BLOCK_BYTES = 4096
 /** A file is filled in pieces, so that a write of the log never waits for much in the queue of the disk. */
 const ZEROS = Buffer.alloc(256 * 1024)
 
@@ -31,6 +30,7 @@ export class OpenSegment {
     try {
       for (let at = 0; at < bytes; at += ZEROS.length) await file.write([ZEROS.subarray(0, bytes - at)], at)
       await syncDirectory(segment.location)
+      await segment.file.remember()
       return new OpenSegment(segment, bytes, file)
     } catch (error) {
       await file.close()
@@ -44,16 +44,17 @@ export class OpenSegment {
     return this.#at / this.bytes
   }
 
-  append(record: LogRecord): Promise<void> {
-    const bytes = encodeLogRecord(this.segment.marker, record)
+  async append(record: LogRecord, bytes: Buffer): Promise<void> {
     // To write a part of a block, the kernel might have to read it first.
-    const padding = ZEROS.subarray(0, (BLOCK_BYTES - (bytes.length % BLOCK_BYTES)) % BLOCK_BYTES)
-    const written = this.#file.write([bytes, padding], this.#at)
+    const padding = ZEROS.subarray(0, paddingAfter(bytes.length))
+    const at = this.#at
+    const written = this.#file.write([bytes, padding], at)
     if (this.#recordBytes + bytes.length <= this.#packed.length) this.#packed.set(bytes, this.#recordBytes)
     this.#recordBytes += bytes.length
     this.#at += bytes.length + padding.length
     this.segment.include(record)
-    return written
+    await written
+    this.segment.file.expect(this.segment.marker, at)
   }
 
   /** Closes the file, and packs it if it is mostly padding: small writes would otherwise take thirty times their size. */

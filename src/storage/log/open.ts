@@ -20,7 +20,7 @@ import {
   missingFile,
 } from './format.js'
 import { convertLog, removeOldLog } from './format-1.js'
-import { replaySegments } from './replay.js'
+import { replaySegments, type TornWrite } from './replay.js'
 import { SegmentLogStore } from './segment-log-store.js'
 import { SegmentWriter } from './segment-writer.js'
 import { WRITE_COUNTER, WriteCounter } from './write-counter.js'
@@ -40,6 +40,8 @@ export interface OpenedLog {
   readonly generation: number
   /** Its `nodeId` may be a later incarnation of the node that was asked for: see `member-id.ts`. */
   readonly identity: DiskIdentity
+  /** The write that opening has dropped. */
+  readonly torn: TornWrite | undefined
 }
 
 /**
@@ -83,15 +85,14 @@ async function openSegments(
   const stored = await get(database, MARKER_KEY)
   const marker =
     stored === undefined ? await convertLog(database, writeCounter, identity) : decodeMarker(stored)
-  const { log, found } = await replaySegments(database.location, marker)
+  const { log, found, torn } = await replaySegments(database.location, marker)
   writeCounter.check(log.head.writes)
   await removeOldLog(database)
   const writer = await SegmentWriter.after(found)
   try {
     // From now on the node acts on all that it has found, whether it had acknowledged it or not.
-    if (!isBlank(log) && log.head.writes > writeCounter.acknowledged)
-      await writeCounter.store(log.head.writes)
-    return { log: new SegmentLogStore(database, writeCounter, writer, log), generation: log.generation }
+    if (!isBlank(log) && log.head.writes > writeCounter.synced) await writeCounter.store(log.head.writes)
+    return { log: new SegmentLogStore(database, writeCounter, writer, log), generation: log.generation, torn }
   } catch (error) {
     await writer.close()
     throw error

@@ -4,8 +4,9 @@ import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 import type { LogPosition } from '../../replica/ports/log-store.js'
 import { exists } from '../leveldb/files.js'
 import { GAP } from '../leveldb/log-file.js'
+import { readRemains } from '../leveldb/read-file.js'
 import { recoverableRows } from '../leveldb/recoverable-rows.js'
-import { before, decodeChecksummed, PART_BYTES } from './checksummed-entry.js'
+import { before, PART_BYTES } from './checksummed-entry.js'
 import {
   type DiskIdentity,
   decodeBase,
@@ -42,7 +43,7 @@ export class RecoverableLog {
   #mayHideHead = false
   #firstStart: LogStart | undefined
   /** By position. */
-  readonly #entries = new Map<string, Buffer>()
+  readonly #entries = new Map<string, { at: LogPosition; previous: LogPosition; checksummed: Buffer }>()
   #acknowledgedWrites: number | undefined
 
   private constructor() {}
@@ -86,13 +87,25 @@ export class RecoverableLog {
     const entries: Buffer[] = []
     let bytes = 0
     for (let at = last; bytes < PART_BYTES; ) {
-      const checksummed = this.#entries.get(nameOf(at))
-      if (checksummed === undefined) break
-      entries.push(checksummed)
-      bytes += checksummed.length
-      at = before(decodeChecksummed(checksummed, at))
+      const found = this.#entries.get(nameOf(at))
+      if (found === undefined) break
+      entries.push(found.checksummed)
+      bytes += found.checksummed.length
+      at = found.previous
     }
     return entries
+  }
+
+  /** The end of the most up-to-date log that continues from `start` without a gap. */
+  furthestFrom(start: LogPosition): LogPosition {
+    const reached = new Set([nameOf(start)])
+    let furthest = start
+    for (const { at, previous } of [...this.#entries.values()].sort((a, b) => a.at.index - b.at.index)) {
+      if (!reached.has(nameOf(previous))) continue
+      reached.add(nameOf(at))
+      if (at.term >= furthest.term) furthest = at
+    }
+    return furthest
   }
 
   /**
@@ -104,14 +117,14 @@ export class RecoverableLog {
     if (marker !== undefined) this.#head = undefined
     for (const segment of await Segment.list(location)) {
       if (marker?.equals(segment.marker) === false) continue
-      const { records, hasUnreadableEnd, newestWrite } = await segment.read()
+      const { records, tail, newestWrite } = await segment.read(readRemains)
       for (const record of records) {
         if (record.base !== undefined) this.#take(LOG_START_KEY, record.base)
         for (const [k, value] of record.entries.entries()) this.#take(logKey(firstIndexOf(record) + k), value)
       }
       if (marker === undefined) continue
       for (const record of records) this.#takeHead(record)
-      this.#mayHideHead ||= hasUnreadableEnd || newestWrite > (this.#head?.writes ?? 0)
+      this.#mayHideHead ||= tail !== 'empty' || newestWrite > (this.#head?.writes ?? 0)
     }
   }
 
@@ -141,8 +154,10 @@ export class RecoverableLog {
   }
 
   #takeEntry(key: string, value: Buffer): void {
-    const { entry } = decodeEntry(key, value)
-    if (key === logKey(entry.index)) this.#entries.set(nameOf(entry), value)
+    const logged = decodeEntry(key, value)
+    const at = { index: logged.entry.index, term: logged.entry.term }
+    if (key === logKey(at.index))
+      this.#entries.set(nameOf(at), { at, previous: before(logged), checksummed: value })
   }
 }
 

@@ -9,16 +9,23 @@ export interface FoundSegment extends SegmentContent {
   readonly segment: Segment
 }
 
+/** A write that was interrupted, and is not a part of the log. */
+export interface TornWrite {
+  readonly write: number
+  readonly file: string
+}
+
 export interface ReplayedLog {
   readonly log: LoadedLog
   /** All segments, oldest first, each with only those records that the log still needs. */
   readonly found: readonly FoundSegment[]
+  readonly torn: TornWrite | undefined
 }
 
 /**
  * Reads and verifies the segments in `location`, and changes nothing. A write begins only when the one before it is durable, so
- * only the newest can be torn: it is dropped if it is not intact. The caller checks with the write counter that it was not
- * acknowledged. If any other write is missing, this rejects with a `DamagedLogError`.
+ * only the newest can be torn: it is dropped if it looks as an interrupted write leaves it. The caller checks with the write counter
+ * that it was not acknowledged. If a write is missing or altered in any other way, this rejects with a `DamagedLogError`.
  */
 export async function replaySegments(location: string, marker: Buffer): Promise<ReplayedLog> {
   const all: FoundSegment[] = []
@@ -47,7 +54,23 @@ export async function replaySegments(location: string, marker: Buffer): Promise<
       found.flatMap(({ records }) => records),
     ),
     found,
+    torn: tornWriteIn(all.slice(found.map(({ records }) => records.length > 0).lastIndexOf(true)), next),
   }
+}
+
+/** Checks what follows the last intact write, which is in the first of these segments. */
+function tornWriteIn(segments: readonly FoundSegment[], write: number): TornWrite | undefined {
+  let torn: TornWrite | undefined
+  for (const { segment, records, tail } of segments) {
+    const file = basename(segment.path)
+    const endsWithStale = records.length > 0 && records.at(-1)!.head.writes !== write - 1
+    if (tail === 'damaged' || endsWithStale)
+      throw damagedLog(
+        `'${file}' is altered after write ${write - 1}, where a later write may have been acknowledged`,
+      )
+    if (tail === 'torn') torn ??= { write, file }
+  }
+  return torn
 }
 
 function newestBase(all: readonly FoundSegment[]): Buffer {

@@ -2,9 +2,11 @@ import { assert, type LogIndex, type LogStart, type Write } from '../../../raft/
 import type { LogPosition, LogStore, RecoveredLog } from '../../replica/ports/log-store.js'
 import type { Database } from '../leveldb/database.js'
 import { failedDisk } from '../leveldb/errors.js'
+import type { OwnedFile } from '../leveldb/owned-file.js'
 import { checksummedUpTo } from './checksummed-entry.js'
 import { encodeBase, encodeEntry, isBlank, type LogBase } from './format.js'
 import type { LoadedLog } from './log-reader.js'
+import { encodeLogRecord, resemblesTorn } from './log-record.js'
 import { LogTermIndex } from './log-term-index.js'
 import { replaySegments } from './replay.js'
 import type { SegmentWriter } from './segment-writer.js'
@@ -40,9 +42,8 @@ export class SegmentLogStore implements LogStore {
     this.#writes = log.head.writes
   }
 
-  /** The path of the segment that takes the writes. */
-  get activeFile(): string {
-    return this.#writer.active.path
+  get files(): readonly OwnedFile[] {
+    return this.#writer.files
   }
 
   async load(): Promise<RecoveredLog> {
@@ -128,9 +129,12 @@ export class SegmentLogStore implements LogStore {
     const { hardState, lastIndex, lastTerm } = this.#termIndex
     const record = { hardState, head: { lastIndex, lastTerm, writes: ++this.#writes }, base, entries }
     this.#opened = undefined
+    const bytes = encodeLogRecord(this.#writer.active.marker, record)
     try {
-      await this.#writer.append(record)
-      if (!isBlank(record)) this.#writeCounter.note(record.head.writes)
+      await this.#writer.append(record, bytes)
+      if (isBlank(record)) return
+      this.#writeCounter.note(record.head.writes)
+      if (resemblesTorn(bytes)) await this.#writeCounter.sync()
     } catch (error) {
       throw failedDisk(error)
     }

@@ -1,4 +1,5 @@
 import { syncDirectory } from '../leveldb/files.js'
+import type { OwnedFile } from '../leveldb/owned-file.js'
 import type { LogRecord } from './log-record.js'
 import { OpenSegment } from './open-segment.js'
 import type { FoundSegment } from './replay.js'
@@ -34,6 +35,7 @@ export class SegmentWriter {
       if (records.length === 0) await segment.remove()
     for (const each of needed)
       if (each.isSparse || each === needed.at(-1)) await each.segment.pack(each.records)
+      else await each.segment.file.remember()
     if (outdated.length > 0) await syncDirectory(outdated[0]!.segment.location)
     for (const { segment } of outdated) await segment.remove()
     const active = await OpenSegment.create(found.at(-1)!.segment.next(), FIRST_BYTES)
@@ -52,11 +54,15 @@ export class SegmentWriter {
     return [...this.#finished, this.active]
   }
 
+  get files(): readonly OwnedFile[] {
+    return [...this.segments, this.#spare?.segment].flatMap((segment) => segment?.file ?? [])
+  }
+
   /** Resolves when the record is durable; only then may the next one be appended. Throws if work in the background has failed. */
-  append(record: LogRecord): Promise<void> {
+  append(record: LogRecord, bytes: Buffer): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#spare !== undefined && this.#active.usedShare >= 1) this.#switchTo(this.#spare)
-    const written = this.#active.append(record)
+    const written = this.#active.append(record, bytes)
     if (!this.#isSpareRequested && this.#active.usedShare >= 1 / 2) this.#requestSpare()
     return written
   }

@@ -1,6 +1,8 @@
-import { readdir, readFile, rename, rm } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { LogIndex } from '../../../raft/index.js'
+import { OwnedFile } from '../leveldb/owned-file.js'
+import { readStored } from '../leveldb/read-file.js'
 import {
   decodeSegment,
   encodeLogRecord,
@@ -18,6 +20,7 @@ const UNFINISHED = 'segment.unfinished'
 /** One file of the log, and the range of what it contains. */
 export class Segment {
   readonly path: string
+  readonly file: OwnedFile
   firstWrite = Number.POSITIVE_INFINITY
   lastWrite = 0
   lowestIndex: LogIndex = Number.POSITIVE_INFINITY
@@ -32,6 +35,7 @@ export class Segment {
       location,
       `${String(number).padStart(NUMBER_DIGITS, '0')}-${marker.toString('hex')}.segment`,
     )
+    this.file = new OwnedFile(this.path)
   }
 
   /** Lists the segments in `location`, oldest first. Their ranges are empty until their records are included. */
@@ -53,7 +57,7 @@ export class Segment {
     this.highestIndex = Math.max(this.highestIndex, record.head.lastIndex)
   }
 
-  async read(): Promise<SegmentContent> {
+  async read(readFile = readStored): Promise<SegmentContent> {
     return decodeSegment(this.marker, await readFile(this.path))
   }
 
@@ -74,10 +78,10 @@ export class Segment {
     } finally {
       await file.close()
     }
-    await rename(unfinished, this.path)
+    await this.file.replaceBy(unfinished)
   }
 
   remove(): Promise<void> {
-    return rm(this.path, { force: true })
+    return this.file.remove()
   }
 }

@@ -1,9 +1,10 @@
-import { readFile, rename } from 'node:fs/promises'
+import { type FileHandle, open, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { CHECKSUM_BYTES, damageOf, formatOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
+import { readStored } from '../leveldb/read-file.js'
 import { damaged } from './format.js'
 import { SyncedFile } from './synced-file.js'
 
@@ -20,29 +21,43 @@ const VALUE_BYTES = CHECKSUM_BYTES + NUMBER_BYTES
 /** Each slot in a page of its own, so that a torn write of one leaves the other intact. */
 const SLOT_BYTES = 4096
 const SLOTS = FIRST_BYTES.length
-/** Each note costs as much as a write of the log. */
-const NOTE_EVERY_MS = 100
+/** A third slot follows, which is never synced. It may be missing or torn, and releases up to 0.3.0 ignore it. */
+const CACHED_SLOT = SLOTS
+/** To note each write by itself would take a tenth of the time of a commit. */
+const NOTE_EVERY_MS = 4
+/** Each sync costs as much as a write of the log. */
+const SYNC_EVERY_MS = 100
 
 /**
- * How many writes this node has acknowledged. A log whose end was lost or altered looks like one whose last write was torn,
- * so this is kept in a file of its own. After a crash, the counter is behind by a tenth of a second and the time of its own writes
- * at most. It is never ahead of the log, so it never reports a healthy disk as damaged.
+ * How many writes this node has acknowledged. A log whose end was lost looks like one whose last write was torn or never begun,
+ * so this is kept in a file of its own. The counter is behind by about 5 ms after kill -9, and by a tenth of a second after a power
+ * cut. It is never ahead of the log, so it never reports a healthy disk as damaged.
  */
 export class WriteCounter {
   readonly #file: SyncedFile
-  #newest = 0
-  #notes: number
-  #noting: Promise<void> | undefined
+  /** The same file, for writes that go only to the page cache. */
+  readonly #cached: FileHandle
+  #newest: number
+  #syncs: number
+  #lastSync: Promise<void> = Promise.resolve()
+  /** The loops that keep the slots up to date, by their intervals. */
+  readonly #updates = new Map<number, Promise<void>>()
   #failure: unknown
   readonly #closing = new AbortController()
   /** As found when it was opened. */
   readonly acknowledged: number
+  /** The part of `acknowledged` that would have survived a power cut. */
+  readonly synced: number
 
-  private constructor(file: SyncedFile, counts: readonly number[]) {
+  private constructor(file: SyncedFile, cached: FileHandle, counts: readonly number[]) {
+    const synced = counts.slice(0, SLOTS)
     this.#file = file
+    this.#cached = cached
     this.acknowledged = Math.max(...counts)
+    this.synced = Math.max(...synced)
+    this.#newest = this.acknowledged
     // The older slot is written first: it may be torn, and then the other one is all that is left.
-    this.#notes = counts.indexOf(Math.min(...counts))
+    this.#syncs = synced.indexOf(Math.min(...synced))
   }
 
   /** Undefined if there is none. Rejects with a `DamagedLogError` if neither slot can be read. */
@@ -50,24 +65,24 @@ export class WriteCounter {
     const path = join(directory, WRITE_COUNTER)
     let bytes: Buffer
     try {
-      bytes = await readFile(path)
+      bytes = await readStored(path)
     } catch (error) {
       if (codeOf(error) === 'ENOENT') return undefined
       throw error
     }
     const counts = countsIn(bytes)
-    return new WriteCounter(await SyncedFile.open(path), counts)
+    return new WriteCounter(await SyncedFile.open(path), await open(path, 'r+'), counts)
   }
 
   static async create(directory: string): Promise<WriteCounter> {
     const file = await SyncedFile.create(join(directory, UNFINISHED))
     await file.write(
-      FIRST_BYTES.map((_, k) => slot(k, 0)),
+      Array.from({ length: SLOTS + 1 }, (_, k) => slot(k, 0)),
       0,
     )
     await rename(join(directory, UNFINISHED), join(directory, WRITE_COUNTER))
     await syncDirectory(directory)
-    return new WriteCounter(file, [0])
+    return new WriteCounter(file, await open(join(directory, WRITE_COUNTER), 'r+'), [0])
   }
 
   /** Throws a `DamagedLogError` if a log that ends with this write lacks an acknowledged one. */
@@ -81,40 +96,54 @@ export class WriteCounter {
 
   /** Resolves when both slots have this number, and are durable. To be called before the first `note`. */
   async store(writes: number): Promise<void> {
-    for (let k = 0; k < SLOTS; k++) await this.#writeSlot(writes)
+    this.#newest = writes
+    for (let k = 0; k < SLOTS; k++) await this.sync()
   }
 
   /** Soon stores this number, or a later one. Throws if an earlier one could not be stored. */
   note(writes: number): void {
     if (this.#failure !== undefined) throw this.#failure
     this.#newest = writes
-    this.#noting ??= this.#noteSoon()
+    this.#updateEvery(NOTE_EVERY_MS, () => this.#cache())
+    this.#updateEvery(SYNC_EVERY_MS, () => this.sync())
+  }
+
+  /** Resolves when the newest number is durable. Only one slot is written at a time. */
+  sync(): Promise<void> {
+    this.#lastSync = this.#lastSync.then(() => {
+      const k = this.#syncs++ % SLOTS
+      return this.#file.write([slot(k, this.#newest)], k * SLOT_BYTES)
+    })
+    return this.#lastSync
   }
 
   /** Stores the newest number at once. */
   async close(): Promise<void> {
     this.#closing.abort()
-    await this.#noting
-    await this.#file.close()
+    await Promise.allSettled([...this.#updates.values(), this.#lastSync])
+    await Promise.all([this.#file.close(), this.#cached.close()])
   }
 
-  async #writeSlot(writes: number): Promise<void> {
-    const k = this.#notes++ % SLOTS
-    await this.#file.write([slot(k, writes)], k * SLOT_BYTES)
+  async #cache(): Promise<void> {
+    await this.#cached.write(slot(CACHED_SLOT, this.#newest), 0, SLOT_BYTES, CACHED_SLOT * SLOT_BYTES)
+  }
+
+  #updateEvery(intervalMs: number, write: () => Promise<void>): void {
+    if (!this.#updates.has(intervalMs)) this.#updates.set(intervalMs, this.#update(intervalMs, write))
   }
 
   /** One write at a time, so that a disk that stalls gets no more of them. */
-  async #noteSoon(): Promise<void> {
+  async #update(intervalMs: number, write: () => Promise<void>): Promise<void> {
     try {
       for (let noted: number | undefined; noted !== this.#newest; ) {
-        await pause(NOTE_EVERY_MS, undefined, { signal: this.#closing.signal }).catch(() => undefined)
+        await pause(intervalMs, undefined, { signal: this.#closing.signal }).catch(() => undefined)
         noted = this.#newest
-        await this.#writeSlot(noted)
+        await write()
       }
     } catch (error) {
       this.#failure ??= error
     } finally {
-      this.#noting = undefined
+      this.#updates.delete(intervalMs)
     }
   }
 }
@@ -127,13 +156,14 @@ function slot(k: number, writes: number): Buffer {
 
 /** The number in each slot, or -1 if it can't be read. */
 function countsIn(bytes: Buffer): number[] {
-  const counts = Array.from({ length: SLOTS }, (_, k) => {
+  const counts = Array.from({ length: SLOTS + 1 }, (_, k) => {
     const value = bytes.subarray(k * SLOT_BYTES, k * SLOT_BYTES + VALUE_BYTES)
     const isIntact =
-      formatOf(WRITE_COUNTER, value) === FIRST_BYTES[k] ||
+      (k < SLOTS && formatOf(WRITE_COUNTER, value) === FIRST_BYTES[k]) ||
       damageOf(WRITE_COUNTER, value, VALUE_BYTES) === undefined
     return isIntact ? value.readUIntBE(CHECKSUM_BYTES, NUMBER_BYTES) : -1
   })
-  if (Math.max(...counts) < 0) throw damaged(WRITE_COUNTER, 'neither slot of this file can be read')
+  if (Math.max(...counts.slice(0, SLOTS)) < 0)
+    throw damaged(WRITE_COUNTER, 'neither slot of this file can be read')
   return counts
 }

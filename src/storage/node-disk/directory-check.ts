@@ -1,9 +1,13 @@
-import { readdir, stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { Clock, Timer } from '../../platform/clock.js'
 import { DataError } from '../../platform/data-error.js'
-import { codeOf, isDiskError } from '../leveldb/errors.js'
-import { LOG_DATABASE, type SegmentLogStore, WRITE_COUNTER } from '../log/index.js'
+import { isDiskError } from '../leveldb/errors.js'
+import { exists } from '../leveldb/files.js'
+import { type FileChange, OwnedFile } from '../leveldb/owned-file.js'
+import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
+import type { IdentityFile } from './identity-file.js'
+import type { LevelNodeDisk } from './level-node-disk.js'
 
 const INTERVAL_MS = 1_000
 
@@ -11,43 +15,42 @@ const INTERVAL_MS = 1_000
 export class LostDirectoryError extends DataError {
   override readonly name = 'LostDirectoryError'
 
-  constructor(path: string, what: string) {
+  constructor(path: string, change: FileChange) {
     super(
-      `${path} ${what} since this node opened it: what it has written since may be lost with this process. If the directory was moved, move it back; then start the node again`,
+      `${path} has been ${change} since this node opened it: what it has written since may be lost with this process. If the directory was moved, move it back; then start the node again`,
     )
   }
 }
 
-/** In the data directory: the same files as long as a node has it open. */
-const PERMANENT = ['.', WRITE_COUNTER, LOG_DATABASE, join(LOG_DATABASE, 'LOCK')]
-/** LevelDB replaces these files from time to time, and a snapshot replaces the records. Some of each kind always exist. */
-const PRESENT: readonly (readonly [files: string, kind: RegExp])[] = [
-  [join(LOG_DATABASE, 'CURRENT'), /^CURRENT$/],
-  [join(LOG_DATABASE, 'MANIFEST-*'), /^MANIFEST-/],
-  [join(LOG_DATABASE, '*.log'), /\.log$/],
-  ['records-*', /^records-/],
-]
+/** LevelDB keeps these files as long as it is open. */
+const PERMANENT = /^(LOCK|CURRENT|MANIFEST-\d+)$/
+/** LevelDB creates and removes these files, and never uses a name twice. */
+const NUMBERED = /^\d+\.(log|ldb)$/
 
 /**
  * Notices that a data directory is no longer the one that this process writes to: the operating system lets it continue to write
  * to files that were removed. LevelDB itself notices a missing table when it reads it next.
  */
 export class DirectoryCheck {
-  readonly #directory: string
-  readonly #log: SegmentLogStore
-  readonly #opened: ReadonlyMap<string, string>
+  readonly #disk: LevelNodeDisk
+  readonly #files: readonly OwnedFile[]
+  readonly #logDatabase: DatabaseCheck
+  #records: DatabaseCheck
 
-  private constructor(directory: string, log: SegmentLogStore, opened: ReadonlyMap<string, string>) {
-    this.#directory = directory
-    this.#log = log
-    this.#opened = opened
+  private constructor(directory: string, disk: LevelNodeDisk, files: readonly OwnedFile[]) {
+    this.#disk = disk
+    this.#files = files
+    this.#logDatabase = new DatabaseCheck(join(directory, LOG_DATABASE))
+    this.#records = new DatabaseCheck(disk.records.location)
   }
 
   /** To be called when the directory has just been opened. */
-  static async of(directory: string, log: SegmentLogStore): Promise<DirectoryCheck> {
-    const opened = new Map<string, string>()
-    for (const name of PERMANENT) opened.set(name, (await fileIdOf(join(directory, name))) ?? '')
-    return new DirectoryCheck(directory, log, opened)
+  static async of(directory: string, disk: LevelNodeDisk, identity: IdentityFile): Promise<DirectoryCheck> {
+    const files = [new OwnedFile(directory), new OwnedFile(join(directory, WRITE_COUNTER)), identity.file]
+    for (const file of files) await file.remember()
+    const check = new DirectoryCheck(directory, disk, files)
+    await check.#check()
+    return check
   }
 
   /** Checks every second, until `onLost` has been called, or the function that this returns. */
@@ -68,37 +71,54 @@ export class DirectoryCheck {
   }
 
   async #check(): Promise<LostDirectoryError | undefined> {
-    for (const name of PERMANENT) {
-      const path = join(this.#directory, name)
-      const found = await fileIdOf(path)
-      if (found === undefined) return new LostDirectoryError(path, 'has been removed')
-      if (found !== this.#opened.get(name)) return new LostDirectoryError(path, 'has been replaced')
-    }
-    for (const [files, kind] of PRESENT) {
-      const path = join(this.#directory, files)
-      const isThere = (await readdir(dirname(path))).some((name) => kind.test(name))
-      if (!isThere) return new LostDirectoryError(path, 'has been removed')
-    }
-    const { activeFile } = this.#log
-    // The log may move on to its next segment meanwhile, and remove this one.
-    const isLost = (await fileIdOf(activeFile)) === undefined && activeFile === this.#log.activeFile
-    return isLost ? new LostDirectoryError(activeFile, 'has been removed') : undefined
+    return (
+      (await lossAmong(this.#files)) ??
+      (await this.#logDatabase.check()) ??
+      (await lossAmong(this.#disk.log.files)) ??
+      (await this.#checkRecords())
+    )
   }
+
+  /** A snapshot puts another database in force and removes this one, also during the check. */
+  async #checkRecords(): Promise<LostDirectoryError | undefined> {
+    const { location } = this.#disk.records
+    if (location !== this.#records.location) this.#records = new DatabaseCheck(location)
+    const loss = await this.#records.check()
+    return location === this.#disk.records.location ? loss : undefined
+  }
+}
+
+/** Checks the files of an open LevelDB, each from when it is first seen. */
+class DatabaseCheck {
+  /** By name. The directory itself comes first. */
+  readonly #files = new Map<string, OwnedFile>()
+
+  constructor(readonly location: string) {}
+
+  async check(): Promise<LostDirectoryError | undefined> {
+    for (const [name, file] of this.#files) {
+      const change = await file.foreignChange()
+      if (change === 'removed' && NUMBERED.test(name)) this.#files.delete(name)
+      else if (change !== undefined) return new LostDirectoryError(file.path, change)
+    }
+    if (!(await exists(this.location))) return new LostDirectoryError(this.location, 'removed')
+    const names = (await readdir(this.location)).filter((name) => PERMANENT.test(name) || NUMBERED.test(name))
+    for (const name of ['.', ...names].filter((each) => !this.#files.has(each)))
+      this.#files.set(name, await new OwnedFile(join(this.location, name)).remember())
+    const hasLog = [...this.#files.keys()].some((name) => name.endsWith('.log'))
+    return hasLog ? undefined : new LostDirectoryError(join(this.location, '*.log'), 'removed')
+  }
+}
+
+async function lossAmong(files: readonly OwnedFile[]): Promise<LostDirectoryError | undefined> {
+  for (const file of files) {
+    const change = await file.foreignChange()
+    if (change !== undefined) return new LostDirectoryError(file.path, change)
+  }
+  return undefined
 }
 
 /** A directory that can't be read at the moment is not lost. If its disk has failed, the next write notices that. */
 function unlessDiskError(error: unknown): unknown {
   return isDiskError(error) ? undefined : error
-}
-
-/** Undefined if the file does not exist. */
-async function fileIdOf(path: string): Promise<string | undefined> {
-  try {
-    const { dev, ino } = await stat(path, { bigint: true })
-    return `${dev}/${ino}`
-  } catch (error) {
-    const code = codeOf(error)
-    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-    throw error
-  }
 }

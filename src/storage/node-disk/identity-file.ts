@@ -1,10 +1,12 @@
-import { open, readFile, rename } from 'node:fs/promises'
-import { join } from 'node:path'
+import { open } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { DamagedIdentityError } from '../../replica/ports/disk-errors.js'
 import type { Contact, IdentityFacts, IdentityStore } from '../../replica/ports/identity-store.js'
 import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf, failedDisk, inDirectory } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
+import { OwnedFile } from '../leveldb/owned-file.js'
+import { readRemains } from '../leveldb/read-file.js'
 
 /** In the data directory. It stays when the databases are restored. */
 export const IDENTITY_FILE = 'identity'
@@ -12,12 +14,12 @@ const UNFINISHED = `${IDENTITY_FILE}.unfinished`
 
 /** `IdentityFacts` in a file of their own. */
 export class IdentityFile implements IdentityStore {
-  readonly #directory: string
+  readonly file: OwnedFile
   #facts: IdentityFacts
   #writing: Promise<void> = Promise.resolve()
 
   private constructor(directory: string, facts: IdentityFacts) {
-    this.#directory = directory
+    this.file = new OwnedFile(join(directory, IDENTITY_FILE))
     this.#facts = facts
   }
 
@@ -42,7 +44,7 @@ export class IdentityFile implements IdentityStore {
   /** The facts of each call are written before those of the next. Rejects with a `FailedDiskError`. */
   save(facts: IdentityFacts): Promise<void> {
     this.#facts = facts
-    this.#writing = this.#writing.then(() => write(this.#directory, facts))
+    this.#writing = this.#writing.then(() => write(this.file, facts))
     return this.#writing
   }
 }
@@ -60,7 +62,7 @@ export async function contactsIn(directory: string): Promise<readonly Contact[]>
 async function read(directory: string): Promise<IdentityFacts | undefined> {
   let value: Buffer
   try {
-    value = await readFile(join(directory, IDENTITY_FILE))
+    value = await readRemains(join(directory, IDENTITY_FILE))
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined
     throw error
@@ -70,7 +72,8 @@ async function read(directory: string): Promise<IdentityFacts | undefined> {
   return JSON.parse(value.toString('utf8', CHECKSUM_BYTES)) as IdentityFacts
 }
 
-async function write(directory: string, facts: IdentityFacts): Promise<void> {
+async function write(target: OwnedFile, facts: IdentityFacts): Promise<void> {
+  const directory = dirname(target.path)
   try {
     const file = await open(join(directory, UNFINISHED), 'w')
     try {
@@ -80,7 +83,7 @@ async function write(directory: string, facts: IdentityFacts): Promise<void> {
     } finally {
       await file.close()
     }
-    await rename(join(directory, UNFINISHED), join(directory, IDENTITY_FILE))
+    await target.replaceBy(join(directory, UNFINISHED))
     await syncDirectory(directory)
   } catch (error) {
     throw failedDisk(error)

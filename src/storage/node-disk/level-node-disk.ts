@@ -5,7 +5,13 @@ import type { SnapshotSource, Staging } from '../../replica/ports/snapshot.js'
 import type { StateRecord } from '../../replica/ports/state-record.js'
 import { LevelRecordStore, LevelStaging } from '../checkpoints/index.js'
 import { inDirectory } from '../leveldb/errors.js'
-import { type DiskIdentity, type Identity, openLog, type SegmentLogStore } from '../log/index.js'
+import {
+  type DiskIdentity,
+  type Identity,
+  openLog,
+  type SegmentLogStore,
+  type TornWrite,
+} from '../log/index.js'
 import { checkConsistency } from './consistency-check.js'
 import { finishReplacement } from './replace.js'
 
@@ -17,11 +23,13 @@ import { finishReplacement } from './replace.js'
 export function openNodeDisk(
   directory: string,
   owner: Identity & Partial<DiskIdentity>,
+  onDropped?: (torn: TornWrite) => void,
 ): Promise<LevelNodeDisk> {
   return inDirectory(directory, async () => {
     await finishReplacement(directory)
-    const { log, generation, identity } = await openLog(directory, owner)
+    const { log, generation, identity, torn } = await openLog(directory, owner)
     try {
+      if (torn !== undefined) onDropped?.(torn)
       return new LevelNodeDisk(identity, log, await LevelRecordStore.open(directory, generation))
     } catch (error) {
       await log.close()

@@ -1,7 +1,8 @@
-import { copyFile, readdir, rename, rm } from 'node:fs/promises'
+import { readdir, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isRecordsName } from '../checkpoints/index.js'
 import { makeDirectory, syncDirectory } from '../leveldb/files.js'
+import { readRemains } from '../leveldb/read-file.js'
 import { LOG_DATABASE, WRITE_COUNTER } from '../log/index.js'
 
 /** In the data directory: the databases that were replaced last, for people to examine. */
@@ -20,7 +21,7 @@ export async function quarantine(directory: string): Promise<void> {
   if (hasLog) await rm(destination, { recursive: true, force: true })
   await makeDirectory(destination)
   if (names.includes(WRITE_COUNTER))
-    await copyFile(join(directory, WRITE_COUNTER), join(destination, WRITE_COUNTER))
+    await writeFile(join(destination, WRITE_COUNTER), await readRemains(join(directory, WRITE_COUNTER)))
   for (const name of databases) {
     await rm(join(destination, name), { recursive: true, force: true })
     await rename(join(directory, name), join(destination, name))

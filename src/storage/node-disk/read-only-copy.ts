@@ -1,10 +1,11 @@
-import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { isRecordsName } from '../checkpoints/index.js'
 import { type Database, openLevel } from '../leveldb/database.js'
 import { inDirectory, unusable } from '../leveldb/errors.js'
 import { exists } from '../leveldb/files.js'
+import { type FileReader, readStored } from '../leveldb/read-file.js'
 import { LOG_DATABASE, SEGMENT_NAME, WRITE_COUNTER } from '../log/index.js'
 
 const LOCK = 'LOCK'
@@ -25,9 +26,9 @@ export interface ReadOnlyCopy {
 /**
  * Copies the data directory `original`, so that it can be read without a change: to open it would make LevelDB rewrite its logs
  * as tables, and destroy the evidence of damage. No node can start on the original until the copy is closed. Rejects
- * with a `LockedDirectoryError` if a node runs there, or with an `UnusableDirectoryError`.
+ * with a `LockedDirectoryError` if a node runs there, with an `UnusableDirectoryError`, or as `read` does.
  */
-export async function openReadOnlyCopy(original: string): Promise<ReadOnlyCopy> {
+export async function openReadOnlyCopy(original: string, read = readStored): Promise<ReadOnlyCopy> {
   const root = await makeRoot(original)
   let lock: Database | undefined
   const close = async (): Promise<void> => {
@@ -38,7 +39,7 @@ export async function openReadOnlyCopy(original: string): Promise<ReadOnlyCopy> 
     lock = await borrowLock(resolve(original, LOG_DATABASE, LOCK), join(root, 'lock'))
     if (lock !== undefined) await removeAbandoned(original, root)
     const directory = join(root, 'data')
-    await copyDirectory(original, directory)
+    await copyDirectory(original, directory, read)
     return { directory, close }
   } catch (error) {
     await close()
@@ -72,19 +73,19 @@ async function borrowLock(file: string, location: string): Promise<Database | un
   return openLevel(location, { createIfMissing: true })
 }
 
-async function copyDirectory(from: string, to: string): Promise<void> {
+async function copyDirectory(from: string, to: string, read: FileReader): Promise<void> {
   await mkdir(to)
   for (const name of await readdir(from)) {
-    if (name === WRITE_COUNTER) await copyFile(join(from, name), join(to, name))
+    if (name === WRITE_COUNTER) await writeFile(join(to, name), await read(join(from, name)))
     else if (name === LOG_DATABASE || isRecordsName(name))
-      await copyDatabase(resolve(from, name), join(to, name))
+      await copyDatabase(resolve(from, name), join(to, name), read)
   }
 }
 
-async function copyDatabase(from: string, to: string): Promise<void> {
+async function copyDatabase(from: string, to: string, read: FileReader): Promise<void> {
   await mkdir(to)
   for (const name of await readdir(from)) {
     if (TABLE.test(name) || SEGMENT_NAME.test(name)) await symlink(join(from, name), join(to, name))
-    else if (COPIED.test(name)) await copyFile(join(from, name), join(to, name))
+    else if (COPIED.test(name)) await writeFile(join(to, name), await read(join(from, name)))
   }
 }

@@ -1,8 +1,10 @@
+import { join } from 'node:path'
 import type { LogPosition } from '../../replica/ports/log-store.js'
 import type { IntactParts } from '../../replica/ports/node-disk.js'
 import type { SnapshotSource } from '../../replica/ports/snapshot.js'
 import { LevelRecordStore } from '../checkpoints/index.js'
 import { unusable } from '../leveldb/errors.js'
+import { readRemains } from '../leveldb/read-file.js'
 import { RecoverableLog } from '../log/index.js'
 import { openReadOnlyCopy, type ReadOnlyCopy } from './read-only-copy.js'
 
@@ -20,7 +22,7 @@ export class RecoverableDisk implements IntactParts {
 
   /** Rejects with a `LockedDirectoryError` or an `UnusableDirectoryError`. */
   static async open(directory: string): Promise<RecoverableDisk> {
-    const copy = await openReadOnlyCopy(directory)
+    const copy = await openReadOnlyCopy(directory, readRemains)
     try {
       const log = await RecoverableLog.read(copy.directory)
       return new RecoverableDisk(copy, log, await LevelRecordStore.openIntact(copy.directory))
@@ -28,6 +30,11 @@ export class RecoverableDisk implements IntactParts {
       await copy.close()
       throw unusable(directory, error)
     }
+  }
+
+  /** A path for temporary files, which are removed when this is closed. */
+  get scratch(): string {
+    return join(this.#copy.directory, 'scratch')
   }
 
   async logUpTo(last: LogPosition): Promise<readonly Uint8Array[]> {

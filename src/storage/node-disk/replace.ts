@@ -17,7 +17,7 @@ export const REPLACEMENT = 'replacement'
  */
 export function replaceNodeDisk(
   directory: string,
-  build: (unfinished: string) => Promise<void>,
+  build: (unfinished: string) => Promise<unknown>,
 ): Promise<void> {
   return inDirectory(directory, async () => {
     const unfinished = join(directory, UNFINISHED)

@@ -6,7 +6,7 @@ import { isRecordsName, LevelRecordStore } from '../checkpoints/index.js'
 import { inDirectory, notEmpty } from '../leveldb/errors.js'
 import { makeDirectory } from '../leveldb/files.js'
 import { type Identity, LOG_DATABASE, openLog, ownerOf, WRITE_COUNTER, WriteCounter } from '../log/index.js'
-import { IDENTITY_FILE } from './identity-file.js'
+import { IDENTITY_FILE, IdentityFile } from './identity-file.js'
 import { openNodeDisk } from './level-node-disk.js'
 import { QUARANTINE } from './quarantine.js'
 import { replaceNodeDisk, UNFINISHED } from './replace.js'
@@ -34,6 +34,20 @@ export async function seedNodeDisk(
     await rm(join(directory, IDENTITY_FILE), { force: true })
     await replaceNodeDisk(directory, (unfinished) => write(unfinished, identity, start, records))
     await rm(join(directory, QUARANTINE), { recursive: true, force: true })
+  })
+}
+
+/** As `seedNodeDisk`, in place of the disk in `directory`, which is moved to the quarantine. Rejects as `replaceNodeDisk`. */
+export function reseedNodeDisk(
+  directory: string,
+  identity: Identity,
+  start: LogStart,
+  records: readonly StateRecordChange[],
+): Promise<void> {
+  return replaceNodeDisk(directory, async (unfinished) => {
+    // The present file has the founding id of the old cluster.
+    const file = await IdentityFile.open(unfinished, await write(unfinished, identity, start, records))
+    await file.save(file.facts)
   })
 }
 
@@ -72,13 +86,14 @@ async function hasData(directory: string, names: readonly string[]): Promise<boo
   }
 }
 
+/** Resolves with the number of the new disk. */
 async function write(
   directory: string,
   identity: Identity,
   start: LogStart,
   changes: readonly StateRecordChange[],
-): Promise<void> {
-  const { log, generation } = await openLog(directory, identity)
+): Promise<number> {
+  const { log, generation, identity: created } = await openLog(directory, identity)
   try {
     const records = await LevelRecordStore.open(directory, generation)
     try {
@@ -91,6 +106,7 @@ async function write(
       draft.put(changes)
       await draft.write()
       await log.install({ generation, start })
+      return created.disk
     } finally {
       await records.close()
     }

@@ -1,6 +1,7 @@
 import { firstTokenAt } from '../../../machine/cluster/founding.js'
-import type { Machine } from '../../../machine/machine.js'
+import { Machine } from '../../../machine/machine.js'
 import { ClockBehindError } from '../../../platform/clock-behind-error.js'
+import type { LogPosition } from '../../../replica/ports/log-store.js'
 import { encodeChange } from '../../../replica/record-codec.js'
 import { seedNodeDisk } from '../../../storage/node-disk/index.js'
 import { type BackupSource, nameOf, readBackup } from './read.js'
@@ -21,11 +22,14 @@ export interface RestoreTarget {
   readonly wallMs: () => number
 }
 
-export interface Restored {
+export interface Restored extends Seeded {
   /** The cluster that was backed up. */
   readonly from: string
   readonly takenAt: string
   readonly index: number
+}
+
+export interface Seeded {
   /** A lower bound of the new cluster's tokens: the first one comes from the clock of its first leader, which starts later. */
   readonly nextToken: number
   readonly kept: Kept
@@ -64,6 +68,26 @@ export async function restoreBackup(
   }
   const successor = machine.restoredCluster(Date.parse(takenAt))
   successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
+  return { from: clusterId, takenAt, index, ...(await seedSuccessor(successor, { index, term }, target)) }
+}
+
+/** The log of nodes that were left out, and have created a cluster by themselves, must not seem to continue from here. */
+const EMPTY_START: LogPosition = { index: 1_000_000, term: 1 }
+
+/** As `restoreBackup`, without a backup: the new cluster has nothing, and takes its first token from the clock. */
+export function restoreEmpty(target: RestoreTarget, tokensAfter = 0): Promise<Seeded> {
+  const successor = new Machine().restoredCluster(0)
+  successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
+  return seedSuccessor(successor, EMPTY_START, target)
+}
+
+/** Writes the disk of a node that begins with `successor`. Rejects with a `ClockBehindError`, or as `seed` does. */
+export async function seedSuccessor(
+  successor: Machine,
+  { index, term }: LogPosition,
+  target: RestoreTarget,
+  seed = seedNodeDisk,
+): Promise<Seeded> {
   const { earliestMs } = successor.founding
   const nowMs = target.wallMs()
   if (nowMs < earliestMs) throw new ClockBehindError(nowMs, earliestMs)
@@ -72,8 +96,8 @@ export async function restoreBackup(
   const start = { index, term, config: { voters, outgoing: [], learners: [] } }
   const identity = { clusterId: target.clusterId, nodeId: target.nodeId }
   const records = [successor.beginCheckpoint(), ...successor.dirtyRecords.take(Number.POSITIVE_INFINITY)]
-  await seedNodeDisk(target.directory, identity, start, records.map(encodeChange), target.expected)
-  return { from: clusterId, takenAt, index, nextToken, kept: keptIn(successor) }
+  await seed(target.directory, identity, start, records.map(encodeChange), target.expected)
+  return { nextToken, kept: keptIn(successor) }
 }
 
 function keptIn({ access: { policy }, nameAttributes, interventions }: Machine): Kept {

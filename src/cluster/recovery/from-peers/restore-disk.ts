@@ -2,24 +2,24 @@ import type { NodeConfig } from '../../../platform/config/config.js'
 import { memberName, numberOf } from '../../../platform/member-id.js'
 import type { IntactParts } from '../../../replica/ports/node-disk.js'
 import { ForeignDataError } from '../../../storage/leveldb/errors.js'
+import type { Identity } from '../../../storage/log/index.js'
 import { type RecoverableDisk, restoreNodeDisk } from '../../../storage/node-disk/index.js'
 import { type RecoveryBase, type RestoredLog, restoreLog, UnrestorableError } from './restoration.js'
+
+export type DiskOwner = Pick<NodeConfig, 'data' | 'clusterId' | 'id'>
 
 /**
  * Restores the damaged disk of a node from its recoverable data and from `peers`. Rejects, and changes nothing, with an
  * `UnrestorableError` unless the content of the disk is certain, with a `ForeignDataError`, or as `peers` do.
  */
 export async function restoreDisk(
-  { data, clusterId, id }: Pick<NodeConfig, 'data' | 'clusterId' | 'id'>,
+  node: DiskOwner,
   recoverable: RecoverableDisk,
   peers: readonly IntactParts[],
 ): Promise<RestoredLog> {
   const { identity, end, firstStart } = recoverable.log
   if (identity === undefined) throw new UnrestorableError('the member id on this disk is damaged')
-  if (identity.clusterId !== clusterId || numberOf(identity.nodeId) !== id) {
-    const owner = `node ${memberName(identity.nodeId)} of cluster '${identity.clusterId}'`
-    throw new ForeignDataError(data, owner, `node ${id} of cluster '${clusterId}'`)
-  }
+  assertOwner(identity, node)
   if (end === undefined) {
     throw new UnrestorableError(
       'the last write of this node is lost, which may have been a vote, or entries that no other node has',
@@ -33,9 +33,16 @@ export async function restoreDisk(
       if (checkpoint !== undefined) bases.push({ start: checkpoint.start, checkpoint })
     }
     const restored = await restoreLog(end, bases, sources)
-    await restoreNodeDisk(data, { identity, ...restored })
+    await restoreNodeDisk(node.data, { identity, ...restored })
     return restored
   } finally {
     for (const { checkpoint } of bases) await checkpoint?.close()
   }
+}
+
+/** Throws a `ForeignDataError` unless the disk is that of an incarnation of this node. */
+export function assertOwner(identity: Identity, { data, clusterId, id }: DiskOwner): void {
+  if (identity.clusterId === clusterId && numberOf(identity.nodeId) === id) return
+  const owner = `node ${memberName(identity.nodeId)} of cluster '${identity.clusterId}'`
+  throw new ForeignDataError(data, owner, `node ${id} of cluster '${clusterId}'`)
 }
