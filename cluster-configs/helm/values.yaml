@@ -38,8 +38,10 @@ tls:
 # Without TLS: only in a network that you trust.
 insecure: false
 
-# Set it after the first start, which restarts nothing. If all volumes are empty, the nodes then wait for you to
-# restore them, and do not create a new cluster, which would issue token 1 again.
+# When all pods have been ready, a job notes that the cluster exists. If all volumes are empty, the nodes then wait for you to
+# restore them, and do not create a new cluster, which would issue token 1 again. The job needs a Role, and the API server.
+autoJoin: true
+# Says the same without that job. Set it only after the first start; it restarts nothing.
 join: false
 
 # An upgrade waits this long for the nodes that its rollout needs as a majority, and is refused then.
@@ -68,6 +70,8 @@ backup:
 restore:
   # The backup from which a new cluster is created, as a path in the volume.
   file: ""
+  # Instead of `file`, if no backup is left: the new cluster has nothing, and takes its first token from the clock.
+  empty: false
   # All pods read it at the same time. {}: that of `backup`.
   volume: {}
 

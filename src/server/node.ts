@@ -47,6 +47,8 @@ export interface NodeSettings {
   readonly nodes: readonly (Addresses & { readonly id: NodeId })[]
   /** The node waits until a running cluster adds it. Otherwise, if its disk is empty, `nodes` are the voters of a new cluster. */
   readonly joins: boolean
+  /** See `NodeConfig`. */
+  readonly wouldCreate?: (() => boolean) | undefined
   readonly raft: Omit<RaftConfig, 'id'>
   readonly tickMs: number
   readonly preference?: LeaderPreference | undefined
@@ -447,6 +449,7 @@ function createMetrics(
     reserves,
     ...peers,
     isFencedOff,
+    wouldCreateCluster: servedClients.context.wouldCreateCluster,
     quotaRefusals,
     clients,
   }
@@ -456,7 +459,7 @@ function createMetrics(
 // ---- clients
 
 function createServedClients(
-  { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference }: NodeSettings,
+  { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference, wouldCreate }: NodeSettings,
   { clock, transport, identity, heap, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing }: MemberParts,
@@ -478,6 +481,7 @@ function createServedClients(
     sessionBudget: new SessionBudget(served.replica, renewalsPerSecondMax),
     connected: () => transport.connected(),
     foundingId: () => knownFoundingId(served.replica.machine, identity),
+    wouldCreateCluster: () => served.replica.status.lastIndex > 0 && wouldCreate?.() === true,
     fencedOff: () => fencing.reason,
     logger,
   })

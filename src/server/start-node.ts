@@ -128,6 +128,7 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     self,
     nodes: config.nodes.map((node) => (node.id === id ? { ...node, id: self } : node)),
     joins,
+    wouldCreate: config.wouldCreate,
     raft: { ...RAFT_DEFAULTS, heartbeatTicks, electionTicks },
     tickMs,
     preference: hasPriorities ? preference : undefined,

@@ -26,6 +26,11 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ include "lockkeeper.text" .Values.clusterId }}
 {{- end }}
 
+{{/* The key that says that this cluster exists. A cluster that is restored in the same release has another one. */}}
+{{- define "lockkeeper.createdKey" -}}
+cluster-{{ include "lockkeeper.clusterId" . | sha256sum | trunc 8 }}
+{{- end }}
+
 {{/* Takes the root and the number of a node. */}}
 {{- define "lockkeeper.host" -}}
 {{- $ := first . }}

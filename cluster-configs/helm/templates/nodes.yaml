@@ -1,7 +1,9 @@
 {{- $podSpec := .Values.podSpec | default dict }}
-{{- $restore := (.Values.restore).file }}
+{{- $backup := (.Values.restore).file }}
+{{- $restore := or $backup (.Values.restore).empty }}
 {{- $files := list "ca.crt" "tls.crt" "tls.key" }}
-{{- if and $restore .Values.join }}{{ fail "restore.file creates a new cluster, and join=true prevents that; set only one of them" }}{{ end }}
+{{- if and $backup (.Values.restore).empty }}{{ fail "restore.empty is for a cluster without restore.file; set only one of them" }}{{ end }}
+{{- if and $restore .Values.join }}{{ fail "a restore creates a new cluster, and join=true prevents that; set only one of them" }}{{ end }}
 
 {{- /* A pod whose certificates are missing would never start. */}}
 {{- with and .Values.tls.secret (lookup "v1" "Secret" .Release.Namespace .Values.tls.secret) }}
@@ -38,6 +40,7 @@ topologySpreadConstraints:
 - name: LOCKKEEPER_JOIN
   valueFrom:
     configMapKeyRef: { name: {{ .Release.Name }}, key: join, optional: true }
+- { name: LOCKKEEPER_JOIN_FILE, value: /etc/lockkeeper/created/{{ include "lockkeeper.createdKey" . }} }
 - name: LOCKKEEPER_NODE
   valueFrom:
     fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
@@ -88,18 +91,21 @@ spec:
             - sh
             - -ec
             - |
-              if [ -n "$LOCKKEEPER_JOIN" ] || [ -e "$1" ]; then exit; fi
+              if [ -n "$LOCKKEEPER_JOIN" ] || [ -e "$LOCKKEEPER_JOIN_FILE" ] || [ -e "$1" ]; then exit; fi
               /app/scripts/container-start restore "$2" --config "$LOCKKEEPER_CONFIG" --node "$LOCKKEEPER_NODE"
               touch "$1" && sync "$1"
             - restore
             - /data/restored-{{ include "lockkeeper.clusterId" . }}
-            - {{ printf "/backups/%s" $restore | quote }}
+            - {{ if $backup }}{{ printf "/backups/%s" $backup | quote }}{{ else }}--empty{{ end }}
           env: {{- include "lockkeeper.nodeEnv" . | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
+            - { name: created, mountPath: /etc/lockkeeper/created, readOnly: true }
+            {{- if $backup }}
             - { name: backups, mountPath: /backups, readOnly: true }
+            {{- end }}
         {{- end }}
       {{- end }}
       containers:
@@ -128,6 +134,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/lockkeeper/lockkeeper.yaml, subPath: lockkeeper.yaml, readOnly: true }
+            - { name: created, mountPath: /etc/lockkeeper/created, readOnly: true }
             {{- range $port := list "peer" "client" }}
             {{- if $.Values.tls.secret }}
             {{- /* Single files, because a directory that is mounted by subPath is emptied when its Secret changes. */}}
@@ -147,6 +154,8 @@ spec:
       volumes:
         - name: config
           configMap: { name: {{ .Release.Name }} }
+        - name: created
+          configMap: { name: {{ .Release.Name }}-created }
         {{- if .Values.tls.secret }}
         - name: tls
           secret: { secretName: {{ .Values.tls.secret }}, defaultMode: 0440 }
@@ -156,7 +165,7 @@ spec:
           secret: { secretName: {{ include "lockkeeper.issuedSecret" (list $ .) }}, defaultMode: 0440 }
         {{- end }}
         {{- end }}
-        {{- if $restore }}
+        {{- if $backup }}
         {{- $volume := .Values.restore.volume | default (.Values.backup).volume }}
         {{- if not $volume }}{{ fail "set restore.volume to the volume that has the backup" }}{{ end }}
         - name: backups

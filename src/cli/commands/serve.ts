@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import type { NodeConfig } from '../../platform/config/config.js'
 import { parseBoolean } from '../../platform/input/text.js'
@@ -28,7 +29,8 @@ LOCKKEEPER_JOIN turns it on with any value, including "false".
 
 Without --join, a node that has no data first looks for a cluster of its name,
 and creates one only if it finds none. It cannot find nodes that are down, so
-add --join once the cluster has run.
+add --join once the cluster has run: "lockkeeper status" warns until then. With
+--join-file, it is enough to create that file, and no restart is needed.
 
 A node whose data is damaged or missing rejoins by itself: it moves what is left
 to "quarantine" in its data directory, and receives the data from other nodes.
@@ -47,6 +49,7 @@ interface ServeFlags {
   readonly config: string
   readonly node: number
   readonly join?: boolean
+  readonly joinFile?: string
   /** In ms. */
   readonly foundAfter: number
   readonly insecure?: boolean
@@ -61,6 +64,7 @@ export function addServe(program: Command): void {
     .addOption(configOption())
     .addOption(nodeOption())
     .addOption(new Option('--join', 'join an existing cluster').env('LOCKKEEPER_JOIN'))
+    .addOption(new Option('--join-file <file>', 'as --join, if this file exists').env('LOCKKEEPER_JOIN_FILE'))
     .addOption(
       new Option('--found-after <duration>', 'how long to look for an existing cluster')
         .argParser(duration(0, FOUND_AFTER_MS_MAX))
@@ -72,9 +76,18 @@ export function addServe(program: Command): void {
     .addHelpText('after', HELP)
     .hook('preAction', warnOfJoinVariable)
     .action(
-      async ({ config: file, node, join = false, foundAfter, insecure = false, logLevel }: ServeFlags) => {
+      async ({
+        config: file,
+        node,
+        join = false,
+        joinFile,
+        foundAfter,
+        insecure = false,
+        logLevel,
+      }: ServeFlags) => {
         const { listenAddresses, loadNodeConfig } = await import('../../platform/config/config.js')
-        const config = loadNodeConfig(file, node, join)
+        const joins = (): boolean => join || (joinFile !== undefined && mayExist(joinFile))
+        const config = { ...loadNodeConfig(file, node, joins()), wouldCreate: () => !joins() }
         if (!insecure && config.tls === undefined)
           assertPrivate({
             ...listenAddresses(config),
@@ -85,6 +98,15 @@ export function addServe(program: Command): void {
         await runNode(config, logLevel, foundAfter)
       },
     )
+}
+
+/** A file that can't be checked counts as present, because a node that waits does less harm than a second cluster. */
+function mayExist(file: string): boolean {
+  try {
+    return statSync(file, { throwIfNoEntry: false }) !== undefined
+  } catch {
+    return true
+  }
 }
 
 /** Any value means to join. Units rely on that, and a node that read "false" as it looks could create a second cluster. */

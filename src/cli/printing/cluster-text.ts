@@ -44,6 +44,16 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
   return [
     ...(shortage === '' ? [] : [`New sessions and locks are refused because of ${shortage}.`]),
     ...rows.flatMap(certificateWarning),
+    ...joinWarning(rows),
+  ]
+}
+
+function joinWarning(rows: readonly NodeRow[]): string[] {
+  const names = rows.filter(({ status }) => status?.wouldCreateCluster).map(({ id }) => memberName(id!))
+  if (names.length === 0) return []
+  return [
+    `With empty disks, ${names.length === 1 ? 'node' : 'nodes'} ${names.join(', ')} could create a second cluster, which begins with token 1.`,
+    '  Restart each with --join: see "Setting up" in docs/operate/install.md.',
   ]
 }
 

@@ -43,6 +43,8 @@ export interface NodeConfig {
   readonly nodes: readonly ConfiguredNode[]
   /** The node joins a running cluster, and learns the members from it. Only has an effect at the first start. */
   readonly joins: boolean
+  /** Whether the same command would create a cluster if the disks were empty now. Only `lockkeeper serve` reports that. */
+  readonly wouldCreate?: () => boolean
   readonly timing: Timing
   readonly storage: Storage
   readonly clients: Clients

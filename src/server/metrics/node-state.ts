@@ -19,6 +19,7 @@ export interface ObservedParts {
   readonly connected: () => ReadonlySet<NodeId>
   readonly roundTripsMs: () => ReadonlyMap<NodeId, number>
   readonly isFencedOff: () => boolean
+  readonly wouldCreateCluster: () => boolean
   /** What this node has refused because of the quota of a user, by resource. */
   readonly quotaRefusals: () => Readonly<Record<'requests' | 'watches', number>>
   /** Of this node: the open watches, and renewals that came late so far. */
@@ -116,6 +117,7 @@ function raftMetrics({
   connected,
   roundTripsMs,
   isFencedOff,
+  wouldCreateCluster,
 }: ObservedParts): readonly MetricSpec[] {
   return [
     {
@@ -160,6 +162,11 @@ function raftMetrics({
       name: 'lockkeeper_fenced_off',
       help: '1 while this node neither votes nor leads, because it may have lost data.',
       read: isFencedOff,
+    },
+    {
+      name: 'lockkeeper_would_create_cluster',
+      help: '1 if this node lacks --join, and would create a second cluster on an empty disk.',
+      read: wouldCreateCluster,
     },
   ]
 }

@@ -155,6 +155,7 @@ export class Inspection {
       results: { count, usedBytes, quotaBytes },
       featureLevel: replica.machine.level,
       leaderPriority: this.#servedClients.context.leaderPriority,
+      wouldCreateCluster: this.#servedClients.context.wouldCreateCluster(),
       fenceReason: fencedOff(),
       shortage: reserves.shortage ?? '',
       reserves: reserves.readings.map(({ resource, freeBytes, reserveBytes }) => ({

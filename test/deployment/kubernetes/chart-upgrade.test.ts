@@ -13,6 +13,7 @@ import { needs } from '../../needs.js'
 const KINDS = {
   apps: 'StatefulSet',
   batch: 'Job',
+  'rbac.authorization.k8s.io': 'Role RoleBinding',
   policy: 'PodDisruptionBudget',
   'networking.k8s.io': 'NetworkPolicy',
 }
@@ -31,7 +32,7 @@ function resourcesOf(groupVersion: string, ...kinds: string[]) {
 const OBJECTS = {
   '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
   '/api': { kind: 'APIVersions', versions: ['v1'] },
-  '/api/v1': resourcesOf('v1', 'ConfigMap', 'Service'),
+  '/api/v1': resourcesOf('v1', 'ConfigMap', 'Service', 'ServiceAccount'),
   '/apis': {
     kind: 'APIGroupList',
     groups: Object.keys(KINDS).map((name) => ({
@@ -40,7 +41,10 @@ const OBJECTS = {
     })),
   },
   ...Object.fromEntries(
-    Object.entries(KINDS).map(([name, kind]) => [`/apis/${name}/v1`, resourcesOf(`${name}/v1`, kind)]),
+    Object.entries(KINDS).map(([name, kind]) => [
+      `/apis/${name}/v1`,
+      resourcesOf(`${name}/v1`, ...kind.split(' ')),
+    ]),
   ),
   '/apis/apps/v1/namespaces/default/statefulsets/lockkeeper': {
     apiVersion: 'apps/v1',

@@ -13,14 +13,25 @@ import { StatefulSet } from 'kubernetes-models/apps/v1'
 import { CronJob, Job } from 'kubernetes-models/batch/v1'
 import { NetworkPolicy } from 'kubernetes-models/networking.k8s.io/v1'
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1'
-import { ConfigMap, Service } from 'kubernetes-models/v1'
+import { Role, RoleBinding } from 'kubernetes-models/rbac.authorization.k8s.io/v1'
+import { ConfigMap, Service, ServiceAccount } from 'kubernetes-models/v1'
 import { parseAllDocuments } from 'yaml'
 import { loadCluster } from '../../../src/platform/config/config.js'
 import { nodeName } from '../../../src/platform/tls/certificate-names.js'
 import { needs } from '../../needs.js'
 import { readText } from '../../tidy/files.js'
 
-const MODELS = { StatefulSet, NetworkPolicy, PodDisruptionBudget, ConfigMap, Service, Job }
+const MODELS = {
+  StatefulSet,
+  NetworkPolicy,
+  PodDisruptionBudget,
+  ConfigMap,
+  Service,
+  Job,
+  ServiceAccount,
+  Role,
+  RoleBinding,
+}
 const MORE_MODELS = { CronJob, ServiceMonitor, PrometheusRule }
 const MANIFESTS = 'cluster-configs/kubernetes.yaml'
 const HELM = ['template', 'lockkeeper', 'cluster-configs/helm', '--namespace', 'default', '--values', '-']
@@ -101,13 +112,16 @@ describe('the chart', { skip: needs('helm') }, () => {
   })
 
   it('needs no second rollout after the first start', () => {
-    const { all } = render({}, '--no-hooks')
+    const { all } = render({ autoJoin: false }, '--no-hooks')
     const changed = render({ join: true }, '--no-hooks').all.filter(
       (object, k) => !isDeepStrictEqual(object, all[k]),
     )
     assert.deepEqual(
-      changed.map(({ kind, data }) => [kind, data?.join]),
-      [['ConfigMap', 'true']],
+      changed.map(({ kind, data }) => [kind, Object.values(data)[0]]),
+      [
+        ['ConfigMap', 'true'],
+        ['ConfigMap', 'true'],
+      ],
     )
   })
 
@@ -147,7 +161,7 @@ describe('the chart', { skip: needs('helm') }, () => {
     const seccompProfile = { type: 'RuntimeDefault' }
     assert.deepEqual(securityContext, { runAsNonRoot: true, runAsGroup: 1000, fsGroup: 7, seccompProfile })
     assert.deepEqual(affinity, {})
-    assert.deepEqual(names(volumes), ['config', 'tls', 'one', 'two'])
+    assert.deepEqual(names(volumes), ['config', 'created', 'tls', 'one', 'two'])
     assert.deepEqual(names(containers), ['node', 'shipper'])
     assert.deepEqual(template.metadata.labels, {
       ...find('StatefulSet').spec.selector.matchLabels,
@@ -274,6 +288,7 @@ describe('the chart', { skip: needs('helm') }, () => {
       [{ backup: { kept: 3 } }, /kept/],
       [{ insecure: 'false' }, /insecure/],
       [{ config: { nodes: [] } }, /set clusterId and nodes instead/],
+      [{ restore: { file: 'a', empty: true } }, /set only one of them/],
       [{ restore: { file: 'a' }, join: true }, /set only one of them/],
       [{ restore: { file: 'a' } }, /set restore\.volume/],
       [{ backup: { schedule: '@daily' } }, /set backup\.volume/],

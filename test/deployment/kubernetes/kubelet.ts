@@ -1,4 +1,5 @@
-import { get } from 'node:https'
+import http from 'node:http'
+import https from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { IContainer, IPod } from 'kubernetes-models/v1'
 import type { Ended, Program } from '../../cluster/harness/program.js'
@@ -149,7 +150,8 @@ export class Kubelet implements AsyncDisposable {
 
 /** A kubelet does not verify the certificate either. */
 function probe(host: string, { readinessProbe, ports }: IContainer): Promise<boolean> {
-  const { path, port: name } = readinessProbe!.httpGet!
+  const { path, port: name, scheme } = readinessProbe!.httpGet!
+  const { get } = scheme === 'HTTP' ? http : https
   const port = ports!.find((each) => each.name === name)!.containerPort
   const signal = AbortSignal.timeout(readinessProbe!.timeoutSeconds! * 1_000)
   return new Promise((resolve) =>

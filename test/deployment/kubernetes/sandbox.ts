@@ -67,7 +67,11 @@ export class PodSandbox {
   }
 
   async #envOf({ env = [] }: IContainer): Promise<Record<string, string>> {
-    const values: Record<string, string> = {}
+    const { hostname, port } = new URL(this.#plane.url)
+    const values: Record<string, string> = {
+      KUBERNETES_SERVICE_HOST: hostname,
+      KUBERNETES_SERVICE_PORT: port,
+    }
     for (const { name, value, valueFrom: { fieldRef, configMapKeyRef: key } = {} } of env) {
       const found = key
         ? (await this.#get('configmaps', key.name!)).data[key.key]
@@ -116,11 +120,14 @@ export class PodSandbox {
         downwardAPI.items!.map(({ path, fieldRef }) => [path, this.#field(fieldRef!.fieldPath)]),
       )
     if (serviceAccountToken) {
-      const { status } = await this.#plane.call('POST', `${CORE}/serviceaccounts/default/token`, { spec: {} })
+      const account = this.#pod.spec!.serviceAccountName
+      const { status } = await this.#plane.call('POST', `${CORE}/serviceaccounts/${account}/token`, {
+        spec: {},
+      })
       return { [serviceAccountToken.path]: status.token }
     }
     const { secretName } = (secret ?? {}) as { secretName?: string }
-    const { data } = await this.#get(secret ? 'secrets' : 'configmaps', secretName ?? configMap!.name!)
+    const { data = {} } = await this.#get(secret ? 'secrets' : 'configmaps', secretName ?? configMap!.name!)
     const items = (secret ?? configMap!).items ?? Object.keys(data).map((key) => ({ key, path: key }))
     const encoding = secret ? 'base64' : 'utf8'
     return Object.fromEntries(

@@ -267,7 +267,7 @@ describe('the procedures of docs/operate/kubernetes.md, with the controllers of 
     assert.deepEqual(await settled(3), [1, 2, 3])
 
     client = await startClient(path('certs/clients/admin'))
-    await succeed(`${UPGRADE} --set join=true,restore.file=`)
+    await succeed(`${UPGRADE} --set restore.file=,restore.empty=false`)
     assert.deepEqual(await settled(3), [1, 2, 3])
     assert.ok(client.tokens[0]! > tokens.at(-1)!)
     assert.equal(await client.keeper.once('paid', () => 'again', { ttl: '1h' }), 'before the backup')

@@ -4554,6 +4554,7 @@ type GetStatusResponse struct {
 	Shortage             string                 `protobuf:"bytes,18,opt,name=shortage,proto3" json:"shortage,omitempty"`
 	Results              *ResultUsage           `protobuf:"bytes,19,opt,name=results,proto3" json:"results,omitempty"`
 	LeaderPriority       *uint32                `protobuf:"varint,20,opt,name=leader_priority,json=leaderPriority,proto3,oneof" json:"leader_priority,omitempty"`
+	WouldCreateCluster   *bool                  `protobuf:"varint,21,opt,name=would_create_cluster,json=wouldCreateCluster,proto3,oneof" json:"would_create_cluster,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -4726,6 +4727,13 @@ func (x *GetStatusResponse) GetLeaderPriority() uint32 {
 		return *x.LeaderPriority
 	}
 	return 0
+}
+
+func (x *GetStatusResponse) GetWouldCreateCluster() bool {
+	if x != nil && x.WouldCreateCluster != nil {
+		return *x.WouldCreateCluster
+	}
+	return false
 }
 
 type ResourceReserve struct {
@@ -5300,7 +5308,7 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x0eclient_address\x18\x02 \x01(\tR\rclientAddress\x12!\n" +
 	"\fpeer_address\x18\x03 \x01(\tR\vpeerAddress\x12\x1c\n" +
 	"\tconnected\x18\x04 \x01(\bR\tconnected\"\x12\n" +
-	"\x10GetStatusRequest\"\xde\x06\n" +
+	"\x10GetStatusRequest\"\xae\a\n" +
 	"\x11GetStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -5325,8 +5333,10 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\x16certificate_expires_ms\x18\x11 \x01(\x04R\x14certificateExpiresMs\x12\x1a\n" +
 	"\bshortage\x18\x12 \x01(\tR\bshortage\x126\n" +
 	"\aresults\x18\x13 \x01(\v2\x1c.lockkeeper.wire.ResultUsageR\aresults\x12,\n" +
-	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01B\x12\n" +
-	"\x10_leader_priority\"\x90\x01\n" +
+	"\x0fleader_priority\x18\x14 \x01(\rH\x00R\x0eleaderPriority\x88\x01\x01\x125\n" +
+	"\x14would_create_cluster\x18\x15 \x01(\bH\x01R\x12wouldCreateCluster\x88\x01\x01B\x12\n" +
+	"\x10_leader_priorityB\x17\n" +
+	"\x15_would_create_cluster\"\x90\x01\n" +
 	"\x0fResourceReserve\x129\n" +
 	"\bresource\x18\x01 \x01(\x0e2\x1d.lockkeeper.wire.ResourceKindR\bresource\x12\x1d\n" +
 	"\n" +

@@ -869,7 +869,11 @@ export interface GetStatusResponse {
     | ResultUsage
     | undefined;
   /** The healthy voter with the highest one becomes the leader. Absent if the configuration of this node has no priorities. */
-  leaderPriority?: number | undefined;
+  leaderPriority?:
+    | number
+    | undefined;
+  /** True if the cluster has run, and this node would create a second one if it were started in the same way on an empty disk. */
+  wouldCreateCluster?: boolean | undefined;
 }
 
 /** What the node must have free to take anything new: see "A disk is full" and "Memory is low" in docs/operate/troubleshooting.md. */
@@ -6423,6 +6427,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     shortage: "",
     results: undefined,
     leaderPriority: undefined,
+    wouldCreateCluster: undefined,
   };
 }
 
@@ -6487,6 +6492,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.leaderPriority !== undefined) {
       writer.uint32(160).uint32(message.leaderPriority);
+    }
+    if (message.wouldCreateCluster !== undefined) {
+      writer.uint32(168).bool(message.wouldCreateCluster);
     }
     return writer;
   },
@@ -6662,6 +6670,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             }
 
             message.leaderPriority = reader.uint32();
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.wouldCreateCluster = reader.bool();
             continue;
           }
         }
