@@ -1,7 +1,8 @@
-import { NO_MEMBERS, type NodeId, type RaftConfig, type RaftNode } from '../../raft/index.js'
+import { NO_MEMBERS, type NodeId, type RaftNode } from '../../raft/index.js'
 import { ClusterStart } from '../cluster/membership/cluster-start.js'
 import { type Addresses, Directory } from '../cluster/membership/directory.js'
 import { DiskRegistration } from '../cluster/membership/disk-registration.js'
+import { DiskSpeed } from '../cluster/membership/disk-speed.js'
 import { DurableIndexGossip } from '../cluster/membership/durable-index-gossip.js'
 import { FeatureLevel } from '../cluster/membership/feature-level.js'
 import { Fencing } from '../cluster/membership/fencing.js'
@@ -9,21 +10,16 @@ import { KnownDisks } from '../cluster/membership/known-disks.js'
 import { knownFoundingId } from '../cluster/membership/known-founding-id.js'
 import { LeaderRequests } from '../cluster/membership/leader-requests.js'
 import { MembershipService } from '../cluster/membership/membership.js'
-import { type LeaderPreference, PreferredLeader } from '../cluster/membership/preferred-leader.js'
+import { PreferredLeader } from '../cluster/membership/preferred-leader.js'
 import { MembershipReconciler } from '../cluster/membership/reconciler.js'
-import type { PeerHandlers, PeerTransport } from '../cluster/transport/index.js'
-import type { Clock } from '../platform/clock.js'
-import type { Logger } from '../platform/log/logger.js'
+import type { PeerHandlers } from '../cluster/transport/index.js'
 import { incarnationOf } from '../platform/member-id.js'
 import { version } from '../platform/version.js'
 import { WorkQueue } from '../platform/work-queue.js'
 import { streamsMaxOf } from '../protocol/node-limits.js'
-import type { ApplyBudget } from '../replica/applier.js'
 import type { ReplicaHandlers } from '../replica/handlers.js'
 import { LoggedDisks } from '../replica/logged-disks.js'
-import type { IdentityStore } from '../replica/ports/identity-store.js'
-import type { NodeDisk } from '../replica/ports/node-disk.js'
-import { type ProposalLimits, Proposals } from '../replica/proposals/proposals.js'
+import { Proposals } from '../replica/proposals/proposals.js'
 import { recover } from '../replica/recover.js'
 import { Replica } from '../replica/replica.js'
 import { LateRenewals } from '../service/admission/late-renewals.js'
@@ -32,77 +28,10 @@ import { Attachments } from '../service/attachments/attachments.js'
 import { diskGauge, memoryGauge } from '../service/reserves/gauges.js'
 import { Reserves } from '../service/reserves/reserves.js'
 import { ServedClients } from '../service/served-clients.js'
-import type { DirectoryCheck } from '../storage/node-disk/index.js'
 import { AppliedLog } from './metrics/applied-log.js'
 import { NodeMetrics } from './metrics/node-metrics.js'
-import type { Heap } from './process/heap.js'
+import type { ClientServing, NodePorts, NodeSettings } from './node-inputs.js'
 import { isFitToLead } from './readiness.js'
-
-/** Which node this is, and how it works. */
-export interface NodeSettings {
-  readonly clusterId: string
-  /** The member that the node runs as: see `member-id.ts`. */
-  readonly self: NodeId
-  /** The nodes in its configuration file. This one is among them, with `self` as its id. */
-  readonly nodes: readonly (Addresses & { readonly id: NodeId })[]
-  /** The node waits until a running cluster adds it. Otherwise, if its disk is empty, `nodes` are the voters of a new cluster. */
-  readonly joins: boolean
-  /** See `NodeConfig`. */
-  readonly wouldCreate?: (() => boolean) | undefined
-  readonly raft: Omit<RaftConfig, 'id'>
-  readonly tickMs: number
-  readonly preference?: LeaderPreference | undefined
-  /** Bytes of log entries from one checkpoint to the next. */
-  readonly checkpointBytes: number
-  readonly applyBudget: ApplyBudget
-  readonly proposalLimits: ProposalLimits
-  /** Replaces `LIMITS.workMax` in a simulation. It decides results, so a server never sets it. */
-  readonly workMax?: number
-  /** Time for client requests in each turn of the event loop. */
-  readonly workBudgetMs: number
-  /** See `SessionBudget`. Without it, there is no limit. */
-  readonly renewalsPerSecondMax?: number
-  /** Prefixes of names that have metrics of their own. */
-  readonly metricsPrefixes: readonly string[]
-}
-
-/**
- * Everything that differs between a server process, the simulation and tests. `start-node.ts` makes the real ports. A port that is
- * picked from a class has the contract of that class.
- */
-export interface NodePorts {
-  readonly clock: Clock
-  /** The wall clock, in ms since 1970. */
-  readonly wallMs: () => number
-  /** Uniform in [0, 1). On a server it must not be predictable. */
-  readonly random: () => number
-  readonly disk: NodeDisk
-  /** On the same disk as the log. */
-  readonly identity: IdentityStore
-  readonly directoryCheck: Pick<DirectoryCheck, 'watch'>
-  /** The free space of that disk. */
-  readonly freeDiskBytes: () => Promise<number>
-  readonly heap: Pick<Heap, 'limitBytes' | 'freeBytes' | 'start' | 'stop'>
-  readonly transport: Pick<
-    PeerTransport,
-    'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'
-  >
-  /** Connects the node to its clients. Every request enters through the front end, whatever the protocol. */
-  readonly createApi: (servedClients: ServedClients) => ClientServing
-  readonly logger: Logger
-  /** Called after a broken invariant, a failed disk or a diverged state machine. The node serves no more: end its process. */
-  readonly onFatal: (error: Error) => void
-}
-
-/** Where clients reach a node: its gateway, or a simulated network. */
-export interface ClientServing {
-  /** Rejects with a `ListenError`. */
-  listen(): Promise<void>
-  /** Whether there is a leader. */
-  setServing(isServing: boolean): void
-  /** Sends clients away with STOPPING, and cuts off those that stay. */
-  stop(): Promise<void>
-}
 
 /** Clients move to a new leader within 50 ms, unless they have moved often recently. */
 const DRAIN_MS = 500
@@ -257,6 +186,7 @@ export class Node {
       onStepped: (durableIndex) => reconciler.onStepped(durableIndex),
       onLogWritten: (tookMs) => {
         metrics.onLogWritten(tookMs)
+        this.parts.diskSpeed.onWritten(tookMs)
         if (tookMs > SLOW_WRITE_MS) logger.warn({ reason: 'slow disk', tookMs }, SLOW_DISK)
       },
       onCheckpoint: (checkpoint) => {
@@ -293,7 +223,8 @@ export class Node {
         else if (item.kind === 'low') reserves.onReceived(from, item)
         else if (item.kind === 'member_request') leaderRequests.onRequest(from, item).catch(onFailed)
         else if (item.kind === 'member_reply') leaderRequests.onReply(from, item)
-        else if (item.kind === 'priority' || item.kind === 'chosen') preferredLeader.onReceived(from, item)
+        else if (item.kind === 'priority' || item.kind === 'chosen' || item.kind === 'fitness')
+          preferredLeader.onReceived(from, item)
         else replica.onSnapshotItem(from, item)
       },
       onConnected: (peer) => {
@@ -354,6 +285,7 @@ interface MemberParts {
   readonly directory: Directory
   readonly membership: MembershipService
   readonly leaderRequests: LeaderRequests
+  readonly diskSpeed: DiskSpeed
   readonly preferredLeader: PreferredLeader
   readonly featureLevel: FeatureLevel
   readonly diskRegistration: DiskRegistration
@@ -381,9 +313,18 @@ function createMembership(
   const peers = { replica, transport, clock }
   const isHealthy = (): boolean => isFitToLead(replica, reserves)
   const isChangingMembers = (): boolean => membership.isChanging()
-  const preferredLeader = new PreferredLeader({ ...peers, preference, logger, isHealthy, isChangingMembers })
+  const diskSpeed = new DiskSpeed(() => timeProbe(ports))
+  const preferredLeader = new PreferredLeader({
+    ...peers,
+    diskSpeed,
+    preference,
+    logger,
+    isHealthy,
+    isChangingMembers,
+  })
   return {
     directory,
+    diskSpeed,
     preferredLeader,
     membership,
     leaderRequests: new LeaderRequests({ ...peers, membership, preferredLeader, firstNumber }),
@@ -404,6 +345,12 @@ function createMembership(
     knownDisks: new KnownDisks(loggedDisks, identity),
     durableIndexGossip: new DurableIndexGossip({ self, replica, transport, clock }),
   }
+}
+
+async function timeProbe(ports: NodePorts): Promise<number> {
+  const beganMs = ports.clock.nowMs()
+  await ports.probeDisk().catch((error: unknown) => fail(ports, error))
+  return ports.clock.nowMs() - beganMs
 }
 
 // ---- reserves: free space on disk and in memory

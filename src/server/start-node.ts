@@ -18,7 +18,8 @@ import { proposalLimits } from '../replica/proposals/proposals.js'
 import { DirectoryCheck, IdentityFile, type LevelNodeDisk, openNodeDisk } from '../storage/node-disk/index.js'
 import type { GatewayProcess } from './gateway-process.js'
 import { GatewayServing } from './gateway-serving.js'
-import { createNode, type NodePorts, type NodeSettings } from './node.js'
+import { createNode } from './node.js'
+import type { NodePorts, NodeSettings } from './node-inputs.js'
 import { freeBytes } from './process/free-bytes.js'
 import { releaseWithHashFix } from './process/hash-flooding.js'
 import { Heap } from './process/heap.js'
@@ -122,7 +123,7 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
   const { tickMs, heartbeatTicks, electionTicks } = timing
   const self = disk.identity.nodeId
   const hasPriorities = config.nodes.some(({ leaderPriority }) => leaderPriority !== undefined)
-  const preference = { priority: config.leaderPriority ?? 1, roundMs: tickMs * electionTicks }
+  const priority = hasPriorities ? (config.leaderPriority ?? 1) : undefined
   return {
     clusterId,
     self,
@@ -131,7 +132,7 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     wouldCreate: config.wouldCreate,
     raft: { ...RAFT_DEFAULTS, heartbeatTicks, electionTicks },
     tickMs,
-    preference: hasPriorities ? preference : undefined,
+    preference: { priority, roundMs: tickMs * electionTicks },
     checkpointBytes: storage.checkpointMiB * BYTES_PER_MIB,
     applyBudget: APPLY_BUDGET,
     proposalLimits: proposalLimits(heap.limitBytes),
@@ -179,6 +180,7 @@ async function openPorts(
     disk,
     identity,
     directoryCheck: await DirectoryCheck.of(data, disk, identity),
+    probeDisk: () => disk.log.probe(),
     freeDiskBytes: () => freeBytes(data),
     heap: new Heap(),
     transport,

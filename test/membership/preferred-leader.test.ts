@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { DiskSpeed } from '../../src/cluster/membership/disk-speed.js'
 import { PreferredLeader, type PreferredLeaderParts } from '../../src/cluster/membership/preferred-leader.js'
 import { LEVELS } from '../../src/cluster/transport/generated.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
@@ -16,13 +17,18 @@ function leaderWith(priority: number | undefined, ...others: number[]) {
     match: 5,
     canLead: true,
     isSilent: false,
+    reaches: [1, 2, 3].filter((id) => id !== k + 2),
+    writeMs: 10,
   }))
-  const state = { round: 0, isHealthy: true, isChanging: false }
+  const state = { round: 0, isHealthy: true, isChanging: false, probeMs: 10 }
+  const diskSpeed = new DiskSpeed(async () => state.probeMs)
+  diskSpeed.onWritten(10)
   const transfers: string[] = []
   const sent: PeerItem[] = []
   const transferTo = (to: number) => transfers.push(`${to} in ${state.round}`)
   const rule = new PreferredLeader({
-    preference: priority === undefined ? undefined : { priority, roundMs: 1 },
+    preference: { priority, roundMs: 1 },
+    diskSpeed,
     replica: { status, progress: () => peers, transferTo } as unknown as PreferredLeaderParts['replica'],
     transport: { send: (_, item) => sent.push(item), connected: () => new Set(peers.map(({ id }) => id)) },
     clock,
@@ -34,7 +40,8 @@ function leaderWith(priority: number | undefined, ...others: number[]) {
   const pass = async (rounds: number): Promise<string[]> => {
     for (let k = 0; k < rounds; k++) {
       state.round++
-      for (const peer of peers) if (!peer.isSilent) rule.onReceived(peer.id, { kind: 'priority', ...peer })
+      for (const peer of peers.filter(({ isSilent }) => !isSilent))
+        for (const kind of ['priority', 'fitness'] as const) rule.onReceived(peer.id, { kind, ...peer })
       await clock.pass(1)
     }
     return transfers.splice(0)
@@ -43,7 +50,7 @@ function leaderWith(priority: number | undefined, ...others: number[]) {
     Object.assign(status, { leader, term: status.term + 1 })
     rule.onStatus()
   }
-  return { rule, clock, config, state, two: peers[0]!, sent, pass, elect }
+  return { rule, clock, config, state, peers, diskSpeed, two: peers[0]!, sent, pass, elect }
 }
 
 describe('a leader with priorities', () => {
@@ -52,13 +59,43 @@ describe('a leader with priorities', () => {
     assert.deepEqual(await leaderWith(1, 1, 0).pass(30), [])
   })
 
-  it('does nothing without them, and has no messages for older versions', async () => {
-    const { rule, pass, clock, sent } = leaderWith(undefined, 2, 2)
-    assert.deepEqual([await pass(30), clock.timers, sent, rule.successor()], [[], 0, [], undefined])
-    assert.deepEqual([LEVELS.priority, LEVELS.chosen], [4, 4])
+  it('stays without them, and has no messages for older versions', async () => {
+    const { pass, sent } = leaderWith(undefined, 2, 2)
+    assert.deepEqual([await pass(30), sent], [[], []])
+    assert.deepEqual([LEVELS.priority, LEVELS.chosen, LEVELS.fitness], [4, 4, 5])
   })
 
-  for (const trouble of [{ match: 4 }, { canLead: false }, { isSilent: true }])
+  for (const worse of [{ writeMs: 26 }, { writeMs: undefined }, { reaches: [1] }, { reaches: [3] }])
+    it(`passes over a node that reports ${Object.entries(worse)}, also when it has to go`, async () => {
+      for (const { two, pass, rule } of [leaderWith(1, 2, 0), leaderWith(undefined, 0, 0)]) {
+        Object.assign(two, worse)
+        assert.deepEqual([await pass(30), rule.successor()], [[], 3])
+      }
+    })
+
+  it('accepts a disk that is a little slower, and a node that misses only a voter that is down', async () => {
+    const { two, peers, pass } = leaderWith(1, 2, 0)
+    peers.pop()
+    Object.assign(two, { writeMs: 25, reaches: [1] })
+    assert.deepEqual(await pass(10), ['2 in 10'])
+  })
+
+  it('reports its usual time for a write as a follower, and probes an idle disk only if it would take over', async () => {
+    const { state, diskSpeed, pass, elect, sent } = leaderWith(1, 2, 0)
+    const report = () => sent.findLast(({ kind }) => kind === 'fitness')
+    state.probeMs = 200
+    elect(2)
+    for (const tookMs of [10, 10, 900]) {
+      diskSpeed.onWritten(tookMs)
+      await pass(5)
+    }
+    assert.deepEqual(report(), { kind: 'fitness', reaches: [2, 3], writeMs: 10 })
+    elect(3)
+    await pass(6)
+    assert.deepEqual(report(), { kind: 'fitness', reaches: [2, 3], writeMs: 200 })
+  })
+
+  for (const trouble of [{ match: 4 }, { canLead: false }, { isSilent: true }, { writeMs: 200 }])
     it(`begins the probation again after ${JSON.stringify(trouble)}`, async () => {
       const { two, pass } = leaderWith(1, 2, 0)
       const healthy = { ...two }

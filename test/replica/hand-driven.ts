@@ -32,7 +32,8 @@ import {
   type Proposals,
 } from '../../src/replica/proposals/proposals.js'
 import type { Replica } from '../../src/replica/replica.js'
-import { createNode, type Node, type NodePorts } from '../../src/server/node.js'
+import { createNode, type Node } from '../../src/server/node.js'
+import type { NodePorts } from '../../src/server/node-inputs.js'
 import type { Attachments } from '../../src/service/attachments/attachments.js'
 import { diskGauge } from '../../src/service/reserves/gauges.js'
 import type { Reserves } from '../../src/service/reserves/reserves.js'

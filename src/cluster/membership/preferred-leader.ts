@@ -1,12 +1,13 @@
 import { type LogIndex, type NodeId, quorumValue } from '../../../raft/index.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Logger } from '../../platform/log/logger.js'
-import type { PreferenceItem, Transport } from '../../replica/ports/transport.js'
+import type { FitnessItem, PreferenceItem, Transport } from '../../replica/ports/transport.js'
 import type { Replica } from '../../replica/replica.js'
+import type { DiskSpeed } from './disk-speed.js'
 
 export interface LeaderPreference {
-  /** This is the priority of this node. */
-  readonly priority: number
+  /** This is the priority of this node. Without one, it hands over only when it has to go. */
+  readonly priority: number | undefined
   /** The time between two reports, and between two decisions. */
   readonly roundMs: number
 }
@@ -16,6 +17,7 @@ export interface PreferredLeaderParts {
   readonly preference: LeaderPreference | undefined
   readonly replica: Pick<Replica, 'status' | 'progress' | 'transferTo'>
   readonly transport: Pick<Transport, 'send' | 'connected'>
+  readonly diskSpeed: DiskSpeed
   readonly clock: Clock
   readonly logger: Pick<Logger, 'info'>
   readonly isHealthy: () => boolean
@@ -31,17 +33,18 @@ const REPORT_ROUNDS = 2
 interface HealthyPeer {
   readonly priority: number
   readonly reportedIn: number
-  /** For how many rounds in a row it has kept up with this leader. */
+  /** For how many rounds in a row it has kept up with this leader, and has been no worse. */
   goodRounds: number
 }
 
 /**
- * Moves leadership to the healthy voter with the highest priority. Each node reports its own priority, so files that differ
- * cause no cycle. Every recent chance that a peer had to lead doubles its probation.
+ * Moves leadership to the healthy voter with the highest priority, if it is no worse than the leader. Each node reports its own
+ * priority, so files that differ cause no cycle. Every recent chance that a peer had to lead doubles its probation.
  */
 export class PreferredLeader {
   readonly #parts: PreferredLeaderParts
   readonly #healthy = new Map<NodeId, HealthyPeer>()
+  readonly #fitness = new Map<NodeId, FitnessItem>()
   readonly #chances = new Map<NodeId, { count: number; readonly lastIn: number }>()
   #timer: Timer | undefined
   #round = 0
@@ -61,9 +64,11 @@ export class PreferredLeader {
     if (preference === undefined) return
     this.#timer = clock.after(preference.roundMs, () => {
       this.start()
+      this.#parts.diskSpeed.endRound(this.#mayHandOver(preference))
+      this.#reportFitness()
       this.#report(this.#canLead())
       this.#observe()
-      this.#decide(preference.priority)
+      if (preference.priority !== undefined) this.#decide(preference.priority)
     })
   }
 
@@ -74,6 +79,7 @@ export class PreferredLeader {
 
   onReceived(from: NodeId, item: PreferenceItem): void {
     if (item.kind === 'chosen') this.#chosenTerm = Math.max(this.#chosenTerm, item.term)
+    else if (item.kind === 'fitness') this.#fitness.set(from, item)
     else if (item.canLead) {
       const goodRounds = this.#healthy.get(from)?.goodRounds ?? 0
       this.#healthy.set(from, { priority: item.priority, reportedIn: this.#round, goodRounds })
@@ -82,12 +88,13 @@ export class PreferredLeader {
 
   onDisconnected(peer: NodeId): void {
     this.#healthy.delete(peer)
+    this.#fitness.delete(peer)
   }
 
   onStatus(): void {
     const { preference, replica } = this.#parts
     const { id, leader } = replica.status
-    if (preference === undefined || leader === 0 || leader === this.#lastLeader) return
+    if (preference?.priority === undefined || leader === 0 || leader === this.#lastLeader) return
     // A leader that has made way for a better one has not failed.
     const ofLast = this.#chances.get(this.#lastLeader)
     const lastPriority = this.#healthy.get(this.#lastLeader)?.priority ?? Number.POSITIVE_INFINITY
@@ -106,13 +113,48 @@ export class PreferredLeader {
     if (preference !== undefined && leader !== id) transport.send(leader, { kind: 'chosen', term })
   }
 
-  /** The best voter that can take over at once, for a leader that has to go. Undefined: priorities do not decide. */
+  /** The best voter that can take over at once, for a leader that has to go. Undefined: the longest log decides. */
   successor(): NodeId | undefined {
-    const current = this.#votersWith(this.#parts.replica.status.commitIndex)
-    return this.#bestAbove(0, (id, { goodRounds }) => {
+    const { commitIndex } = this.#parts.replica.status
+    const current = this.#candidatesWith(commitIndex)
+    const preferred = this.#bestAbove(0, (id, { goodRounds }) => {
       const failsOften = this.#chancesOf(id) > 1
       return current.has(id) && goodRounds >= (failsOften ? this.#probationOf(id) : 1)
     })
+    return preferred ?? [...current][0]
+  }
+
+  /** True if this node leads and a peer outranks it, or if it outranks its leader. */
+  #mayHandOver({ priority }: LeaderPreference): boolean {
+    if (priority === undefined) return false
+    const { id, leader } = this.#parts.replica.status
+    if (leader === id) return this.#bestAbove(priority, () => true) !== undefined
+    return priority > (this.#healthy.get(leader)?.priority ?? 0)
+  }
+
+  #reportFitness(): void {
+    const { replica, transport, diskSpeed } = this.#parts
+    const { id, leader } = replica.status
+    if (leader === id) return
+    // Reports from an earlier time as the leader are outdated.
+    this.#fitness.clear()
+    if (leader !== 0)
+      transport.send(leader, { kind: 'fitness', reaches: this.#reachedVoters(), writeMs: diskSpeed.writeMs })
+  }
+
+  #reachedVoters(): NodeId[] {
+    const connected = this.#parts.transport.connected()
+    return this.#parts.replica.status.config.voters.filter((id) => connected.has(id))
+  }
+
+  /** True if the peer reaches every voter that this node reaches, and its disk is not much slower. */
+  #isNoWorse(peer: NodeId): boolean {
+    const { replica, diskSpeed } = this.#parts
+    const fitness = this.#fitness.get(peer)
+    if (fitness === undefined || !diskSpeed.isMatchedBy(fitness.writeMs)) return false
+    return [replica.status.id, ...this.#reachedVoters()].every(
+      (id) => id === peer || fitness.reaches.includes(id),
+    )
   }
 
   #canLead(): boolean {
@@ -125,14 +167,14 @@ export class PreferredLeader {
 
   #report(canLead: boolean): void {
     const { preference, transport } = this.#parts
-    if (preference === undefined) return
+    if (preference?.priority === undefined) return
     for (const peer of transport.connected())
       transport.send(peer, { kind: 'priority', priority: preference.priority, canLead })
   }
 
   #observe(): void {
     this.#round++
-    const current = this.#votersWith(this.#committedBefore)
+    const current = this.#candidatesWith(this.#committedBefore)
     this.#committedBefore = this.#parts.replica.status.commitIndex
     for (const [id, peer] of this.#healthy) {
       peer.goodRounds = current.has(id) ? peer.goodRounds + 1 : 0
@@ -155,14 +197,14 @@ export class PreferredLeader {
     replica.transferTo(to, (reason) => logger.info({ to, reason }, 'the preferred node did not take over'))
   }
 
-  /** Empty unless this node leads. */
-  #votersWith(index: LogIndex): ReadonlySet<NodeId> {
-    const { replica, transport } = this.#parts
-    const connected = transport.connected()
-    const ids = replica
+  /** The voters that have this entry and are no worse than this node, the longest log first. Empty unless this node leads. */
+  #candidatesWith(index: LogIndex): ReadonlySet<NodeId> {
+    const reached = this.#reachedVoters()
+    const current = this.#parts.replica
       .progress()
-      .flatMap(({ id, match, inSnapshot }) => (match >= index && !inSnapshot ? id : []))
-    return new Set(ids.filter((id) => connected.has(id) && replica.status.config.voters.includes(id)))
+      .filter(({ match, inSnapshot }) => match >= index && !inSnapshot)
+    const ids = current.sort((one, other) => other.match - one.match).map(({ id }) => id)
+    return new Set(ids.filter((id) => reached.includes(id) && this.#isNoWorse(id)))
   }
 
   #bestAbove(priority: number, isEligible: (id: NodeId, peer: HealthyPeer) => boolean): NodeId | undefined {

@@ -24,6 +24,7 @@ export function itemBytes(item: PeerItem): number {
       return ITEM_BYTES + configBytes(item.start.config)
     case 'raft':
       return ITEM_BYTES + (item.message.kind === 'append_entries' ? entriesBytes(item.message.entries) : 0)
+    case 'fitness':
     case 'member_request':
     case 'member_reply':
       return encodeItems([item]).length

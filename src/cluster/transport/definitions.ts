@@ -120,6 +120,7 @@ export const NODE_ITEM = union('NodeItem', 'Item', 'kind', '', {
   member_reply: { number: 24, common: { number: [COUNT], reply: [MEMBER_REPLY] } },
   priority: { number: 25, since: 4, common: { priority: [COUNT], canLead: [flag] } },
   chosen: { number: 26, since: 4, common: { term: [COUNT] } },
+  fitness: { number: 27, since: 5, common: { reaches: [list(COUNT)], writeMs: [optional(COUNT)] } },
 })
 
 export const HELLO = struct('Hello', {

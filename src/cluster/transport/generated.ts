@@ -187,6 +187,8 @@ export function writeNodeItem(value: NodeItem): unknown[] {
       return [25, value.priority, value.canLead]
     case 'chosen':
       return [26, value.term]
+    case 'fitness':
+      return [27, value.reaches, value.writeMs ?? null]
   }
 }
 
@@ -661,6 +663,8 @@ export function readNodeItem(tuple: unknown): NodeItem | undefined {
       return readPriorityItem(tuple)
     case 26:
       return readChosenItem(tuple)
+    case 27:
+      return readFitnessItem(tuple)
     default:
       return undefined
   }
@@ -770,6 +774,18 @@ function readChosenItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: 'c
   const term = tuple[1]
   if (tuple.length !== 2 || !isInteger(term, 0, Number.MAX_SAFE_INTEGER)) return undefined
   return { kind: 'chosen', term }
+}
+
+function readFitnessItem(tuple: readonly unknown[]): Extract<NodeItem, { kind: 'fitness' }> | undefined {
+  const reaches = tuple[1]
+  const writeMs = tuple[2]
+  if (
+    tuple.length !== 3 ||
+    !isIntegers(reaches, 0, Number.MAX_SAFE_INTEGER) ||
+    (writeMs !== null && !isInteger(writeMs, 0, Number.MAX_SAFE_INTEGER))
+  )
+    return undefined
+  return { kind: 'fitness', reaches, writeMs: writeMs ?? undefined }
 }
 
 export function readHello(tuple: unknown): Hello | undefined {
@@ -944,4 +960,5 @@ export const LEVELS: Readonly<Record<Message['kind'] | NodeItem['kind'], number>
   member_reply: 1,
   priority: 4,
   chosen: 4,
+  fitness: 5,
 }

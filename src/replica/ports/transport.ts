@@ -42,9 +42,19 @@ export interface LowItem {
 
 /** See `preferred-leader.ts`. May be lost. */
 export type PreferenceItem =
+  | FitnessItem
   | { readonly kind: 'priority'; readonly priority: number; readonly canLead: boolean }
   /** An operator has made the receiver the leader of this term. */
   | { readonly kind: 'chosen'; readonly term: number }
+
+/** How well the sender could lead. */
+export interface FitnessItem {
+  readonly kind: 'fitness'
+  /** The voters to which it is connected. */
+  readonly reaches: readonly NodeId[]
+  /** Its usual time for a synced write; undefined before the first. */
+  readonly writeMs: number | undefined
+}
 
 /** The transfer of a checkpoint to a peer. Each item may be lost: the sender repeats its offer. */
 export type SnapshotItem =

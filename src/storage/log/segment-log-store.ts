@@ -96,6 +96,15 @@ export class SegmentLogStore implements LogStore {
     await this.#removeUnneeded()
   }
 
+  /** Makes a synced write that changes nothing, and takes as long as a small write of the log. */
+  async probe(): Promise<void> {
+    try {
+      await this.#writeCounter.sync()
+    } catch (error) {
+      throw failedDisk(error)
+    }
+  }
+
   /** As `IntactParts.logUpTo`. */
   async upTo(last: LogPosition): Promise<Uint8Array[]> {
     if (last.index > this.#termIndex.lastIndex) return []

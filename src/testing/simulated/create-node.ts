@@ -1,5 +1,6 @@
 import type { RaftConfig } from '../../../raft/index.js'
-import { createNode, type Node, type NodePorts, type NodeSettings } from '../../server/node.js'
+import { createNode, type Node } from '../../server/node.js'
+import type { NodePorts, NodeSettings } from '../../server/node-inputs.js'
 import type { ClientNetwork } from './client-network.js'
 import type { MemoryDisk } from './memory-disk.js'
 import { hostOf } from './peer-link.js'
@@ -56,6 +57,7 @@ function portsOf(environment: NodeEnvironment): NodePorts {
     disk: opened,
     identity: opened.identity,
     directoryCheck: { watch: () => () => undefined },
+    probeDisk: async () => undefined,
     freeDiskBytes: async () => disk.freeBytes,
     heap: new SimulatedHeap(tuning.heapBytes),
     transport,

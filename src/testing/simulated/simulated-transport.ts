@@ -15,7 +15,7 @@ import type { PeerHandlers } from '../../cluster/transport/index.js'
 import { PeerTable } from '../../cluster/transport/peer-table.js'
 import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
 import type { PeerItem } from '../../replica/ports/transport.js'
-import type { NodePorts } from '../../server/node.js'
+import type { NodePorts } from '../../server/node-inputs.js'
 import { hostOf, type PeerEndpoint, type PeerNetworkOptions, SimulatedPeerLink } from './peer-link.js'
 import type { Process } from './process.js'
 
