@@ -76,11 +76,15 @@ describe('a log in segments', () => {
     }
   })
 
-  it('notices a flipped bit in its last write without the write counter', async () => {
+  it('notices a flipped bit in its last write without the write counter, and knows what peers must restore', async () => {
     await append(4, 4)
     await rollBackCounter()
     await flipByteOf('payload 4', directory)
     await assert.rejects(load(), /is altered after write 4/)
+    assert.deepEqual((await RecoverableLog.read(directory)).end?.last, { index: 4, term: 1 })
+    const { path, bytes } = (await recordsOfLog(directory)).at(-1)!
+    await writeFile(path, bytes.fill(0xa5, BLOCK, 2 * BLOCK))
+    assert.equal((await RecoverableLog.read(directory)).end, undefined)
   })
 
   it('counts a write with a sector of zeros before it acknowledges it', async () => {

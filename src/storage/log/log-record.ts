@@ -40,6 +40,8 @@ export interface SegmentContent {
   readonly newestWrite: number
   /** What follows the last intact record: only zeros, what an interrupted write leaves, or anything else. */
   readonly tail: 'empty' | 'torn' | 'damaged'
+  /** The head of a damaged last record, if only the content of its values is altered. */
+  readonly lastHead: Pick<LogRecord, 'hardState' | 'head'> | undefined
   /** True if packing would free most of the file. */
   readonly isSparse: boolean
 }
@@ -76,7 +78,9 @@ export function decodeSegment(marker: Buffer, file: Buffer): SegmentContent {
     end = at + bytes.length
     usedBytes += bytes.length
   }
-  return { records, newestWrite, tail: tailOf(marker, file, end), isSparse: usedBytes <= file.length / 2 }
+  const tail = tailOf(marker, file, end)
+  const lastHead = tail === 'damaged' ? headOfOnlyRecord(marker, file, end) : undefined
+  return { records, newestWrite, tail, lastHead, isSparse: usedBytes <= file.length / 2 }
 }
 
 function tailOf(marker: Buffer, file: Buffer, end: number): SegmentContent['tail'] {
@@ -90,21 +94,38 @@ function isTorn(marker: Buffer, tail: Buffer): boolean {
   if (tail.includes(marker, 1)) return false
   const written = tail.subarray(0, bytesBeforeZeroSector(tail))
   if (written.length === 0) return true
-  const hasHead =
-    damageOf(HARD_STATE_KEY, written.subarray(HEAD_AT, VALUES_AT), HARD_STATE_BYTES) === undefined
-  if (!hasHead || written.indexOf(marker) !== 0) return false
+  if (!hasHead(marker, written)) return false
   const length = written.readUInt32BE(LENGTH_AT)
   return written.length < length && !contradictsLength(written, length)
 }
 
+/** Returns the head only if all lengths of the record agree and zeros follow it, so that it can't hide a later write. */
+function headOfOnlyRecord(marker: Buffer, file: Buffer, from: number): SegmentContent['lastHead'] {
+  const at = file.indexOf(marker, from)
+  const bytes = file.subarray(at)
+  if (at < 0 || !hasHead(marker, bytes)) return undefined
+  const length = bytes.readUInt32BE(LENGTH_AT)
+  const isLast = endOfValues(bytes) === length && isZeros(bytes.subarray(length))
+  return isLast ? decodeHardState(bytes.subarray(HEAD_AT, VALUES_AT)) : undefined
+}
+
+function hasHead(marker: Buffer, record: Buffer): boolean {
+  const damage = damageOf(HARD_STATE_KEY, record.subarray(HEAD_AT, VALUES_AT), HARD_STATE_BYTES)
+  return damage === undefined && record.subarray(0, MARKER_BYTES).equals(marker)
+}
+
+/** Follows the lengths of the values until the bytes end or a length is zero, which that of an entry never is. */
+function endOfValues(record: Buffer): number {
+  let end = VALUES_AT
+  while (end + FIELD_BYTES <= record.length && (end === VALUES_AT || record.readUInt32BE(end) > 0))
+    end += FIELD_BYTES + record.readUInt32BE(end)
+  return end
+}
+
 /** An altered length would make the zeros after a complete record look like its missing part. */
 function contradictsLength(written: Buffer, length: number): boolean {
-  let end = VALUES_AT
-  while (end + FIELD_BYTES <= written.length) {
-    const valueBytes = written.readUInt32BE(end)
-    if (valueBytes === 0 && end > VALUES_AT) return true
-    end += FIELD_BYTES + valueBytes
-  }
+  const end = endOfValues(written)
+  if (end + FIELD_BYTES <= written.length) return true
   if (end > written.length) return end > length
   const corrected = Buffer.from(written.subarray(LENGTH_AT, end))
   corrected.writeUInt32BE(end)

@@ -117,7 +117,7 @@ export class RecoverableLog {
     if (marker !== undefined) this.#head = undefined
     for (const segment of await Segment.list(location)) {
       if (marker?.equals(segment.marker) === false) continue
-      const { records, tail, newestWrite } = await segment.read(readRemains)
+      const { records, tail, lastHead, newestWrite } = await segment.read(readRemains)
       for (const record of records) {
         if (record.base !== undefined) this.#take(LOG_START_KEY, record.base)
         for (const [k, value] of record.entries.entries()) this.#take(logKey(firstIndexOf(record) + k), value)
@@ -125,6 +125,7 @@ export class RecoverableLog {
       if (marker === undefined) continue
       for (const record of records) this.#takeHead(record)
       this.#mayHideHead ||= tail !== 'empty' || newestWrite > (this.#head?.writes ?? 0)
+      if (lastHead !== undefined) this.#takeHead(lastHead)
     }
   }
 

@@ -15,7 +15,7 @@ import { type LevelNodeDisk, openNodeDisk, RecoverableDisk } from '../../../src/
 import { writeCheckpoint } from '../../suites/checkpoint.js'
 import { run, startAt, write } from '../../suites/log-store-suite.js'
 import { put, type Recovered, recover } from '../../suites/node-disk-suite.js'
-import { flipByteOf } from '../harness/damage.js'
+import { flipByteOf, flipByteOfLog } from '../harness/damage.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1, disk: 77 }
 const LAST = 246
@@ -156,13 +156,20 @@ describe('restoring a damaged disk', () => {
     await assertRestored('alone')
   })
 
-  it('changes nothing if the last write is lost', async () => {
+  it('restores the last write from a peer if its head is intact', async () => {
     await flipByteOf(`payload ${LAST}`, directory)
+    await assert.rejects(restore([]), /no node that responds has entry/)
+    await restore()
+    await assertRestored('the last write')
+  })
+
+  it('changes nothing if the last write is lost', async () => {
+    await flipByteOfLog(directory, 1)
     await assert.rejects(restore(), /the last write of this node is lost/)
   })
 
   it('changes nothing if the last write is lost, although an old write counter does not include it', async () => {
-    await flipByteOf(`payload ${LAST}`, directory)
+    await flipByteOfLog(directory, 1)
     await flipByteOf('200 200 200', directory)
     await writeFile(join(directory, 'write-counter'), await earlyWriteCounter())
     await assert.rejects(restore(), /the last write of this node is lost/)
