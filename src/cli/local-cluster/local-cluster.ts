@@ -124,7 +124,9 @@ export class LocalCluster {
       )
       const logFile = join(directory, `node-${id}.log`)
       const limits = descriptorsMax === undefined ? {} : { descriptorsMax }
-      nodes.push(new NodeProcess({ id, configFile, logFile, logLevel, ...limits }))
+      nodes.push(
+        new NodeProcess({ id, configFile, logFile, logLevel, joinFile: joinFile(directory), ...limits }),
+      )
     }
     const tls = isSecure
       ? await initCertificates(join(directory, 'node-1.yaml'), join(directory, 'certs'))
@@ -194,6 +196,11 @@ export class LocalCluster {
     })
   }
 
+  /** From now on the nodes count as started with --join, as those of a cluster that has run should. */
+  markCreated(): Promise<void> {
+    return writeFile(joinFile(this.directory), '')
+  }
+
   /** All nodes but this one. */
   others(id: number): readonly NodeProcess[] {
     return this.nodes.filter((node) => node.id !== id)
@@ -224,4 +231,8 @@ export class LocalCluster {
 
 function dataDirectory(directory: string, id: number): string {
   return join(directory, `data-${id}`)
+}
+
+function joinFile(directory: string): string {
+  return join(directory, 'created')
 }

@@ -21,6 +21,8 @@ export interface NodeProcessOptions {
   readonly logFile: string
   /** Start it with --join. */
   readonly joins?: boolean
+  /** As --join-file. It is passed as a variable, which earlier versions ignore. */
+  readonly joinFile?: string
   /** 'info' by default. */
   readonly logLevel?: LogLevel
   /** Limit of open files and sockets; that of this process by default. */
@@ -76,7 +78,7 @@ export class NodeProcess {
     const first = this.#exit === undefined ? { LOCKKEEPER_FOUND_AFTER: '0s' } : {}
     const child = spawn(program, programArgs, {
       stdio: ['ignore', log, log],
-      env: { ...process.env, ...first, ...env },
+      env: { ...process.env, LOCKKEEPER_JOIN_FILE: this.#options.joinFile, ...first, ...env },
       // Ctrl-C is for this process, which stops its nodes.
       detached: true,
     })

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
-import { rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { rm } from 'node:fs/promises'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { runCli } from '../harness/cli.js'
@@ -10,7 +9,6 @@ test('a node warns as long as it would create a second cluster on an empty disk'
 }, async () => {
   await using cluster = await LocalCluster.create({ nodes: 1 })
   const node = cluster.node(1)
-  const env = { LOCKKEEPER_JOIN_FILE: join(cluster.directory, 'created') }
   async function warnings(): Promise<boolean[]> {
     const { stdout } = await runCli(['status', '--wait', '1m', '--connect', cluster.addresses])
     const metrics = await (
@@ -22,16 +20,18 @@ test('a node warns as long as it would create a second cluster on an empty disk'
     ]
   }
 
-  await node.start(env)
+  await node.start()
   assert.deepEqual(await warnings(), [true, true])
-  await writeFile(env.LOCKKEEPER_JOIN_FILE, '')
-  assert.deepEqual(await warnings(), [false, false])
   await node.stop()
   await node.start({ LOCKKEEPER_JOIN: '1' })
+  assert.deepEqual(await warnings(), [false, false])
+  await node.stop()
+  await node.start()
+  await cluster.markCreated()
   assert.deepEqual(await warnings(), [false, false])
 
   await node.stop()
   await rm(cluster.dataDirectory(1), { recursive: true })
-  await node.start(env)
+  await node.start()
   assert.deepEqual((await cluster.status(1))?.topology?.members, [])
 })
