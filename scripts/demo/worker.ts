@@ -11,7 +11,7 @@ const [addresses, name, ttlMs, account, tls] = process.argv.slice(2) as [
   string,
   string,
 ]
-const connecting = connect(addresses, { label: name, ttlMs: Number(ttlMs), tls })
+const connecting = connect(addresses, { label: name, ttlMs: Number(ttlMs), tls, token: '' })
 const held = new Map<string, { lock: Lock; states: LockState[] }>()
 
 const methods = {

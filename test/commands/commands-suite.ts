@@ -4,14 +4,18 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Program } from '../cluster/harness/program.js'
-import type { Row } from './table.js'
+import type { CommandRow } from './table.js'
 import { prepareWorkspace } from './workspace.js'
 
 const ROW_MS_MAX = 120_000
 const POLLS_MAX = 20
 
 /** Runs the rows with the executable file `lockkeeper`, in an empty folder. `env` is added to the environment. */
-export function commandsSuite(lockkeeper: string, rows: readonly Row[], env: NodeJS.ProcessEnv = {}): void {
+export function commandsSuite(
+  lockkeeper: string,
+  rows: readonly CommandRow[],
+  env: NodeJS.ProcessEnv = {},
+): void {
   describe('every command succeeds', () => {
     let shell: TableShell
     before(async () => {
@@ -35,7 +39,11 @@ export function commandsSuite(lockkeeper: string, rows: readonly Row[], env: Nod
 }
 
 class TableShell {
-  readonly #running: Record<NonNullable<Row['until']>, Program[]> = { printed: [], holders: [], nodes: [] }
+  readonly #running: Record<NonNullable<CommandRow['until']>, Program[]> = {
+    printed: [],
+    holders: [],
+    nodes: [],
+  }
 
   constructor(
     readonly lockkeeper: string,
@@ -43,7 +51,7 @@ class TableShell {
     readonly env: NodeJS.ProcessEnv,
   ) {}
 
-  async play(row: Row): Promise<string> {
+  async play(row: CommandRow): Promise<string> {
     if (row.stops !== undefined) await this.stop(row.stops)
     if (row.removes !== undefined) rmSync(join(this.cwd, row.removes))
     const output = await (row.until === undefined ? this.#finish(row) : this.#begin(row, row.until))
@@ -53,20 +61,20 @@ class TableShell {
     return output
   }
 
-  async stop(name: NonNullable<Row['until']>): Promise<void> {
+  async stop(name: NonNullable<CommandRow['until']>): Promise<void> {
     for (const program of this.#running[name].splice(0)) {
       program.signal('SIGTERM')
       await program.ended()
     }
   }
 
-  async #begin(row: Row, until: NonNullable<Row['until']>): Promise<string> {
+  async #begin(row: CommandRow, until: NonNullable<CommandRow['until']>): Promise<string> {
     const program = this.#start(row)
     this.#running[until].push(program)
     return (await program.line(row.prints)).text
   }
 
-  async #finish(row: Row, polls = 1): Promise<string> {
+  async #finish(row: CommandRow, polls = 1): Promise<string> {
     await using program = this.#start(row)
     const { code, stdout, stderr } = await program.ended(ROW_MS_MAX)
     if (code !== 0 && row.isPolled && polls < POLLS_MAX) return await this.#finish(row, polls + 1)
@@ -74,7 +82,7 @@ class TableShell {
     return stdout
   }
 
-  #start({ run }: Row): Program {
+  #start({ run }: CommandRow): Program {
     return new Program('/bin/sh', ['-c', `exec "$0" ${run}`, this.lockkeeper], this)
   }
 }

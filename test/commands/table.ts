@@ -1,6 +1,6 @@
 /** A successful use of each command, in the order in which they run against one cluster. `workspace.ts` has the files and variables. */
 
-export interface Row {
+export interface CommandRow {
   /** The words after `lockkeeper`, for a shell. */
   readonly run: string
   /** Must match stdout. Its named groups become variables of the later rows. */
@@ -18,7 +18,7 @@ export interface Row {
   readonly isSlow?: string
 }
 
-const SETTING_UP: Row[] = [
+const SETTING_UP: CommandRow[] = [
   { run: 'help members add', prints: /^Usage: lockkeeper members add/ },
   { run: 'completion bash', prints: /^complete .* lockkeeper$/m },
   { run: 'complete -- mem', prints: /^members\t/m },
@@ -33,7 +33,7 @@ const SETTING_UP: Row[] = [
   { run: 'health --config one.yaml --node 1', prints: /ready/, isPolled: true },
 ]
 
-const LOCKS: Row[] = [
+const LOCKS: CommandRow[] = [
   { run: `lock report -- sh -c 'echo "token $LOCKKEEPER_TOKEN"'`, prints: /^token \d+\n$/ },
   { run: 'once charge -- echo charged', prints: /^charged\n$/ },
   {
@@ -63,7 +63,7 @@ const LOCKS: Row[] = [
   { run: 'end-session $SESSION', prints: /^Ended session \d+/ },
 ]
 
-const ACCESS: Row[] = [
+const ACCESS: CommandRow[] = [
   { run: 'role set payments --allow acquire,read:orders/', prints: /"payments"/, stops: 'holders' },
   { run: 'user set ada --role payments', prints: /"ada"/ },
   { run: 'token create ada', prints: /^\S{32,}\n$/ },
@@ -80,7 +80,7 @@ const ACCESS: Row[] = [
   { run: 'auth disable', prints: /^Access control is disabled/ },
 ]
 
-const OPERATING: Row[] = [
+const OPERATING: CommandRow[] = [
   { run: 'debug log-level warn', prints: /^Node 1: .*warn/ },
   { run: 'debug bundle bundle --profile 100ms', prints: /^Node 1: .*bundle/ },
   { run: 'backup shop.backup', prints: /shop\.backup/, json: /"cluster":"shop"/ },
@@ -94,7 +94,7 @@ const OPERATING: Row[] = [
   { run: 'members remove 2', prints: /^Removed node 2/ },
 ]
 
-const WITHOUT_THE_CLUSTER: Row[] = [
+const WITHOUT_THE_CLUSTER: CommandRow[] = [
   { run: 'verify --data data-1', prints: /shop/, json: /"sound":true/, stops: 'nodes' },
   { run: 'audit verify audit/1', prints: /^No line was changed or removed in \d+ lines/ },
   {
@@ -111,12 +111,12 @@ const WITHOUT_THE_CLUSTER: Row[] = [
   { run: 'dev --port 0 --temporary', prints: /is ready: clients at/, until: 'printed' },
   {
     run: 'sale --stock 5 --buyers 10 --servers 2 --pauses 0 --crashes 0',
-    prints: /fencing/i,
+    prints: /^a lock, tokens checked +10 +5 +0 /m,
     isSlow: 'it starts a cluster and three sets of servers',
   },
 ]
 
-export const TABLE: readonly Row[] = [
+export const TABLE: readonly CommandRow[] = [
   ...SETTING_UP,
   ...LOCKS,
   ...ACCESS,

@@ -66,7 +66,7 @@ export class LocalCluster {
     tls: string,
   ) {
     this.tls = tls
-    this.#connector = createConnector(tls)
+    this.#connector = createConnector(tls, '')
     this.directory = directory
     this.nodes = nodes
     this.clientAddresses = members.map(({ client }) => client)

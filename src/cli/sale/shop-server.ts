@@ -41,7 +41,9 @@ export type ShopServerMethods = typeof methods
 
 /** With a short TTL on a busy machine, an attempt to connect can fail. The next buyer makes another. */
 function keeper(): Promise<Keeper> {
-  connecting ??= connect(addresses, { label: `server ${server}`, ttlMs: Number(ttlMs) }).catch((error) => {
+  // The credentials in the environment are for another cluster.
+  const options = { label: `server ${server}`, ttlMs: Number(ttlMs), tls: '', token: '' }
+  connecting ??= connect(addresses, options).catch((error) => {
     connecting = undefined
     throw error
   })
