@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { ignoreStraySignals } from './running/signals.js'
+import { ignoreStraySignals } from '#signals'
 
 // Before the rest is loaded, which takes long enough for a signal to arrive.
 ignoreStraySignals()

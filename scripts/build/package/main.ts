@@ -24,10 +24,14 @@ function writeTypes(directory: string): void {
   }
 }
 
-function licensesOf(inputs: readonly string[]): string {
+/** Returns the folders of the libraries that these files belong to. */
+function librariesOf(inputs: readonly string[]): string[] {
   const libraries = inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [])
-  return [...new Set(libraries)]
-    .sort()
+  return [...new Set(libraries)].sort()
+}
+
+function licensesOf(libraries: readonly string[]): string {
+  return libraries
     .map((directory) => {
       const file = readdirSync(directory).find((name) => /^licen[cs]e/i.test(name))
       const { name, license } = JSON.parse(readFileSync(`${directory}/package.json`, 'utf8'))
@@ -42,12 +46,16 @@ function writeManifest(directory: string, manifest: object): void {
 
 for (const directory of [TARGET, PROGRAMS]) rmSync(directory, { recursive: true, force: true })
 const [inputs, programInputs] = await Promise.all([bundle(TARGET), bundlePrograms(PROGRAMS)])
-writeFileSync(`${PROGRAMS}/THIRD-PARTY-LICENSES`, licensesOf(programInputs))
+const pageInputs = Object.keys(JSON.parse(readFileSync('dist/page.meta.json', 'utf8')).inputs)
+const bundled = { client: librariesOf(inputs), programs: librariesOf([...programInputs, ...pageInputs]) }
+// The SBOMs of a release are made from this list.
+writeFileSync('dist/bundled.json', JSON.stringify(bundled))
+writeFileSync(`${PROGRAMS}/THIRD-PARTY-LICENSES`, licensesOf(bundled.programs))
 writeTypes(`${TARGET}/esm`)
 writeTypes(`${TARGET}/cjs`)
 writeManifest(TARGET, clientManifest)
 writeManifest(`${TARGET}/cjs`, { type: 'commonjs' })
 copyFileSync('LICENSE', `${TARGET}/LICENSE`)
 copyFileSync('scripts/build/package/README.md', `${TARGET}/README.md`)
-writeFileSync(`${TARGET}/THIRD-PARTY-LICENSES`, licensesOf(inputs))
+writeFileSync(`${TARGET}/THIRD-PARTY-LICENSES`, licensesOf(bundled.client))
 writeFileSync('dist/lockkeeper.1', manualPage(createProgram([]), own.version))

@@ -4,19 +4,20 @@ import { readFileSync } from 'node:fs'
 export const own = JSON.parse(readFileSync('package.json', 'utf8'))
 
 /** One for each of its `exports`: `./guards` has the name `guards`, and `.` the name `index`. */
-export const entryPoints = Object.entries<{ default: { types: string } }>(own.exports).map(
-  ([path, targets]) => ({
-    path,
-    name: path === '.' ? 'index' : path.slice('./'.length),
-    file: targets.default.types.replace(/\.d\.ts$/, '.js'),
-  }),
-)
+export const entryPoints = Object.entries<{ default: { 'lockkeeper-modules': { types: string } } }>(
+  own.exports,
+).map(([path, targets]) => ({
+  path,
+  name: path === '.' ? 'index' : path.slice('./'.length),
+  file: targets.default['lockkeeper-modules'].types.replace(/\.d\.ts$/, '.js'),
+}))
 
 /** The package.json of `lockkeeper-client`. */
 export const clientManifest = {
   name: 'lockkeeper-client',
   version: own.version,
   description: 'The client of Lockkeeper, a Raft-replicated lock and coordination cluster.',
+  homepage: own.homepage || undefined,
   license: own.license,
   engines: own.engines,
   type: 'module',

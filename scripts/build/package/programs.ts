@@ -5,8 +5,8 @@ import { own } from './manifest.js'
 
 /** With `node --conditions lockkeeper-modules`, the programs run from their compiled modules instead of the bundles. */
 const MODULES = 'lockkeeper-modules'
-/** These libraries load an add-on or a `.proto` file from their own folder. */
-const NOT_BUNDLED = ['classic-level', 'msgpackr/*', 'msgpackr', '@grpc/*', 'grpc-health-check']
+/** Only libraries that load an add-on or a `.proto` file from their own folder are installed. All others are bundled. */
+const NOT_BUNDLED = Object.keys(own.dependencies)
 
 /**
  * Bundles the command line with the node, and the gateway: the `imports` of package.json. Each `import()` stays a file

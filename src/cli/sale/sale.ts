@@ -104,7 +104,7 @@ export class Sale {
   #start(server: number): void {
     const { ttlMs } = this.#options
     const args = [this.#addresses, server, ttlMs, this.#shop!.url, this.#protection !== 'none'].map(String)
-    const module = new URL('./shop-server.js', import.meta.url)
+    const module = new URL(import.meta.resolve('#shop-server'))
     this.#servers.set(server, new RemoteProcess(`server ${server}`, module, args))
   }
 

@@ -13,6 +13,7 @@ import {
   SymbolFlags,
   type Type,
 } from 'typescript/unstable/sync'
+import { entryPoints } from '../../../scripts/build/package/manifest.js'
 import { ROOT } from '../recordings.js'
 
 /** The path of a member of a type, and that of the type. */
@@ -29,9 +30,7 @@ export async function librarySurface(
 ): Promise<{ lines: string[]; required: Member[] }> {
   const { name, exports, bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const entries = Object.keys(exports).map((path) => join(name, path))
-  const files = Object.values<{ default: { types: string } }>(exports).map((targets) =>
-    join(ROOT, targets.default.types),
-  )
+  const files = entryPoints.map(({ file }) => join(ROOT, file.replace(/\.js$/, '.d.ts')))
   const modules = await Promise.all(entries.map((entry) => import(entry)))
   const project = join(directory, 'tsconfig.json')
   const compilerOptions = { module: 'NodeNext', lib: ['ESNext'], strict: true, types: ['node'] }
