@@ -29,6 +29,13 @@ COPY src ./src
 RUN --mount=type=bind,from=all-modules,source=/node_modules,target=/app/node_modules npm run build
 
 FROM $BASE
+ARG REVISION=""
+LABEL org.opencontainers.image.title="Lockkeeper" \
+  org.opencontainers.image.description="A Raft-replicated lock and coordination cluster" \
+  org.opencontainers.image.licenses="Apache-2.0" \
+  org.opencontainers.image.version="0.4.0" \
+  org.opencontainers.image.source="" \
+  org.opencontainers.image.revision="$REVISION"
 ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=runtime-modules /node_modules ./node_modules

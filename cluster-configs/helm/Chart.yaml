@@ -1,6 +1,7 @@
 apiVersion: v2
 name: lockkeeper
 description: A Raft-replicated lock and coordination cluster
+home: ""
 type: application
 version: 0.4.0
 appVersion: 0.4.0

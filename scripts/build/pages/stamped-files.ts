@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs'
+import type { GeneratedFile } from '../generate/files.js'
+import { own } from '../package/manifest.js'
+
+/** Where other formats repeat a field of package.json. */
+const COPIES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
+  Dockerfile: { version: /(?<=image\.version=")[^"]*/g, homepage: /(?<=image\.source=")[^"]*/g },
+  'clients/python/pyproject.toml': { version: /(?<=^version = ")[^"]*/gm },
+  'cluster-configs/helm/Chart.yaml': {
+    version: /(?<=^(?:version|appVersion): ).*/gm,
+    homepage: /(?<=^home: ")[^"]*/gm,
+  },
+  'cluster-configs/helm/values.yaml': { version: /(?<=repository: lockkeeper\n {2}tag: ).*/g },
+  'cluster-configs/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
+  'docs/operate/kubernetes.md': { version: /(?<=image\.tag=)[\w.-]+/g },
+}
+
+/** The files that repeat the version or the home of the project, as they should be. */
+export function stampedFiles(): GeneratedFile[] {
+  return Object.entries(COPIES).map(([path, places]) => {
+    let text = readFileSync(path, 'utf8')
+    for (const [field, place] of Object.entries(places)) {
+      if (text.search(place) < 0)
+        throw new Error(`${path} has no place for the ${field}; correct stamped-files.ts`)
+      text = text.replace(place, () => own[field])
+    }
+    return { path, text }
+  })
+}
