@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { generatedPages } from '../scripts/build/pages/pages.js'
+import { brokenLinks } from '../scripts/publishing/site/links.js'
 import { SHORTCUTS } from './tidy/banned.js'
 import { bannedText, repeatedTypes, undeclaredSoak, untestedFaults } from './tidy/checks.js'
 import { files, readText, sources } from './tidy/files.js'
 import { forbiddenImports } from './tidy/layering.js'
-import { brokenLinks } from './tidy/links.js'
 import { datedPages, missingPages } from './tidy/manual.js'
 
 /**

@@ -70,7 +70,7 @@ const ALONE = /-timing$|^processes\/|\/(attacks|small-heap)$/
 /** These start first, so that the other cores don't wait for one of them at the end. */
 const LONG = `
   commands/ simulation/ cluster/random-runs/twin cluster/releases/upgrade cluster/procedures/ deployment/installs deployment/image
-  deployment/systemd etcd/clients redis/libraries guards/postgres browser/`
+  deployment/release etcd/clients redis/libraries guards/postgres browser/`
 
 /** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
 const TOGETHER = `

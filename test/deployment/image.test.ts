@@ -3,10 +3,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { copyRuntimeModules } from '../../scripts/publishing/runtime-modules.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
+import { version } from '../../src/platform/version.js'
 import { Program } from '../cluster/harness/program.js'
 import { needs, needsNamespaces } from '../needs.js'
-import { copyRuntimeModules, run } from './installing.js'
+import { run } from './installing.js'
 
 /** In place of an image from a registry: Node.js and npm of this machine, and a few programs, with their libraries. */
 const MAKE_BASE = `
@@ -30,7 +32,12 @@ exec chroot --userspec "$user" . "$@"`
 describe('the container image', { skip: needs('buildah') || needsNamespaces() }, () => {
   let directory: string
   let root: string
-  let config: { User: string; Entrypoint: string[]; Healthcheck: { Test: string[] } }
+  let config: {
+    User: string
+    Labels: Record<string, string>
+    Entrypoint: string[]
+    Healthcheck: { Test: string[] }
+  }
 
   async function buildah(...args: readonly string[]): Promise<string> {
     const storage = [
@@ -73,6 +80,9 @@ describe('the container image', { skip: needs('buildah') || needsNamespaces() },
     const script = ['sh', '-c', RUN_IN_ROOT, 'sh', root, config.User]
     return new Program('unshare', ['--mount', '--pid', '--kill-child', ...script, ...env, ...command])
   }
+
+  it('has the OCI label of its version', () =>
+    assert.equal(config.Labels['org.opencontainers.image.version'], version))
 
   it('adds less than 100 MB to its base', async (t) => {
     const mib = Number.parseInt(await run(['du', '-sm', '--apparent-size', join(root, 'app')]), 10)

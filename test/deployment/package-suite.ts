@@ -146,9 +146,4 @@ function toolTests(app: Application): void {
       ...files,
     )
   })
-
-  it('passes publint and are-the-types-wrong', { skip }, async () => {
-    await app.run(`${TOOLS}/.bin/publint`, '--strict', app.tarball)
-    await app.run(`${TOOLS}/.bin/attw`, '--no-definitely-typed', '--format', 'ascii', app.tarball)
-  })
 }

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { copyRuntimeModules, run } from './installing.js'
+import { copyRuntimeModules } from '../../scripts/publishing/runtime-modules.js'
+import { run } from './installing.js'
 import { Application, packageSuite } from './package-suite.js'
 
 /** As `npm install` does, but with the dependencies of this repository, so that no registry is needed. */

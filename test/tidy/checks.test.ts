@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { brokenLinks } from '../../scripts/publishing/site/links.js'
 import { needs } from '../needs.js'
 import { SHORTCUTS } from './banned.js'
 import { bannedText, repeatedTypes, undeclaredSoak, untestedFaults } from './checks.js'
 import { pathsIn, type TextFile } from './files.js'
 import { forbiddenImports } from './layering.js'
-import { brokenLinks } from './links.js'
 import { datedPages, missingPages } from './manual.js'
 
 /** A check that has gone blind passes always. Here each one has to find what is planted for it, and nothing else. */

@@ -1,5 +1,4 @@
 import { posix } from 'node:path'
-import type { TextFile } from './files.js'
 
 const FENCED = /^(`{3,}|~{3,})[\s\S]*?^\1/gm
 const INLINE_CODE = /`[^`\n]*`/g
@@ -8,7 +7,7 @@ const HEADING = /^#{1,6}\s+(.*?)\s*#*$/gm
 const ELSEWHERE = /^(https?|mailto):/
 
 /** Links of Markdown files that lead nowhere within the repository, whose files these are; headings included. */
-export function brokenLinks(files: readonly TextFile[]): string[] {
+export function brokenLinks(files: readonly { path: string; text: string }[]): string[] {
   const known = new Set(files.flatMap(({ path }) => [path, ...foldersAbove(path)]))
   const markdown = files.filter(({ path }) => path.endsWith('.md'))
   const anchors = new Map(markdown.map(({ path, text }) => [path, anchorsOf(text)]))

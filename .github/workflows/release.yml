@@ -1,0 +1,85 @@
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The archive contains this runtime.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+      - name: Check that the tag is the version, and that this repository is the home
+        run: |
+          test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"
+          test "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" = "$(jq -r .homepage package.json)"
+      - run: scripts/release --out "$RUNNER_TEMP/release"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: ${{ runner.temp }}/release
+      - run: SITE_BASE="/${GITHUB_REPOSITORY#*/}/" npm run site
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: dist/site
+
+  publish:
+    needs: [test, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    environment: release
+    permissions:
+      contents: write
+      id-token: write
+      packages: write
+      pages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+          path: release
+      - run: sha256sum --check SHA256SUMS
+        working-directory: release
+      - name: Publish the image and the chart
+        env:
+          REGISTRY: ${{ vars.IMAGE_REGISTRY }}
+        run: |
+          name=${REGISTRY:?set the variable IMAGE_REGISTRY}/${GITHUB_REPOSITORY,,}
+          docker build --build-arg "REVISION=$GITHUB_SHA" --tag "$name:${GITHUB_REF_NAME#v}" .
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          docker push "$name:${GITHUB_REF_NAME#v}"
+          helm push release/lockkeeper-chart-*.tgz "oci://$name/charts"
+      - name: Publish the npm packages
+        env:
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+        run: |
+          registry=$(npm config get registry)
+          npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
+          for name in lockkeeper lockkeeper-client; do npm publish "./release/$name-${GITHUB_REF_NAME#v}.tgz"; done
+      - run: mkdir dist && cp release/lockkeeper_client-* dist
+      - uses: pypa/gh-action-pypi-publish@release/v1
+      - name: Publish the Go module
+        run: |
+          git fetch release/lockkeeper-go-*.bundle 'refs/tags/clients/go/*:refs/tags/clients/go/*'
+          git push origin 'refs/tags/clients/go/*'
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes 'See CHANGELOG.md.' release/*
+      - uses: actions/deploy-pages@v4
