@@ -1,10 +1,17 @@
 import { execFileSync, spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { mkdtemp, readdir, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
 import { ROOT } from '../../releases/recordings.js'
+
+/** The release from which clusters are upgraded in tests. */
+export const PREVIOUS = { version: '0.3.0', commit: '98fde903', level: 4 }
+
+/** From 0.3.0 on, a release runs from the bundles that this module of its own makes. */
+const BUNDLER = './dist/scripts/build/package/programs.js'
 
 /** For the option `skip` of a test: a shallow clone or an exported tree does not have earlier commits. */
 export function needsCommit(commit: string): string | false {
@@ -22,13 +29,17 @@ export class ReleasedBuild {
   static async of(commit: string): Promise<ReleasedBuild> {
     const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-release-'))
     const archive = join(directory, 'sources.tar')
-    const paths = ['src', 'raft', 'package.json', 'tsconfig.json', 'tsconfig.base.json']
+    const paths = ['src', 'raft', 'scripts', 'package.json', 'tsconfig.json', 'tsconfig.base.json']
     execFileSync('git', ['archive', '--output', archive, commit, ...paths], { cwd: ROOT })
     execFileSync('tar', ['-xf', archive], { cwd: directory })
     const files = await readdir(directory, { recursive: true })
     await symlink(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
     const entryPoints = files.filter((path) => path.endsWith('.ts'))
     await build({ absWorkingDir: directory, entryPoints, outdir: 'dist', format: 'esm', target: 'es2022' })
+    if (existsSync(join(directory, BUNDLER))) {
+      const script = `import('${BUNDLER}').then(({ bundlePrograms }) => bundlePrograms('dist/programs'))`
+      execFileSync(process.execPath, ['-e', script], { cwd: directory })
+    }
     return new ReleasedBuild(directory)
   }
 

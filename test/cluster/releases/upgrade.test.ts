@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict'
-import { readdir, rename, stat } from 'node:fs/promises'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
@@ -11,11 +9,8 @@ import { MAIN } from '../harness/cli.js'
 import { eventually, within } from '../harness/eventually.js'
 import { MixedVersionLoad } from '../harness/mixed-version-load.js'
 import { Program } from '../harness/program.js'
-import { needsCommit, ReleasedBuild } from '../harness/released-build.js'
-import { areVoters } from '../harness/voters.js'
+import { needsCommit, PREVIOUS, ReleasedBuild } from '../harness/released-build.js'
 
-const PREVIOUS = { version: '0.2.0', commit: '974b39de', level: 3 }
-const NEXT_INCARNATION = 1_000
 const WITHIN_MS = 60_000
 
 test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`, {
@@ -47,23 +42,10 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   const cliToken = Number((await holder.line(/^\d+$/)).text)
   await using load = new MixedVersionLoad(cluster, [first, second])
 
-  const assertRefused = async (id: number): Promise<void> => {
-    const before = await filesIn(cluster.dataDirectory(id))
-    await assert.rejects(cluster.node(id).start({}, old.main), /written by a later version/)
-    assert.equal((await within('the old version stops', WITHIN_MS, cluster.node(id).ended))?.code, EXIT.fatal)
-    assert.deepEqual(await filesIn(cluster.dataDirectory(id)), before)
-  }
-  /** A node goes back as the manual says: without its data directory. */
   const restart = async (id: number, main: string): Promise<void> => {
     await load.avoid(id)
     assert.deepEqual(await cluster.node(id).stop(), { code: 0, signal: null }, cluster.node(id).output())
-    const data = cluster.dataDirectory(id)
-    if (main === old.main) {
-      await assertRefused(id)
-      await rename(data, `${data}.upgraded`)
-    }
     await cluster.node(id).start({}, main)
-    if (main === old.main) await areVoters(cluster, [NEXT_INCARNATION + id])
   }
   /** The node leads when it stops, so that the leadership passes between the versions. */
   const replace = async (id: number, main: string, level: number): Promise<void> => {
@@ -89,7 +71,10 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   const late = cluster.node(2)
   await load.avoid(late.id)
   await late.stop()
-  await assertRefused(late.id)
+  // It stops before it is ready if its checkpoint has the new level, and afterwards if only its log has it.
+  await late.start({}, old.main).catch(() => undefined)
+  assert.equal((await within('the old version stops', WITHIN_MS, late.ended))?.code, EXIT.fatal)
+  assert.match(late.output(), /upgrade this node/)
   await late.start()
   await cluster.settled()
   await load.continues()
@@ -104,11 +89,3 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   assert.ok((await waiting).token > cliToken)
   for (const node of cluster.nodes) assert.ok(node.isRunning, node.output())
 })
-
-/** The name and the time of the last change of each file. */
-async function filesIn(directory: string): Promise<string[]> {
-  const names = (await readdir(directory, { recursive: true })).sort()
-  return await Promise.all(
-    names.map(async (name) => `${name} ${(await stat(join(directory, name))).mtimeMs}`),
-  )
-}
