@@ -40,8 +40,8 @@ export function credentialReader(jwt: JwtVerifier | undefined, logger: LineLogge
   }
 }
 
-function shown({ name, roles, expiresMs }: VerifiedToken): ShownCredential {
-  return ['jwt', name, roles, expiresMs]
+function shown({ name, roles, expiresMs, signer }: VerifiedToken): ShownCredential {
+  return ['jwt', name, roles, expiresMs, signer]
 }
 
 function unauthenticated(message: string): ShownCredential {

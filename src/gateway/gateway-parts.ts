@@ -1,6 +1,7 @@
 import type { NodeConfig } from '../platform/config/config.js'
 import { credentialsOf } from '../platform/credentials.js'
 import type { GatewaySetup } from '../platform/gateway-control.js'
+import type { JwtVerifier } from '../platform/jwt/verifier.js'
 import type { LineLogger } from '../platform/log/logger.js'
 import type { ConnectionLimits } from '../platform/net/accepted-connection.js'
 import { type ConnectionsByPort, connectionLimits, descriptorsMax } from '../platform/net/descriptors.js'
@@ -17,6 +18,7 @@ export interface GatewayParts {
   readonly relay: CallRelay
   /** The certificates that this node shows to clients; undefined without TLS. */
   readonly credentials: CredentialFiles | undefined
+  readonly jwt: JwtVerifier | undefined
   readonly connectionsMax: ConnectionsByPort
   readonly limits: GatewayLimits
   readonly logger: LineLogger
@@ -35,6 +37,7 @@ export async function gatewayParts(
   const limits = gatewayLimitsOf(memoryBytesMax)
   return {
     config,
+    jwt,
     relay: new CallRelay(link, credentialReader(jwt, logger), limits),
     credentials: credentialsOf(config, 'client', logger),
     connectionsMax: connectionLimits(descriptorsMax(), config.clients.connectionsMax),

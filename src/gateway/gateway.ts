@@ -14,6 +14,7 @@ import { NODE_LIMITS } from '../protocol/node-limits.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { CoreLink } from './admission/core-link.js'
 import { ClientPort } from './client-port.js'
+import { CredentialSweep } from './credential-sweep.js'
 import { gatewayParts } from './gateway-parts.js'
 import { ServingHealth } from './node-health.js'
 
@@ -32,6 +33,8 @@ export class Gateway {
   #clientPort: ClientPort | undefined
   /** The ports that are open only while the core serves clients. */
   readonly #ports: { readonly listener: Listener; readonly address: string }[] = []
+  #sweep: CredentialSweep | undefined
+  #revoked: ReadonlySet<string> = new Set()
   /** States are applied one after the other. */
   #applying = Promise.resolve()
   #sequence = -1
@@ -59,7 +62,8 @@ export class Gateway {
   }
 
   #onState(state: WantedState): void {
-    const { sequence, isServing } = state
+    const { sequence, isServing, revoked } = state
+    if (revoked !== undefined) this.#revoked = new Set(revoked)
     this.#clientPort?.setServing(isServing)
     this.#health.setServing(isServing)
     if (sequence === this.#sequence) return
@@ -97,9 +101,14 @@ export class Gateway {
       listener.shareLimitsWith(this.#clientPort.listener)
       this.#ports.push({ listener, address: listen?.redis ?? redis })
     }
-    if (admin === undefined) return
-    const { AdminServer } = await import('./admin/admin-server.js')
-    await new AdminServer(parts).listener.listen(admin)
+    const listeners = this.#ports.map(({ listener }) => listener)
+    if (admin !== undefined) {
+      const { AdminServer } = await import('./admin/admin-server.js')
+      const { listener } = new AdminServer(parts)
+      listeners.push(listener)
+      await listener.listen(admin)
+    }
+    this.#sweep = new CredentialSweep(this.#link, listeners, parts.jwt)
   }
 
   async #listen(): Promise<void> {
@@ -123,6 +132,7 @@ export class Gateway {
 
   #onInterval(): void {
     this.#logLines = 0
+    this.#sweep?.run(this.#revoked)
     if (++this.#silentReports <= SILENT_REPORTS_MAX) return this.#report()
     this.#clientPort?.setServing(false)
     this.#health.setServing(false)

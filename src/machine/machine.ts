@@ -9,6 +9,7 @@
  */
 
 import { AccessControl, mayRevoke } from './access/access-control.js'
+import { Revocations } from './access/revocations.js'
 import { Backlog } from './backlog/backlog.js'
 import { workOfName } from './backlog/budget.js'
 import { ClaimLifecycle } from './claims/claim-lifecycle.js'
@@ -29,10 +30,12 @@ import type {
   KeepAliveSessions,
   MachineEvent,
   OpenAdapter,
+  OpenOperator,
   OpenSession,
   Principal,
   Refused,
   Request,
+  SessionAndKey,
   SessionId,
   SetAccessPolicy,
   SetResultQuota,
@@ -55,6 +58,7 @@ import { DirtyRecords, type RecordChange } from './records/dirty-records.js'
 import { type SummaryRecord, writeMachineRecord } from './records/generated.js'
 import { changeOf, RECORD_FORMAT, RecordReader, SUMMARY_KEY } from './records/records.js'
 import { Requests } from './requests.js'
+import { checkUse } from './sessions/session-uses.js'
 import { isOver, isRenewable, NEVER, Sessions } from './sessions/sessions.js'
 import { finish, forEach, type Steps, sortedById } from './steps.js'
 
@@ -87,6 +91,7 @@ export class Machine {
   readonly keys: KeyViews
   readonly founding = new Founding()
   readonly access = new AccessControl(this.dirtyRecords)
+  readonly revocations = new Revocations(this.dirtyRecords)
 
   readonly #entryEvents = new EntryEvents()
   readonly #lifecycle: ClaimLifecycle
@@ -153,9 +158,16 @@ export class Machine {
     return this.#lifecycle.resultQuota
   }
 
-  /** Counts the changes of members and disks, and the founding: what a node needs first when it restarts. */
+  /** Counts the changes of members, disks and access, and the founding: what a node needs first when it restarts. */
   get membersRevision(): number {
-    return this.members.revision + this.disks.revision + (this.founding.id === 0 ? 0 : 1)
+    const { members, disks, access, revocations } = this
+    return (
+      members.revision +
+      disks.revision +
+      access.revision +
+      revocations.revision +
+      (this.founding.id === 0 ? 0 : 1)
+    )
   }
 
   /** Estimated memory, the same on every node: see `BYTES`. */
@@ -243,6 +255,7 @@ export class Machine {
     restored.#lifecycle.advanceTo(this.at)
     restored.#digest = new Digest(this.digest)
     restored.access.adopt(this.access)
+    restored.revocations.adopt(this.revocations)
     restored.resultQuota.setting = this.resultQuota.setting
     for (const intervention of this.interventions.all) restored.interventions.add(intervention)
     for (const attribute of finish(sortedById([...this.nameAttributes.values()])))
@@ -330,6 +343,7 @@ export class Machine {
     if (disks !== undefined) this.disks.restore(disks.registered)
     if (interventions !== undefined) this.interventions.restore(interventions.all)
     if (access !== undefined) this.access.restore(access)
+    if (records.revocations !== undefined) this.revocations.restore(records.revocations)
     yield* this.claims.restoreAll(
       claims,
       (claim) => this.sessions.addClaim(claim),
@@ -366,19 +380,25 @@ export class Machine {
   #dispatch(command: Command, refusal: Refused | undefined): CommandReply {
     if (command.op === 'unknown') return refusals.UNSUPPORTED
     if (command.op === 'openSession') return this.#openSession(command)
-    if (command.op === 'openAdapter') return this.#openAdapter(command)
+    if (command.op === 'openAdapter' || command.op === 'openOperator') return this.#openReserved(command)
     if (command.op === 'keepAliveSessions') return this.#keepAliveSessions(command)
     if (command.op === 'foundCluster') return this.#foundCluster(command)
     if (command.op === 'setMemberAddresses') return this.members.setAddresses(command)
     if (command.op === 'forgetMember') return this.#forgetMember(command)
     if (command.op === 'registerDisk') return this.disks.register(command)
     if (command.op === 'setAccessPolicy') return this.#setAccessPolicy(command)
+    if (command.op === 'revokeCertificates')
+      return this.level < 5 ? refusals.UNSUPPORTED : this.revocations.change(command, this.access.rules)
     if (command.op === 'endSession') return this.#endSession(command)
     if (command.op === 'setResultQuota') return this.#setResultQuota(command)
     if (command.op === 'raiseFeatureLevel') {
       this.#raise(command.level)
       return ACCEPTED
     }
+    return this.#performInSession(command, refusal)
+  }
+
+  #performInSession(command: Extract<Command, SessionAndKey>, refusal: Refused | undefined): CommandReply {
     const sessionRefusal = this.sessions.authenticate(command.session, command.key, this.at)
     if (sessionRefusal !== undefined) return sessionRefusal
     const session = this.sessions.get(command.session)!
@@ -390,13 +410,8 @@ export class Machine {
       case 'closeSession':
         this.#backlog.endAndRemove(session, 'closed')
         return CLOSED
-      case 'swap':
-      case 'grantLease':
-      case 'unknownRequest':
-        return this.#requests.perform(session, command, refusal)
       default:
-        if (session.use !== 'client') return refusals.SESSION_FOREIGN
-        return this.#requests.perform(session, command, refusal)
+        return checkUse(session, command) ?? this.#requests.perform(session, command, refusal)
     }
   }
 
@@ -442,10 +457,10 @@ export class Machine {
     return this.#lifecycle.unlessBehind(reply)
   }
 
-  #openAdapter(command: OpenAdapter): CommandReply {
-    if (this.level < 3) return refusals.UNSUPPORTED
+  #openReserved(command: OpenAdapter | OpenOperator): CommandReply {
+    if (this.level < (command.op === 'openAdapter' ? 3 : 5)) return refusals.UNSUPPORTED
     if (this.founding.isAwaited) return refusals.NOT_FOUNDED
-    return this.checkRoleOrSession(command.principal) ?? this.sessions.openAdapter(command, this.at)
+    return this.checkRoleOrSession(command.principal) ?? this.sessions.openReserved(command, this.at)
   }
 
   #keepAliveSessions({ sessions }: KeepAliveSessions): CommandReply {

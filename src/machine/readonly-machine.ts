@@ -37,6 +37,7 @@ export interface ReadonlyMachine
   readonly members: Readonly<Pick<Machine['members'], 'all' | 'get' | 'revision'>>
   readonly disks: Readonly<Pick<Machine['disks'], 'all' | 'revision'>>
   readonly access: Readonly<Pick<Machine['access'], 'policy' | 'revision' | 'rules'>>
+  readonly revocations: Readonly<Pick<Machine['revocations'], 'all' | 'has' | 'revision'>>
   readonly resultQuota: Pick<Machine['resultQuota'], 'count' | 'quotaBytes' | 'usedBytes'>
   readonly interventions: Pick<Machine['interventions'], 'all' | 'of'>
   readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id'>>

@@ -24,6 +24,8 @@ export interface WantedState {
   readonly sequence: number
   /** Only in the first message. */
   readonly setup?: GatewaySetup
+  /** The selectors of revoked certificates, if this gateway does not have them yet. */
+  readonly revoked?: readonly string[]
   /** Whether the ports for clients are open. The admin port always is. */
   readonly isListening: boolean
   /** Whether the node knows a leader. */

@@ -39,6 +39,8 @@ const CALLS: Readonly<Record<LinkedMethod, PurposeRow>> = {
   setResultQuota: TAKES,
   getDiagnostics: TAKES,
   setLogLevel: TAKES,
+  revokeCertificates: TAKES,
+  listRevocations: TAKES,
   checkAccess: TAKES,
   watchKeys: TAKES,
   getLease: TAKES,

@@ -43,8 +43,8 @@ export function encodeWeight(weight: number): Uint8Array {
 export type ShownCredential =
   | readonly [kind: 'none']
   | readonly [kind: 'certificate', name: string, roles: readonly string[]]
-  /** `expiresMs` is a time of the wall clock. */
-  | readonly [kind: 'jwt', name: string, roles: readonly string[], expiresMs: number]
+  /** `expiresMs` is a time of the wall clock, and `signer` is the fingerprint of the key that has signed the token. */
+  | readonly [kind: 'jwt', name: string, roles: readonly string[], expiresMs: number, signer: string]
   /** The SHA-256 of the token, as hex. */
   | readonly [kind: 'static', tokenHash: string]
   | readonly [kind: 'invalid', code: CodeName, message: string]
@@ -61,6 +61,8 @@ export type LinkedStart = readonly [
   timeoutMs: number,
   /** `Attach` has none. */
   request: Uint8Array | undefined,
+  /** The selectors that match the certificate of its connection, even if a token says who the client is. */
+  selectors?: readonly string[] | undefined,
 ]
 
 const packr = new Packr({ useRecords: false })

@@ -129,3 +129,7 @@ export function internalRefusal(
   logger.error({ err: error }, 'a request failed unexpectedly')
   return new RefusalError('INTERNAL', 'internal error in this node; see its log, and try another node')
 }
+
+/** The message with which a node refuses a client, as `UNAUTHENTICATED`. */
+export const CERTIFICATE_REVOKED =
+  'this certificate has been revoked, or its node was removed; ask an administrator for a new one'

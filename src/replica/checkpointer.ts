@@ -201,7 +201,7 @@ export class Checkpointer {
     return this.#disk.records.start()?.index === start.index
   }
 
-  /** A node that restarts must know the members, their disks and the founding id of the cluster before anything else. */
+  /** A node that restarts must know the members, their disks, the founding id of the cluster and who has access before anything else. */
   #isAboutMembers({ config }: Entry, { membersRevision }: ReadonlyMachine): boolean {
     const before = this.#membersRevision
     this.#membersRevision = membersRevision

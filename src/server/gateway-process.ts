@@ -57,6 +57,7 @@ export class GatewayProcess {
   #waiters: StateWaiter[] = []
   #child: ChildProcess | undefined
   #link: GatewayLink | undefined
+  #sentRevoked: ReadonlySet<string> | undefined
   #spawnedAtMs = 0
   #restart: NodeJS.Timeout | undefined
   #reportsLeft = 0
@@ -164,6 +165,7 @@ export class GatewayProcess {
     // The process has ended, and 'exit' follows.
     socket.on('error', () => undefined)
     this.#link = link
+    this.#sentRevoked = undefined
     link.sendControl({ ...this.#wanted, setup: this.#setup })
   }
 
@@ -177,8 +179,15 @@ export class GatewayProcess {
       const { memoryBytesMax } = this.#setup
       if (message.residentBytes > memoryBytesMax)
         this.#kill(`it takes more than ${memoryBytesMax} bytes of memory`)
-      else this.#link?.sendControl(this.#wanted)
+      else this.#replyToReport()
     }
+  }
+
+  #replyToReport(): void {
+    const revoked = this.calls?.revoked
+    const isNew = revoked !== undefined && revoked !== this.#sentRevoked
+    this.#sentRevoked = revoked
+    this.#link?.sendControl(isNew ? { ...this.#wanted, revoked: [...revoked] } : this.#wanted)
   }
 
   #onApplied({ sequence, failure }: Extract<GatewayMessage, { kind: 'applied' }>): void {

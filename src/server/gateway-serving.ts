@@ -9,6 +9,7 @@ import { version } from '../platform/version.js'
 import type { GetDiagnosticsResponse } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Check } from '../protocol/readiness.js'
 import { RefusalError } from '../protocol/refusal.js'
+import { CatchUp } from '../service/access/catch-up.js'
 import { Audit } from '../service/audit-log/audit.js'
 import { AuditFiles } from '../service/audit-log/audit-files.js'
 import { AuditLog } from '../service/audit-log/audit-log.js'
@@ -22,6 +23,8 @@ import type { NodeParts } from './node.js'
 import type { ClientServing } from './node-inputs.js'
 import { cpuProfile } from './process/cpu-profile.js'
 import { checksOf } from './readiness.js'
+
+const HEALTH_METRICS = ['lockkeeper_has_leader', 'lockkeeper_fenced_off', 'lockkeeper_entries_behind']
 
 /** What the status of a node says about the sockets of its core. */
 interface CoreSockets {
@@ -59,21 +62,31 @@ export class GatewayServing {
     const gateway = this.#gateway
     const audit =
       this.#auditLog && new Audit(servedClients.context, this.#auditLog, this.#config.audit!.operations)
+    const catchUp = new CatchUp(servedClients.context)
     this.#sockets = sockets
     this.#calls = new CallDispatcher({
       servedClients,
       service: new CallTable(servedClients, randomKey, () => this.#portsStatus(), this.#diagnose),
       credentialRules: { isNameRequired: tls !== undefined, acceptsJwt: jwt !== undefined },
       audit,
-      admin: { metrics: () => this.#node.metrics.registry.metrics(), readiness: () => this.#readiness() },
+      catchUp,
+      admin: {
+        metrics: () => this.#node.metrics.registry.metrics(),
+        healthMetrics: () => this.#healthMetrics(),
+        readiness: () => this.#readiness(),
+      },
     })
     return {
       listen: () => {
         gateway.calls = this.#calls
         return gateway.listen()
       },
-      setServing: (isServing) => gateway.setServing(isServing),
+      setServing: (isServing) => {
+        gateway.setServing(isServing)
+        catchUp.onStatus()
+      },
       stop: async () => {
+        catchUp.stop()
         await servedClients.drain(() => gateway.drain())
         // The admin port stays open. The gateway has passed on its last responses when it has answered once more.
         await gateway.drain()
@@ -110,6 +123,12 @@ export class GatewayServing {
       descriptorsMax: descriptors,
       certificateExpiresMs: Math.min(expiryOf(credentials), expiryOf(this.#credentials)),
     }
+  }
+
+  async #healthMetrics(): Promise<string> {
+    const { registry } = this.#node.metrics
+    const texts = await Promise.all(HEALTH_METRICS.map((name) => registry.getSingleMetricAsString(name)))
+    return `${texts.join('\n\n')}\n`
   }
 
   #readiness(): readonly Check[] {

@@ -62,7 +62,8 @@ export interface NodePorts {
   readonly transport: Pick<
     PeerTransport,
     'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'
-  >
+  > &
+    Partial<Pick<PeerTransport, 'memberWithKey'>>
   /** Connects the node to its clients. Every request enters through the front end, whatever the protocol. */
   readonly createApi: (servedClients: ServedClients) => ClientServing
   readonly logger: Logger

@@ -409,7 +409,7 @@ function createServedClients(
   { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference, wouldCreate }: NodeSettings,
   { clock, transport, identity, heap, logger }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
-  { directory, leaderRequests, fencing }: MemberParts,
+  { directory, leaderRequests, fencing, featureLevel }: MemberParts,
 ): ServedClients {
   return new ServedClients({
     ...served,
@@ -429,6 +429,8 @@ function createServedClients(
     connected: () => transport.connected(),
     foundingId: () => knownFoundingId(served.replica.machine, identity),
     wouldCreateCluster: () => served.replica.status.lastIndex > 0 && wouldCreate?.() === true,
+    levelProblem: () => featureLevel.problem(),
+    memberWithKey: async (selector) => await transport.memberWithKey?.(selector),
     fencedOff: () => fencing.reason,
     logger,
   })

@@ -89,7 +89,7 @@ export class ServedClients {
   enter(call: OpenCall): () => void {
     const refusal =
       this.refusalOf(call) ??
-      revocationOf(call.principal, this.context.replica.machine) ??
+      revocationOf(call.principal, this.context) ??
       (call.needsLeader ? this.#leaderOutlook.refusal : undefined)
     if (refusal !== undefined) throw refusal
     this.#calls.add(call)
@@ -142,10 +142,14 @@ export class ServedClients {
     this.#topologyUpdates.send(this.#routes())
   }
 
-  /** The members or their addresses have changed. A node that is no longer a member sends its clients away. */
+  /** The members, their addresses or the revocations have changed. A node that is no longer a member sends its clients away. */
   onMembers(): void {
     this.onStatus()
     const { clock, directory, nodeId } = this.context
+    if (directory.revoked.size > 0) {
+      this.#calls.refuse(({ principal }) => revocationOf(principal, this.context))
+      this.#refuseStreams(({ principal }) => revocationOf(principal, this.context))
+    }
     // The call that removed this node is answered first: that takes a promise, and so the end of this turn.
     clock.after(0, () => {
       if (!directory.isMember) this.#refuseAll(notMemberRefusal(nodeId))
@@ -163,9 +167,9 @@ export class ServedClients {
     const changed = new RefusalError('NO_LEADER', 'the access policy has changed; repeat the request')
     this.#calls.refuse(({ principal, isWatch = false, onPolicyChanged }) => {
       onPolicyChanged?.()
-      return revocationOf(principal, machine) ?? (isWatch && !onPolicyChanged ? changed : undefined)
+      return revocationOf(principal, this.context) ?? (isWatch && !onPolicyChanged ? changed : undefined)
     })
-    this.#refuseStreams(({ principal }) => revocationOf(principal, machine))
+    this.#refuseStreams(({ principal }) => revocationOf(principal, this.context))
   }
 
   /** This node has installed a snapshot: what its clients wait for may have taken effect unseen, so they repeat their requests. */

@@ -36,6 +36,10 @@ export interface ServiceContext {
   readonly connected: () => ReadonlySet<number>
   /** The founding id of the cluster; 0 if it is not known yet. */
   readonly foundingId: () => number
+  /** Says which members keep the feature level from rising. */
+  readonly levelProblem: () => string
+  /** The member that shows this key at its peer port now; undefined if none that replies does. */
+  readonly memberWithKey: (selector: string) => Promise<number | undefined>
   /** Why this node is fenced off; '' if it is not. */
   readonly fencedOff: () => string
   /** True if the cluster has run, and this node would create a second one on an empty disk. */

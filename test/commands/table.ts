@@ -75,6 +75,8 @@ const ACCESS: CommandRow[] = [
   },
   { run: 'can ada acquire orders/1', prints: /^yes.*payments/i },
   { run: 'token revoke $TOKEN', prints: /is revoked/ },
+  { run: 'certs revoke certs/clients/billing', prints: /^key:\w{64} of "billing" is revoked/ },
+  { run: 'certs revoked', prints: /^key:\w{64} +billing/m, json: /"note":"billing"/ },
   { run: 'user remove ada', prints: /"ada"/ },
   { run: 'role remove payments', prints: /"payments"/ },
   { run: 'auth disable', prints: /^Access control is disabled/ },

@@ -1,5 +1,7 @@
-/** Random logs that take whichever names are free and resize a semaphore, among all other commands. */
+/** Random logs that take whichever names are free, resize a semaphore and administer the cluster, among all other commands. */
+
 import type { EntryCommands } from '../../src/machine/commands/command.js'
+import { DEFAULT_PRINCIPAL } from '../../src/machine/commands/generated.js'
 import fc from '../fast-check.js'
 import { acquire, acquireAny, options, resize } from './commands.js'
 import { crowdedStep } from './crowded-stories.js'
@@ -49,9 +51,36 @@ const permits = fc
         }),
   )
 
+/** Any request is moved into an operator session, which is opened first. */
+const ofOperator = fc.tuple(fc.oneof(resizes, wish), fc.constantFrom(0, 0, 0, 1)).map(
+  ([request, slot]): Wish =>
+    (twin) => {
+      const session = twin.sessions.find(({ use }) => use === 'operator')
+      const command = request(twin)
+      if (session && 'slot' in command) return { ...command, session: session.id, key: session.key, slot }
+      return { op: 'openOperator', key: 7, label: '', principal: DEFAULT_PRINCIPAL }
+    },
+)
+
+const revocations = fc
+  .record({
+    selector: fc.constantFrom('name:ann', 'name:bob', 'node:3'),
+    shown: fc.constantFrom([], [], ['name:ann']),
+    undo: fc.boolean(),
+    ifRevision: fc.nat(1),
+  })
+  .map(
+    (fields): Wish =>
+      () => ({ op: 'revokeCertificates', ...fields, note: '', by: DEFAULT_PRINCIPAL }),
+  )
+
+const administration = fc.oneof(ofOperator, ofOperator, revocations)
+
 const poolStep = fc.record({
   afterMs: fc.constantFrom(0, 0, 1, 50, 300),
-  wishes: fc.array(fc.oneof(takes, resizes, permits, permits, wish, wish, wish), { maxLength: 8 }),
+  wishes: fc.array(fc.oneof(takes, resizes, permits, permits, administration, wish, wish, wish), {
+    maxLength: 9,
+  }),
 })
 
 export const poolEntriesWith = (workMax: number): fc.Arbitrary<EntryCommands[]> =>

@@ -4,6 +4,7 @@ import type {
   KeepAliveSessions,
   KeyStep,
   OpenAdapter,
+  OpenOperator,
   Principal,
   Swap,
 } from '../../src/machine/commands/command.js'
@@ -32,15 +33,16 @@ export class TwinKeys extends TwinInterventions {
     return !this.isPast(session) && !isDoomed
   }
 
-  openAdapter({ key, principal }: OpenAdapter): string {
-    if (this.level < 3) return 'UNSUPPORTED'
+  openReserved({ op, key, principal }: OpenAdapter | OpenOperator): string {
+    const use = op === 'openAdapter' ? 'adapter' : 'operator'
+    if (this.level < (use === 'adapter' ? 3 : 5)) return 'UNSUPPORTED'
     const hasSession = this.sessions.some(
-      (each) => each.use !== 'adapter' && each.principal.name === principal.name,
+      (each) => each.use !== 'adapter' && each.use !== 'operator' && each.principal.name === principal.name,
     )
     if (this.hasNoRole(principal) && !(this.level >= 4 && hasSession)) return 'PERMISSION_DENIED'
     const session =
-      this.sessions.find((each) => each.use === 'adapter' && each.key === key && !this.isPast(each)) ??
-      this.addSession({ use: 'adapter', key, ttlMs: LIMITS.adapterTtlMs, principal })
+      this.sessions.find((each) => each.use === use && each.key === key && !this.isPast(each)) ??
+      this.addSession({ use, key, ttlMs: LIMITS.adapterTtlMs, principal })
     return session.principal.name === principal.name
       ? `opened ${session.id} ${session.ttlMs}`
       : 'SESSION_FOREIGN'

@@ -7,7 +7,7 @@ import { isHeld, type TwinClaim, TwinNames } from './twin-names.js'
 
 export interface TwinSession {
   id: number
-  use: 'client' | 'adapter' | 'lease' | 'key'
+  use: 'client' | 'adapter' | 'lease' | 'key' | 'operator'
   lease: string
   key: number
   ttlMs: number

@@ -14,10 +14,10 @@ import type {
 } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
 import { isAllowed, verbsFor } from './twin-access.js'
-import { TwinAny } from './twin-any.js'
 import { waitsForItself } from './twin-deadlock.js'
 import { FIRST, isHeld, type TwinClaim } from './twin-names.js'
 import { brokenPromise, wouldHold } from './twin-promises.js'
+import { TwinRevocations } from './twin-revocations.js'
 import type { Spoken, TwinAnswer } from './twin-sessions.js'
 
 export interface TwinApplied {
@@ -26,7 +26,7 @@ export interface TwinApplied {
   changes: string[]
 }
 
-export class Twin extends TwinAny {
+export class Twin extends TwinRevocations {
   members: { id: number; peer: string; client: string }[] = []
   disks: { node: number; disk: number }[] = []
   foundingId = 0
@@ -65,7 +65,10 @@ export class Twin extends TwinAny {
       case 'openSession':
         return this.open(command)
       case 'openAdapter':
-        return this.openAdapter(command)
+      case 'openOperator':
+        return this.openReserved(command)
+      case 'revokeCertificates':
+        return this.revoke(command)
       case 'keepAliveSessions':
         return this.keepAliveSessions(command)
       case 'setMemberAddresses':
@@ -161,6 +164,8 @@ export class Twin extends TwinAny {
       this.removeSession(session)
       return 'closed'
     }
+    if (session.use === 'operator')
+      return 'name' in command && command.slot === 0 ? this.request(command) : 'INVALID'
     const isOfClient = !['swap', 'grantLease', 'unknownRequest'].includes(command.op)
     return isOfClient && session.use !== 'client' ? 'SESSION_FOREIGN' : this.request(command)
   }

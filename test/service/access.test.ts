@@ -82,6 +82,8 @@ const CALLS: {
   setAccessPolicy: [{ policy: POLICY, ifRevision: 1 }, 'admin'],
   endSession: [{ id: 2 }, 'admin'],
   setResultQuota: [{ quotaBytes: 1_000_000 }, 'admin'],
+  revokeCertificates: [{ selector: 'name:thief', note: '', undo: false }, 'admin'],
+  listRevocations: [{}, 'admin'],
   getDiagnostics: [{ nodeId: 0, profileMs: 0 }, 'admin'],
   setLogLevel: [{ nodeId: 0, level: 'silent' }, 'admin'],
   checkAccess: [{ user: 'ben', roles: [], verb: AccessVerb.READ, resource: '' }, 'admin'],
@@ -297,7 +299,7 @@ describe('a request that sets the access policy', () => {
 describe('the permission of a call', () => {
   it('is that of the new state if a snapshot is installed while the call waits', () => {
     const replica = { machine: new Machine() }
-    const permission = Permission.for('getName', { name: 'door' }, ANN, replica)
+    const permission = Permission.for('getName', { name: 'door' }, ANN, { replica })
     replica.machine = new Machine()
     const policy: Policy = { isEnabled: true, roles: [], users: [], tokens: [] }
     const enable = { op: 'setAccessPolicy', by: ROOT, ifRevision: 0, policy } as const

@@ -11,6 +11,6 @@ export function anonymousCaller(
   onGone: Caller['onGone'] = () => undefined,
 ): Caller {
   const method: UnaryMethod = 'listNames'
-  const permission = Permission.for(method, { prefix: '', after: '', pageSize: 0 }, ANONYMOUS, replica)
+  const permission = Permission.for(method, { prefix: '', after: '', pageSize: 0 }, ANONYMOUS, { replica })
   return { connection, principal: ANONYMOUS, remainingMs: Number.POSITIVE_INFINITY, onGone, permission }
 }

@@ -46,6 +46,37 @@ it('when memory begins to run low, a session with many slots is refused before t
   assert.deepEqual(answers, [['BUSY'], ['BUSY'], ['BUSY'], ['released'], ['granted']])
 })
 
+it('an operator session is opened without any memory left, and intervenes in names that are in use', async () => {
+  const node = await HandDrivenNode.leading()
+  node.submit(open(1), acquire(1, 0))
+  await node.clock.pass(100)
+  node.freeHeapBytes = 0
+  await node.clock.pass(NOTICED_MS)
+  assert.deepEqual(ask(node, open(2)), ['BUSY'])
+  const opened = ask(node, { ...open(2), op: 'openOperator' })
+  await node.clock.pass(100)
+  const answers = [
+    { op: 'suspend', name: 'unused' },
+    { op: 'suspend', slot: 1 },
+    ...['requestRelease', 'suspend', 'forceRelease', 'resize', 'resume'].map((op) => ({ op })),
+  ].map((each, k) =>
+    ask(node, {
+      session: 2,
+      key: 2,
+      slot: 0,
+      seq: 1 + k,
+      name: 'a',
+      token: 0,
+      note: '',
+      capacity: 2,
+      unset: false,
+      ...each,
+    }),
+  )
+  await node.clock.pass(100)
+  assert.deepEqual([opened, ...answers].flat(), ['opened', 'BUSY', 'refused', ...Array(5).fill('done')])
+})
+
 describe('while the disks are low on space (fault 29)', () => {
   it('requests that are in the log already are taken, so that a client that moves here gets its grant', async () => {
     const node = await HandDrivenNode.leading()

@@ -11,6 +11,7 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
     'adapter sessions: one for each node and credential that has written a key in the last ten seconds',
     LIMITS.adapterSessionsMax,
   ],
+  ['sessions for interventions', LIMITS.operatorSessionsMax],
   ['claims, held and waiting', LIMITS.claimsMax],
   ['claims of one session', LIMITS.claimsPerSessionMax],
   ['claims on one name', LIMITS.claimsPerNameMax],
@@ -26,6 +27,7 @@ const TOTALS: readonly (readonly [what: string, max: number])[] = [
     `bytes of stored results, each at least ${LIMITS.resultBytesMin}, unless \`lockkeeper results --set-quota\` sets another quota`,
     LIMITS.resultQuotaBytesDefault,
   ],
+  ['revoked keys and names', LIMITS.revocationsMax],
   ['nodes', LIMITS.membersMax],
 ]
 

@@ -4,6 +4,8 @@ import { addCertsClient } from './certs-client.js'
 import { addCertsInit } from './certs-init.js'
 import { addCertsNode } from './certs-node.js'
 import { addCertsRenew } from './certs-renew.js'
+import { addCertsRevoke } from './certs-revoke.js'
+import { addCertsRevoked } from './certs-revoked.js'
 import { addCertsRotate } from './certs-rotate.js'
 import { addCertsShow } from './certs-show.js'
 
@@ -29,5 +31,7 @@ export function addCerts(program: Command): void {
   addCertsClient(certs)
   addCertsRenew(certs)
   addCertsRotate(certs)
+  addCertsRevoke(certs)
+  addCertsRevoked(certs)
   addCertsShow(certs)
 }

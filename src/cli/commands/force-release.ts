@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { type Keeper, LockkeeperError } from '../../client/index.js'
+import { LockkeeperError } from '../../client/index.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { isPartlyHidden } from '../hidden-names.js'
 import { addressesOf, connectOption, type HolderFlags, noteOption, tokenOption } from '../options.js'
@@ -8,7 +8,7 @@ import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printError, printEscaped } from '../printing/print.js'
 import { withReaders } from '../reader.js'
-import { intervene } from '../running/intervene.js'
+import { Interventions } from '../running/interventions.js'
 
 const HELP = `
 Examples:
@@ -38,18 +38,19 @@ export function addForceRelease(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, { prefix = false, token = 0, note = '' }: ForceFlags, self: Command) => {
-      const release = async (keeper: Keeper, each: string): Promise<void> => {
-        const count = await keeper.forceRelease(each, { token, note })
+      await using interventions = new Interventions(addressesOf(self))
+      const release = async (each: string): Promise<void> => {
+        const { count } = await interventions.perform('forceRelease', { name: each, token, note })
         printEscaped(`Took "${each}" from ${formatCount(count, 'holder')}.`)
       }
-      await intervene(addressesOf(self), async (keeper) => {
-        if (!prefix) return await release(keeper, name)
-        const isPartial = await withReaders(addressesOf(self), ({ reader }) => isPartlyHidden(reader, name))
+      if (!prefix) return await release(name)
+      await withReaders(addressesOf(self), async ({ reader }) => {
+        const isPartial = await isPartlyHidden(reader, name)
         let found = false
-        for await (const { name: each, holderCount } of keeper.list(name)) {
+        for await (const { name: each, holderCount } of reader.list(name, 0)) {
           if (holderCount === 0) continue
           found = true
-          await release(keeper, each).catch(ignoreReleased)
+          await release(each).catch(ignoreReleased)
         }
         const skipped = `locks that begin with "${name}" and that this client may not read were not released`
         if (isPartial && !found) throw new CliError(EXIT.noPermission, skipped)

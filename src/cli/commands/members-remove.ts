@@ -12,7 +12,7 @@ Examples:
   lockkeeper members remove 2
 
 The node may be running or not, and may be the leader. Afterwards stop it, and
-never use its number again.
+never use its number again. With TLS, its certificates are revoked.
 
 ${exitCodesOfChanging({
   0: 'the node is not a member',

@@ -4,7 +4,7 @@ import { validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { intervene } from '../running/intervene.js'
+import { Interventions } from '../running/interventions.js'
 
 const HELP = `
 Examples:
@@ -26,9 +26,8 @@ export function addRequestRelease(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, { token = 0, note = '' }: HolderFlags, self: Command) => {
-      const count = await intervene(addressesOf(self), (keeper) =>
-        keeper.requestRelease(name, { token, note }),
-      )
+      await using interventions = new Interventions(addressesOf(self))
+      const { count } = await interventions.perform('requestRelease', { name, token, note })
       printEscaped(`Asked ${formatCount(count, 'holder')} to release "${name}".`)
     })
 }

@@ -6,7 +6,7 @@ import { validName, wholeNumber } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { intervene } from '../running/intervene.js'
+import { Interventions } from '../running/interventions.js'
 
 const HELP = `
 Examples:
@@ -38,9 +38,8 @@ export function addResize(program: Command): void {
       ) => {
         if (unset !== (capacity === undefined))
           throw new CliError(EXIT.usage, 'give either a capacity or --unset')
-        await intervene(addressesOf(self), (keeper) =>
-          capacity === undefined ? keeper.unsetCapacity(name) : keeper.resize(name, capacity),
-        )
+        await using interventions = new Interventions(addressesOf(self))
+        await interventions.perform('resize', { name, capacity: capacity ?? 0, unset })
         const size =
           capacity === undefined ? 'the capacity that programs give' : formatCount(capacity, 'permit')
         printEscaped(`"${name}" now has ${size}.`)

@@ -3,7 +3,7 @@ import { addressesOf, connectOption, type NoteFlag, noteOption } from '../option
 import { validName } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { intervene } from '../running/intervene.js'
+import { Interventions } from '../running/interventions.js'
 
 const HELP = `
 Examples:
@@ -21,7 +21,8 @@ export function addResume(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, { note = '' }: NoteFlag, self: Command) => {
-      await intervene(addressesOf(self), (keeper) => keeper.resume(name, { note }))
+      await using interventions = new Interventions(addressesOf(self))
+      await interventions.perform('resume', { name, note })
       printEscaped(`Resumed "${name}".`)
     })
 }

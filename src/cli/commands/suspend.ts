@@ -5,7 +5,7 @@ import { duration, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { intervene } from '../running/intervene.js'
+import { Interventions } from '../running/interventions.js'
 
 const HELP = `
 Examples:
@@ -35,9 +35,9 @@ export function addSuspend(program: Command): void {
     .addOption(noteOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (name: string, { for: forMs, note }: SuspendFlags, self: Command) => {
-      const options = { ...(forMs !== undefined && { forMs }), ...(note !== undefined && { note }) }
-      const count = await intervene(addressesOf(self), (keeper) => keeper.suspend(name, options))
+    .action(async (name: string, { for: forMs = 0, note = '' }: SuspendFlags, self: Command) => {
+      await using interventions = new Interventions(addressesOf(self))
+      const { count } = await interventions.perform('suspend', { name, forMs, note })
       printEscaped(`Suspended "${name}", and asked ${formatCount(count, 'holder')} to release it.`)
     })
 }

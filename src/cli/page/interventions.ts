@@ -71,7 +71,12 @@ export async function intervene(
   { name, token, note }: InterventionTarget,
 ): Promise<void> {
   const key = 1 + Math.floor(Math.random() * KEY_MAX)
-  const { session } = await nodes.call(CALLS.openSession, { ttlMs: SESSION_TTL_MS, label: 'web page', key })
+  const { session } = await nodes.call(CALLS.openSession, {
+    ttlMs: SESSION_TTL_MS,
+    label: 'web page',
+    key,
+    forInterventions: true,
+  })
   const numbers = { session, slot: 0, seq: 1, name, note }
   try {
     if (call === 'suspend') await nodes.call(CALLS.suspend, { ...numbers, forMs: 0 })

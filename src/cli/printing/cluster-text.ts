@@ -1,4 +1,5 @@
 import type { NodeInfo } from '../../client/index.js'
+import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
 import { memberName } from '../../platform/member-id.js'
 import { isLoopback, parseAddress } from '../../platform/net/address.js'
 import { formatBytes } from './bytes.js'
@@ -45,6 +46,7 @@ export function warningsOf(reports: readonly Report[], rows: readonly NodeRow[])
     ...(shortage === '' ? [] : [`New sessions and locks are refused because of ${shortage}.`]),
     ...rows.flatMap(certificateWarning),
     ...joinWarning(rows),
+    ...levelWarnings(reports),
   ]
 }
 
@@ -55,6 +57,18 @@ function joinWarning(rows: readonly NodeRow[]): string[] {
     `With empty disks, ${names.length === 1 ? 'node' : 'nodes'} ${names.join(', ')} could create a second cluster, which begins with token 1.`,
     '  Restart each with --join: see "Setting up" in docs/operate/install.md.',
   ]
+}
+
+/** The leader raises the level only when it knows the version of every member. */
+function levelWarnings(reports: readonly Report[]): string[] {
+  const { featureLevel = FEATURE_LEVEL, topology } = leaderOf(reports) ?? {}
+  if (featureLevel >= FEATURE_LEVEL) return []
+  return (topology?.members ?? [])
+    .filter(({ connected }) => !connected)
+    .map(
+      ({ id }) =>
+        `Features above level ${featureLevel} are off while node ${memberName(id)} is not connected: start it, or remove it.`,
+    )
 }
 
 function certificateWarning({ id, address, status }: NodeRow): string[] {

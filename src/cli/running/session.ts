@@ -39,7 +39,7 @@ export async function withSession<T>(
   try {
     const beganMs = systemClock.nowMs()
     const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
-    const label = `${userName()}@${hostname()} pid ${process.pid}`
+    const label = sessionLabel()
     const options = { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal }
     await using keeper = await connect(addresses, options)
     const tookMs = Math.round(systemClock.nowMs() - beganMs)
@@ -52,6 +52,10 @@ export async function withSession<T>(
   } finally {
     signals.close()
   }
+}
+
+export function sessionLabel(): string {
+  return `${userName()}@${hostname()} pid ${process.pid}`
 }
 
 /** In a container, the user may have a number without a name. */

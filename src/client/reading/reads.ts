@@ -7,18 +7,11 @@ import {
   HiddenNames,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type ListedSession, toListedSession } from '../deprecated/fields.js'
-import { ConnectError, KeeperClosedError, RefusedError } from '../errors.js'
+import { KeeperClosedError, RefusedError } from '../errors.js'
 import type { ReaderPorts, ReadMethod, Reads } from '../ports.js'
-import { backoffMs } from '../session/backoff.js'
-import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
-import { pause } from '../time/pause.js'
+import { CALL_TIMEOUT_MS, callAnyNode } from './any-node.js'
 import { type ClaimInfo, type NameInfo, type NodeInfo, toClaimInfo, toNameInfo, toNodeInfo } from './info.js'
-
-/** Longer than an election: most reads need one node only. */
-const CALL_TIMEOUT_MS = 2_000
-const RETRY_FIRST_MS = 20
-const RETRY_MAX_MS = 500
 
 /** The claims that hold a name, that wait for it, or that are members of it. */
 export type ClaimList = 'holders' | 'waiters' | 'members'
@@ -140,24 +133,12 @@ export class Reader {
     return await this.#call('checkAccess', request)
   }
 
-  /** Calls one node after the other until one answers. Rejects with a refusal that is final, or a `ConnectError`. */
   async #call<M extends ReadMethod>(method: M, request: Reads[M]['request']): Promise<Reads[M]['response']> {
     const { clock, random, connector } = this.#ports
-    const endMs = clock.nowMs() + this.#timeoutMs
-    const failures = new Failures()
-    let address = this.#preferred() ?? this.#route.next()
-    for (;;) {
+    const search = { clock, random, route: this.#route, first: this.#preferred(), timeoutMs: this.#timeoutMs }
+    return await callAnyNode(search, (address, withinMs) => {
       if (this.#closed) throw new KeeperClosedError()
-      const leftMs = endMs - clock.nowMs()
-      if (leftMs <= 0) throw new ConnectError(this.#timeoutMs, failures.tried)
-      try {
-        this.#route.trying(address)
-        return await connector.call(address, method, request, Math.min(CALL_TIMEOUT_MS, leftMs))
-      } catch (error) {
-        failures.add(address, error, clock.nowMs())
-      }
-      await pause(clock, backoffMs(failures.count - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random))
-      address = this.#route.next(address)
-    }
+      return connector.call(address, method, request, withinMs)
+    })
   }
 }

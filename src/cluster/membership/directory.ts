@@ -1,5 +1,7 @@
 import { isVoter, membersOf, NOBODY, type NodeId, type Status } from '../../../raft/index.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
+import { numberOf } from '../../platform/member-id.js'
+import { nodeSelector } from '../../platform/tls/certificate-names.js'
 import type { PeerDirectory } from '../transport/index.js'
 
 /** 'host:port' each. */
@@ -33,6 +35,7 @@ export class Directory {
   readonly #sources: DirectorySources
   #seen: readonly unknown[] = []
   #peers: ReadonlySet<NodeId> = new Set()
+  #revoked: ReadonlySet<string> = new Set()
 
   /** `first`: the addresses known at the start. Of several for one member, the last counts. */
   constructor(
@@ -50,18 +53,35 @@ export class Directory {
     return this.#peers.has(this.#self)
   }
 
+  /** The selectors of the certificates to refuse, as of the last `refresh`. That of a node has no effect while it is a member. */
+  get revoked(): ReadonlySet<string> {
+    return this.#revoked
+  }
+
   /** Returns whether anything has changed since the last call. */
   refresh(): boolean {
     const { machine, status } = this.#sources
-    const { members, disks, level } = machine
+    const { members, disks, revocations, level } = machine
     const { configIndex, configCommitted } = status
     const { id } = machine.founding
-    const now = [machine, members.revision, disks.revision, level, id, configIndex, configCommitted]
+    const now = [
+      machine,
+      members.revision,
+      disks.revision,
+      revocations.revision,
+      level,
+      id,
+      configIndex,
+      configCommitted,
+    ]
     if (now.every((figure, k) => figure === this.#seen[k])) return false
     this.#seen = now
     // Until a change is committed, the nodes that it removes are still needed: for its majorities, and if it is undone.
     const before = status.configCommitted ? [] : this.#peers
     this.#peers = new Set([...before, ...membersOf(status.config)])
+    const revoked = new Set(revocations.all.map(({ selector }) => selector))
+    for (const peer of this.#peers) revoked.delete(nodeSelector(numberOf(peer)))
+    this.#revoked = revoked
     return true
   }
 
@@ -91,6 +111,7 @@ export class Directory {
       isLed: status.leader !== NOBODY,
       leader: status.leader,
       level: machine.level,
+      revoked: this.#revoked,
     }
   }
 }

@@ -1,5 +1,6 @@
 import { membersOf, type NodeId } from '../../../raft/index.js'
 import type { Command } from '../../machine/commands/command.js'
+import { memberName } from '../../platform/member-id.js'
 import type { Proposals } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 import type { ClusterStart } from './cluster-start.js'
@@ -36,6 +37,22 @@ export class FeatureLevel {
     const commands: Command[] = level > machine.level ? [{ op: 'raiseFeatureLevel', level }] : []
     commands.push(...clusterStart.commandsFor(machine))
     if (commands.length > 0) proposals.proposeOnce(commands)
+  }
+
+  /** Says which members keep the level from rising, as far as this node knows, and what to do about them. */
+  problem(): string {
+    const { self, replica, levels } = this.#parts
+    const { level, levelMax } = replica.machine
+    const known = levels()
+    const causes = membersOf(replica.status.config)
+      .filter((id) => id !== self && (known.get(id) ?? 0) < levelMax)
+      .map(
+        (id) =>
+          `node ${memberName(id)} ${known.has(id) ? 'runs an older version: upgrade it' : 'is not connected, so its version is unknown: start it, or remove it'}`,
+      )
+    const cause =
+      causes.join('; ') || 'the leader has only just heard from all members, or does not reach one: try again'
+    return `the cluster is on level ${level} because ${cause}`
   }
 
   #leastOfMembers(): number {

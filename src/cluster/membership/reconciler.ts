@@ -27,7 +27,7 @@ export interface MembershipReconcilerParts {
   readonly loggedDisks: LoggedDisks
   readonly knownDisks: KnownDisks
   readonly durableIndexGossip: DurableIndexGossip
-  /** The members, their addresses or disks, or the feature level has changed: clients must be notified. */
+  /** The members, their addresses or disks, the revocations, or the feature level has changed: clients must be notified. */
   readonly onMembers: () => void
   /** The identity facts can't be saved. */
   readonly onFailed: (error: unknown) => void

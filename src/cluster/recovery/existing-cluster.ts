@@ -8,6 +8,7 @@ import { credentialsOf } from '../../platform/credentials.js'
 import type { Logger } from '../../platform/log/logger.js'
 import { memberName, numberOf } from '../../platform/member-id.js'
 import { clientAddressForNodes } from '../../platform/net/address.js'
+import { CERTIFICATE_REVOKED } from '../../protocol/refusal.js'
 import { hasWrites } from '../../storage/node-disk/index.js'
 import { type Hello, isMeantFor, PeerIdentity, PeerPort } from '../transport/index.js'
 import { tlsOf } from './other-nodes.js'
@@ -93,12 +94,15 @@ async function lookForCluster(
     },
   })
   const connector = createConnector(tlsOf(config))
-  const ask = async (address: string): Promise<void> => {
+  const ask = async (node: NodeConfig['nodes'][number]): Promise<void> => {
+    const address = clientAddressForNodes(node)
     while (!over.signal.aborted) {
       try {
         onSeen(foundByStatus(await connector.call(address, 'getStatus', {}, waitMs), config))
       } catch (error) {
         if (!(error instanceof LockkeeperError)) throw error
+        // Only a cluster that exists can have removed this node.
+        if (error.message.includes(CERTIFICATE_REVOKED)) onSeen({ member: node.id, isExpected: false })
       }
       await pause(systemClock, ASK_AGAIN_MS, over.signal)
     }
@@ -106,10 +110,7 @@ async function lookForCluster(
   try {
     await port.listen(listenAddresses(config).peer)
     const waited = pauseWhileRunning(waitMs, AbortSignal.any([signal, over.signal]))
-    const asking = config.nodes
-      .filter(({ id }) => id !== config.id)
-      .map(clientAddressForNodes)
-      .map(ask)
+    const asking = config.nodes.filter(({ id }) => id !== config.id).map(ask)
     await Promise.race([waited, ...asking])
     return found
   } finally {

@@ -95,7 +95,7 @@ export class Rejoin {
         `member ${memberName(id)} is running elsewhere: stop the other process of node ${number}, or give this node a number of its own`,
       )
     }
-    await this.#operator.change('removeMember', { id }, (seen) => !this.#has(seen, id))
+    await this.#operator.change('removeMember', { id, rejoins: true }, (seen) => !this.#has(seen, id))
   }
 
   async #add(): Promise<void> {

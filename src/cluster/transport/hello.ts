@@ -50,6 +50,8 @@ export interface PeerDirectory {
   readonly disks: Pick<ReadonlyMap<NodeId, number>, 'get'>
   /** As of now: up to which entry each member has reported that it has the committed log on disk. */
   readonly durableIndexes: ReadonlyMap<NodeId, LogIndex>
+  /** The selectors of revoked certificates. */
+  readonly revoked?: ReadonlySet<string>
   /** The feature level of the cluster. */
   readonly level: number
   /** The founding id of the cluster; 0 if it is not known yet. */

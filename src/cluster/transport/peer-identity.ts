@@ -1,11 +1,18 @@
 import type { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import { connect, Socket } from 'node:net'
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import type { NodeId } from '../../../raft/index.js'
 import { connectTo } from '../../platform/dns/socket-target.js'
 import { numberOf } from '../../platform/member-id.js'
+import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { parseAddress } from '../../platform/net/address.js'
-import { otherNodeProblem } from '../../platform/tls/certificate-names.js'
+import {
+  certificateIn,
+  keySelectorOf,
+  nodeSelector,
+  otherNodeProblem,
+} from '../../platform/tls/certificate-names.js'
 import type { CredentialFiles, Credentials } from '../../platform/tls/credential-files.js'
 import { tlsOptionsOf } from '../../platform/tls/tls-options.js'
 
@@ -13,6 +20,8 @@ import { tlsOptionsOf } from '../../platform/tls/tls-options.js'
 const SERVER_NAME = 'node.lockkeeper'
 /** For ALPN. */
 export const PEER_PROTOCOL = 'lockkeeper-peer'
+const PROBE_MS = 1_000
+const KEY_REVOKED = 'the key in its peer certificate is revoked: give that node a new certificate'
 
 /**
  * How peers prove who they are: each certificate names a node and its cluster. Without files of this node's own, peers
@@ -21,6 +30,9 @@ export const PEER_PROTOCOL = 'lockkeeper-peer'
 export class PeerIdentity {
   readonly files: CredentialFiles | undefined
   readonly #clusterId: string
+  /** The selector of the key at the other end of each open connection. */
+  readonly #keys = new Map<Socket, string>()
+  #revoked: ReadonlySet<string> = new Set()
   #used: { readonly credentials: Credentials; readonly context: SecureContext } | undefined
 
   constructor(files: CredentialFiles | undefined, clusterId: string) {
@@ -35,18 +47,21 @@ export class PeerIdentity {
       return new Socket().destroy(new Error('the address is not host:port'))
     const socket = connectTo(address, connect)
     if (this.files === undefined) return socket
-    return connectTls({
+    const secure: Socket = connectTls({
       socket,
       secureContext: this.#contextOf(this.files.current()),
       servername: SERVER_NAME,
       ALPNProtocols: [PEER_PROTOCOL],
       // The default depends on an environment variable.
       rejectUnauthorized: true,
-      checkServerIdentity: (_, { subjectaltname }) => {
-        const problem = otherNodeProblem(subjectaltname, this.#clusterId, numberOf(peer))
+      checkServerIdentity: (_, { subjectaltname, raw }) => {
+        const problem =
+          otherNodeProblem(subjectaltname, this.#clusterId, numberOf(peer)) ??
+          this.#admitKey(secure, certificateIn(raw))
         return problem === undefined ? undefined : new Error(problem)
       },
     })
+    return secure
   }
 
   #contextOf(credentials: Credentials): SecureContext {
@@ -57,9 +72,39 @@ export class PeerIdentity {
     return this.#used.context
   }
 
-  /** Why a client with this certificate is not `peer`; undefined if it is. */
-  problemOf(certificate: X509Certificate | undefined, peer: NodeId): string | undefined {
+  /** Why the other end of this connection is not accepted as `peer`. If it is, the connection lasts until its key is revoked. */
+  admit({ certificate, selectors, socket }: AcceptedConnection, peer: NodeId): string | undefined {
     if (this.files === undefined) return undefined
-    return otherNodeProblem(certificate?.subjectAltName, this.#clusterId, numberOf(peer))
+    const node = numberOf(peer)
+    if (this.#revoked.has(nodeSelector(node)) && selectors?.includes(nodeSelector(node)))
+      return `node ${node} is not a member, and its certificates are revoked: stop it, or add it with "lockkeeper members add"`
+    return (
+      otherNodeProblem(certificate?.subjectAltName, this.#clusterId, node) ??
+      this.#admitKey(socket, certificate!)
+    )
+  }
+
+  /** Closes the connections whose keys are among these selectors. `PeerTable` disconnects a node that was removed. */
+  setRevoked(revoked: ReadonlySet<string>): void {
+    this.#revoked = revoked
+    for (const [socket, key] of this.#keys) if (revoked.has(key)) socket.destroy(new Error(KEY_REVOKED))
+  }
+
+  /** The selector of the key that `peer` shows to a new connection; undefined without TLS, or if it does not reply in time. */
+  async keyAt(address: string, peer: NodeId): Promise<string | undefined> {
+    if (this.files === undefined) return undefined
+    const socket = this.connect(address, peer).on('error', () => undefined)
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(PROBE_MS) }).catch(() => undefined)
+    const key = this.#keys.get(socket)
+    socket.destroy()
+    return key
+  }
+
+  #admitKey(socket: Socket, certificate: X509Certificate): string | undefined {
+    const key = keySelectorOf(certificate)
+    if (this.#revoked.has(key)) return KEY_REVOKED
+    this.#keys.set(socket, key)
+    socket.once('close', () => this.#keys.delete(socket))
+    return undefined
   }
 }

@@ -26,7 +26,7 @@ export interface ConnectionTerms {
 /** What a connection needs of its socket. */
 export type ClientSocket = Pick<
   AcceptedConnection,
-  'key' | 'address' | 'owner' | 'heldBytes' | 'retain' | 'release'
+  'key' | 'address' | 'owner' | 'selectors' | 'heldBytes' | 'retain' | 'release'
 >
 
 /**

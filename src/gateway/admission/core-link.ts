@@ -18,6 +18,8 @@ export interface CreditSink {
 
 /** A call in progress, as the link sees it. */
 export interface ResponseSink {
+  /** The call ends when the key with this fingerprint is withdrawn, which has signed its token. */
+  readonly signer?: string | undefined
   onResponse(response: Buffer): void
   /** Ends the call. Nothing is sent to the core. */
   onEnded(refusal: RefusalError | undefined): void

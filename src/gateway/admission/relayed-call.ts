@@ -2,6 +2,7 @@ import { purposeOf } from '../../protocol/call-purpose.js'
 import { FRAME } from '../../protocol/frames.js'
 import { encodeStart, type LinkedMethod, type ShownCredential } from '../../protocol/link.js'
 import { AttachResponse } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { METHODS } from '../../protocol/methods.js'
 import type { CallPurpose } from '../../protocol/operations.js'
 import { type RefusalError, toRefusal } from '../../protocol/refusal.js'
 import { type FrameSink, splitFrame } from './attach-frames.js'
@@ -43,7 +44,7 @@ export interface RelayedCall {
 interface CallHost {
   readonly relay: CallRelay
   readonly credit: ConnectionCredit
-  readonly socket: { readonly key: string }
+  readonly socket: { readonly key: string; readonly selectors?: readonly string[] }
   remove(call: ConnectionCall): void
 }
 
@@ -54,6 +55,7 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
   readonly number: number
   readonly isAttach: boolean
   hasReachedCore = false
+  signer: string | undefined
   readonly #host: CallHost
   /** Undefined when the call is over. */
   #listener: CallListener | undefined
@@ -83,12 +85,14 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
     if (this.isOver) return
     const { method, timeoutMs, request, purpose = purposeOf(method) } = opening
     const { credit, socket } = this.#host
+    if (credential[0] === 'jwt' && mayLast(method)) this.signer = credential[4]
     const payload = encodeStart([
       socket.key,
       credential,
       method,
       timeoutMs,
       this.isAttach ? undefined : request,
+      socket.selectors,
     ])
     credit.send(this.isAttach ? 'keeps' : purpose, { type: FRAME.open, call: this, payload, requests: 1 })
     const early = this.#takeEarly()
@@ -171,6 +175,13 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
     this.#host.remove(this)
     return listener
   }
+}
+
+/** Other calls end within seconds, and refusing one that is in progress would hide its outcome. */
+function mayLast(method: LinkedMethod): boolean {
+  return (
+    method === 'acquire' || (method !== 'metrics' && method !== 'readiness' && METHODS[method].responseStream)
+  )
 }
 
 export function refusedCall(refusal: RefusalError, listener: CallListener): RelayedCall {

@@ -16,6 +16,7 @@ export class AccessRules {
   readonly #roles: ReadonlyMap<string, RoleRules>
   readonly #rolesByUser: ReadonlyMap<string, readonly string[]>
   readonly #userByToken: ReadonlyMap<string, string>
+  readonly #interveningRoles: ReadonlySet<string>
   readonly #rangesByVerb = new Map<PolicyVerb, NameRanges>()
   #roleSets = new WeakMap<Principal, RoleSet>()
   #roleSetCount = 0
@@ -23,6 +24,9 @@ export class AccessRules {
 
   constructor(readonly policy: Policy) {
     this.#roles = new Map([...BUILT_IN, ...policy.roles].map((role) => [role.name, new RoleRules(role)]))
+    this.#interveningRoles = new Set(
+      [...BUILT_IN, ...policy.roles].filter(intervenes).map(({ name }) => name),
+    )
     this.#rolesByUser = new Map(policy.users.map(({ name, roles }) => [name, roles]))
     this.#userByToken = new Map(policy.tokens.map(({ hash, user }) => [hash, user]))
   }
@@ -61,6 +65,12 @@ export class AccessRules {
     if (!this.policy.isEnabled || !this.#roleSetOf(principal).isEmpty) return undefined
     const problem = `${nameOfUser(principal.name)} has no role; an administrator can give it one`
     return refuse('PERMISSION_DENIED', problem)
+  }
+
+  /** Whether one of its roles allows an intervention for some name. */
+  mayIntervene({ name, roles }: Principal): boolean {
+    if (!this.policy.isEnabled) return true
+    return [...roles, ...(this.#rolesByUser.get(name) ?? [])].some((role) => this.#interveningRoles.has(role))
   }
 
   /** How many roles `check` looks at, at most. */
@@ -107,6 +117,12 @@ export class AccessRules {
     this.#rangesByVerb.set(verb, ranges)
     return ranges
   }
+}
+
+function intervenes({ rules }: PolicyRole): boolean {
+  return rules.some(
+    ({ effect, verb }) => effect === 'allow' && (verb === 'force' || verb === 'release-others'),
+  )
 }
 
 function builtIn(name: string, verbs: readonly PolicyVerb[]): PolicyRole {

@@ -15,7 +15,7 @@
  *    value needs `read`. A key may have a TTL of more than 31 days. One request takes whichever names are free. A
  *    semaphore can be resized.
  * 5. Deadlocks are found behind long queues, and only a claim in the cycle is refused. Large replies to `acquireAny` are
- *    forgotten with their claims.
+ *    forgotten with their claims. Operator sessions exist. Certificates can be revoked.
  */
 export const FEATURE_LEVEL = 5
 

@@ -31,6 +31,7 @@ const DATA = data(LIMITS.dataBytesMax)
 const COOLDOWN_MS = integer(0, LIMITS.nameAttributeMsMax)
 const NODE = integer(1, LIMITS.nodeIdMax)
 const ADDRESS = text(LIMITS.addressBytesMax, 1)
+const SELECTOR = text('name:'.length + LIMITS.labelBytesMax, 1)
 
 const SESSION = struct('SessionAndKey', {
   doc: 'Names a session, and proves that the client has opened it.',
@@ -271,6 +272,32 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     doc: 'Opens the session in which a node numbers the swaps of one principal. It holds nothing. Repeated with the same key while it lives, it returns the same session.',
     common: { key: [ID], label: [LABEL] },
     rare: { principal: [inline(PRINCIPAL)] },
+  },
+  openOperator: {
+    number: 14,
+    since: 5,
+    doc: 'Opens a session that holds nothing, and makes interventions in slot 0. Repeated with the same key while it lives, it returns the same session.',
+    common: { key: [ID_OR_0], label: [LABEL] },
+    rare: { principal: [inline(PRINCIPAL)] },
+  },
+  revokeCertificates: {
+    number: 15,
+    since: 5,
+    doc: 'Adds a revocation, or removes it. Repeated: accepted, and without effect.',
+    common: {
+      ifRevision: [
+        ID_OR_0,
+        'The revision of the revocations, so that a late copy does not undo a later change.',
+      ],
+      selector: [SELECTOR],
+      note: [LABEL],
+      undo: [flag],
+      shown: [
+        list(SELECTOR, 0, 2),
+        'The selectors of the key and the name in the certificate of the caller.',
+      ],
+    },
+    rare: { by: [inline(PRINCIPAL)] },
   },
   acquire: {
     number: 64,

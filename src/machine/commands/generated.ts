@@ -288,6 +288,30 @@ export interface OpenAdapter {
   readonly principal: Principal
 }
 
+/**
+ * Opens a session that holds nothing, and makes interventions in slot 0. Repeated with the same key while it
+ * lives, it returns the same session.
+ */
+export interface OpenOperator {
+  readonly op: 'openOperator'
+  readonly key: number
+  readonly label: string
+  readonly principal: Principal
+}
+
+/** Adds a revocation, or removes it. Repeated: accepted, and without effect. */
+export interface RevokeCertificates {
+  readonly op: 'revokeCertificates'
+  /** The revision of the revocations, so that a late copy does not undo a later change. */
+  readonly ifRevision: number
+  readonly selector: string
+  readonly note: string
+  readonly undo: boolean
+  /** The selectors of the key and the name in the certificate of the caller. */
+  readonly shown: readonly string[]
+  readonly by: Principal
+}
+
 /** Claims names. */
 export interface Acquire extends RequestId {
   readonly op: 'acquire'
@@ -441,6 +465,8 @@ export type Command =
   | SetResultQuota
   | KeepAliveSessions
   | OpenAdapter
+  | OpenOperator
+  | RevokeCertificates
   | Acquire
   | Release
   | Cancel
@@ -616,6 +642,10 @@ export function writeCommand(value: Command): unknown[] {
       return [12, value.sessions.map(writeRenewedSession)]
     case 'openAdapter':
       return writeOpenAdapter(value)
+    case 'openOperator':
+      return writeOpenOperator(value)
+    case 'revokeCertificates':
+      return writeRevokeCertificates(value)
     case 'acquire':
       return writeAcquire(value)
     case 'release':
@@ -699,6 +729,30 @@ function writeOpenAdapter(value: OpenAdapter): unknown[] {
   )
     return [13, value.key, value.label]
   return [13, value.key, value.label, value.principal.name, value.principal.roles]
+}
+
+function writeOpenOperator(value: OpenOperator): unknown[] {
+  if (
+    value.principal === DEFAULT_PRINCIPAL ||
+    (value.principal.name === '' && value.principal.roles.length === 0)
+  )
+    return [14, value.key, value.label]
+  return [14, value.key, value.label, value.principal.name, value.principal.roles]
+}
+
+function writeRevokeCertificates(value: RevokeCertificates): unknown[] {
+  if (value.by === DEFAULT_PRINCIPAL || (value.by.name === '' && value.by.roles.length === 0))
+    return [15, value.ifRevision, value.selector, value.note, value.undo, value.shown]
+  return [
+    15,
+    value.ifRevision,
+    value.selector,
+    value.note,
+    value.undo,
+    value.shown,
+    value.by.name,
+    value.by.roles,
+  ]
 }
 
 function writeAcquire(value: Acquire): unknown[] {
@@ -984,6 +1038,10 @@ export function readCommand(tuple: unknown): Command | undefined {
       return readKeepAliveSessions(tuple)
     case 13:
       return readOpenAdapter(tuple)
+    case 14:
+      return readOpenOperator(tuple)
+    case 15:
+      return readRevokeCertificates(tuple)
     case 64:
       return readAcquire(tuple)
     case 65:
@@ -1153,6 +1211,52 @@ function readOpenAdapter(tuple: readonly unknown[]): OpenAdapter | undefined {
     key,
     label,
     principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+  }
+}
+
+function readOpenOperator(tuple: readonly unknown[]): OpenOperator | undefined {
+  const key = tuple[1]
+  const label = tuple[2]
+  if (typeof key !== 'number' || typeof label !== 'string') return undefined
+  if (tuple.length === 3) return { op: 'openOperator', key, label, principal: DEFAULT_PRINCIPAL }
+  const name = tuple[3]
+  const roles = tuple[4]
+  if (tuple.length !== 5 || typeof name !== 'string' || !isTexts(roles)) return undefined
+  return {
+    op: 'openOperator',
+    key,
+    label,
+    principal: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
+  }
+}
+
+function readRevokeCertificates(tuple: readonly unknown[]): RevokeCertificates | undefined {
+  const ifRevision = tuple[1]
+  const selector = tuple[2]
+  const note = tuple[3]
+  const undo = tuple[4]
+  const shown = tuple[5]
+  if (
+    typeof ifRevision !== 'number' ||
+    typeof selector !== 'string' ||
+    typeof note !== 'string' ||
+    typeof undo !== 'boolean' ||
+    !isTexts(shown)
+  )
+    return undefined
+  if (tuple.length === 6)
+    return { op: 'revokeCertificates', ifRevision, selector, note, undo, shown, by: DEFAULT_PRINCIPAL }
+  const name = tuple[6]
+  const roles = tuple[7]
+  if (tuple.length !== 8 || typeof name !== 'string' || !isTexts(roles)) return undefined
+  return {
+    op: 'revokeCertificates',
+    ifRevision,
+    selector,
+    note,
+    undo,
+    shown,
+    by: name === '' && roles.length === 0 ? DEFAULT_PRINCIPAL : { name, roles },
   }
 }
 
@@ -1697,6 +1801,10 @@ export function checkCommandFields(value: Command): Refused | undefined {
       return checkKeepAliveSessionsFields(value)
     case 'openAdapter':
       return checkOpenAdapterFields(value)
+    case 'openOperator':
+      return checkOpenOperatorFields(value)
+    case 'revokeCertificates':
+      return checkRevokeCertificatesFields(value)
     case 'acquire':
       return checkAcquireFields(value)
     case 'release':
@@ -1800,6 +1908,24 @@ export function checkOpenAdapterFields(value: OpenAdapter): Refused | undefined 
     checkInteger('key', value.key, 1, Number.MAX_SAFE_INTEGER) ??
     checkText('label', value.label, 0, 256) ??
     (value.principal === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.principal))
+  )
+}
+
+export function checkOpenOperatorFields(value: OpenOperator): Refused | undefined {
+  return (
+    checkInteger('key', value.key, 0, Number.MAX_SAFE_INTEGER) ??
+    checkText('label', value.label, 0, 256) ??
+    (value.principal === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.principal))
+  )
+}
+
+export function checkRevokeCertificatesFields(value: RevokeCertificates): Refused | undefined {
+  return (
+    checkInteger('if_revision', value.ifRevision, 0, Number.MAX_SAFE_INTEGER) ??
+    checkText('selector', value.selector, 1, 261) ??
+    checkText('note', value.note, 0, 256) ??
+    checkTexts('shown', value.shown, 0, 2, 1, 261) ??
+    (value.by === DEFAULT_PRINCIPAL ? undefined : checkPrincipalFields(value.by))
   )
 }
 
@@ -1926,6 +2052,8 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   11: [0, 4],
   12: [0, 0, 2],
   13: [0, 0, 5],
+  14: [0, 0, 0, 0, 5],
+  15: [0, 0, 0, 0, 8],
   64: [19],
   65: [9],
   66: [5],

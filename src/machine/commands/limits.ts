@@ -163,6 +163,11 @@ const LEVEL_5 = {
   postponedSearchWork: 16,
   /** A reply to `acquireAny` with more grants is stored only until all its claims have ended. */
   grantsRememberedMax: 3,
+  /** Sessions for interventions count in no other limit or quota, so that an operator can relieve a full cluster. */
+  operatorSessionsMax: 1_024,
+  operatorTtlMs: 10_000,
+  /** Revoked keys and names. Removed nodes don't count. */
+  revocationsMax: 1_000,
 } as const
 
 export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3, 4: LEVEL_4, 5: LEVEL_5 } as const

@@ -24,3 +24,12 @@ const TOKEN_ID_LENGTH = 12
 export function tokenId(hash: string): string {
   return hash.slice(0, TOKEN_ID_LENGTH)
 }
+
+/** A revocation names certificates by a selector: see `Revocation` in the contract. */
+export function isSelector(text: string): boolean {
+  return /^(key:[0-9a-f]{64}|name:.+|node:[1-9]\d{0,2})$/s.test(text)
+}
+
+export function isNodeSelector(selector: string): boolean {
+  return selector.startsWith('node:')
+}

@@ -114,6 +114,11 @@ const EVICTION = struct('Eviction', {
   },
 })
 
+const REVOCATION = struct('RevokedCertificates', {
+  doc: 'See `Revocation` in the contract.',
+  common: { selector: [TEXT], note: [TEXT] },
+})
+
 /** A name can have these without any claim on it. */
 const OF_NAME = { id: [NUMBER, 'From the counter of claims.'], name: [TEXT] } as const
 const OF_USER = { user: [TEXT, 'Whose claim has left it. It counts as one name in their quota.'] } as const
@@ -168,7 +173,7 @@ export const RECORD = union(
       },
       later: {
         3: {
-          use: [choice('client', 'adapter', 'lease', 'key'), 'See `Session`.'],
+          use: [choice('client', 'adapter', 'lease', 'key', 'operator'), 'See `Session`.'],
           lease: [TEXT, "Its id if it is a lease; otherwise ''."],
         },
       },
@@ -243,5 +248,6 @@ export const RECORD = union(
       doc: 'The semaphore was resized: it has this many permits, whatever its claims give.',
       common: { ...OF_NAME, permits: [NUMBER] },
     },
+    revocations: { number: 14, since: 5, common: { revision: [NUMBER], all: [list(REVOCATION)] } },
   },
 )

@@ -77,6 +77,12 @@ export interface Intervention {
   readonly at: number
 }
 
+/** See `Revocation` in the contract. */
+export interface RevokedCertificates {
+  readonly selector: string
+  readonly note: string
+}
+
 /** The counters of the machine, and what an entry has left to the next. Every checkpoint has one. */
 export interface SummaryRecord {
   readonly kind: 'summary'
@@ -119,7 +125,7 @@ export interface SessionRecord {
   /** '': its end has not been reported. */
   readonly ended: '' | 'expired' | 'closed'
   /** See `Session`. */
-  readonly use: 'client' | 'adapter' | 'lease' | 'key'
+  readonly use: 'client' | 'adapter' | 'lease' | 'key' | 'operator'
   /** Its id if it is a lease; otherwise ''. */
   readonly lease: string
   readonly principal: Principal
@@ -232,6 +238,12 @@ export interface CapacityRecord {
   readonly permits: number
 }
 
+export interface RevocationsRecord {
+  readonly kind: 'revocations'
+  readonly revision: number
+  readonly all: readonly RevokedCertificates[]
+}
+
 /** A part of the machine, as checkpoints have it. */
 export type MachineRecord =
   | SummaryRecord
@@ -247,6 +259,7 @@ export type MachineRecord =
   | AccessRecord
   | WaiterGroupRecord
   | CapacityRecord
+  | RevocationsRecord
 
 export function writeEviction(value: Eviction): unknown[] {
   return [value.kind, value.name, value.upTo, value.session, value.note]
@@ -330,6 +343,10 @@ export function writeIntervention(value: Intervention): unknown[] {
   return [value.kind, value.name, value.token, value.session, value.note, value.at]
 }
 
+export function writeRevokedCertificates(value: RevokedCertificates): unknown[] {
+  return [value.selector, value.note]
+}
+
 export function writeMachineRecord(value: MachineRecord): unknown[] {
   switch (value.kind) {
     case 'summary':
@@ -358,6 +375,8 @@ export function writeMachineRecord(value: MachineRecord): unknown[] {
       return [12, value.id, value.claims]
     case 'capacity':
       return [13, value.id, value.name, value.permits]
+    case 'revocations':
+      return [14, value.revision, value.all.map(writeRevokedCertificates)]
   }
 }
 
@@ -875,6 +894,14 @@ export function readIntervention(tuple: unknown): Intervention | undefined {
   return { kind, name, token, session, note, at }
 }
 
+export function readRevokedCertificates(tuple: unknown): RevokedCertificates | undefined {
+  if (!Array.isArray(tuple)) return undefined
+  const selector = tuple[0]
+  const note = tuple[1]
+  if (tuple.length !== 2 || typeof selector !== 'string' || typeof note !== 'string') return undefined
+  return { selector, note }
+}
+
 export function readMachineRecord(tuple: unknown): MachineRecord | undefined {
   if (!Array.isArray(tuple)) return undefined
   switch (tuple[0]) {
@@ -904,6 +931,8 @@ export function readMachineRecord(tuple: unknown): MachineRecord | undefined {
       return readWaiterGroupRecord(tuple)
     case 13:
       return readCapacityRecord(tuple)
+    case 14:
+      return readRevocationsRecord(tuple)
     default:
       return undefined
   }
@@ -1090,7 +1119,7 @@ function readSessionRecord(tuple: readonly unknown[]): SessionRecord | undefined
   const lease = tuple[12]
   if (
     tuple.length !== 13 ||
-    (use !== 'client' && use !== 'adapter' && use !== 'lease' && use !== 'key') ||
+    (use !== 'client' && use !== 'adapter' && use !== 'lease' && use !== 'key' && use !== 'operator') ||
     typeof lease !== 'string'
   )
     return undefined
@@ -1377,4 +1406,11 @@ function readCapacityRecord(tuple: readonly unknown[]): CapacityRecord | undefin
   if (tuple.length !== 4 || typeof id !== 'number' || typeof name !== 'string' || typeof permits !== 'number')
     return undefined
   return { kind: 'capacity', id, name, permits }
+}
+
+function readRevocationsRecord(tuple: readonly unknown[]): RevocationsRecord | undefined {
+  const revision = tuple[1]
+  const all = readList(tuple[2], readRevokedCertificates)
+  if (tuple.length !== 3 || typeof revision !== 'number' || all === undefined) return undefined
+  return { kind: 'revocations', revision, all }
 }

@@ -10,6 +10,7 @@ export const AFTER_RESTORE: Readonly<
 > = {
   summary: 'derived',
   access: 'kept',
+  revocations: 'kept',
   storedResult: 'kept',
   suspension: 'kept',
   cooldown: 'kept',

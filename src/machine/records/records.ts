@@ -4,6 +4,7 @@
  */
 
 import type { AccessControl } from '../access/access-control.js'
+import type { Revocations } from '../access/revocations.js'
 import type { WaiterGroup } from '../backlog/grant-queue.js'
 import type { InterventionLog } from '../claims/intervention-log.js'
 import type { Disks } from '../cluster/disks.js'
@@ -19,6 +20,7 @@ import {
   type InterventionsRecord,
   type MachineRecord,
   type MembersRecord,
+  type RevocationsRecord,
   readMachineRecord,
   type SessionRecord,
   type SlotRecord,
@@ -38,6 +40,7 @@ export type Recorded =
   | Disks
   | InterventionLog
   | AccessControl
+  | Revocations
 
 /** Of the summary: a machine of another format can't be restored. */
 export const RECORD_FORMAT = 1
@@ -69,6 +72,7 @@ export class RecordReader {
   disks: DisksRecord | undefined
   interventions: InterventionsRecord | undefined
   access: AccessRecord | undefined
+  revocations: RevocationsRecord | undefined
   readonly #refusals = new Map<string, Refused>()
 
   /** Throws a RangeError if this version does not understand the record. */
@@ -110,6 +114,9 @@ export class RecordReader {
         break
       case 'interventions':
         this.interventions = record
+        break
+      case 'revocations':
+        this.revocations = record
         break
       case 'access':
         this.access = record

@@ -12,6 +12,7 @@ import type {
   CommandReply,
   Notice,
   OpenAdapter,
+  OpenOperator,
   OpenSession,
   Principal,
   Refused,
@@ -33,12 +34,11 @@ import type { Bookkeeping, ChangeTracker } from '../records/dirty-records.js'
 import type { SessionRecord, SlotRecord } from '../records/generated.js'
 import { renewalLoadOf } from './renewal-load.js'
 import { SessionClaims } from './session-claims.js'
+import { RESERVED_SESSIONS } from './session-uses.js'
 import { toStored } from './stored-replies.js'
 
 /** The expiry of a key without a TTL. */
 export const NEVER = Number.MAX_SAFE_INTEGER
-/** Adapter sessions count as those of this user, which is not a valid name. */
-const ADAPTERS = '\0'
 
 export interface Session extends Bookkeeping {
   readonly kind: 'session'
@@ -46,6 +46,7 @@ export interface Session extends Bookkeeping {
   /**
    * `client`: a client has opened it. `adapter`: a node numbers the swaps of one principal in it. `lease`: it has keys,
    * and nodes renew it for a client that knows its `lease` id. `key`: it is the lifetime of one key, and ends with that.
+   * `operator`: a client makes only interventions in it.
    */
   readonly use: SessionRecord['use']
   readonly lease: string
@@ -175,16 +176,16 @@ export class Sessions {
     return { kind: 'opened', session: session.id, ttlMs: session.ttlMs }
   }
 
-  openAdapter({ key, label, principal }: OpenAdapter, at: number): CommandReply {
-    const { adapterTtlMs: ttlMs, adapterSessionsMax: max } = LIMITS
-    const fields = { use: 'adapter', lease: '', key, ttlMs, label, principal } as const
+  openReserved({ op, key, label, principal }: OpenAdapter | OpenOperator, at: number): CommandReply {
+    const use = op === 'openAdapter' ? 'adapter' : 'operator'
+    const { account, max, ttlMs, remedy } = RESERVED_SESSIONS[use]
+    const fields = { use, lease: '', key, ttlMs, label, principal } as const
     const known = this.#byKey.get(handleOf(fields))
     if (known !== undefined && !isOver(known, at))
       return known.principal.name === principal.name
         ? { kind: 'opened', session: known.id, ttlMs }
         : SESSION_FOREIGN
-    if ((this.usages.get(ADAPTERS)?.sessions ?? 0) >= max)
-      return limitReached('adapter sessions', max, 'use fewer credentials, or try again later')
+    if ((this.usages.get(account)?.sessions ?? 0) >= max) return limitReached(`${use} sessions`, max, remedy)
     return { kind: 'opened', session: this.create(fields, at, at + ttlMs).id, ttlMs }
   }
 
@@ -465,7 +466,7 @@ export function isRenewable(
 
 /** The user in whose quota the session counts. */
 export function accountOf({ use, principal }: Pick<Session, 'use' | 'principal'>): string {
-  return use === 'adapter' ? ADAPTERS : principal.name
+  return use === 'adapter' || use === 'operator' ? RESERVED_SESSIONS[use].account : principal.name
 }
 
 /** What an open session is found by. A client can find no other kind of session with a key. */

@@ -1,6 +1,7 @@
 import { createPublicKey, type JsonWebKey } from 'node:crypto'
 import { createLocalJWKSet, type JWK, type LocalJWKSet } from 'jose'
 import type { LineLogger } from '../log/logger.js'
+import { fingerprintOf } from '../tls/fingerprint.js'
 
 /** The algorithms for each curve or type of key. All are asymmetric: with others, everyone who can verify a token could make one. */
 const ALGORITHMS_OF = new Map([
@@ -20,6 +21,8 @@ export interface IssuerKeys {
   readonly text: string
   /** Finds the usable keys that a token may be signed with, by its header. */
   readonly find: LocalJWKSet
+  /** The fingerprints of the usable keys. */
+  readonly signers: readonly string[]
   /** In a JWKS. Keys in PEM have no names, and a single JWK may have none, so each may be that of a token. */
   readonly haveIds: boolean
   readonly unusable: readonly { readonly kid: string | undefined; readonly problem: string }[]
@@ -41,7 +44,10 @@ export function issuerKeys(text: string, keys: readonly JWK[], haveIds: boolean)
     usable.length === 0
       ? [...all, 'there is no usable key']
       : all.filter((problem) => !problem.endsWith(NOT_FOR_SIGNATURES))
-  return { text, find: createLocalJWKSet({ keys: usable }), haveIds, unusable, warnings }
+  const signers = usable.map((key) =>
+    fingerprintOf(createPublicKey({ key: key as JsonWebKey, format: 'jwk' })),
+  )
+  return { text, find: createLocalJWKSet({ keys: usable }), signers, haveIds, unusable, warnings }
 }
 
 /** `source` is the file or the URL. */

@@ -1,6 +1,8 @@
+import { KeyObject, type webcrypto } from 'node:crypto'
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import type { JwtConfig } from '../config/config-schema.js'
 import type { LineLogger } from '../log/logger.js'
+import { fingerprintOf } from '../tls/fingerprint.js'
 import { Reloaded } from '../tls/reloaded.js'
 import { claimAt, isObject, rolesIn } from './claims.js'
 import { ALGORITHMS, type IssuerKeys, logUnusable } from './issuer-keys.js'
@@ -33,6 +35,13 @@ export interface VerifiedToken {
   readonly roles: readonly string[]
   /** As a time of the wall clock. */
   readonly expiresMs: number
+  /** The fingerprint of the key that has signed it. */
+  readonly signer: string
+}
+
+interface SignedPayload {
+  readonly payload: JWTPayload
+  readonly key: object
 }
 
 /** A token is not accepted. The message says why, and never contains the token. */
@@ -54,6 +63,7 @@ export class JwtVerifier {
   readonly #options: JWTVerifyOptions
   /** By hash, the oldest first. */
   readonly #remembered = new Map<string, VerifiedToken>()
+  readonly #signerByKey = new WeakMap<object, string>()
   #rememberedBytes = 0
   #hasWarnedOfRoles = false
   /** The remembered tokens were verified with these. */
@@ -84,6 +94,11 @@ export class JwtVerifier {
       requiredClaims: ['exp'],
       clockTolerance: TOLERANCE_S,
     }
+  }
+
+  /** The fingerprints of the keys that are accepted now. */
+  signers(): ReadonlySet<string> {
+    return new Set(this.#currentKeys().flatMap(({ signers }) => signers))
   }
 
   /** `hash`: of the token. Undefined if it has to be verified. */
@@ -156,7 +171,7 @@ export class JwtVerifier {
     this.#rememberedBytes -= bytesOf(token)
   }
 
-  async #payloadOf(token: string, sources: readonly IssuerKeys[]): Promise<JWTPayload | undefined> {
+  async #payloadOf(token: string, sources: readonly IssuerKeys[]): Promise<SignedPayload | undefined> {
     if (!BASE64URL_PARTS.test(token)) throw new InvalidTokenError(NOT_A_JWT)
     const header = Buffer.from(token.split('.', 1)[0]!, 'base64url').toString('latin1')
     const values = header.split(/[,[{]/, HEADER_VALUES_MAX + 2).length - 1
@@ -175,12 +190,19 @@ export class JwtVerifier {
     return undefined
   }
 
-  #toVerified(payload: JWTPayload): VerifiedToken {
+  #toVerified({ payload, key }: SignedPayload): VerifiedToken {
     const { nameClaim } = this.#config
     const name = claimAt(payload, nameClaim)
     if (typeof name !== 'string' || name === '')
       throw new InvalidTokenError(`the token has no name in the claim "${nameClaim}"`)
-    return { name, roles: this.#rolesOf(payload, name), expiresMs: (payload.exp! + TOLERANCE_S) * 1_000 }
+    const signer = this.#signerByKey.get(key) ?? fingerprintOf(KeyObject.from(key as webcrypto.CryptoKey))
+    this.#signerByKey.set(key, signer)
+    return {
+      name,
+      signer,
+      roles: this.#rolesOf(payload, name),
+      expiresMs: (payload.exp! + TOLERANCE_S) * 1_000,
+    }
   }
 
   /** A role may also deny something, so a claim that the operator has chosen is not ignored in silence. */
@@ -225,21 +247,24 @@ function bytesOf({ name, roles }: VerifiedToken): number {
   )
 }
 
-async function verifyWith(keys: IssuerKeys, token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
+async function verifyWith(
+  keys: IssuerKeys,
+  token: string,
+  options: JWTVerifyOptions,
+): Promise<SignedPayload> {
   try {
-    const { payload } = await jwtVerify(
+    return await jwtVerify(
       token,
       ({ kid, ...header }) => keys.find(keys.haveIds ? { ...header, kid } : header),
       options,
     )
-    return payload
   } catch (error) {
     if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error
     for await (const key of error) {
       const verified = await jwtVerify(token, key, options).catch((each: unknown) => {
         if (!(each instanceof errors.JWSSignatureVerificationFailed)) throw each
       })
-      if (verified !== undefined) return verified.payload
+      if (verified !== undefined) return { payload: verified.payload, key }
     }
     throw new errors.JWSSignatureVerificationFailed()
   }

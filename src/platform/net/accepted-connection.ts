@@ -1,8 +1,8 @@
-import { X509Certificate } from 'node:crypto'
+import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { Clock } from '../clock.js'
-import { type CertificateOwner, ownerOf } from '../tls/certificate-names.js'
+import { type CertificateOwner, certificateIn, ownerOf, selectorsOf } from '../tls/certificate-names.js'
 
 /** All the limits of a port. What they don't stop is the job of a firewall. */
 export interface ConnectionLimits {
@@ -31,6 +31,8 @@ export class AcceptedConnection {
   isEncrypted = false
   /** A trusted authority has signed it. Undefined if the other end has shown none. */
   certificate: X509Certificate | undefined
+  /** The selectors with which that certificate can be revoked. */
+  selectors?: readonly string[]
   /** Infinite while it is in use. */
   unusedSinceMs: number
   /** Called when the port stops. A protocol replaces it with a way to end that loses no response. */
@@ -100,10 +102,9 @@ export class AcceptedConnection {
     const der: Buffer | undefined = socket.getPeerCertificate()?.raw
     if (der === undefined) return undefined
     if (!socket.authorized) return String(socket.authorizationError)
-    // Given DER, Node.js would prefer any PEM that it finds within it.
-    const pem = `-----BEGIN CERTIFICATE-----\n${der.toString('base64')}\n-----END CERTIFICATE-----\n`
-    this.certificate = new X509Certificate(pem)
+    this.certificate = certificateIn(der)
     this.#owner = ownerOf(this.certificate)
+    this.selectors = selectorsOf(this.certificate, this.#owner)
     this.#expiresMs = Date.parse(this.certificate.validTo)
     // A resumed TLS session does not check this.
     return this.#expiresMs < Date.now() ? 'CERT_HAS_EXPIRED' : undefined

@@ -1,12 +1,20 @@
-import type { X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
+import { fingerprintOf } from './fingerprint.js'
 
 const URI = 'URI:'
+const NODE_NAME = /^lockkeeper:\/\/[^/]+\/node\/(\d+)$/
 /** Characters: RFC 5280, appendix A.1. */
 export const COMMON_NAME_MAX = 64
 
 /** Of a node on the port for peers: a URI among the subject's alternative names. */
 export function nodeName(clusterId: string, node: number): string {
   return `lockkeeper://${clusterId}/node/${node}`
+}
+
+export function certificateIn(der: Buffer): X509Certificate {
+  // Given DER, Node.js would prefer any PEM that it finds within it.
+  const pem = `-----BEGIN CERTIFICATE-----\n${der.toString('base64')}\n-----END CERTIFICATE-----\n`
+  return new X509Certificate(pem)
 }
 
 /** The identity of a client, as its certificate says. */
@@ -28,6 +36,23 @@ export function ownerOf(certificate: X509Certificate): CertificateOwner {
     name: commonName ?? /:([^,]+)/.exec(certificate.subjectAltName ?? '')?.[1] ?? '',
     roles: [...new Set([subject.O ?? []].flat())],
   }
+}
+
+/** A revocation names certificates by a selector: see `Revocation` in the contract. */
+export function nodeSelector(number: number): string {
+  return `node:${number}`
+}
+
+/** The fingerprint of a whole certificate would not do: its holder can change an ECDSA signature, and keep it valid. */
+export function keySelectorOf({ publicKey }: X509Certificate): string {
+  return `key:${fingerprintOf(publicKey)}`
+}
+
+/** The selectors that revoke this certificate of a client. One that several nodes share outlasts the removal of each. */
+export function selectorsOf(certificate: X509Certificate, { name }: CertificateOwner): string[] {
+  const nodes = urisIn(certificate.subjectAltName).flatMap((uri) => NODE_NAME.exec(uri)?.[1] ?? [])
+  const ofNode = nodes.length === 1 ? [nodeSelector(Number(nodes[0]))] : []
+  return [keySelectorOf(certificate), `name:${name}`, ...ofNode]
 }
 
 /**

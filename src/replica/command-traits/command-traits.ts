@@ -51,6 +51,8 @@ interface CommandTraits<C> {
   readonly isClaimUnknown: InState<C, boolean>
   /** Whether it makes the machine search among claims if its names are taken. */
   readonly canSearch: (command: C) => boolean
+  /** Whether an operator needs it to relieve a full cluster. If so, no shortage refuses it. */
+  readonly relieves: InState<C, boolean>
   /** If so, it is refused when a shortage is near. */
   readonly growsLargeSession: InState<C, boolean>
   /** Whether the cluster would keep more afterwards than before. If so, it is refused during a shortage. */
@@ -75,6 +77,7 @@ const SMALL: CommandTraits<unknown> = {
   work: () => 0,
   isClaimUnknown: never,
   canSearch: never,
+  relieves: never,
   growsLargeSession: never,
   growsState: never,
   takesMemory: never,
@@ -105,6 +108,7 @@ const ON_HELD_CLAIM: CommandTraits<RequestId & { readonly token: Token }> = {
   work: weights.workOfHeld,
   isClaimUnknown: ({ token }, { claims }) => token >= claims.nextToken,
 }
+const INTERVENTION = { textBytes: bytesOfIntervention, relieves: growth.isOfOperator } as const
 
 const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   unknown: OF_NODE,
@@ -120,6 +124,11 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     textBytes: ({ policy, by }) =>
       POLICY_FACTOR * weights.bytesOf(JSON.stringify(policy)) + weights.bytesOfPrincipal(by),
   },
+  revokeCertificates: {
+    ...OF_ADMINISTRATOR,
+    textBytes: ({ selector, note, shown, by }) =>
+      weights.bytesOfAll([selector, note, ...shown]) + weights.bytesOfPrincipal(by),
+  },
   endSession: OF_ADMINISTRATOR,
   setResultQuota: OF_ADMINISTRATOR,
   openSession: {
@@ -131,6 +140,7 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     textBytes: bytesOfOpening,
     growsState: ({ key }, { sessions }) => sessions.withKey(key) === undefined,
   },
+  openOperator: { ...SMALL, isDroppable: always, textBytes: bytesOfOpening },
   openAdapter: { ...OF_NODE, textBytes: bytesOfOpening },
   keepAlive: { ...SMALL, lane: laneOfSession, isUrgent: always, renewedSessions: (command) => [command] },
   keepAliveSessions: {
@@ -175,11 +185,21 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     growsState: growth.updateGrows,
   },
   downgrade: ON_HELD_CLAIM,
-  forceRelease: { ...ON_HELD_CLAIM, textBytes: bytesOfIntervention },
-  requestRelease: { ...NUMBERED, textBytes: bytesOfIntervention },
-  suspend: { ...NUMBERED, textBytes: bytesOfIntervention, growsState: growth.isNew },
-  resume: { ...NUMBERED, textBytes: bytesOfIntervention },
-  resize: { ...NUMBERED, textBytes: ({ name }) => weights.bytesOf(name), growsState: growth.isNew },
+  forceRelease: { ...ON_HELD_CLAIM, ...INTERVENTION },
+  requestRelease: { ...NUMBERED, ...INTERVENTION },
+  suspend: {
+    ...NUMBERED,
+    ...INTERVENTION,
+    relieves: growth.isOfOperatorOnUsedName,
+    growsState: growth.isNew,
+  },
+  resume: { ...NUMBERED, ...INTERVENTION },
+  resize: {
+    ...NUMBERED,
+    textBytes: ({ name }) => weights.bytesOf(name),
+    relieves: growth.isOfOperatorOnUsedName,
+    growsState: growth.isNew,
+  },
   swap: {
     ...NUMBERED,
     isUrgent: onlyRenewsKeys,

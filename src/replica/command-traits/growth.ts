@@ -10,6 +10,19 @@ export const LARGE_SESSION = { claims: 100, slots: 1_024 } as const
 /** Slots that a session may use during a shortage beyond two for each of its claims. */
 const SPARE_SLOTS = 64
 
+/** There are few such sessions, and each has one slot. */
+export function isOfOperator({ session }: RequestId, { sessions }: ReadonlyMachine): boolean {
+  return sessions.get(session)?.use === 'operator'
+}
+
+/** An attribute of a name that is not in use relieves nothing, and there could be any number of those. */
+export function isOfOperatorOnUsedName(
+  request: RequestId & { readonly name: string },
+  machine: ReadonlyMachine,
+): boolean {
+  return isOfOperator(request, machine) && machine.claims.queues.get(request.name) !== undefined
+}
+
 export function isOfLargeSession(request: RequestId, { sessions }: ReadonlyMachine): boolean {
   const session = sessions.get(request.session)
   if (session === undefined || session.use === 'adapter') return false

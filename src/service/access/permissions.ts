@@ -1,7 +1,7 @@
 import type { PolicyVerb } from '../../machine/commands/policy.js'
 import type { AnyMethod, RequestTo } from '../../protocol/methods.js'
 import { RefusalError } from '../../protocol/refusal.js'
-import type { Replica } from '../../replica/replica.js'
+import type { ServiceContext } from '../service-context.js'
 import { type ClientIdentity, revocationOf } from './client-identity.js'
 
 /** A permission for a name, '' for what concerns none; or any role at all. A holder may have lost its last role. */
@@ -47,6 +47,8 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   // Not `force`, which can be denied for some of the names that the session holds.
   endSession: () => ['admin', ''],
   setResultQuota: () => ['admin', ''],
+  revokeCertificates: () => ['admin', ''],
+  listRevocations: () => ['admin', ''],
   getDiagnostics: () => ['admin', ''],
   setLogLevel: () => ['admin', ''],
   checkAccess: ({ user }) => (user === '' ? 'a role' : ['admin', '']),
@@ -62,17 +64,17 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
 }
 
 /** A snapshot that is installed while a call waits brings another machine. */
-type CurrentState = Pick<Replica, 'machine'>
+type CurrentState = Pick<ServiceContext, 'replica' | 'directory'>
 
 /** Whether the access policy allows one call. */
 export class Permission {
-  readonly #replica: CurrentState
+  readonly #state: CurrentState
   readonly #principal: ClientIdentity
   readonly #need: Need | undefined
   #isChecked: boolean
 
-  private constructor(replica: CurrentState, principal: ClientIdentity, need: Need | undefined) {
-    this.#replica = replica
+  private constructor(state: CurrentState, principal: ClientIdentity, need: Need | undefined) {
+    this.#state = state
     this.#principal = principal
     this.#need = need
     this.#isChecked = need === undefined
@@ -82,18 +84,18 @@ export class Permission {
     method: M,
     request: RequestTo<M>,
     principal: ClientIdentity,
-    replica: CurrentState,
+    state: CurrentState,
   ): Permission {
     const need: 'in the log' | ((request: RequestTo<M>) => Need) = NEEDS[method]
-    return new Permission(replica, principal, need === 'in the log' ? undefined : need(request))
+    return new Permission(state, principal, need === 'in the log' ? undefined : need(request))
   }
 
   /** To be called when this node's state is at least as new as the call. @throws RefusalError */
   check(): void {
     this.#isChecked = true
     if (this.#need === undefined) return
-    const { machine } = this.#replica
-    const revocation = revocationOf(this.#principal, machine)
+    const { machine } = this.#state.replica
+    const revocation = revocationOf(this.#principal, this.#state)
     if (revocation !== undefined) throw revocation
     const { rules } = machine.access
     const refused =

@@ -1,4 +1,5 @@
 import type { Command } from '../../machine/commands/command.js'
+import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { traitsOf } from '../../replica/command-traits/command-traits.js'
 import { LARGE_SESSION } from '../../replica/command-traits/growth.js'
@@ -16,13 +17,33 @@ export function submit(
     replica,
     lateRenewals,
     sessionBudget,
-  }: Pick<ServiceContext, 'reserves' | 'proposals' | 'replica' | 'lateRenewals' | 'sessionBudget'>,
+    levelProblem,
+  }: Pick<
+    ServiceContext,
+    'reserves' | 'proposals' | 'replica' | 'lateRenewals' | 'sessionBudget' | 'levelProblem'
+  >,
   command: Command,
-  listener: ReplyListener,
+  client: ReplyListener,
 ): RefusalError | undefined {
   const traits = traitsOf(command)
   const { machine } = replica
   for (const { session } of traits.renewedSessions(command)) lateRenewals.onRenewal(session)
+  const noRoom = traits.relieves(command, machine) ? undefined : shortageRefusal(reserves, command, machine)
+  if (noRoom !== undefined) return noRoom
+  const listener = machine.level < machine.levelMax ? explainingLevel(client, levelProblem) : client
+  const reservation = sessionBudget.reserve(command, listener)
+  if (reservation instanceof RefusalError) return reservation
+  if (proposals.submit(command, reservation ?? listener)) return undefined
+  reservation?.release()
+  return tooManyInProgress()
+}
+
+function shortageRefusal(
+  reserves: ServiceContext['reserves'],
+  command: Command,
+  machine: ReadonlyMachine,
+): RefusalError | undefined {
+  const traits = traitsOf(command)
   const { shortage, nearShortage, criticalShortage } = reserves
   if (shortage !== undefined && traits.growsState(command, machine))
     return new RefusalError(
@@ -42,11 +63,20 @@ export function submit(
       'BUSY',
       `sessions with ${LARGE_SESSION.claims} claims or more, or with ${LARGE_SESSION.slots} slots, may not grow because of ${nearShortage}. Send the same request again later`,
     )
-  const reservation = sessionBudget.reserve(command, listener)
-  if (reservation instanceof RefusalError) return reservation
-  if (proposals.submit(command, reservation ?? listener)) return undefined
-  reservation?.release()
-  return tooManyInProgress()
+  return undefined
+}
+
+/** The machine does not know which node holds the feature level back. */
+function explainingLevel(listener: ReplyListener, levelProblem: () => string): ReplyListener {
+  return {
+    get isGone() {
+      return listener.isGone
+    },
+    onReply(reply) {
+      if (reply.kind !== 'refused' || reply.code !== 'UNSUPPORTED') return listener.onReply(reply)
+      listener.onReply({ ...reply, message: `this needs a higher feature level, and ${levelProblem()}` })
+    },
+  }
 }
 
 function tooManyInProgress(): RefusalError {

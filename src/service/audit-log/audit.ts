@@ -67,6 +67,8 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   setAccessPolicy: 'admin',
   endSession: 'admin',
   setResultQuota: 'admin',
+  revokeCertificates: 'admin',
+  listRevocations: 'if refused',
   getDiagnostics: 'admin',
   setLogLevel: 'admin',
   checkAccess: 'if refused',
@@ -111,6 +113,9 @@ const REQUEST_FIELDS = [
   'lease',
   'capacity',
   'unset',
+  'selector',
+  'undo',
+  'rejoins',
 ]
 const RESPONSE_FIELDS = ['token', 'grants', 'count', 'revision', 'leaderId', 'wasOpen', 'outcome']
 

@@ -24,6 +24,7 @@ import { DebugCalls, type Diagnose } from './debug-calls.js'
 import { Inspection, type PortsStatus } from './inspection.js'
 import { MemberCalls } from './member-calls.js'
 import { PolicyRequests } from './policy-requests.js'
+import { RevocationCalls } from './revocation-calls.js'
 import { WriteCalls } from './write-calls.js'
 
 /** Resolves with the response, encoded or not. One that may be large must be encoded: see `encodedInStep`. */
@@ -64,6 +65,7 @@ export class CallTable {
       ...new Inspection(servedClients, reads, portsStatus),
       ...new MemberCalls(servedClients, reads),
       ...new AccessCalls(servedClients, reads),
+      ...new RevocationCalls(servedClients, reads),
       ...new DebugCalls(servedClients, diagnose),
       ...new BatchedRenewals(servedClients),
       ...unaryKeyCalls,
@@ -127,8 +129,7 @@ export class CallTable {
         ? undefined
         : this.#servedClients.rates.refusalOf(method, principal, request)
     if (tooMany !== undefined) throw tooMany
-    const { replica } = this.#servedClients.context
-    const permission = Permission.for(method, request, principal, replica)
+    const permission = Permission.for(method, request, principal, this.#servedClients.context)
     return { connection, principal, audit, remainingMs, onGone, onQueued, permission }
   }
 }

@@ -23,6 +23,7 @@ import { encodedInStep } from '../requests/call-step.js'
 import type { StateReads } from '../requests/state-reads.js'
 import { TimedCall } from '../requests/timed-call.js'
 import type { ServedClients } from '../served-clients.js'
+import { revokeWithRemoval } from './revocation-calls.js'
 
 /** How long a call without a deadline waits for its change. */
 const CHANGE_TIMEOUT_MS = 60_000
@@ -64,10 +65,13 @@ export class MemberCalls {
   }
 
   readonly removeMember = async (
-    { id }: RemoveMemberRequest,
+    request: RemoveMemberRequest,
     caller: Caller,
   ): Promise<RemoveMemberResponse> => {
-    await this.#change(caller, () => this.#leader.ask({ op: 'remove', id }, 'changed'))
+    await this.#change(caller, async () => {
+      await revokeWithRemoval(this.#servedClients, caller, request)
+      await this.#leader.ask({ op: 'remove', id: request.id }, 'changed')
+    })
     return {}
   }
 

@@ -53,7 +53,7 @@ export class PolicyRequests {
     const { rates, context } = this.#servedClients
     const tooMany = rates.refusalOf('setAccessPolicy', client.principal)
     if (tooMany !== undefined) throw tooMany
-    const permission = Permission.for('setAccessPolicy', NO_POLICY, client.principal, context.replica)
+    const permission = Permission.for('setAccessPolicy', NO_POLICY, client.principal, context)
     await this.#reads.confirm({ ...client, permission })
   }
 }

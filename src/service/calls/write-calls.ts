@@ -62,7 +62,10 @@ export class WriteCalls {
   async #openSession(request: OpenSessionRequest, caller: Caller): Promise<Buffer> {
     const { ttlMs, label } = request
     const key = request.key === 0 ? this.#randomKey() : request.key
-    const command = openingOf({ key, ttlMs, label }, caller.principal)
+    const opening = openingOf({ key, ttlMs, label }, caller.principal)
+    const { level, access } = this.#servedClients.context.replica.machine
+    const isOperator = request.forInterventions && level >= 5 && access.rules.mayIntervene(caller.principal)
+    const command: Command = isOperator ? { ...opening, op: 'openOperator' } : opening
     const reply = await propose(this.#servedClients, caller, command)
     if (reply.kind !== 'opened') throw refusalIn(reply)
     const session = { id: reply.session, key }

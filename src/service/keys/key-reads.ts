@@ -20,7 +20,7 @@ import { checkQuery, snapshotOf } from './key-messages.js'
 export function checkLevel({ context }: ServedClients): void {
   const { level } = context.replica.machine
   if (level >= 3) return
-  const message = `keys and leases need feature level 3, and the cluster is on level ${level}; start or upgrade all nodes`
+  const message = `keys and leases need feature level 3, and ${context.levelProblem()}`
   throw new RefusalError('UNSUPPORTED', message)
 }
 

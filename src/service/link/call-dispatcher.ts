@@ -4,7 +4,8 @@ import type { Check } from '../../protocol/readiness.js'
 import { CALLER_LEFT, internalRefusal, RefusalError } from '../../protocol/refusal.js'
 import { atExpiry, type CredentialRules, identityOf } from '../access/authentication.js'
 import type { ConnectedClient } from '../access/caller.js'
-import { ANONYMOUS, type ClientIdentity } from '../access/client-identity.js'
+import { type CatchUp, NOT_CAUGHT_UP } from '../access/catch-up.js'
+import { ANONYMOUS, type ClientIdentity, revocationOf } from '../access/client-identity.js'
 import type { Audit } from '../audit-log/audit.js'
 import type { CallTable } from '../calls/call-table.js'
 import { decodedLater } from '../messages/malformed.js'
@@ -19,8 +20,15 @@ export interface CallDispatcherParts {
   readonly credentialRules: CredentialRules
   /** Undefined if the node has no audit log. */
   readonly audit?: Audit | undefined
+  /** A simulated node has none. */
+  readonly catchUp?: CatchUp
   /** For the admin port. A simulated node has none. */
-  readonly admin?: { readonly metrics: () => Promise<string>; readonly readiness: () => readonly Check[] }
+  readonly admin?: {
+    readonly metrics: () => Promise<string>
+    /** The metrics that tell no more than `readiness`. */
+    readonly healthMetrics: () => Promise<string>
+    readonly readiness: () => readonly Check[]
+  }
 }
 
 const NO_REQUEST = Buffer.alloc(0)
@@ -37,13 +45,20 @@ export class CallDispatcher implements LinkServer {
     this.#parts = parts
   }
 
+  /** The selectors of the certificates whose connections are to be closed. It is the same object until they may have changed. */
+  get revoked(): ReadonlySet<string> {
+    return this.#parts.servedClients.context.directory.revoked
+  }
+
   /** Never throws. */
   open(call: LinkedCall, start: LinkedStart): void {
     const [address, shown, method, timeoutMs, request] = start
     try {
       if (method === 'readiness')
         return respond(call, Buffer.from(JSON.stringify(this.#parts.admin!.readiness())))
-      const principal = this.#authenticate(method === 'metrics' ? 'getStatus' : method, shown, address)
+      const principal = this.#authenticate(method === 'metrics' ? 'getStatus' : method, start)
+      if (this.#parts.catchUp?.holdsBack(method, principal))
+        return void this.#holdBack(call, start, principal).catch((error: unknown) => this.#fail(call, error))
       if (principal.name !== '') call.connection.user = `name ${principal.name}`
       const audit = this.#parts.audit?.of(principal, address)
       if (method === 'attach') return this.#attach(new AttachCall(call, principal, audit), shown)
@@ -71,13 +86,31 @@ export class CallDispatcher implements LinkServer {
     }
   }
 
+  async #holdBack(call: LinkedCall, start: LinkedStart, principal: ClientIdentity): Promise<void> {
+    const [, , method, timeoutMs] = start
+    const { catchUp, admin } = this.#parts
+    await catchUp!.wait(timeoutMs || Number.POSITIVE_INFINITY)
+    if (!call.isOpen) return
+    if (!catchUp!.holdsBack(method, principal)) this.open(call, start)
+    else if (method === 'metrics') respond(call, Buffer.from(await admin!.healthMetrics()))
+    else call.end(NOT_CAUGHT_UP)
+  }
+
   /** @throws RefusalError */
-  #authenticate(method: keyof typeof METHODS, shown: ShownCredential, address: string): ClientIdentity {
+  #authenticate(
+    method: keyof typeof METHODS,
+    [address, shown, , , , selectors]: LinkedStart,
+  ): ClientIdentity {
     const { servedClients, credentialRules, audit } = this.#parts
+    let client = ANONYMOUS
     try {
-      return identityOf(shown, servedClients, credentialRules)
+      client = identityOf(shown, servedClients, credentialRules)
+      if (selectors !== undefined) client = { ...client, selectors }
+      const revocation = revocationOf(client, servedClients.context)
+      if (revocation !== undefined) throw revocation
+      return client
     } catch (error) {
-      if (error instanceof RefusalError) audit?.of(ANONYMOUS, address)(method, {})(error.code)
+      if (error instanceof RefusalError) audit?.of(client, address)(method, {})(error.code)
       throw error
     }
   }

@@ -109,6 +109,8 @@ const WITH_POOLS = [
   'cancelled one of several',
   'grants forgotten',
   'resize: done',
+  'openOperator: opened',
+  'revokeCertificates: accepted',
   'resize: CONFLICT',
   'too large after a resize',
 ]

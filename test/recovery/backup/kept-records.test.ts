@@ -49,6 +49,15 @@ function machineWithEverything(): Machine {
     { op: 'setMemberAddresses', node: 1, peer: 'a:1', client: 'a:2' },
     { op: 'registerDisk', node: 1, disk: 5 },
     { op: 'setAccessPolicy', ifRevision: 0, policy: POLICY, by: ADMIN },
+    {
+      op: 'revokeCertificates',
+      ifRevision: 0,
+      selector: 'name:thief',
+      note: '',
+      undo: false,
+      shown: [],
+      by: ADMIN,
+    },
     openAsAdmin(101),
   )
   machine.resultQuota.setting = 2 ** 20
@@ -113,7 +122,7 @@ describe('a restore', () => {
     const decided = {
       kept: ['format', 'level', 'at', 'nextClaim', 'resultQuotaBytes'],
       ofTheNewCluster: ['digest', 'nextSession', 'nextToken', 'revision', 'foundingId', 'awaitedAfter'],
-      ofSessions: ['currentGroup', 'newestGroup', 'evictions', 'recheckedUpTo'],
+      ofSessions: ['currentGroup', 'newestGroup', 'evictions', 'recheckedUpTo', 'searchDebt'],
     }
     const [before, after] = [saved, restored].map((records) =>
       readMachineRecord(unpack(records.find(({ key }) => key === 'summary')!.value!)),

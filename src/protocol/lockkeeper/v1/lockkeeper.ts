@@ -209,6 +209,12 @@ export interface OpenSessionRequest {
    * with the TTL and label of the first request. 0: the node chooses a key, and a repeated request opens another session.
    */
   key: number;
+  /**
+   * Asks for a session that is opened even if the cluster is full. It has a TTL of 10 seconds, and serves only ForceRelease,
+   * RequestRelease, Suspend, Resume and Resize, in slot 0. A client that may do none of these gets an ordinary session, as do all
+   * clients below feature level 5.
+   */
+  forInterventions?: boolean | undefined;
 }
 
 export interface OpenSessionResponse {
@@ -958,6 +964,8 @@ export interface PromoteMemberResponse {
 
 export interface RemoveMemberRequest {
   id: number;
+  /** The node is about to add its next incarnation, so its certificates stay valid. Otherwise they are revoked, from feature level 5 on. */
+  rejoins?: boolean | undefined;
 }
 
 export interface RemoveMemberResponse {
@@ -1017,6 +1025,36 @@ export interface SetAccessPolicyRequest {
 
 export interface SetAccessPolicyResponse {
   revision: number;
+}
+
+export interface Revocation {
+  /**
+   * Which certificates it concerns:
+   * `key:` and the SHA-256 of their public key (SubjectPublicKeyInfo in DER), in lowercase hex;
+   * `name:` and the name of a client; or `node:` and the number of a node, while that is not a member.
+   */
+  selector: string;
+  /** Shown to operators: whose they are, and why they are revoked. */
+  note: string;
+}
+
+export interface RevokeCertificatesRequest {
+  /** See Revocation, also for the note. */
+  selector: string;
+  note: string;
+  /** Removes the revocation with this selector. */
+  undo: boolean;
+}
+
+export interface RevokeCertificatesResponse {
+}
+
+export interface ListRevocationsRequest {
+}
+
+export interface ListRevocationsResponse {
+  /** The oldest one is first. */
+  revocations: Revocation[];
 }
 
 export interface CheckAccessRequest {
@@ -1183,7 +1221,7 @@ export const SessionCredentials: MessageFns<SessionCredentials> = {
 };
 
 function createBaseOpenSessionRequest(): OpenSessionRequest {
-  return { ttlMs: 0, label: "", key: 0 };
+  return { ttlMs: 0, label: "", key: 0, forInterventions: undefined };
 }
 
 export const OpenSessionRequest: MessageFns<OpenSessionRequest> = {
@@ -1196,6 +1234,9 @@ export const OpenSessionRequest: MessageFns<OpenSessionRequest> = {
     }
     if (message.key !== 0) {
       writer.uint32(24).uint64(message.key);
+    }
+    if (message.forInterventions !== undefined) {
+      writer.uint32(32).bool(message.forInterventions);
     }
     return writer;
   },
@@ -1235,6 +1276,14 @@ export const OpenSessionRequest: MessageFns<OpenSessionRequest> = {
             }
 
             message.key = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.forInterventions = reader.bool();
             continue;
           }
         }
@@ -7400,13 +7449,16 @@ export const PromoteMemberResponse: MessageFns<PromoteMemberResponse> = {
 };
 
 function createBaseRemoveMemberRequest(): RemoveMemberRequest {
-  return { id: 0 };
+  return { id: 0, rejoins: undefined };
 }
 
 export const RemoveMemberRequest: MessageFns<RemoveMemberRequest> = {
   encode(message: RemoveMemberRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== 0) {
       writer.uint32(8).uint32(message.id);
+    }
+    if (message.rejoins !== undefined) {
+      writer.uint32(16).bool(message.rejoins);
     }
     return writer;
   },
@@ -7430,6 +7482,14 @@ export const RemoveMemberRequest: MessageFns<RemoveMemberRequest> = {
             }
 
             message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.rejoins = reader.bool();
             continue;
           }
         }
@@ -7978,6 +8038,247 @@ export const SetAccessPolicyResponse: MessageFns<SetAccessPolicyResponse> = {
             }
 
             message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevocation(): Revocation {
+  return { selector: "", note: "" };
+}
+
+export const Revocation: MessageFns<Revocation> = {
+  encode(message: Revocation, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.selector !== "") {
+      writer.uint32(10).string(message.selector);
+    }
+    if (message.note !== "") {
+      writer.uint32(18).string(message.note);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Revocation {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevocation();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.selector = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.note = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevokeCertificatesRequest(): RevokeCertificatesRequest {
+  return { selector: "", note: "", undo: false };
+}
+
+export const RevokeCertificatesRequest: MessageFns<RevokeCertificatesRequest> = {
+  encode(message: RevokeCertificatesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.selector !== "") {
+      writer.uint32(10).string(message.selector);
+    }
+    if (message.note !== "") {
+      writer.uint32(18).string(message.note);
+    }
+    if (message.undo !== false) {
+      writer.uint32(24).bool(message.undo);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevokeCertificatesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevokeCertificatesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.selector = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.note = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.undo = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRevokeCertificatesResponse(): RevokeCertificatesResponse {
+  return {};
+}
+
+export const RevokeCertificatesResponse: MessageFns<RevokeCertificatesResponse> = {
+  encode(_: RevokeCertificatesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RevokeCertificatesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRevokeCertificatesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRevocationsRequest(): ListRevocationsRequest {
+  return {};
+}
+
+export const ListRevocationsRequest: MessageFns<ListRevocationsRequest> = {
+  encode(_: ListRevocationsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRevocationsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRevocationsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseListRevocationsResponse(): ListRevocationsResponse {
+  return { revocations: [] };
+}
+
+export const ListRevocationsResponse: MessageFns<ListRevocationsResponse> = {
+  encode(message: ListRevocationsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.revocations) {
+      Revocation.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRevocationsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRevocationsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.revocations.push(Revocation.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -9186,6 +9487,33 @@ export const LockkeeperService = {
     responseSerialize: (value: CheckAccessResponse): Buffer => Buffer.from(CheckAccessResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckAccessResponse => CheckAccessResponse.decode(value),
   },
+  /**
+   * Shuts out certificates on all nodes, or admits them again. It is refused with INVALID if it would shut out its caller or a member.
+   * It may be repeated. Needs the permission `admin`, and feature level 5.
+   */
+  revokeCertificates: {
+    path: "/lockkeeper.v1.Lockkeeper/RevokeCertificates" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RevokeCertificatesRequest): Buffer =>
+      Buffer.from(RevokeCertificatesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RevokeCertificatesRequest => RevokeCertificatesRequest.decode(value),
+    responseSerialize: (value: RevokeCertificatesResponse): Buffer =>
+      Buffer.from(RevokeCertificatesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RevokeCertificatesResponse => RevokeCertificatesResponse.decode(value),
+  },
+  /** What is revoked. Linearizable. Needs the permission `admin`. */
+  listRevocations: {
+    path: "/lockkeeper.v1.Lockkeeper/ListRevocations" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRevocationsRequest): Buffer =>
+      Buffer.from(ListRevocationsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRevocationsRequest => ListRevocationsRequest.decode(value),
+    responseSerialize: (value: ListRevocationsResponse): Buffer =>
+      Buffer.from(ListRevocationsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRevocationsResponse => ListRevocationsResponse.decode(value),
+  },
   /** The configuration, metrics and newest log lines of this node. One call at a time: others are refused with BUSY. */
   getDiagnostics: {
     path: "/lockkeeper.v1.Lockkeeper/GetDiagnostics" as const,
@@ -9296,6 +9624,13 @@ export interface LockkeeperServer extends UntypedServiceImplementation {
    * themselves.
    */
   checkAccess: handleUnaryCall<CheckAccessRequest, CheckAccessResponse>;
+  /**
+   * Shuts out certificates on all nodes, or admits them again. It is refused with INVALID if it would shut out its caller or a member.
+   * It may be repeated. Needs the permission `admin`, and feature level 5.
+   */
+  revokeCertificates: handleUnaryCall<RevokeCertificatesRequest, RevokeCertificatesResponse>;
+  /** What is revoked. Linearizable. Needs the permission `admin`. */
+  listRevocations: handleUnaryCall<ListRevocationsRequest, ListRevocationsResponse>;
   /** The configuration, metrics and newest log lines of this node. One call at a time: others are refused with BUSY. */
   getDiagnostics: handleUnaryCall<GetDiagnosticsRequest, GetDiagnosticsResponse>;
   /** Changes the log level of this node until it is restarted. */

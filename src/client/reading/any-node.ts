@@ -1,0 +1,37 @@
+import { ConnectError } from '../errors.js'
+import type { ReaderPorts } from '../ports.js'
+import { backoffMs } from '../session/backoff.js'
+import { Failures } from '../session/failures.js'
+import type { Route } from '../session/route.js'
+import { pause } from '../time/pause.js'
+
+/** Longer than an election: most reads need one node only. */
+export const CALL_TIMEOUT_MS = 2_000
+const RETRY_FIRST_MS = 20
+const RETRY_MAX_MS = 500
+
+interface NodeSearch extends Pick<ReaderPorts, 'clock' | 'random'> {
+  readonly route: Route
+  readonly first: string | undefined
+  readonly timeoutMs: number
+}
+
+/** Calls one node after the other until one answers. Rejects with a refusal that is final, or a `ConnectError`. */
+export async function callAnyNode<Response>(
+  { clock, random, route, first, timeoutMs }: NodeSearch,
+  call: (address: string, withinMs: number) => Promise<Response>,
+): Promise<Response> {
+  const endMs = clock.nowMs() + timeoutMs
+  const failures = new Failures()
+  for (let address = first ?? route.next(); ; address = route.next(address)) {
+    const leftMs = endMs - clock.nowMs()
+    if (leftMs <= 0) throw new ConnectError(timeoutMs, failures.tried)
+    try {
+      route.trying(address)
+      return await call(address, Math.min(CALL_TIMEOUT_MS, leftMs))
+    } catch (error) {
+      failures.add(address, error, clock.nowMs())
+    }
+    await pause(clock, backoffMs(failures.count - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random))
+  }
+}

@@ -1,0 +1,49 @@
+import type { Refused, Request } from '../commands/command.js'
+import { LIMITS } from '../commands/limits.js'
+import { refuse, SESSION_FOREIGN } from '../commands/refusals.js'
+import type { SessionRecord } from '../records/generated.js'
+
+/** In which sessions each request is made. Clients make those of operators too. `any` leaves the decision to its handler. */
+const MADE_BY: Readonly<Record<Request['op'], 'client' | 'operator' | 'any'>> = {
+  acquire: 'client',
+  acquireAny: 'client',
+  release: 'client',
+  cancel: 'client',
+  update: 'client',
+  downgrade: 'client',
+  forceRelease: 'operator',
+  requestRelease: 'operator',
+  suspend: 'operator',
+  resume: 'operator',
+  resize: 'operator',
+  swap: 'any',
+  grantLease: 'any',
+  unknownRequest: 'any',
+}
+
+const ONLY_INTERVENTIONS = refuse(
+  'INVALID',
+  'a session with for_interventions serves only interventions, in slot 0; open an ordinary session',
+)
+
+/** Refuses a request that this kind of session does not serve. The refusal is not stored, because it never changes. */
+export function checkUse({ use }: Pick<SessionRecord, 'use'>, { op, slot }: Request): Refused | undefined {
+  if (use === 'operator') return MADE_BY[op] === 'operator' && slot === 0 ? undefined : ONLY_INTERVENTIONS
+  return use === 'client' || MADE_BY[op] === 'any' ? undefined : SESSION_FOREIGN
+}
+
+/** Sessions that hold nothing, and are opened even in a full cluster. Each kind counts as one user, whose name is not valid. */
+export const RESERVED_SESSIONS = {
+  adapter: {
+    account: '\0',
+    max: LIMITS.adapterSessionsMax,
+    ttlMs: LIMITS.adapterTtlMs,
+    remedy: 'use fewer credentials, or try again later',
+  },
+  operator: {
+    account: '\0operator',
+    max: LIMITS.operatorSessionsMax,
+    ttlMs: LIMITS.operatorTtlMs,
+    remedy: 'end some, or try again later',
+  },
+} as const

@@ -1,0 +1,216 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { connect as connectHttp2 } from 'node:http2'
+import { request } from 'node:https'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { after, before, describe, it } from 'node:test'
+import { connect as connectTls } from 'node:tls'
+import { stringify } from 'yaml'
+import { addClientCertificate, renewCertificate } from '../../../src/cli/certificates/certificates.js'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { createConnector } from '../../../src/client/connector.js'
+import { connect } from '../../../src/client/index.js'
+import { encodeHello } from '../../../src/cluster/transport/hello.js'
+import { PeerIdentity } from '../../../src/cluster/transport/index.js'
+import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
+import { parseAddress } from '../../../src/platform/net/address.js'
+import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
+import { AcquireRequest } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { RawRedisClient } from '../../gateway/redis/raw-client.js'
+import { TestIssuer } from '../../platform/jwt/issuer.js'
+import { rawPeer } from '../../transport/raw-peer.js'
+import { runCli } from '../harness/cli.js'
+import { eventually, within } from '../harness/eventually.js'
+import { areVoters } from '../harness/voters.js'
+
+const WITHIN_MS = 20_000
+/** A client whose stream is refused tries again for this long, because it may get a new credential. */
+const TTL_MS = 4_000
+const REVOKED = { code: 'UNAUTHENTICATED', message: /revoked/ }
+
+let cluster: LocalCluster
+let issuer: TestIssuer
+const certs = (path = '') => join(cluster.directory, 'certs', path)
+
+before(async () => {
+  cluster = await LocalCluster.create({ isSecure: true, hasRedis: true })
+  issuer = await TestIssuer.create('ES256', 'RS256')
+  const settings = stringify({
+    auth: { jwt: issuer.config },
+    audit: { directory: join(cluster.directory, 'audit') },
+  })
+  for (const { id } of cluster.nodes) appendFileSync(join(cluster.directory, `node-${id}.yaml`), settings)
+  await Promise.all(cluster.nodes.map((node) => node.start()))
+  await eventually(
+    'the level rises',
+    WITHIN_MS,
+    async () => (await cluster.status(1))?.featureLevel === FEATURE_LEVEL || undefined,
+  )
+})
+after(() => Promise.all([cluster.stop(), issuer.remove()]))
+
+/** Runs at node 1, and resolves with all that it prints. */
+async function lockkeeper(exitCode: number, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runCli([
+    ...args,
+    '--connect',
+    cluster.clientAddress(1),
+    '--tls',
+    cluster.tls,
+  ])
+  assert.equal(code, exitCode, stderr)
+  return stdout + stderr
+}
+
+async function call(tls: string, method, fields = {}, node = 1) {
+  const connector = createConnector(tls)
+  return await connector
+    .call(cluster.clientAddress(node), method, fields, WITHIN_MS)
+    .finally(() => connector.close())
+}
+
+function filesOf(directory: string) {
+  const [ca, cert, key] = ['ca.crt', 'tls.crt', 'tls.key'].map((name) => readFileSync(join(directory, name)))
+  return { ca, cert, key, servername: 'localhost' }
+}
+
+async function get(tls: string, path: string, node = 1): Promise<string> {
+  const url = `https://${cluster.adminAddresses[node - 1]}${path}`
+  const [response] = await once(request(url, { ...filesOf(tls), agent: false }).end(), 'response')
+  return `${response.statusCode} ${await text(response)}`
+}
+
+/** Resolves with the reason for which node 1 refuses this peer. */
+function greet(directory: string, from: number): Promise<string> {
+  const facts = { address: '', configIndex: 0, level: FEATURE_LEVEL, disk: 1, lastIndex: 0, foundingId: 0 }
+  const hello = encodeHello({ clusterId: 'local', from, to: 1, ...facts }, 'recovery')
+  const { ended } = rawPeer(
+    cluster.peerAddresses[0],
+    [hello],
+    new PeerIdentity(new CredentialFiles(directory), 'local'),
+  )
+  return within('the peer is refused', WITHIN_MS, ended)
+}
+
+describe('a revocation', () => {
+  it('closes the connections of a key in every protocol and on other nodes, and is audited', async () => {
+    const tls = await addClientCertificate('billing', certs())
+    await using keeper = await connect(cluster.clientAddress(2), { tls, ttlMs: TTL_MS })
+    const lock = await keeper.lock('held')
+    const lost = once(lock.signal, 'abort')
+    const { session } = await call(tls, 'openSession', { key: 0, ttlMs: 60_000, label: '' })
+    const acquire = { ...AcquireRequest.decode(Buffer.alloc(0)), session, seq: 1, names: ['held'] }
+    const waiting = assert.rejects(call(tls, 'acquire', acquire, 3), REVOKED)
+    const redisAt = (node: number) =>
+      new RawRedisClient(connectTls({ ...parseAddress(cluster.redisAddresses[node - 1]), ...filesOf(tls) }))
+    using redis = redisAt(3)
+    assert.equal(await redis.line('SET key v NX'), '+OK')
+    const streams = ['/lockkeeper.v1.Lockkeeper/Attach', '/etcdserverpb.Watch/Watch'].map((path) => {
+      const session = connectHttp2(`https://${cluster.clientAddress(3)}`, filesOf(tls)).on(
+        'error',
+        () => undefined,
+      )
+      session
+        .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
+        .on('error', () => undefined)
+        .resume()
+      return new Promise((resolve) => session.once('close', resolve))
+    })
+
+    await lockkeeper(0, 'certs', 'revoke', tls, '--note', 'stolen')
+    await within('the connections end', WITHIN_MS, Promise.all([lost, waiting, redis.closed, ...streams]))
+    assert.equal(lock.state, 'lost')
+    await assert.rejects(call(tls, 'getStatus'), REVOKED)
+    assert.match(await get(tls, '/metrics'), /^401 .*revoked/)
+    using again = redisAt(1)
+    assert.match(await again.line('DEL key'), /^-NOAUTH/)
+    const audit = join(cluster.directory, 'audit/1')
+    await eventually('both are audited', WITHIN_MS, () => {
+      const lines = readdirSync(audit)
+        .map((file) => readFileSync(join(audit, file), 'utf8'))
+        .join('')
+      return (
+        (/"admin".*revokeCertificates.*"stolen".*"key:.*"OK"/.test(lines) &&
+          /"billing".*UNAUTHENTICATED/.test(lines)) ||
+        undefined
+      )
+    })
+
+    cpSync(tls, certs('renewed'), { recursive: true })
+    await renewCertificate(certs('renewed'), certs())
+    await call(certs('renewed'), 'getStatus')
+  })
+
+  it('shuts out neither its administrator nor a member', async () => {
+    assert.match(await lockkeeper(64, 'certs', 'revoke', cluster.tls), /certificate of this connection/)
+    for (const node of [1, 2])
+      assert.match(await lockkeeper(64, 'certs', 'revoke', certs(`nodes/${node}/peer`)), /which is a member/)
+    for (const selector of ['name:admin', 'node:2'])
+      await assert.rejects(call(cluster.tls, 'revokeCertificates', { selector, note: '', undo: false }), {
+        code: 'INVALID',
+      })
+  })
+
+  it('ends the connections of a peer key that was replaced, and its node comes back with the new one', async () => {
+    cpSync(certs('nodes/2/peer'), certs('old-peer'), { recursive: true })
+    await renewCertificate(certs('nodes/2/peer'), certs())
+    await eventually('node 2 has read its new files', WITHIN_MS, () =>
+      lockkeeper(0, 'certs', 'revoke', certs('old-peer/tls.crt')).catch(() => undefined),
+    )
+    await eventually(
+      'node 1 closes its connection',
+      WITHIN_MS,
+      () => cluster.node(1).output().includes('peer certificate is revoked') || undefined,
+    )
+    assert.match(await greet(certs('old-peer'), 2), /revoked/)
+    await areVoters(cluster)
+  })
+})
+
+it('the removal of a signing key ends the streams of its tokens, and no others', async () => {
+  const withKey = async (key: number) =>
+    await connect(cluster.addresses, { tls: cluster.tls, token: await issuer.token({}, key), ttlMs: TTL_MS })
+  await using removed = await withKey(0)
+  await using kept = await withKey(1)
+  const lock = await kept.lock('signed')
+  const waiting = assert.rejects(removed.lock('signed'), { code: 'SESSION_LOST' })
+  const { keys } = JSON.parse(readFileSync(issuer.config.keys, 'utf8'))
+  writeFileSync(issuer.config.keys, JSON.stringify({ keys: keys.slice(1) }))
+  await within('the stream ends', WITHIN_MS, waiting)
+  await lock.release()
+  await kept.lock('signed')
+})
+
+it('a node that has missed a revocation shows only its health until it has caught up', async () => {
+  const tls = await addClientCertificate('monitor', certs())
+  await cluster.node(3).stop()
+  await lockkeeper(0, 'certs', 'revoke', 'name:monitor')
+  await Promise.all([1, 2].map((id) => cluster.node(id).kill()))
+  await cluster.node(3).start()
+  const [metrics] = await Promise.all([
+    get(tls, '/metrics', 3),
+    assert.rejects(call(tls, 'getStatus', {}, 3), /has not caught up/),
+  ])
+  assert.match(metrics, /^lockkeeper_has_leader\S* 0$/m)
+  assert.doesNotMatch(metrics, /lockkeeper_sessions/)
+  assert.match(await get(tls, '/readyz', 3), /^503/)
+  assert.equal((await cluster.status(3))?.nodeId, 3, 'an administrator sees its status')
+  await assert.rejects(call(certs('clients/billing'), 'getStatus', {}, 3), REVOKED)
+
+  await Promise.all([1, 2].map((id) => cluster.node(id).start()))
+  await areVoters(cluster)
+  await cluster.settled()
+  await assert.rejects(call(tls, 'getStatus', {}, 3), REVOKED)
+  await lockkeeper(0, 'certs', 'revoke', 'name:monitor', '--undo')
+  await call(tls, 'getStatus')
+})
+
+it('both keys of a removed node lose their rights', async () => {
+  await call(certs('nodes/3/client'), 'listMembers')
+  await lockkeeper(0, 'members', 'remove', '3')
+  assert.match(await lockkeeper(0, 'certs', 'revoked'), /^node:3 +removed/m)
+  await assert.rejects(call(certs('nodes/3/client'), 'removeMember', { id: 2 }), REVOKED)
+  assert.match(await greet(certs('nodes/3/peer'), 3), /its certificates are revoked/)
+})
