@@ -185,10 +185,22 @@ export class SessionRequests {
     }
   }
 
-  /** Ends all requests but the releases, without cancelling them in the cluster. */
+  /** Fails all acquires, and withdraws them. Only the cancellations are sent from now on, because the requests may be what overloads the nodes. */
+  withdrawAcquires(error: LockkeeperError): void {
+    for (const pending of [...this.#pending]) {
+      if (!('names' in pending.operation.value) || !this.#pending.has(pending)) continue
+      const { handlers } = pending
+      pending.isAnswered = true
+      this.cancel(pending)
+      if (pending.cancel === 'answered') this.#forget(pending)
+      handlers?.onFailed(error)
+    }
+  }
+
+  /** Ends all requests but the releases and cancellations, without cancelling them in the cluster. */
   failAllButReleases(error: LockkeeperError): void {
     for (const pending of [...this.#pending]) {
-      if (pending.operation.$case === 'release') continue
+      if (pending.operation.$case === 'release' || pending.cancel === 'sent') continue
       this.#remove(pending)
       pending.handlers?.onFailed(error)
     }

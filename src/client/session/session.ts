@@ -338,7 +338,9 @@ export class ClientSession implements HandleSession {
     this.#unanswered = undefined
     const ended = `${count} streams in a row were ended before any request was answered: ${describe(tried)}`
     const remedy = 'Send fewer requests at once, or try again later'
-    this.#requests.failAllButReleases(new RefusedError('BUSY', `${ended}. ${remedy}`))
+    const error = new RefusedError('BUSY', `${ended}. ${remedy}`)
+    this.#requests.withdrawAcquires(error)
+    this.#requests.failAllButReleases(error)
   }
 
   // ---- opening, renewal and end
