@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
 import { bullmqProcessor, consumeOnce, fencedFetch } from '../../src/client/guards/index.js'
 import { cronTask, LockLostError, outcomeOf } from '../../src/client/index.js'
-import { jobLockOn, runAsJob } from '../../src/client/nestjs/job-lock.js'
+import { borrowOrLock, runAsJob } from '../../src/client/nestjs/lent-lock.js'
 import { withOutcome } from '../../src/client/work/outcome.js'
 import { testCluster } from '../../src/testing/index.js'
 
@@ -242,7 +242,7 @@ describe('a step that may have taken effect', () => {
     await bob.lock('taken')
     const method = () => ann.withLock('taken', { waitMs: 0 }, never)
     const error = await errorOf(
-      runAsJob(ann, await ann.lock('job'), () => jobLockOn(ann, ['job']).run(method)),
+      runAsJob(ann, await ann.lock('job'), () => borrowOrLock(ann, ['job'], {}, method)),
     )
     assert.deepEqual([error.outcome, error.innerOutcome], ['unknown', 'notDone'])
   })

@@ -55,6 +55,30 @@ describe('@Lock', () => {
     assert.equal(await second.update(1), 'orders/1')
   })
 
+  it('lends its lock to nested calls of any depth, one at a time', async () => {
+    await using t = await testCluster()
+    const orders = withKeeper(new Orders(), await t.connect())
+    const steps: string[] = []
+    const nested = () =>
+      orders.update(1, async () => {
+        steps.push('begins')
+        await orders.update(2, () => orders.update(1, () => steps.push(`token ${assertHeld().token}`)))
+      })
+    await orders.update(1, () => Promise.all([nested(), nested()]))
+    assert.deepEqual(steps, ['begins', 'token 1', 'begins', 'token 1'])
+  })
+
+  it('refuses an exclusive call under a shared lock of the same name', async () => {
+    class Readers extends Orders {
+      @Lock('orders/1', { mode: 'shared' })
+      async read(): Promise<unknown> {
+        return await this.update(1)
+      }
+    }
+    await using t = await testCluster()
+    await assert.rejects(withKeeper(new Readers(), await t.connect()).read(), { code: 'DEADLOCK' })
+  })
+
   it('rejects if the lock was lost during the call', async () => {
     await using t = await testCluster()
     const orders = withKeeper(new Orders(), await t.connect())

@@ -4,7 +4,7 @@ import { assertKnown } from '../known-options.js'
 import type { ScheduleOptions } from '../primitives/schedules/schedule.js'
 import { untilAborted } from '../time/pause.js'
 import type { CurrentLock } from '../work/lock-context.js'
-import { runAsJob } from './job-lock.js'
+import { runAsJob } from './lent-lock.js'
 
 /** As for `keeper.schedule()`. Without `onError`, errors go to the logger of Nest. */
 export type ScheduledOptions = Partial<ScheduleOptions>

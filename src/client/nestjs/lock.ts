@@ -2,8 +2,8 @@ import { LockkeeperError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { toNames } from '../primitives/claim-options.js'
 import type { LockOptions } from '../primitives/locks/lock.js'
-import { jobLockOn } from './job-lock.js'
 import { InjectKeeper, KEEPER } from './keeper-token.js'
+import { borrowOrLock } from './lent-lock.js'
 
 type LockNames = string | readonly string[]
 
@@ -16,8 +16,8 @@ type AsyncMethodDecorator = <Method extends (...args: never[]) => Promise<unknow
 
 /**
  * Runs each call of a method in `keeper.withLock()`, and rejects as that does. The method finds its lock with `assertHeld()`. On an object
- * without a keeper, the method does not run, and rejects with a `LockkeeperError` `NOT_CONNECTED`. Within a job of `@Scheduled` or
- * `@Elected` with the same name, it runs under the lock of that job.
+ * without a keeper, the method does not run, and rejects with a `LockkeeperError` `NOT_CONNECTED`. Within a method that has `@Lock`,
+ * `@Scheduled` or `@Elected` with the same name, it runs under the lock of that method.
  *
  * @param names the name or names, or a function that derives them from the arguments of the call
  */
@@ -35,11 +35,7 @@ export function Lock(
           `${prototype.constructor.name}.${String(key)}() has @Lock, but its object has no keeper; let Nest construct the object, or pass it to withKeeper()`,
         )
       const wanted = toNames(typeof names === 'function' ? names(...args) : names)
-      const call = (): Promise<unknown> => method.apply(this, args)
-      const jobLock = jobLockOn(keeper, wanted)
-      if (jobLock === undefined) return await keeper.withLock(wanted, options, call)
-      const others = wanted.filter((name) => name !== jobLock.name)
-      return await jobLock.run(others.length === 0 ? call : () => keeper.withLock(others, options, call))
+      return await borrowOrLock(keeper, wanted, options, () => method.apply(this, args))
     }
     // Nest keeps routes, guards and the like on the function, where the decorators below this one have put them.
     for (const name of Reflect.getOwnMetadataKeys(method))
