@@ -7,6 +7,7 @@ import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from '.
 import type { Ports } from './ports.js'
 import { startBackgroundRenewer } from './renewal/background-renewer-thread.js'
 import { processClock, processLabel } from './system.js'
+import { abortErrorOf } from './work/outcome.js'
 
 /**
  * Connects to a cluster and opens a session.
@@ -45,7 +46,7 @@ export async function connectWith(
   options: ConnectOptions = {},
 ): Promise<Keeper> {
   const { signal } = options
-  signal?.throwIfAborted()
+  if (signal?.aborted) throw abortErrorOf(signal)
   const keeper = new Keeper(ports, toAddresses(addresses), toSettings(options))
   try {
     await (signal === undefined ? keeper.opened() : unlessAborted(keeper.opened(), signal))
@@ -58,7 +59,7 @@ export async function connectWith(
 
 function unlessAborted(promise: Promise<void>, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason)
+    const onAbort = (): void => reject(abortErrorOf(signal))
     signal.addEventListener('abort', onAbort, { once: true })
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort))
   })

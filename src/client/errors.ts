@@ -14,6 +14,7 @@ export type ErrorCode =
   | 'SESSION_LOST'
   | 'CLOSED'
   | 'NO_RESULT'
+  | 'NOT_DONE'
 
 /** Every error that this client throws. `code` is for programs, `outcome` says whether the work was done, `message` what to do next. */
 export class LockkeeperError extends Error implements OutcomeReport {

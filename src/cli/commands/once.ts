@@ -65,7 +65,7 @@ export function addOnce(program: Command): void {
       'refuse the key for work with another fingerprint (default: the command)',
       validLabel,
     )
-    .option('--at-most-once', 'do not take over from a caller that was lost while it ran the command')
+    .option('--at-most-once', 'do not run the command again after a loss, a signal or exit code 124')
     .addOption(waitOption())
     .addOption(ttlOption())
     .addOption(labelOption())
@@ -87,9 +87,19 @@ interface StoredOutput {
   readonly isCut: boolean
 }
 
+/** Shells add this to the number of a signal that has ended a command. */
+const SIGNAL_CODE_BASE = 128
+/** The command `timeout` exits with this. */
+const TIMEOUT_CODE = 124
+
 class CommandFailed extends Error {
-  constructor(readonly exitCode: number) {
+  constructor(
+    readonly exitCode: number,
+    wasSignalled: boolean,
+  ) {
     super(`exit code ${exitCode}`)
+    // With `atMostOnce`, `once()` does not repeat work whose error has this name.
+    if (wasSignalled || exitCode > SIGNAL_CODE_BASE || exitCode === TIMEOUT_CODE) this.name = 'AbortError'
   }
 }
 
@@ -138,7 +148,7 @@ async function resultOf(held: Held, command: readonly string[], session: CliSess
     if (bytes <= OUTPUT_BYTES_MAX) chunks.push(chunk)
     bytes += chunk.length
   })
-  if (code !== 0) throw new CommandFailed(code)
+  if (code !== 0) throw new CommandFailed(code, session.signals.hasReceived)
   return toStored(Buffer.concat(chunks))
 }
 

@@ -43,6 +43,7 @@ export function aborted(signal: AbortSignal): Promise<void> {
 
 /** Passes signals on to a command; until there is one, a signal ends the waiting for `target`. */
 export class SignalForwarder {
+  hasReceived = false
   readonly #waiting = new AbortController()
   readonly #close: () => void
   #forward: (signal: EndSignal) => void
@@ -52,7 +53,10 @@ export class SignalForwarder {
       const message = `interrupted by ${signal} while waiting for ${target}; nothing was started`
       this.#waiting.abort(new CliError(exitCodeOfSignal(signal), message))
     }
-    this.#close = onEndSignal((signal) => this.#forward(signal))
+    this.#close = onEndSignal((signal) => {
+      this.hasReceived = true
+      this.#forward(signal)
+    })
   }
 
   /** Aborted with a `CliError` by a signal that comes before `to` was called. */

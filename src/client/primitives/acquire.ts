@@ -1,5 +1,6 @@
 import type { AcquireRequest, StoredResult } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockTimeoutError, plainText, quote, RefusedError } from '../errors.js'
+import { abortErrorOf } from '../work/outcome.js'
 import type { AcquireHandlers, HandleClass, HandleSession, HeldClaim, Limit } from './held.js'
 import type { WaitOptions } from './wait-options.js'
 
@@ -42,7 +43,7 @@ export function awaitGrant<H>(
   onCancelled: () => void = () => undefined,
 ): Promise<AcquireOutcome<H>> {
   return new Promise((resolve, reject) => {
-    signal?.throwIfAborted()
+    if (signal?.aborted) throw abortErrorOf(signal)
     const stopListening = (): void => signal?.removeEventListener('abort', onAbort)
     const giveUp = (reason: unknown): void => {
       stopListening()
@@ -50,7 +51,7 @@ export function awaitGrant<H>(
       onCancelled()
       reject(reason)
     }
-    const onAbort = (): void => giveUp(signal?.reason)
+    const onAbort = (): void => giveUp(abortErrorOf(signal!))
     const handlers = {
       onGranted: (held: H): void => {
         stopListening()
@@ -62,6 +63,8 @@ export function awaitGrant<H>(
       },
       onFailed: (error: LockkeeperError): void => {
         stopListening()
+        // The session repeats a request that a node refuses with BUSY, so this one was withdrawn.
+        if (error.code === 'BUSY') onCancelled()
         if (error.code !== 'TIMEOUT') reject(error)
         else if (ifAvailable) resolve({ kind: 'unavailable' })
         else reject(timeoutError(request))

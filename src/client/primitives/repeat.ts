@@ -39,7 +39,8 @@ export async function repeat(
       await step()
       failures = 0
     } catch (error) {
-      if (signal.aborted && (error === signal.reason || error instanceof KeeperClosedError)) return
+      const isAborted = error === signal.reason || Object(error).name === 'AbortError'
+      if (signal.aborted && (isAborted || error instanceof KeeperClosedError)) return
       report(error)
       // A failed connection has taken its time. However long the outage was, this host is back as soon as the cluster is.
       if (error instanceof LockkeeperError && error.code === 'NOT_CONNECTED') failures = 0

@@ -56,13 +56,38 @@ export function thrownByWork<E>(error: E): E {
  * in their own, so the report may be in a `cause`, or in an `AggregateError`.
  */
 export function mayHaveTakenEffect(error: unknown): boolean {
+  return causesOf(error).some((each) => isReport(each) && (each.innerOutcome ?? each.outcome) !== 'notDone')
+}
+
+/** Libraries share no class for these, so this matches the names and codes of their errors. */
+const INTERRUPTION = /timed?_?out|deadline_?exceeded|AbortError$|^(ABORT_ERR|ECONNABORTED|ERR_CANCELED)$/i
+
+/** True if work was cancelled or timed out, so that it may have missed the reply to a request. */
+export function isInterruption(error: unknown): boolean {
+  return causesOf(error).some((each) => {
+    const { name, code, constructor: kind } = Object(each)
+    return (
+      !isReport(each) &&
+      [name, code, kind?.name].some((text) => typeof text === 'string' && INTERRUPTION.test(text))
+    )
+  })
+}
+
+/** Returns what a wait rejects with: the reason of its signal, unless that reports the effect of another call. */
+export function abortErrorOf({ reason }: AbortSignal): unknown {
+  if (!mayHaveTakenEffect(reason)) return reason
+  const error = new Error(`the wait was aborted, after another error (${reason})`)
+  return withOutcome(Object.assign(error, { name: 'AbortError' }), 'notDone')
+}
+
+/** Returns the error, and all that it wraps. */
+function causesOf(error: unknown): unknown[] {
   const found = new Set([error])
   for (const each of found) {
-    if (isReport(each) && (each.innerOutcome ?? each.outcome) !== 'notDone') return true
     const { cause, errors } = Object(each)
     for (const inner of [cause, ...(Array.isArray(errors) ? errors : [])]) found.add(inner)
   }
-  return false
+  return [...found]
 }
 
 function isReport(error: unknown): error is OutcomeReport {

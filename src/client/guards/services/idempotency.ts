@@ -5,6 +5,7 @@ import { type LockkeeperError, RefusedError } from '../../errors.js'
 import type { Keeper } from '../../keeper.js'
 import { assertKnown } from '../../known-options.js'
 import { assertFunction, toKeptMs } from '../../options.js'
+import { NotDoneError } from '../../primitives/once/not-done.js'
 import type { OnceOptions } from '../../primitives/once/once.js'
 import { NoResultError } from '../../primitives/once/stored-result.js'
 import type { Duration } from '../../time/durations.js'
@@ -44,8 +45,6 @@ const OPTIONS = {
   abandonMs: true,
 } as const
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
-/** Thrown to release the key without a stored result. */
-const NOTHING_TO_STORE = Symbol()
 
 const retryable = shareValue('retryableResponses', new WeakSet<object>())
 
@@ -88,7 +87,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
     let hasRun = false
     const work = async (): Promise<RecordedResponse> => {
       // A timeout has replied while the request was waiting.
-      if (response.writableEnded) throw NOTHING_TO_STORE
+      if (response.writableEnded) throw new NotDoneError('the request has a reply already')
       hasRun = true
       const run = handler.run(abandonMs)
       LateReply.allow(response, run, abandonMs)
@@ -99,7 +98,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       // A handler that says so has nothing left to do, whatever its status.
       handler.skip()
       await run.ended
-      throw NOTHING_TO_STORE
+      throw new NotDoneError('the handler allows a retry')
     }
     const signal = closeSignal(response)
     try {
@@ -114,7 +113,7 @@ export function idempotencyMiddleware<Request extends MiddlewareRequest>(
       replay(response, recorded)
     } catch (error) {
       if (!hasRun) handler.skip()
-      if (error === NOTHING_TO_STORE) return
+      if (error instanceof NotDoneError) return
       if (hasRun) onError(error)
       else if (!signal.aborted) refuse(response, error as LockkeeperError, next)
     }
@@ -145,10 +144,14 @@ async function findStored(
   options: OnceOptions,
 ): Promise<RecordedResponse | undefined> {
   try {
-    return await keeper.once<RecordedResponse>(name, () => Promise.reject(NOTHING_TO_STORE), options)
+    return await keeper.once<RecordedResponse>(
+      name,
+      () => Promise.reject(new NotDoneError('nothing is stored')),
+      options,
+    )
   } catch (error) {
     // A stored response is found even if there is no room for another.
-    if (error === NOTHING_TO_STORE || (error as LockkeeperError).code === 'LIMIT') return undefined
+    if (error instanceof NotDoneError || (error as LockkeeperError).code === 'LIMIT') return undefined
     throw error
   }
 }

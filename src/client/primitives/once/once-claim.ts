@@ -56,6 +56,7 @@ export async function storeResult(
   let held = first
   let failures = 0
   do {
+    const beganMs = clock.nowMs()
     try {
       if (held.signal.aborted || held.state === 'released') {
         const turn = await acquireKey(context, again, {})
@@ -68,7 +69,8 @@ export async function storeResult(
     } catch (error) {
       if (hasCode(error, 'CONFLICT')) break
       // A failed connection has taken its time. Without a pause, this request is the first one of the next session.
-      if (hasCode(error, 'NOT_CONNECTED') || hasCode(error, 'SESSION_LOST')) continue
+      const isOutage = hasCode(error, 'NOT_CONNECTED') || hasCode(error, 'SESSION_LOST')
+      if (isOutage && clock.nowMs() - beganMs >= RETRY_FIRST_MS) continue
       await pause(clock, backoffMs(failures++, RETRY_FIRST_MS, RETRY_MAX_MS, random), closed)
     }
   } while (!closed.aborted && clock.nowMs() < untilMs)
@@ -94,7 +96,7 @@ async function acquireKey(
   request: AcquireRequest,
   waiting: Pick<WaitOptions, 'signal'>,
 ): Promise<Turn> {
-  for (;;) {
+  for (let failures = 0; ; failures++) {
     try {
       const outcome = await context.acquire(HeldClaim, request, waiting)
       if (outcome.kind === 'held') return { held: outcome.held }
@@ -103,6 +105,8 @@ async function acquireKey(
     } catch (error) {
       // There was a stored result, the reply got lost, and the result's TTL passed before the request was repeated.
       if (!hasCode(error, 'STALE_REQUEST')) throw error
+      const pauseMs = backoffMs(failures, RETRY_FIRST_MS, RETRY_MAX_MS, context.random)
+      if (failures > 0) await pause(context.clock, pauseMs, waiting.signal ?? context.closed)
     }
   }
 }

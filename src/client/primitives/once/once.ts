@@ -5,12 +5,13 @@ import { assertFunction, toKeptMs } from '../../options.js'
 import type { ClientContext } from '../../session/context.js'
 import type { Duration } from '../../time/durations.js'
 import { runInLockContext } from '../../work/lock-context.js'
-import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../../work/outcome.js'
+import { isInterruption, mayHaveTakenEffect, thrownByWork, withOutcome } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
 import { toAcquireRequest } from '../claim-options.js'
 import { type Held, HeldClaim, releaseQuietly } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
 import type { Jsonified } from './jsonified.js'
+import { acceptDeclaration } from './not-done.js'
 import { storeResult, takeTurn } from './once-claim.js'
 import { decodeResult, encodeResult, MARKERS, NoResultError } from './stored-result.js'
 
@@ -30,10 +31,12 @@ export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
    */
   readonly lockDelayMs?: number
   /**
-   * If the caller that runs the work is lost or closed, nobody takes over at all. Until it reports its result or `ttl` has passed, others
-   * get a `NoResultError` whose outcome is `unknown`. This takes one more round trip.
+   * If the caller that runs the work is lost or closed, or the work is aborted or times out, nobody takes over at all. Until it reports
+   * its result or `ttl` has passed, others get a `NoResultError` whose outcome is `unknown`. This takes one more round trip.
    */
   readonly atMostOnce?: boolean
+  /** Implies `atMostOnce`, and no failed work runs again unless it has thrown a `NotDoneError`. */
+  readonly strict?: boolean
 }
 
 export const ONCE_OPTIONS = {
@@ -43,6 +46,7 @@ export const ONCE_OPTIONS = {
   signal: true,
   lockDelayMs: true,
   atMostOnce: true,
+  strict: true,
 } as const
 
 /** How long a caller waits for its result to be stored, in ms. The keeper keeps trying afterwards. */
@@ -61,7 +65,7 @@ const STORE_WAIT_MS = 60_000
  * - `notDone`: as `keeper.lock()` does, and with a `RefusedError` `LIMIT` if the cluster has no room to record the work;
  * - `done`: if the result is not JSON or too large, or with a `LockLostError` if the claim was lost during the work or nothing was stored
  *   in time. These carry the `result`;
- * - `unknown`: with what `work` throws.
+ * - `unknown`: with what `work` throws, unless that is a `NotDoneError`.
  */
 export async function once<T>(
   context: ClientContext,
@@ -73,12 +77,13 @@ export async function once<T>(
   assertFunction('work', work, 'async (claim) => …')
   // The cluster would refuse it only when the work has been done.
   const ttlMs = toKeptMs('ttl', options.ttl)
-  const { fingerprint = '', lockDelayMs = context.ttlMs, signal } = options
+  const { fingerprint = '', lockDelayMs = context.ttlMs, signal, strict } = options
+  const atMostOnce = options.atMostOnce || strict
   const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
   const turn = await takeTurn(context, request, options)
   if (turn.stored !== undefined) return decodeResult<T>(key, turn.stored.data)
   const { held } = turn
-  const unmark = options.atMostOnce ? await markRunning(context, held, ttlMs) : undefined
+  const unmark = atMostOnce ? await markRunning(context, held, ttlMs) : undefined
   const store = (data: string): Promise<boolean> =>
     waitForStore(context, storeResult(context, request, held, data, ttlMs).finally(unmark), held, signal)
 
@@ -86,12 +91,19 @@ export async function once<T>(
   try {
     result = await runInLockContext(held, work)
   } catch (error) {
-    if (mayHaveTakenEffect(error)) await store(MARKERS.unknown)
-    else {
+    const hasEffect = mayHaveTakenEffect(error)
+    const isDeclared = acceptDeclaration(error) && !hasEffect
+    const isInterrupted =
+      held.state === 'lost' || held.signal.aborted || signal?.aborted || isInterruption(error)
+    if (hasEffect || (!isDeclared && (strict || (atMostOnce && isInterrupted)))) {
+      const storing = store(MARKERS.unknown)
+      // After a loss, this can take as long as the outage or the lock delay. The running mark keeps others out meanwhile.
+      if (!atMostOnce || held.state !== 'lost') await storing
+    } else {
       unmark?.()
       await releaseQuietly(held)
     }
-    throw thrownByWork(error)
+    throw isDeclared ? Object.assign(error, { outcome: 'notDone' }) : thrownByWork(error)
   }
 
   let data: string

@@ -1,7 +1,7 @@
 /** The text that the cluster stores for work that is done once: its result as JSON, or a marker in place of one. */
 import { shareClass } from '../../copies.js'
 import { LockkeeperError, quote, RefusedError } from '../../errors.js'
-import type { Outcome } from '../../work/outcome.js'
+import { type Outcome, withOutcome } from '../../work/outcome.js'
 import type { Jsonified } from './jsonified.js'
 
 /** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
@@ -14,10 +14,10 @@ export class NoResultError extends LockkeeperError {
   override readonly name = 'NoResultError'
   override readonly outcome: Outcome
 
-  constructor(key: string, outcome: keyof typeof MARKERS) {
+  constructor(key: string, outcome: keyof typeof MARKERS, problem = 'could not be stored') {
     const what =
       outcome === 'done'
-        ? 'is done, but its result could not be stored; do not repeat it'
+        ? `is done, but its result ${problem}; do not repeat it`
         : 'was started, but its outcome is unknown; check whether it took effect before you use a new key'
     super('NO_RESULT', `the work for ${quote([key])} ${what}`)
     this.outcome = outcome
@@ -41,11 +41,26 @@ export function encodeResult(result: unknown): string {
   )
 }
 
-/** @throws NoResultError for a marker, and for text that a client in another language has stored and that is not JSON */
+const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g
+
+/**
+ * @throws NoResultError for a marker, and for text of a client in another language that is not JSON or has an integer that a number would
+ * round. In the last case, its `result` has those integers as strings.
+ */
 export function decodeResult<T>(key: string, data: string): Jsonified<T> {
+  const exact = data.replace(STRING_OR_NUMBER, (text) => (isRounded(text) ? `"${text}"` : text))
+  let result: Jsonified<T>
   try {
-    return (data === '' ? undefined : JSON.parse(data)) as Jsonified<T>
+    result = data === '' ? undefined : JSON.parse(exact)
   } catch {
     throw new NoResultError(key, data === MARKERS.unknown ? 'unknown' : 'done')
   }
+  if (exact === data) return result
+  const problem = 'has an integer that is too large for a number (error.result has it as a string)'
+  throw withOutcome(new NoResultError(key, 'done', problem), 'done', result)
+}
+
+/** Whatever JavaScript has written passes. */
+function isRounded(literal: string): boolean {
+  return /^-?\d{16,}$/.test(literal) && String(Number(literal)) !== literal
 }
