@@ -3,6 +3,7 @@ package lockkeeper
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -44,6 +45,15 @@ func LockDelay(d time.Duration) Option {
 	}
 }
 
+// MinHold keeps everybody out until this long after the grant, even if the lock is released earlier. So a short
+// cron job does not run again on a host whose clock is late.
+func MinHold(d time.Duration) Option {
+	return func(claim *wire.AcquireRequest) error {
+		claim.MinHoldMs = milliseconds(d)
+		return checkDuration("the minimum hold", d, 0, keptMax)
+	}
+}
+
 // Label shows operators what the name is needed for.
 func Label(text string) Option {
 	return func(claim *wire.AcquireRequest) error {
@@ -76,8 +86,8 @@ func (k *Keeper) TryLockAny(ctx context.Context, names []string, count int, opti
 			return nil, err
 		}
 	}
-	if each.Mode != wire.ClaimMode_CLAIM_MODE_UNSPECIFIED || len(each.Names) > 0 {
-		return nil, invalid("TryLockAny takes exclusive locks of one name each; leave out Shared and Also")
+	if each.Mode != wire.ClaimMode_CLAIM_MODE_UNSPECIFIED || len(each.Names) > 0 || each.MinHoldMs > 0 {
+		return nil, invalid("TryLockAny takes exclusive locks of one name each; leave out Shared, Also and MinHold")
 	}
 	ctx, cancel := k.limit(ctx)
 	defer cancel()
@@ -136,8 +146,10 @@ func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest) res
 
 // limit bounds a call that waits in no queue.
 func (k *Keeper) limit(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, k.config.ConnectTimeout, ErrUnavailable)
+	return context.WithTimeoutCause(ctx, k.config.ConnectTimeout, errNoReply)
 }
+
+var errNoReply = fmt.Errorf("%w", ErrUnavailable)
 
 // gaveUp is the error of a call whose context has ended. It tells an outage from a busy lock.
 func (s *session) gaveUp(ctx context.Context) error {
@@ -145,11 +157,4 @@ func (s *session) gaveUp(ctx context.Context) error {
 		return failure(NotDone, "%w: %w", s.outage(), ctx.Err())
 	}
 	return ended(ctx)
-}
-
-func ended(ctx context.Context) error {
-	if cause := context.Cause(ctx); cause != ctx.Err() {
-		return failure(NotDone, "%w: %w", cause, ctx.Err())
-	}
-	return notDone(ctx.Err())
 }

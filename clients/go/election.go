@@ -40,18 +40,10 @@ func (e *Election) Lead(ctx context.Context, value string, work func(context.Con
 			return err
 		}
 		e.keeper.config.Logger.Warn("lockkeeper: campaigning again", "election", e.name, "error", err)
-		sleep(ctx, backoff(failures))
+		if !sleep(ctx, backoff(failures)) {
+			return ended(ctx)
+		}
 	}
-}
-
-func serve(ctx context.Context, leadership *Lock, work func(context.Context, *Lock) error) error {
-	defer leadership.Release()
-	term, end := leadership.bind(ctx)
-	defer end()
-	if err := work(term, leadership); err != nil {
-		return workFailure(err)
-	}
-	return nil
 }
 
 // Leader returns the leader, or nil if there is none.

@@ -1,6 +1,7 @@
 package lockkeeper
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -57,6 +58,8 @@ type Error struct {
 	Err     error
 	// fromWork is true if Err came from the caller's function, so Outcome describes no single step.
 	fromWork bool
+	// isDeclared marks the result of DidNothing, and fromOnce ends the reach of that declaration.
+	isDeclared, fromOnce bool
 }
 
 func (e *Error) Error() string {
@@ -78,16 +81,42 @@ func OutcomeOf(err error) Outcome {
 }
 
 // mayHaveTakenEffect reports whether err contains a step that is done, or whose outcome is unknown.
-func mayHaveTakenEffect(err error) bool {
+func mayHaveTakenEffect(err error) bool { return reportsEffect(err, nil) }
+
+// reportsEffect ignores the steps that are in other.
+func reportsEffect(err, other error) bool {
 	switch err := err.(type) {
 	case *Error:
-		return (err.Outcome != NotDone && !err.fromWork) || mayHaveTakenEffect(err.Err)
+		return !errors.Is(other, err) && ((err.Outcome != NotDone && !err.fromWork) || reportsEffect(err.Err, other))
 	case interface{ Unwrap() error }:
-		return mayHaveTakenEffect(err.Unwrap())
+		return reportsEffect(err.Unwrap(), other)
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(err.Unwrap(), mayHaveTakenEffect)
+		return slices.ContainsFunc(err.Unwrap(), func(each error) bool { return reportsEffect(each, other) })
 	}
 	return false
+}
+
+// ended is the error of a call whose context has ended. In an errgroup, the cause is the error of another call.
+func ended(ctx context.Context) error {
+	switch cause := context.Cause(ctx); {
+	case cause == ctx.Err():
+		return notDone(cause)
+	case cause != errNoReply && isReport(cause):
+		return notDone(textOnly(ctx, cause))
+	default:
+		return failure(NotDone, "%w: %w", cause, ctx.Err())
+	}
+}
+
+// isReport reports whether err has an outcome, a code or a cause of this package.
+func isReport(err error) bool {
+	causes := []error{ErrLocked, ErrLost, ErrReleased, ErrUnavailable, ErrClosed, ErrNoResult}
+	return errors.As(err, new(*Error)) || codeOf(err) != "" ||
+		slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
+func textOnly(ctx context.Context, cause error) error {
+	return fmt.Errorf("%w, after another error (%v)", ctx.Err(), cause)
 }
 
 func failure(outcome Outcome, format string, args ...any) error {
@@ -95,8 +124,6 @@ func failure(outcome Outcome, format string, args ...any) error {
 }
 
 func notDone(cause error) error { return &Error{Outcome: NotDone, Err: cause} }
-
-func workFailure(cause error) error { return &Error{Outcome: Unknown, Err: cause, fromWork: true} }
 
 func invalid(format string, args ...any) error {
 	return failure(NotDone, "%w: %w", ErrInvalid, fmt.Errorf(format, args...))

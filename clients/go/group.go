@@ -1,7 +1,10 @@
 package lockkeeper
 
 import (
+	"cmp"
 	"context"
+	"iter"
+	"slices"
 
 	"lockkeeper/internal/wire"
 )
@@ -24,4 +27,25 @@ func (g *Group) Join(ctx context.Context, value string, options ...Option) (*Loc
 // Members returns the members in the order in which they joined.
 func (g *Group) Members(ctx context.Context) ([]Holder, error) {
 	return g.keeper.holders(ctx, g.name, wire.ClaimRole_CLAIM_ROLE_MEMBER)
+}
+
+// Observe yields the members now, and whenever they have changed. Changes in quick succession may come as one.
+// It continues through outages. An error, such as the end of ctx, is the last item.
+func (g *Group) Observe(ctx context.Context) iter.Seq2[[]Holder, error] {
+	return func(yield func([]Holder, error) bool) {
+		var last []Holder // It is nil only before the first item.
+		var listErr error
+		err := g.keeper.watch(ctx, g.name, func(*wire.WatchResponse) bool {
+			// The state in a response has only the first members.
+			members, err := g.keeper.list(ctx, g.name, wire.ClaimRole_CLAIM_ROLE_MEMBER)
+			if listErr = err; err != nil || (last != nil && slices.Equal(members, last)) {
+				return err == nil
+			}
+			last = append([]Holder{}, members...)
+			return yield(members, nil)
+		})
+		if err := cmp.Or(listErr, err); err != nil {
+			yield(nil, err)
+		}
+	}
 }

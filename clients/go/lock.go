@@ -31,11 +31,14 @@ type Lock struct {
 	permits []uint32
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
+	// requested is closed under session.mu.
+	requested chan struct{}
 
 	// session.mu guards these.
 	final           State
 	cause           error
 	cooldownOnClose time.Duration
+	releaseRequest  *wire.ClaimNotice
 }
 
 // Names returns the names that are held, sorted.
@@ -61,6 +64,25 @@ func (l *Lock) State() State {
 		return l.final
 	}
 	return state
+}
+
+// Unsure returns a channel that is closed when renewals become late. Once the lock is [Held] again, a new call
+// returns a new channel. A lock that is released or taken by force does not become unsure, so watch its context too.
+func (l *Lock) Unsure() <-chan struct{} {
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	l.session.updateUnsure()
+	return l.session.unsure
+}
+
+// ReleaseRequested returns a channel that is closed when somebody asks for the lock. The lock stays held.
+func (l *Lock) ReleaseRequested() <-chan struct{} { return l.requested }
+
+// ReleaseNote returns the note of the first request to release the lock, or "".
+func (l *Lock) ReleaseNote() string {
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	return l.releaseRequest.GetNote()
 }
 
 // Err returns nil while the lock is [Held] or [Unsure], and then why it is lost or released.

@@ -5,6 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -26,9 +29,11 @@ type OnceOptions struct {
 	// LockDelay is how long nobody takes over if the caller that runs the work is lost. That gives it time
 	// to reconnect and store its result. The default is the TTL of the session.
 	LockDelay time.Duration
-	// AtMostOnce lets nobody take over from a caller that is lost, is closed or panics.
-	// Others get [ErrNoResult] with the outcome [Unknown] instead.
+	// AtMostOnce lets nobody take over from work that dies, panics, is cancelled or times out, or that fails after
+	// its context has ended. Others get [ErrNoResult] with the outcome [Unknown] instead.
 	AtMostOnce bool
+	// Strict is AtMostOnce, and no failed work runs again unless it has returned [DidNothing].
+	Strict bool
 }
 
 // Once runs work unless it has been done for this key. The first caller runs it, callers that come meanwhile
@@ -37,9 +42,12 @@ type OnceOptions struct {
 // Work that returns an error is run again by the next caller, unless that error contains an [Error] whose
 // outcome is [Done] or [Unknown]. If Once returns an error with the outcome Done, do not repeat the work.
 // If this call ran it, the result is returned along with that error.
+//
+// The context limits both the wait and the work.
 func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions, work func(context.Context, *Lock) (T, error)) (T, error) {
 	var none T
 	options.LockDelay = cmp.Or(options.LockDelay, k.config.TTL)
+	options.AtMostOnce = options.AtMostOnce || options.Strict
 	t := &turn{keeper: k, key: key, OnceOptions: options}
 	stored, err := t.take(ctx)
 	if err != nil {
@@ -60,9 +68,8 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	value, err := work(working, t.lock)
 	hasReturned = true
 	if err != nil {
-		// Work that was interrupted may have sent a request whose reply it has not seen.
-		t.fail(ctx, mayHaveTakenEffect(err) || (options.AtMostOnce && working.Err() != nil))
-		return none, workFailure(err)
+		isInterrupted := working.Err() != nil || t.lock.Err() != nil || isInterruption(err)
+		return none, t.failWith(ctx, workFailure(ctx, err), isInterrupted)
 	}
 
 	wasLost := t.lock.State() == Lost
@@ -104,11 +111,28 @@ func decodeResult[T any](key, data string) (value T, err error) {
 	case markerDone:
 		err = failure(Done, "%w: the work for %q is done, but its result could not be stored; do not repeat it", ErrNoResult, key)
 	default:
-		if err = json.Unmarshal([]byte(data), &value); err != nil {
+		if err = unmarshal(data, &value); err != nil {
 			err = failure(Done, "%w: the work for %q is done, but its result can't be read: %w", ErrNoResult, key, err)
 		}
 	}
 	return value, err
+}
+
+var stringOrNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d[\d.eE+-]*`)
+
+// unmarshal puts a [json.Number] into values of type any if a float64 would round one of the integers.
+func unmarshal(data string, value any) error {
+	if !slices.ContainsFunc(stringOrNumber.FindAllString(data, -1), isRounded) || !json.Valid([]byte(data)) {
+		return json.Unmarshal([]byte(data), value)
+	}
+	decoder := json.NewDecoder(strings.NewReader(data))
+	decoder.UseNumber()
+	return decoder.Decode(value)
+}
+
+func isRounded(literal string) bool {
+	number, _ := strconv.ParseFloat(literal, 64)
+	return !strings.ContainsAny(literal, `".eE`) && strconv.FormatFloat(number, 'f', -1, 64) != literal
 }
 
 func unknownResult(key string) error {

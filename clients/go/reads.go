@@ -24,7 +24,9 @@ func (k *Keeper) read(ctx context.Context, attempt func(*connection) error) erro
 	for failures := 0; ; failures++ {
 		c, err := k.connection(ctx)
 		if err == nil {
-			err = attempt(c)
+			if err = attempt(c); err != nil && ctx.Err() != nil {
+				return ended(ctx)
+			}
 			// An expired token also ends the session's stream, whose next connection has a new one.
 			if code := codeOf(err); err == nil || (code != "" && code != ErrUnauthenticated && !code.isTransient()) {
 				return err
@@ -41,13 +43,20 @@ func (k *Keeper) read(ctx context.Context, attempt func(*connection) error) erro
 func (k *Keeper) holders(ctx context.Context, name string, role wire.ClaimRole) ([]Holder, error) {
 	ctx, cancel := k.limit(ctx)
 	defer cancel()
+	return k.list(ctx, name, role)
+}
+
+func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]Holder, error) {
 	var holders []Holder
 	request := &wire.ListClaimsRequest{Name: name, Role: role, PageSize: 1000}
-	for {
+	for restarts := 0; ; {
 		var page wire.ListClaimsResponse
 		err := k.read(ctx, func(c *connection) error { return c.unary(ctx, "ListClaims", request, &page) })
 		if codeOf(err) == "NOT_HELD" { // The last claim of the page before has left.
 			holders, request.After = nil, 0
+			if restarts++; !sleep(ctx, backoff(restarts)) {
+				return nil, ended(ctx)
+			}
 			continue
 		}
 		if err != nil {

@@ -164,14 +164,16 @@ func (s *session) granted(r *request, names []string, grant *wire.AcquireRespons
 	if grant.StoredResult != nil {
 		return result{stored: grant.StoredResult}
 	}
-	lock := &Lock{session: s, names: names, token: grant.Token, permits: grant.PermitNumbers}
+	lock := &Lock{session: s, names: names, token: grant.Token, permits: grant.PermitNumbers, requested: make(chan struct{})}
 	lock.ctx, lock.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
 	s.locks[lock.token] = lock
-	for _, loss := range s.losses {
-		if loss.Token == lock.token {
-			s.applyLoss(loss)
-			return result{err: context.Cause(lock.ctx)}
+	for _, notice := range s.notices {
+		if notice.Token == lock.token {
+			s.applyNotice(notice)
 		}
+	}
+	if lock.cause != nil {
+		return result{err: lock.cause}
 	}
 	return result{lock: lock}
 }

@@ -34,6 +34,9 @@ func (k *Keeper) UnsetCapacity(ctx context.Context, name string) error {
 }
 
 func (k *Keeper) resize(ctx context.Context, resize *wire.ResizeRequest) error {
+	if ctx.Err() != nil {
+		return ended(ctx)
+	}
 	ctx, cancel := k.limit(ctx)
 	defer cancel()
 	err := k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Resize{Resize: resize}}).err

@@ -15,7 +15,7 @@ const (
 	closeTimeout = 2 * time.Second
 	// silenceMax is how long a node may leave a request unanswered before a renewal tests it.
 	silenceMax = 500 * time.Millisecond
-	lossesMax  = 1024
+	noticesMax = 1024
 )
 
 // session holds the locks, and renews itself until it is lost or closed. It takes requests before it is open.
@@ -37,7 +37,8 @@ type session struct {
 	slots           slots
 	ownSeq          uint64 // numbers the requests of slot 0: renewals and the closing
 	locks           map[uint64]*Lock
-	losses          []*wire.ClaimNotice // a repeated reply may grant what has been taken by force since
+	unsure          chan struct{}       // is closed while renewals are late
+	notices         []*wire.ClaimNotice // a repeated reply may grant what has been taken by force since
 	wasTokenRefused bool
 	isClosing       bool
 }
@@ -52,6 +53,7 @@ func startSession(k *Keeper) *session {
 		key:         max(1, binary.BigEndian.Uint64(random[:])>>11),
 		checkLink:   newWakeup(),
 		linkChanged: make(chan struct{}),
+		unsure:      make(chan struct{}),
 		slots:       slots{pending: map[uint32]*request{}},
 		locks:       map[uint64]*Lock{},
 	}
@@ -78,6 +80,7 @@ func (s *session) keepTime() {
 }
 
 func (s *session) tick() {
+	s.updateUnsure()
 	if s.isOver() || s.link == nil {
 		return
 	}
@@ -123,10 +126,8 @@ func (s *session) handle(response *wire.AttachResponse) {
 		s.checkLink.notify()
 	}
 	for _, notice := range response.Notices {
-		if notice.Kind == wire.NoticeKind_NOTICE_KIND_LOST {
-			s.losses = append(s.losses[max(0, len(s.losses)-lossesMax):], notice)
-			s.applyLoss(notice)
-		}
+		s.notices = append(s.notices[max(0, len(s.notices)-noticesMax):], notice)
+		s.applyNotice(notice)
 	}
 	for _, reply := range response.Replies {
 		if s.link != nil {
@@ -162,9 +163,28 @@ func (s *session) handleReply(reply *wire.NumberedReply) {
 	}
 }
 
-func (s *session) applyLoss(notice *wire.ClaimNotice) {
-	if lock := s.locks[notice.Token]; lock != nil {
+func (s *session) applyNotice(notice *wire.ClaimNotice) {
+	switch lock := s.locks[notice.Token]; {
+	case lock == nil:
+	case notice.Kind == wire.NoticeKind_NOTICE_KIND_LOST:
 		lock.lose(strings.TrimSuffix("it was taken by force: "+notice.Note, ": "))
+	case notice.Kind == wire.NoticeKind_NOTICE_KIND_RELEASE_REQUESTED && lock.releaseRequest == nil:
+		lock.releaseRequest = notice
+		close(lock.requested)
+	}
+}
+
+func (s *session) updateUnsure() {
+	isLate := s.lease.state() != Held
+	select {
+	case <-s.unsure:
+		if !isLate {
+			s.unsure = make(chan struct{})
+		}
+	default:
+		if isLate {
+			close(s.unsure)
+		}
 	}
 }
 

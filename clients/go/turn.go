@@ -46,7 +46,7 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 	if t.AtMostOnce {
 		got.err = t.markRunning(ctx)
 	}
-	err := cmp.Or(got.err, t.lock.Err())
+	err := cmp.Or(got.err, t.lock.checkStart(ctx))
 	if err != nil {
 		t.fail(ctx, false)
 	}
@@ -55,10 +55,13 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 
 func (t *turn) acquire(ctx context.Context, claim *wire.AcquireRequest) result {
 	claim.Names, claim.Mode, claim.Fingerprint = []string{t.key}, wire.ClaimMode_CLAIM_MODE_ONCE, t.Fingerprint
-	for {
+	for failures := 0; ; failures++ {
 		// The request is stale if its reply, a stored result, was lost and has expired since.
 		if got := t.keeper.acquire(ctx, claim); codeOf(got.err) != "STALE_REQUEST" {
 			return got
+		}
+		if !sleep(ctx, backoff(failures)) {
+			return result{err: ended(ctx)}
 		}
 	}
 }
@@ -82,6 +85,18 @@ func (t *turn) unmark() {
 	if t.running != nil {
 		t.running.releaseIfHeld()
 	}
+}
+
+// failWith ends the turn of work that has returned err, and returns the error for its caller.
+func (t *turn) failWith(ctx context.Context, err error, isInterrupted bool) error {
+	hasEffect := mayHaveTakenEffect(err)
+	if !hasEffect && declaresNothingDone(err) {
+		t.fail(ctx, false)
+		return &Error{Outcome: NotDone, Err: err, fromOnce: true}
+	}
+	isUnknown := hasEffect || t.Strict || (t.AtMostOnce && isInterrupted)
+	t.fail(ctx, isUnknown)
+	return &Error{Outcome: Unknown, Err: err, fromWork: !isUnknown, fromOnce: true}
 }
 
 // fail lets the next caller run the work, unless it may have taken effect.

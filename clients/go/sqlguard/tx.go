@@ -3,23 +3,21 @@ package sqlguard
 import (
 	"context"
 	"database/sql"
-	"fmt"
-	"sync/atomic"
 
-	"lockkeeper"
+	"lockkeeper/internal/fencing"
 )
 
 // Tx is a fenced transaction. Its methods are those of [sql.Tx], but only the guard can end it.
 // A statement that would end it is refused with [lockkeeper.ErrInvalid]. So are all statements after that one,
 // and the transaction is rolled back even if the work ignores the error.
 type Tx struct {
-	inner   *sql.Tx
-	refused atomic.Pointer[string]
+	inner *sql.Tx
+	gate  *fencing.Gate
 }
 
 // ExecContext is [sql.Tx.ExecContext].
 func (t *Tx) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
-	if err := t.admit(query); err != nil {
+	if err := t.gate.Admit(query); err != nil {
 		return nil, err
 	}
 	return t.inner.ExecContext(ctx, query, args...)
@@ -27,7 +25,7 @@ func (t *Tx) ExecContext(ctx context.Context, query string, args ...any) (sql.Re
 
 // QueryContext is [sql.Tx.QueryContext].
 func (t *Tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
-	if err := t.admit(query); err != nil {
+	if err := t.gate.Admit(query); err != nil {
 		return nil, err
 	}
 	return t.inner.QueryContext(ctx, query, args...)
@@ -36,7 +34,7 @@ func (t *Tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.
 // QueryRowContext is [sql.Tx.QueryRowContext]. Only package sql can put an error into a row, so the row of a
 // refused statement has [context.Canceled]. [Guard.Transaction] returns the reason.
 func (t *Tx) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
-	if t.admit(query) != nil {
+	if t.gate.Admit(query) != nil {
 		cancelled, cancel := context.WithCancel(ctx)
 		cancel()
 		return t.inner.QueryRowContext(cancelled, "")
@@ -46,23 +44,8 @@ func (t *Tx) QueryRowContext(ctx context.Context, query string, args ...any) *sq
 
 // PrepareContext is [sql.Tx.PrepareContext].
 func (t *Tx) PrepareContext(ctx context.Context, query string) (*sql.Stmt, error) {
-	if err := t.admit(query); err != nil {
+	if err := t.gate.Admit(query); err != nil {
 		return nil, err
 	}
 	return t.inner.PrepareContext(ctx, query)
-}
-
-func (t *Tx) admit(query string) error {
-	if statement := endingIn(query); statement != "" {
-		t.refused.CompareAndSwap(nil, &statement)
-	}
-	return t.failure()
-}
-
-func (t *Tx) failure() error {
-	statement := t.refused.Load()
-	if statement == nil {
-		return nil
-	}
-	return fmt.Errorf("%w: %q would end the transaction before its token is checked; return nil to commit, or an error to roll back", lockkeeper.ErrInvalid, *statement)
 }

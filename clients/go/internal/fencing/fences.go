@@ -1,8 +1,7 @@
-package sqlguard
+package fencing
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"regexp"
 	"slices"
@@ -50,7 +49,7 @@ func fencesOf(claim Claim) fences {
 }
 
 // raise stores the token unless a greater one is stored, and checks it.
-func (f fences) raise(ctx context.Context, tx *sql.Tx) error {
+func (f fences) raise(ctx context.Context, tx Tx) error {
 	if slices.ContainsFunc(f.keys, likePermit.MatchString) {
 		if err := f.copyOldTokens(ctx, tx); err != nil {
 			return err
@@ -62,11 +61,11 @@ func (f fences) raise(ctx context.Context, tx *sql.Tx) error {
 	return f.check(ctx, tx)
 }
 
-func (f fences) copyOldTokens(ctx context.Context, tx *sql.Tx) error {
+func (f fences) copyOldTokens(ctx context.Context, tx Tx) error {
 	if err := store(ctx, tx, 0, f.keys...); err != nil {
 		return err
 	}
-	stored, err := f.read(ctx, tx)
+	stored, err := f.read(ctx, tx, "for share")
 	for _, one := range f.all {
 		if err == nil && stored[one.name] > max(stored[one.own], stored[one.other]) {
 			err = store(ctx, tx, stored[one.name], one.own, one.other)
@@ -75,12 +74,20 @@ func (f fences) copyOldTokens(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// check passes only if each fence has exactly this token.
-func (f fences) check(ctx context.Context, tx *sql.Tx) error {
-	stored, err := f.read(ctx, tx)
+func (f fences) areStored(stored Tokens) bool {
+	return !slices.ContainsFunc(f.all, func(one fence) bool { return stored[one.own] != f.token || stored[one.name] == 0 })
+}
+
+func (f fences) check(ctx context.Context, tx Tx) error {
+	stored, err := f.read(ctx, tx, "for share")
 	if err != nil {
 		return err
 	}
+	return f.compare(stored)
+}
+
+// compare passes only if each fence has exactly this token.
+func (f fences) compare(stored Tokens) error {
 	for _, one := range f.all {
 		shared, newest := stored[one.name], stored[one.own]
 		other, hasOther := stored[one.other]
@@ -98,14 +105,24 @@ func (f fences) check(ctx context.Context, tx *sql.Tx) error {
 	return nil
 }
 
-func (f fences) read(ctx context.Context, tx *sql.Tx) (map[string]uint64, error) {
+func (f fences) read(ctx context.Context, from Reader, locking string) (Tokens, error) {
 	list, args := parameters("$%d", f.keys)
-	rows, err := tx.QueryContext(ctx, "select name, token from lockkeeper_fences where name in ("+list+") order by name for share", args...)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	stored := map[string]uint64{}
+	return from.Tokens(ctx, "select name, token from lockkeeper_fences where name in ("+list+") order by name "+locking, args...)
+}
+
+// Tokens has rows of lockkeeper_fences, by name.
+type Tokens map[string]uint64
+
+// Rows is the result of a query in any library.
+type Rows interface {
+	Next() bool
+	Scan(...any) error
+	Err() error
+}
+
+// Scan reads all rows.
+func Scan(rows Rows) (Tokens, error) {
+	stored := Tokens{}
 	for rows.Next() {
 		var key string
 		var token uint64
@@ -117,18 +134,17 @@ func (f fences) read(ctx context.Context, tx *sql.Tx) (map[string]uint64, error)
 	return stored, rows.Err()
 }
 
-func store(ctx context.Context, tx *sql.Tx, token uint64, keys ...string) error {
-	list, args := parameters(fmt.Sprintf("($%%d, %d)", token), keys)
-	_, err := tx.ExecContext(ctx, "insert into lockkeeper_fences (name, token) values "+list+
+func store(ctx context.Context, tx Tx, token uint64, keys ...string) error {
+	list, args := parameters("($%d, $1)", keys, token)
+	return tx.Exec(ctx, "insert into lockkeeper_fences (name, token) values "+list+
 		" on conflict (name) do update set token = excluded.token where lockkeeper_fences.token < excluded.token", args...)
-	return err
 }
 
 // parameters sorts the keys, so that transactions on several of them can't deadlock.
-func parameters(format string, keys []string) (list string, args []any) {
+func parameters(format string, keys []string, args ...any) (string, []any) {
 	var items []string
-	for i, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
-		items, args = append(items, fmt.Sprintf(format, i+1)), append(args, key)
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
+		items, args = append(items, fmt.Sprintf(format, len(args)+1)), append(args, key)
 	}
 	return strings.Join(items, ", "), args
 }

@@ -1,4 +1,4 @@
-package sqlguard
+package fencing
 
 import (
 	"regexp"
@@ -13,7 +13,7 @@ var (
 	commentMark = regexp.MustCompile(`/\*|\*/`)
 	// The "end" of a function's body is not a statement.
 	functionBody = regexp.MustCompile(` begin atomic (?:.*?; )??end `)
-	ending       = regexp.MustCompile(`; (commit|end|abort|rollback|prepare transaction) `)
+	ending       = regexp.MustCompile(`; (commit|end|abort|rollback|prepare transaction|close all|close lockkeeper_guard) `)
 	toSavepoint  = regexp.MustCompile(` rollback (?:work |transaction )?to `)
 )
 

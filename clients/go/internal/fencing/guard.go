@@ -1,0 +1,187 @@
+// Package fencing has the steps of the guards, which package sqlguard documents, for any library of PostgreSQL.
+package fencing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"time"
+
+	"lockkeeper"
+)
+
+// ErrStaleToken means that nothing was written, because a later holder has used the database.
+// It also matches [lockkeeper.ErrLost].
+var ErrStaleToken = fmt.Errorf("%w: a later holder has used this database", lockkeeper.ErrLost)
+
+const (
+	attemptsMax = 10
+	// PostgreSQL runs the query of a held cursor at the commit, and this query fails.
+	// So nothing can commit the transaction until the guard has closed the cursor.
+	forbidCommit = "declare lockkeeper_guard cursor with hold for select current_setting('lockkeeper.only_the_guard_may_commit')"
+	allowCommit  = "close lockkeeper_guard"
+	noSuchCursor = "34000"
+)
+
+var (
+	conflict = regexp.MustCompile(`^(40001|40P01)$`)
+	// refusal also has the states of deferred constraints and triggers.
+	refusal = regexp.MustCompile(`^(40001|40P01|22|23|P0)`)
+)
+
+// Claim is a [lockkeeper.Lock], or describes one that another process holds.
+type Claim interface {
+	Names() []string
+	Token() uint64
+	PermitNumbers() []uint32
+	Err() error
+}
+
+// Reader runs a query whose rows have a name and a token.
+type Reader interface {
+	Tokens(ctx context.Context, query string, args ...any) (Tokens, error)
+}
+
+// Tx adapts a transaction of a library.
+type Tx interface {
+	Reader
+	Exec(ctx context.Context, query string, args ...any) error
+	Commit(context.Context) error
+	Rollback(context.Context)
+}
+
+// Database adapts a pool of a library.
+type Database[T Tx] interface {
+	Reader
+	// Begin uses the caller's isolation level for work, and "read committed" otherwise.
+	Begin(ctx context.Context, isForWork bool) (T, error)
+}
+
+// Guard runs fenced transactions.
+type Guard[T Tx] struct {
+	DB          Database[T]
+	IdleTimeout time.Duration
+}
+
+// Install creates the table lockkeeper_fences unless it exists. Only then does it need the privilege.
+func (g Guard[T]) Install(ctx context.Context) error {
+	if _, err := g.DB.Tokens(ctx, "select name, token from lockkeeper_fences where false"); err == nil {
+		return nil
+	}
+	return g.run(ctx, false, func(tx T) error {
+		// "if not exists" fails when two processes create the table at the same time.
+		err := tx.Exec(ctx, "select pg_advisory_xact_lock(hashtext('lockkeeper_fences'))")
+		if err == nil {
+			err = tx.Exec(ctx, "create table if not exists lockkeeper_fences (name text primary key, token bigint not null)")
+		}
+		return err
+	})
+}
+
+// Transaction repeats the work after a conflict. The work must pass its statements through the gate.
+func (g Guard[T]) Transaction(ctx context.Context, claim Claim, work func(T, *Gate) error) error {
+	rows := fencesOf(claim)
+	if rows.token == 0 || len(rows.all) == 0 {
+		return notDone(fmt.Errorf("%w: a guard needs a lock with a name and a token", lockkeeper.ErrInvalid))
+	}
+	for attempt := 1; ; attempt++ {
+		if err := claim.Err(); err != nil {
+			return notDone(err)
+		}
+		err := g.attempt(ctx, rows, work)
+		if lockkeeper.OutcomeOf(err) != lockkeeper.NotDone || errors.Is(err, lockkeeper.ErrLost) {
+			return err
+		}
+		if attempt == attemptsMax || !conflict.MatchString(stateOf(err)) {
+			// A holder that was frozen finds its connection closed. It needs to know that the lock is lost.
+			return errors.Join(claim.Err(), err)
+		}
+		select {
+		case <-ctx.Done():
+			return notDone(errors.Join(ctx.Err(), claim.Err(), err))
+		case <-time.After(rand.N(2 * time.Millisecond << attempt)):
+		}
+	}
+}
+
+func (g Guard[T]) attempt(ctx context.Context, rows fences, work func(T, *Gate) error) error {
+	if err := g.storeToken(ctx, rows); err != nil {
+		return notDone(err) // Whatever became of the token, the work has not begun.
+	}
+	return g.run(ctx, true, func(tx T) error {
+		if err := tx.Exec(ctx, forbidCommit); err != nil {
+			return err
+		}
+		var gate Gate
+		workErr := work(tx, &gate)
+		if refused := gate.failure(); refused != nil && !errors.Is(workErr, lockkeeper.ErrInvalid) {
+			workErr = errors.Join(refused, workErr)
+		}
+		err := tx.Exec(ctx, allowCommit)
+		if stateOf(err) == noSuchCursor {
+			return unknown(errors.Join(errors.New("the work has ended the transaction, so its later statements were not fenced"), workErr))
+		}
+		if err := cmp.Or(workErr, err); err != nil {
+			return err
+		}
+		return rows.check(ctx, tx)
+	})
+}
+
+// storeToken writes only for the first transaction of a lock.
+func (g Guard[T]) storeToken(ctx context.Context, rows fences) error {
+	stored, err := rows.read(ctx, g.DB, "")
+	if err != nil {
+		return err
+	}
+	if rows.areStored(stored) {
+		return rows.compare(stored)
+	}
+	return errors.Unwrap(g.run(ctx, false, func(tx T) error { return rows.raise(ctx, tx) }))
+}
+
+func (g Guard[T]) run(ctx context.Context, isForWork bool, body func(T) error) error {
+	idle := cmp.Or(g.IdleTimeout, 10*time.Second)
+	if idle < time.Millisecond {
+		return notDone(fmt.Errorf("%w: IdleTimeout is %v; give 1ms or more", lockkeeper.ErrInvalid, idle))
+	}
+	tx, err := g.DB.Begin(ctx, isForWork)
+	if err != nil {
+		return notDone(err)
+	}
+	defer tx.Rollback(ctx)
+	if err := tx.Exec(ctx, fmt.Sprint("set local idle_in_transaction_session_timeout = ", idle.Milliseconds())); err != nil {
+		return notDone(err)
+	}
+	if err := cmp.Or(body(tx), ctx.Err()); err != nil {
+		return notDone(err)
+	}
+	switch err := tx.Commit(ctx); {
+	case err == nil:
+		return nil
+	case refusal.MatchString(stateOf(err)):
+		return notDone(err)
+	default:
+		return unknown(fmt.Errorf("the commit may have taken effect: %w", err))
+	}
+}
+
+func stateOf(err error) string {
+	var coded interface{ SQLState() string }
+	if errors.As(err, &coded) {
+		return coded.SQLState()
+	}
+	return ""
+}
+
+// notDone reports Unknown if the cause says so: a rollback does not undo what another call in the work has done.
+func notDone(cause error) error {
+	err := &lockkeeper.Error{Outcome: lockkeeper.NotDone, Err: cause}
+	err.Outcome = lockkeeper.OutcomeOf(err)
+	return err
+}
+
+func unknown(cause error) error { return &lockkeeper.Error{Outcome: lockkeeper.Unknown, Err: cause} }

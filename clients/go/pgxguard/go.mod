@@ -1,0 +1,17 @@
+module lockkeeper/pgxguard
+
+go 1.25.0
+
+require (
+	github.com/jackc/pgx/v5 v5.14.1
+	lockkeeper v0.0.0
+)
+
+require (
+	github.com/jackc/pgpassfile v1.0.0 // indirect
+	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
+	golang.org/x/text v0.41.0 // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
+)
+
+replace lockkeeper => ../

@@ -1,0 +1,93 @@
+package lockkeeper
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+)
+
+// WithLock waits for the lock as [Keeper.Lock] does, calls work, and releases the lock, also after a panic.
+// The context of the work ends with ctx, and when the lock ends.
+//
+// The outcome of an error is [NotDone] if the work has not begun, and [Unknown] if it has failed. It is [Done]
+// if the work has returned nil, but the lock was lost or the keeper was closed before that.
+func (k *Keeper) WithLock(ctx context.Context, name string, work func(context.Context, *Lock) error, options ...Option) error {
+	lock, err := k.Lock(ctx, name, options...)
+	if err != nil {
+		return err
+	}
+	err = serve(ctx, lock, work)
+	switch end := lock.Err(); {
+	case errors.Is(end, ErrReleased) || errors.Is(err, end):
+		return err
+	case err == nil:
+		return failure(Done, "the work is done, but %w", errors.Unwrap(end))
+	default:
+		return errors.Join(err, end)
+	}
+}
+
+// serve calls work under the lock, and releases it.
+func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) error) error {
+	defer lock.Release()
+	if err := lock.checkStart(ctx); err != nil {
+		return err
+	}
+	working, end := lock.bind(ctx)
+	defer end()
+	if err := work(working, lock); err != nil {
+		return workFailure(ctx, err)
+	}
+	return nil
+}
+
+// checkStart is needed because a grant can race the end of ctx.
+func (l *Lock) checkStart(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return ended(ctx)
+	}
+	return l.Err()
+}
+
+// workFailure hides the cause of ctx if the work has returned it, and it describes another call.
+func workFailure(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); isReport(cause) && errors.Is(err, cause) {
+		return &Error{Outcome: Unknown, Err: textOnly(ctx, err), fromWork: !reportsEffect(err, cause)}
+	}
+	return &Error{Outcome: Unknown, Err: err, fromWork: true}
+}
+
+// DidNothing wraps an error of the work of [Once]. It declares that the work has had no effect, so that the
+// next caller may run it even with Strict or AtMostOnce.
+func DidNothing(err error) error {
+	return &Error{Outcome: NotDone, Err: cmp.Or(err, errors.New("the work has done nothing")), isDeclared: true}
+}
+
+// declaresNothingDone ignores the declaration of other work, which has come out of a nested Once.
+func declaresNothingDone(err error) bool {
+	switch err := err.(type) {
+	case *Error:
+		return err.isDeclared || (!err.fromOnce && declaresNothingDone(err.Err))
+	case interface{ Unwrap() error }:
+		return declaresNothingDone(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		all := err.Unwrap()
+		return len(all) > 0 && !slices.ContainsFunc(all, func(each error) bool { return !declaresNothingDone(each) })
+	}
+	return false
+}
+
+// isInterruption reports whether work was cancelled or timed out, so that it may have missed a reply.
+func isInterruption(err error) bool {
+	if timeout, ok := err.(interface{ Timeout() bool }); err == context.Canceled || (ok && timeout.Timeout()) {
+		return true
+	}
+	switch err := err.(type) {
+	case interface{ Unwrap() error }:
+		return isInterruption(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(err.Unwrap(), isInterruption)
+	}
+	return false
+}

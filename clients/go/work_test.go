@@ -1,0 +1,66 @@
+package lockkeeper_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"lockkeeper"
+	"lockkeeper/locktest"
+)
+
+func expectOutcome(t *testing.T, err error, want lockkeeper.Outcome) {
+	t.Helper()
+	if got := lockkeeper.OutcomeOf(err); err == nil || got != want {
+		t.Fatalf("got %q for %v, want %q", got, err, want)
+	}
+}
+
+func TestTheContextOfWithLockEndsWithTheCallersAndWithALoss(t *testing.T) {
+	node := locktest.Start(t)
+	keeper := node.Connect()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	err := keeper.WithLock(ctx, "a", func(ctx context.Context, _ *lockkeeper.Lock) error {
+		node.Lose("a")
+		<-ctx.Done()
+		expect(t, context.Cause(ctx), lockkeeper.ErrLost)
+		return nil
+	})
+	expect(t, err, lockkeeper.ErrLost)
+	expectOutcome(t, err, lockkeeper.Done)
+
+	err = keeper.WithLock(ctx, "a", func(ctx context.Context, _ *lockkeeper.Lock) error {
+		cancel()
+		return ctx.Err()
+	})
+	expect(t, err, context.Canceled)
+	expectOutcome(t, err, lockkeeper.Unknown)
+	_, err = keeper.TryLock(context.Background(), "a")
+	expect(t, err, nil)
+}
+
+func TestWorkThatReturnsTheErrorOfAnotherCallDoesNotReportItAsItsOwn(t *testing.T) {
+	ctx, keeper, name := start(t)
+	done := &lockkeeper.Error{Outcome: lockkeeper.Done, Err: lockkeeper.ErrNoResult}
+	for isStrict, other := range map[bool]error{false: done, true: lockkeeper.DidNothing(lockkeeper.ErrNoResult)} {
+		key, options := fmt.Sprint(name, isStrict), lockkeeper.OnceOptions{TTL: time.Hour, Strict: isStrict}
+		group, cancel := context.WithCancelCause(ctx)
+		work := func(ctx context.Context, _ *lockkeeper.Lock) (int, error) {
+			cancel(other)
+			return 0, context.Cause(ctx)
+		}
+		_, err := lockkeeper.Once(group, keeper, key, options, work)
+		expectOutcome(t, err, lockkeeper.Unknown)
+		_, readErr := keeper.Group(name).Members(group)
+		expectOutcome(t, readErr, lockkeeper.NotDone)
+		if both := errors.Join(err, readErr); errors.Is(both, lockkeeper.ErrNoResult) {
+			t.Fatal(both)
+		}
+		if _, err := lockkeeper.Once(ctx, keeper, key, options, work); (err != nil) != isStrict {
+			t.Fatalf("with Strict %v, the next caller got %v", isStrict, err)
+		}
+	}
+}
