@@ -6,7 +6,7 @@ import re
 import typing
 from collections.abc import Callable, Iterator
 
-MODULES = ["lockkeeper", "lockkeeper.aio", "lockkeeper.guard"]
+MODULES = ["lockkeeper", "lockkeeper.aio", "lockkeeper.guard", "lockkeeper.testing"]
 PROTOCOLS = {"__init__", "__enter__", "__exit__", "__aenter__", "__aexit__", "__await__", "__iter__", "__aiter__"}
 
 

@@ -1,15 +1,28 @@
+// runner: soak
 import { describe, it } from 'node:test'
 import { NO_POSTGRES } from '../guards/database-server.js'
+import { soakTest } from '../soak.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
-import { NO_TOOLS, shell } from './tools.js'
+import { NO_TOOLS, OTHER_PYTHONS, pathWithCommand, shell } from './tools.js'
+
+const PYTEST = 'pytest --quiet --tb=short -p no:cacheprovider python/tests'
 
 describe('the tests of what is special to one language', { skip: NO_TOOLS || NO_POSTGRES }, () => {
   const node = new ProxiedNode()
   const counters = new CounterDatabase()
   const run = async (script: string) =>
-    console.log(await shell(script, { LOCKKEEPER_ADDRESSES: node.address, DATABASE_URL: counters.url }))
+    console.log(
+      await shell(script, {
+        LOCKKEEPER_ADDRESSES: node.address,
+        DATABASE_URL: counters.url,
+        PATH: pathWithCommand(),
+      }),
+    )
 
-  it('pass in Python', () => run('pytest --quiet --tb=short -p no:cacheprovider python/tests'))
-  it('pass in Go, with the race detector', () => run('go -C go test -race -vet=off -count=1 ./...'))
+  it('pass in Python', () => run(PYTEST))
+  for (const [version, bin] of Object.entries(OTHER_PYTHONS))
+    soakTest(`pass in ${version}`, () => run(`'${bin}'${PYTEST}`))
+  it('pass in Go, with the race detector', () =>
+    run('for module in go go/pgxguard; do go -C $module test -race -vet=off -count=1 ./...; done'))
 })

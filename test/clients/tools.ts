@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
@@ -7,11 +7,25 @@ import { Program } from '../cluster/harness/program.js'
 
 export const NO_TOOLS = !existsSync(join(CLIENT_TOOLS, 'installed')) && 'needs Go and Python'
 
+/** The programs of the interpreters that the tier `soak` installs begin with these paths. */
+export const OTHER_PYTHONS = {
+  'the oldest Python': join(CLIENT_TOOLS, '../oldest-python/bin/'),
+  'the newest Python': join(CLIENT_TOOLS, '../newest-python/bin/'),
+}
+
 const scratch = mkdtempSync(join(tmpdir(), 'lockkeeper-clients-'))
 process.once('exit', () => rmSync(scratch, { recursive: true, force: true }))
 
 export function emptyFolder(): string {
   return mkdtempSync(join(scratch, 'folder-'))
+}
+
+/** Returns a PATH that also has the command `lockkeeper` of this checkout. */
+export function pathWithCommand(): string {
+  const folder = emptyFolder()
+  const script = `#!/bin/sh\nexec '${process.execPath}' '${join(CLIENTS, '../dist/src/cli/main.js')}' "$@"\n`
+  writeFileSync(join(folder, 'lockkeeper'), script, { mode: 0o755 })
+  return `${folder}:${CLIENTS_ENVIRONMENT.PATH}`
 }
 
 /** Runs a script, which must succeed, and returns its output. */

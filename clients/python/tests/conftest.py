@@ -6,14 +6,18 @@ import sys
 import textwrap
 import time
 import uuid
+from types import SimpleNamespace
 
+import psycopg
 import pytest
+import sqlalchemy
 
 import lockkeeper
 from lockkeeper import _wire_pb2 as wire
+from lockkeeper import guard
 from lockkeeper._reads import holders
 
-CLI = os.path.join(os.path.dirname(__file__), "../../../dist/src/cli/main.js")
+pytest_plugins = ["lockkeeper.testing"]
 
 
 @pytest.fixture
@@ -40,7 +44,7 @@ def until_waiters(keeper, name):
 
 @pytest.fixture
 def force_release(name):
-    return lambda: subprocess.run(["node", CLI, "force-release", name], check=True, timeout=60)
+    return lambda: subprocess.run(["lockkeeper", "force-release", name], check=True, timeout=60)
 
 
 @pytest.fixture
@@ -48,8 +52,9 @@ def program(name):
     """Starts a script that has a `keeper` and the `name`. By default its TTL outlasts the test."""
     started = []
 
-    def start(script, ttl=600):
-        head = "import os, signal, sys, time, lockkeeper\nsignal.alarm(120)\n"
+    def start(script, ttl=600, gevent=False):
+        head = "from gevent import monkey; monkey.patch_all()\n" if gevent else ""
+        head += "import os, signal, sys, time, lockkeeper\nsignal.alarm(120)\n"
         head += f"name, keeper = {name!r}, lockkeeper.connect(ttl={ttl}, connect_timeout=30)\n"
         command = [sys.executable, "-u", "-Wignore::DeprecationWarning", "-c", head + textwrap.dedent(script)]
         pipes = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.PIPE)
@@ -60,3 +65,28 @@ def program(name):
     for process in started:
         with process:
             process.kill()
+
+
+class Row:
+    def __init__(self, db, lock):
+        self.db, self.lock = db, lock
+        self.sql = f"update counters set n = n + 1 where name = '{lock.names[0]}'"
+
+    def increment(self, connection):
+        return connection.execute(self.sql if hasattr(connection, "pgconn") else sqlalchemy.text(self.sql))
+
+    def read(self):
+        return self.db.execute("select n from counters where name = %s", self.lock.names).fetchone()[0]
+
+    def overtake(self):
+        later = SimpleNamespace(names=self.lock.names, token=self.lock.token + 1, permit_numbers=(), assert_held=int)
+        with guard.transaction(self.db, later):
+            pass
+
+
+@pytest.fixture
+def row(keeper, name):
+    with psycopg.connect(os.environ["DATABASE_URL"], autocommit=True) as db:
+        guard.install(db)
+        db.execute("insert into counters values (%s, 0)", [name])
+        yield Row(db, keeper.lock(name))

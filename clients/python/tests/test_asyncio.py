@@ -1,7 +1,9 @@
 import asyncio
 import queue
+import sys
 import threading
 import time
+from contextlib import suppress
 
 import pytest
 
@@ -93,5 +95,54 @@ def test_cancelled_work_that_runs_at_most_once_is_not_repeated(name):
         await asyncio.wait([asyncio.create_task(own.once(name, work, ttl=600, at_most_once=True))])
         with pytest.raises(lockkeeper.NoResultError, match="was started"):
             await own.once(name, work, ttl=600)
+
+    run(test)
+
+
+async def survive_failed_task_group():
+    async def fail():
+        raise ConnectionError
+
+    if sys.version_info >= (3, 11):
+        with suppress(Exception):
+            async with asyncio.TaskGroup() as group:
+                group.create_task(fail())
+
+
+def test_leads_again_after_a_loss_although_a_task_group_has_failed(name, force_release):
+    async def test(own):
+        losses = asyncio.Queue()
+
+        async def work(leadership):
+            if losses.empty():
+                leadership.on_lost(losses.put)
+                await survive_failed_task_group()
+                force_release()
+                await asyncio.Future()
+            return await losses.get()
+
+        assert "by force" in str(await own.election(name).lead(work))
+
+    run(test)
+
+
+def test_a_release_by_another_task_ends_the_block_but_hides_no_cancellation(name):
+    async def test(own):
+        locks = asyncio.Queue()
+
+        async def hold():
+            async with own.lock(name) as lock:
+                await survive_failed_task_group()
+                locks.put_nowait(lock)
+                await asyncio.Future()
+
+        for is_cancelled in (False, True):
+            task = asyncio.create_task(hold())
+            lock = await locks.get()
+            if is_cancelled:
+                task.cancel()
+            await lock.release()
+            with pytest.raises(asyncio.CancelledError if is_cancelled else lockkeeper.LockLostError):
+                await task
 
     run(test)

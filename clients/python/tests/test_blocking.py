@@ -1,5 +1,6 @@
 import os
 import queue
+import signal
 import socket
 import threading
 import time
@@ -111,3 +112,44 @@ def test_finds_nodes_in_srv_records(name, monkeypatch):
     monkeypatch.setattr(dns.resolver, "default_resolver", resolver)
     with lockkeeper.connect("srv:_locks._tcp.test", connect_timeout=30) as keeper:
         assert keeper.lock(name).token > 0
+
+
+@pytest.mark.parametrize("end", ["close", "release"])
+def test_an_end_from_another_thread_reaches_the_block_and_on_lost(keeper, name, end):
+    errors = queue.Queue()
+
+    async def note(error):
+        errors.put(error)
+
+    with pytest.raises(lockkeeper.LockLostError, match=end), keeper.lock(name) as lock:
+        lock.on_lost(note)
+        threading.Thread(target=keeper.close if end == "close" else lock.release).start()
+        assert lock.wait_ended(60)
+    assert end in str(errors.get(timeout=60))
+
+
+def test_a_block_may_end_its_own_lock_but_a_signal_handler_is_not_the_block(keeper, name):
+    before = signal.signal(signal.SIGUSR1, lambda number, frame: lock.release())
+    with pytest.raises(lockkeeper.LockLostError, match="outside"), keeper.lock(name) as lock:
+        signal.raise_signal(signal.SIGUSR1)
+    signal.signal(signal.SIGUSR1, before)
+    with keeper.lock(name) as first, keeper.lock(f"{name}/second") as second:
+        first.release()
+        keeper.close()
+    assert first.state == second.state == "released"
+
+
+def test_lead_returns_the_result_of_work_that_ends_because_the_keeper_is_closed(keeper, name):
+    def work(leadership):
+        threading.Thread(target=keeper.close).start()
+        return leadership.wait_ended(60)
+
+    assert keeper.election(name).lead(work) is True
+
+
+def test_the_fixture_starts_a_node_that_can_lose_a_lock(lockkeeper_node):
+    with lockkeeper.connect(connect_timeout=30) as keeper:
+        lock = keeper.lock("a")
+        assert (lock.token, lockkeeper_node.connect().try_lock("a")) == (1, None)
+        lockkeeper_node.lose("a")
+        assert lock.wait_ended(60) and lock.state == "lost"

@@ -1,7 +1,6 @@
 import asyncio
 import os
 from contextlib import suppress
-from types import SimpleNamespace
 
 import psycopg
 import psycopg.rows
@@ -31,31 +30,6 @@ class Counter(Base):
     __tablename__ = "counters"
     name: Mapped[str] = mapped_column(primary_key=True)
     n: Mapped[int]
-
-
-class Row:
-    def __init__(self, db, lock):
-        self.db, self.lock = db, lock
-
-    def increment(self, connection):
-        sql = f"update counters set n = n + 1 where name = '{self.lock.names[0]}'"
-        return connection.execute(sql if hasattr(connection, "pgconn") else sqlalchemy.text(sql))
-
-    def read(self):
-        return self.db.execute("select n from counters where name = %s", self.lock.names).fetchone()[0]
-
-    def overtake(self):
-        later = SimpleNamespace(names=self.lock.names, token=self.lock.token + 1, permit_numbers=(), assert_held=int)
-        with guard.transaction(self.db, later):
-            pass
-
-
-@pytest.fixture
-def row(keeper, name):
-    with psycopg.connect(URL, autocommit=True) as db:
-        guard.install(db)
-        db.execute("insert into counters values (%s, 0)", [name])
-        yield Row(db, keeper.lock(name))
 
 
 @pytest.fixture(params=CONNECTIONS)
@@ -153,3 +127,27 @@ def test_fences_sqlalchemy_with_asyncio(row, open_connection):
 
     asyncio.run(test())
     assert row.read() == 1
+
+
+def test_an_async_session_reads_its_objects_again(row, name):
+    async def test():
+        engine = create_async_engine(ENGINE.url, poolclass=sqlalchemy.NullPool)
+        async with AsyncSession(engine, expire_on_commit=False) as session:
+            counter = await session.get(Counter, name)
+            await session.commit()
+            row.increment(row.db)
+            async with guard.async_transaction(session, row.lock):
+                counter.n += 1
+
+    asyncio.run(test())
+    assert row.read() == 2
+
+
+def test_stores_the_token_once_for_each_lock(row):
+    row.db.execute("set lock_timeout = 100")
+    with psycopg.connect(URL) as other:
+        for _ in range(2):
+            with guard.transaction(row.db, row.lock):
+                row.increment(row.db)
+            other.execute("lock lockkeeper_fences in share mode")  # This keeps all writers out.
+    assert row.read() == 2

@@ -71,3 +71,36 @@ def test_errors_come_back_from_a_pool_of_processes(program, argument, error):
                 print(type(error).__name__, error.code, error.outcome)
     """
     assert program(script).communicate() == (f"{error} not done\n", "")
+
+
+def test_a_child_that_is_forked_without_hooks_has_its_own_session(program):
+    script = """
+        import ctypes
+        lock = keeper.lock(name)
+        from lockkeeper import _background
+        _background.call_soon(lambda: time.sleep(60))  # No thread may wait for the GIL during such a fork.
+        time.sleep(0.5)
+        if ctypes.PyDLL(None).fork() == 0:
+            signal.alarm(60)
+            print(lock.state, keeper.lock(name + "/child").state)
+        else:
+            os.wait()
+        os._exit(0)
+    """
+    assert program(script).communicate() == ("lost held\n", "")
+
+
+def test_a_child_of_multiprocessing_releases_when_its_last_thread_has_ended(program):
+    script = """
+        import multiprocessing, threading
+        def work(has_thread):
+            lock = keeper.lock(name, timeout=30)
+            if has_thread:
+                threading.Timer(0.3, lambda: print(lock.state)).start()
+        for has_thread in (False, True):
+            child = multiprocessing.get_context("fork").Process(target=work, args=[has_thread])
+            child.start()
+            child.join()
+        print(keeper.lock(name, timeout=30).state)
+    """
+    assert program(script).communicate() == ("held\nheld\n", "")

@@ -12,6 +12,7 @@ from ._errors import (
     LockLostError,
     LockTimeoutError,
     NoResultError,
+    NotDoneError,
     Outcome,
     RefusedError,
     StaleTokenError,
@@ -20,9 +21,11 @@ from ._errors import (
 )
 from ._lease import State
 from ._reads import Holder
+from ._results import Codec
 
 __all__ = [
     "ClosedError",
+    "Codec",
     "Election",
     "Group",
     "Holder",
@@ -33,6 +36,7 @@ __all__ = [
     "LockTimeoutError",
     "LockkeeperError",
     "NoResultError",
+    "NotDoneError",
     "Outcome",
     "RefusedError",
     "Semaphore",

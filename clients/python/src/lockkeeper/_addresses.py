@@ -9,6 +9,7 @@ from contextlib import suppress
 
 from ._errors import InvalidError
 from ._input import unquote
+from ._threads import unpatched
 
 _BRACKETED_LIST = re.compile(r"""^\[(\s*["'].*|[^\[\]]*,[^\[\]]*)\]$""", re.DOTALL)
 _LIST_ITEM = re.compile(r"""[^,;\s"'“”‘’]+""")
@@ -70,4 +71,5 @@ def resolve(address: str) -> tuple[str, list[tuple[str, int]]]:
 
 
 def _endpoints(host: str, port: int) -> list[tuple[str, int]]:
-    return [(str(info[4][0]), port) for info in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)]
+    found = unpatched("socket", "getaddrinfo")(host, port, type=socket.SOCK_STREAM)
+    return [(str(info[4][0]), port) for info in found]

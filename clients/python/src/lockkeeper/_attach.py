@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from typing import TYPE_CHECKING
 
 from . import _wire_pb2 as wire
 from ._connection import dial
-from ._errors import SESSION_OVER, TRANSIENT, LockkeeperError, UnavailableError, log
+from ._errors import SESSION_OVER, TRANSIENT, LockkeeperError, UnavailableError
 from ._lease import now
 from ._route import Link
-from ._waiting import backoff, within
+from ._waiting import backoff, log_soon, within
 
 if TYPE_CHECKING:
     from ._session import Session
@@ -31,7 +32,7 @@ async def stay_attached(session: Session) -> None:
         try:
             await _attach(session, address, timeout * 2 ** min(attempts // 3, 2))
         except LockkeeperError as error:
-            log.info("can't use %s: %s", address, error)
+            log_soon(logging.INFO, "can't use %s: %s", address, error)
             route.problems[address] = str(error)
             if error.code in SESSION_OVER:
                 session.lose("the cluster has ended the session")

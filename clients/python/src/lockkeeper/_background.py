@@ -1,115 +1,203 @@
-"""One thread runs the sessions of a process, so that a blocked event loop or a busy thread can't stop renewals."""
+"""One thread runs the sessions of a process, so that a blocked event loop or a busy thread can't stop renewals.
+
+Finalizers and signal handlers call us at any point of any thread, this one included. So the thread shares no mutex
+with its callers, and a caller waits only while the thread shows that it runs.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
 import contextvars
 import os
-import selectors
-import threading
+import sys
 from collections import deque
-from collections.abc import Callable, Coroutine
-from typing import Any, Generic, TypeVar
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import closing, suppress
+from typing import Any, Generic, NoReturn, TypeVar
 
+from ._errors import UnavailableError
+from ._gil import RenewalPriority
+from ._selector import Selector
+from ._threads import AsyncWakeup, Wakeup, start_native_thread, thread_id
 from ._waiting import spawn
 
 T = TypeVar("T")
 
 # A renewal takes several turns of the loop. They must stay short when a program makes thousands of calls at once.
 _CALLS_PER_TURN = 32
+# Callers count probes instead of time, because a freeze of the whole process is not a stall of the thread.
+_PROBES_MAX = 8
+_PROBE_INTERVAL = 0.5
+_PROBE_INTERVAL_MAX = 4
 
 
-class _Worker:
+class StalledError(UnavailableError):
+    """The background thread does not run now, but it may later."""
+
+
+class Worker:
     def __init__(self) -> None:
-        # A forked child would share epoll with its parent. With poll, the kernel has no state to share.
-        self.loop = asyncio.SelectorEventLoop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
+        self.priority = RenewalPriority()
+        self.thread_id = 0
+        self.turns = 0
+        self._pid = os.getpid()
         self._waiting: deque[Callable[[], object]] = deque()
-        threading.Thread(target=self.loop.run_forever, name="lockkeeper", daemon=True).start()
+        self._loop = asyncio.SelectorEventLoop(Selector(self.priority.report))
+        self._loop.set_exception_handler(self._log)
+        start_native_thread(self._run)
 
-    def enqueue(self, callback: Callable[[], object]) -> None:
+    def call_soon(self, callback: Callable[[], object]) -> None:
+        """Runs callbacks in the background thread, in order."""
+        self._loop.call_soon_threadsafe(self._enqueue, callback, context=contextvars.Context())
+
+    def stop(self) -> None:
+        self.call_soon(self._loop.stop)
+
+    def _run(self) -> None:
+        self.thread_id = thread_id()
+        with closing(self._loop):
+            self._loop.run_forever()
+
+    def _log(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if self._pid == os.getpid():  # A forked child finalizes the pending tasks of its parent.
+            loop.default_exception_handler(context)
+
+    def _enqueue(self, callback: Callable[[], object]) -> None:
         if not self._waiting:
-            self.loop.call_soon(self._run_some)
+            self._loop.call_soon(self._run_some)
         self._waiting.append(callback)
 
     def _run_some(self) -> None:
+        self.turns += 1
         for _ in range(min(len(self._waiting), _CALLS_PER_TURN)):
-            self.loop.call_soon(self._waiting.popleft())
+            self._loop.call_soon(self._waiting.popleft())
         if self._waiting:
-            self.loop.call_soon(self._run_some)
+            self._loop.call_soon(self._run_some)
 
 
-_worker: _Worker | None = None
-_starting = threading.RLock()
-# A forked child never runs these, and must not finalize them.
-_inherited: list[_Worker] = []
+# The key is the process id, because not every fork runs hooks. A child must not finalize the worker of its parent.
+_workers: dict[int, Worker] = {}
 
 
-def _forget_parent() -> None:
-    global _worker, _starting
-    if _worker:
-        _inherited.append(_worker)
-        _worker.loop.set_exception_handler(lambda *_: None)
-    _worker, _starting = None, threading.RLock()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_forget_parent)
+def worker() -> Worker:
+    if sys.is_finalizing():
+        raise UnavailableError("the interpreter is exiting")
+    pid = os.getpid()
+    if pid not in _workers:
+        try:
+            started = Worker()
+        except (RuntimeError, OSError) as error:
+            raise UnavailableError(f"the background thread can't start: {error}") from None
+        if _workers.setdefault(pid, started) is not started:
+            started.stop()
+    return _workers[pid]
 
 
 def call_soon(callback: Callable[[], object]) -> None:
-    """Runs callbacks in the background thread, in order."""
-    global _worker
-    with _starting:
-        _worker = _worker or _Worker()
-    _worker.loop.call_soon_threadsafe(_worker.enqueue, callback, context=contextvars.Context())
+    """Does nothing if the background thread will never run."""
+    with suppress(UnavailableError):
+        worker().call_soon(callback)
+
+
+def _fail(error: UnavailableError) -> NoReturn:
+    raise error
+
+
+def ignore(_: UnavailableError) -> None:
+    """Is the `fallback` of a job that goes on without its caller."""
 
 
 class Job(Generic[T]):
     """Work for the background thread, whose result either reaches the caller or is undone.
 
-    `start` is called in that thread, even if the caller is interrupted at once. After an interruption, the
-    coroutine is cancelled; if it has already returned, `undo` gets its result.
+    `start` is called in that thread, even if the caller leaves at once. When the caller leaves, the coroutine is
+    cancelled; if it has already returned, `undo` gets its result. A caller that can't wait for the thread leaves
+    too, with what `fallback` returns or raises.
     """
 
-    def __init__(self, start: Callable[[], Coroutine[Any, Any, T]], undo: Callable[[T], object] | None = None) -> None:
+    def __init__(
+        self,
+        start: Callable[[], Coroutine[Any, Any, T]],
+        undo: Callable[[T], object] | None = None,
+        fallback: Callable[[UnavailableError], T] = _fail,
+    ) -> None:
         self._start = start
         self._undo = undo
+        self._fallback = fallback
+        self._worker: Worker | None = None
         self._task: asyncio.Task[T] | None = None
-        self._result: concurrent.futures.Future[T] = concurrent.futures.Future()
+        self._problem: UnavailableError | None = None
 
     def block(self) -> T:
+        if sys.is_finalizing():  # Not even a wakeup can be created then.
+            return self._fallback(UnavailableError("the interpreter is exiting"))
+        wakeup = Wakeup()
         try:
-            call_soon(self._begin)
-            return self._result.result()
+            for seconds in self._waits(wakeup.notify):
+                wakeup.wait(seconds)
+            return self._result()
         except BaseException:
-            call_soon(self._abandon)
+            self._leave()
             raise
 
     async def wait(self) -> T:
+        wakeup = AsyncWakeup()
         try:
-            call_soon(self._begin)
-            return await asyncio.wrap_future(self._result)
+            for seconds in self._waits(wakeup.notify):
+                await wakeup.wait(seconds)
+            return self._result()
         except BaseException:
-            call_soon(self._abandon)
+            self._leave()
             raise
 
-    def _begin(self) -> None:
-        self._task = spawn(self._start())
-        self._task.add_done_callback(self._deliver)
-
-    def _deliver(self, task: asyncio.Task[T]) -> None:
-        if task.cancelled():
-            return
-        error = task.exception()
-        if not self._result.set_running_or_notify_cancel():
-            return
-        if error is None:
-            self._result.set_result(task.result())
+    async def clean_up(self, error: BaseException | None) -> None:
+        """Waits, unless `error` closes the calling coroutine, which must not be suspended then."""
+        if isinstance(error, GeneratorExit):
+            self.detach()
         else:
-            self._result.set_exception(error)
+            await self.wait()
+
+    def detach(self) -> None:
+        call_soon(lambda: spawn(self._start()))
+
+    def _waits(self, notify: Callable[[], None]) -> Iterator[float]:
+        """Starts the job, and yields how long to wait for `notify` until there is a result or a problem."""
+        try:
+            self._worker = thread = worker()
+            thread.call_soon(lambda: self._begin(notify))
+            if thread.thread_id == thread_id():
+                raise UnavailableError("a finalizer that runs in the background thread can only release and close")
+            interval, probes = _PROBE_INTERVAL, 0
+            while probes < _PROBES_MAX:
+                turns = thread.turns
+                if probes:
+                    thread.call_soon(lambda: None)
+                yield _PROBE_INTERVAL if probes else interval
+                if self._task and self._task.done():
+                    return
+                probes = probes + 1 if thread.turns == turns else 0
+                interval = min(2 * interval, _PROBE_INTERVAL_MAX)
+            raise StalledError("the background thread does not run; look for a finalizer that blocks it")
+        except UnavailableError as problem:
+            self._problem = problem
+
+    def _result(self) -> T:
+        if self._problem:
+            self._leave()
+            return self._fallback(self._problem)
+        assert self._task
+        return self._task.result()
+
+    def _leave(self) -> None:
+        if thread := self._worker:
+            self._worker = None
+            thread.call_soon(self._abandon)
+
+    def _begin(self, notify: Callable[[], None]) -> None:
+        self._task = spawn(self._start())
+        self._task.add_done_callback(lambda _: notify())
 
     def _abandon(self) -> None:
         task = self._task
-        if task and not task.cancel() and self._undo and not task.cancelled() and task.exception() is None:
+        if task and not task.cancel() and not task.cancelled() and task.exception() is None and self._undo:
             self._undo(task.result())

@@ -1,16 +1,19 @@
 from __future__ import annotations
 
-import concurrent.futures
 import inspect
+import itertools
 import os
+import sys
+import time
 from collections.abc import Callable, Generator, Iterable
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import Any, TypeVar
 
 from . import _wire_pb2 as wire
-from ._claim import BaseLock, Claim
-from ._core import Core, release
-from ._errors import InvalidError, LockLostError, LockTimeoutError, log
+from ._background import StalledError
+from ._claim import Claim
+from ._core import Core
+from ._errors import InvalidError, LockTimeoutError, log
 from ._input import (
     Duration,
     Names,
@@ -19,13 +22,19 @@ from ._input import (
     claim_request,
     permits_request,
     resize_request,
-    to_seconds,
 )
+from ._listeners import Listener, listen_in_thread
+from ._lock import BaseLock
 from ._once import Turn
-from ._reads import Holder, LeaderWatch, holders
+from ._reads import Holder, LeaderWatch, MemberWatch, holders
+from ._results import Codec
 from ._settings import Settings, Token
+from ._threads import Wakeup
+from ._waiting import backoff
 
 T = TypeVar("T")
+
+_NEEDS_AIO = "the work is a coroutine function; use lockkeeper.aio"
 
 
 def connect(
@@ -50,6 +59,8 @@ def connect(
         label: Shows operators which client this is. The default has the program, the host and the process id.
     """
     core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label))
+    if _is_uwsgi_master():
+        return Keeper(core)
     try:
         core.connect().block()
     except BaseException:
@@ -58,35 +69,40 @@ def connect(
     return Keeper(core)
 
 
+def _is_uwsgi_master() -> bool:
+    """It forks without taking the GIL, so a worker would hang if our thread held the GIL at that moment."""
+    worker_id = getattr(sys.modules.get("uwsgi"), "worker_id", None)
+    return worker_id is not None and worker_id() == 0
+
+
 class Lock(BaseLock):
     """Something that was granted: a lock, permits, a leadership or a membership.
 
     It becomes lost before anybody else is granted it, unless this process was stopped or an operator took it by
-    force. The end of a `with` block releases it, and raises `LockLostError` if it was lost during the block.
+    force. The end of a `with` block releases it, and raises `LockLostError` if anything but the block has ended it.
     """
 
     def wait_ended(self, timeout: Duration | None = None) -> bool:
         """Returns True as soon as the lock is lost or released, or False after `timeout`."""
-        if not self._claim.is_inherited:
-            with suppress(concurrent.futures.TimeoutError):
-                self._claim.ended.result(to_seconds(timeout))
-        return self.state in ("lost", "released")
-
-    def on_lost(self, callback: Callable[[LockLostError], object]) -> None:
-        """Calls `callback` in a new thread when the lock is lost, or at once if it is."""
-        self._on_lost(callback)
+        wakeup = Wakeup()
+        for seconds in self._waits(timeout, wakeup.notify):
+            wakeup.wait(seconds)
+        return self._claim.has_ended
 
     def release(self) -> None:
         """Never fails. It waits for at most `connect_timeout`, and the keeper goes on trying after that."""
-        release(self._claim).block()
+        self._release().block()
 
     def __enter__(self) -> Lock:
-        self.assert_held()
+        self._begin_block()
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        self.release()
+        self._end_block().block()
         self._check_block(error)
+
+    def _listen(self, listener: Listener) -> None:
+        listen_in_thread(listener)
 
 
 class Keeper:
@@ -106,6 +122,7 @@ class Keeper:
         shared: bool = False,
         lock_delay: Duration = 0,
         label: str = "",
+        min_hold: Duration = 0,
     ) -> Lock:
         """Waits for one name, or for several at once. After an exception, nothing is held and nothing waits.
 
@@ -114,14 +131,17 @@ class Keeper:
             shared: Lets other shared holders have the lock at the same time, as readers do.
             lock_delay: Keeps everybody out for this long if this holder is lost.
             label: Shows operators what the lock is needed for.
+            min_hold: Keeps everybody out until this long after the grant, even if the lock is released earlier.
         """
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
-        return Lock(self._core.hold(claim_request(names, mode, timeout, lock_delay, label)).block())
+        return Lock(self._core.hold(claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold)).block())
 
-    def try_lock(self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = "") -> Lock | None:
+    def try_lock(
+        self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = "", min_hold: Duration = 0
+    ) -> Lock | None:
         """Returns None instead of waiting."""
         try:
-            return self.lock(names, timeout=0, shared=shared, lock_delay=lock_delay, label=label)
+            return self.lock(names, timeout=0, shared=shared, lock_delay=lock_delay, label=label, min_hold=min_hold)
         except LockTimeoutError:
             return None
 
@@ -163,6 +183,8 @@ class Keeper:
         timeout: Duration | None = None,
         lock_delay: Duration | None = None,
         at_most_once: bool = False,
+        strict: bool = False,
+        codec: Codec | None = None,
     ) -> Any:
         """Runs `work` unless it has been done for this key. All callers get its result, through JSON of at most 16 KiB.
 
@@ -174,19 +196,25 @@ class Keeper:
             fingerprint: Identifies the work. While the key is in use with another one, the call is refused.
             timeout: How long to wait for another caller that runs the work.
             lock_delay: How long nobody takes over if this caller is lost. The default is the TTL of the session.
-            at_most_once: Nobody takes over if this caller is lost, closed or interrupted. Others get `NoResultError`.
+            at_most_once: Nobody takes over if this caller is lost or closed, or if the work is cancelled,
+                interrupted or timed out. Others get `NoResultError`.
+            strict: Is `at_most_once`, and no failed work runs again unless it has raised `NotDoneError`.
+            codec: Converts a result that JSON does not have, such as a `Decimal`.
         """
-        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once)
+        if inspect.iscoroutinefunction(work):
+            raise InvalidError(_NEEDS_AIO)
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec)
         claim = turn.take().block()
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)
+        turn.begin(claim)
         try:
-            claim.assert_held()
             result = _run(work, Lock(claim))
         except BaseException as error:
             turn.fail(claim, error).block()
             raise
-        return turn.succeed(claim, result).block()
+        report = turn.succeed(claim, result).block()
+        return report()
 
     def close(self) -> None:
         """Releases everything, as a normal exit does. Without a reply in two seconds, the locks expire instead."""
@@ -228,15 +256,24 @@ class Election:
         program leads, this resigns and does the same.
         """
         request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value)
+        failures = itertools.count()
         while True:
-            leadership = Lock(self._core.campaign(request).block())
+            try:
+                leadership = Lock(self._core.campaign(request).block())
+            except StalledError:
+                continue
+            results: list[T] = []
             try:
                 with leadership:
-                    return _run(work, leadership)
+                    results.append(_run(work, leadership))
             except Exception as error:
-                if leadership.state != "lost":
+                if leadership.state == "lost":
+                    log.warning("campaigning again for %r: %r", self.name, error)
+                    time.sleep(backoff(next(failures)))
+                    continue
+                if not results:  # To close the keeper is an orderly way to make the work return.
                     raise
-                log.warning("campaigning again for %r: %r", self.name, error)
+            return results[0]
 
     def leader(self) -> Holder | None:
         return next(iter(holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).block()), None)
@@ -262,11 +299,17 @@ class Group:
         """Returns the members in the order in which they joined."""
         return holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).block()
 
+    def observe(self) -> Generator[list[Holder], None, None]:
+        """Yields the members now, and whenever they have changed. Changes in quick succession may come as one."""
+        with closing(MemberWatch(self._core, self.name)) as watch:
+            while True:
+                yield from watch.next().block()
+
 
 def _run(work: Callable[[Lock], T], lock: Lock) -> T:
     """A coroutine has not run yet, and must not count as work that is done."""
     result = work(lock)
     if inspect.iscoroutine(result):
         result.close()
-        raise InvalidError("the work is a coroutine function; use lockkeeper.aio")
+        raise InvalidError(_NEEDS_AIO)
     return result

@@ -1,24 +1,37 @@
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
+import math
 import os
 from collections.abc import Callable, Iterable
-from functools import partial
-from typing import TYPE_CHECKING
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from . import _wire_pb2 as wire
-from ._errors import LockkeeperError, LockLostError, Outcome, raised_by_work
+from ._caller import caller, is_in_signal_handler
+from ._errors import LockkeeperError, LockLostError, Outcome
 from ._lease import State
 from ._requests import Request
-from ._waiting import start_thread
 
 if TYPE_CHECKING:
     from ._session import Session
 
 
+class _End(NamedTuple):
+    state: State
+    reason: str
+    is_unexpected: bool = False
+
+
+_EXPIRED = _End("lost", "no renewal was acknowledged in time")
+_INHERITED = _End("lost", "it belongs to the parent of this forked process")
+
+# The running code is inside the `with` blocks of these claims.
+_blocks: ContextVar[tuple[Claim, ...]] = ContextVar("lockkeeper.blocks", default=())
+
+
 class Claim:
-    """Something that a session holds. Only the background thread changes it, and any thread may read it."""
+    """Something that a session holds. Any thread may read it and end it. Only the background thread releases it."""
 
     def __init__(self, session: Session, names: Iterable[str], grant: wire.AcquireResponse) -> None:
         self.session = session
@@ -26,10 +39,13 @@ class Claim:
         self.token = grant.token
         self.permit_numbers = tuple(grant.permit_numbers)
         self.cooldown_on_close_ms = 0
-        self.ended: concurrent.futures.Future[State] = concurrent.futures.Future()
-        self.ended.set_running_or_notify_cancel()  # A waiter that is cancelled must not cancel it for all.
-        self._final: State | None = None
-        self._reason = "no renewal was acknowledged in time"
+        self.release_note: str | None = None
+        self.is_in_block = False
+        self.listening: object = None
+        """The task or thread that has called `on_lost`."""
+        self.wakeups: set[Callable[[], None]] = set()
+        """These are called after each change, in any thread. They must not block."""
+        self._ends: list[_End] = []  # The first one counts, which needs no mutex.
         self._pid = os.getpid()
 
     @property
@@ -38,85 +54,85 @@ class Claim:
 
     @property
     def state(self) -> State:
-        return "lost" if self.is_inherited else self._final or self.session.lease.state()
+        if self.is_inherited:
+            return "lost"
+        self.session.priority.give_way()
+        by_clock = self.session.lease.state()
+        return self._ends[0].state if self._ends else by_clock
+
+    @property
+    def has_ended(self) -> bool:
+        return self.state in ("lost", "released")
+
+    @property
+    def is_taken_away(self) -> bool:
+        """True if the claim has ended, and its holder has not caused that."""
+        return self.state == "lost" or any(end.is_unexpected for end in self._ends[:1])
+
+    def changes_at(self) -> float:
+        """Returns when time alone changes the state next, which is never once the claim has ended."""
+        lease = self.session.lease
+        return {"held": lease.unsure_at, "unsure": lease.deadline}.get(self.state, math.inf)
 
     def loss(self, outcome: Outcome = "not done") -> LockLostError:
-        reason = "it belongs to the parent of this forked process" if self.is_inherited else self._reason
+        end = _INHERITED if self.is_inherited else next(iter(self._ends), _EXPIRED)
+        reason = f"{end.reason}; {self.session.route.describe()}" if end is _EXPIRED else end.reason
         names = ", ".join(map(repr, self.names))
         return LockLostError(f"{names} with token {self.token} is no longer held: {reason}", outcome=outcome)
 
     def assert_held(self) -> None:
-        if self.state in ("lost", "released"):
+        if self.has_ended:
             raise self.loss()
 
-    def end(self, state: State, reason: str) -> None:
-        if self._final is None:
-            self._reason, self._final = reason, state
-            self.session.claims.pop(self.token, None)
-            self.ended.set_result(state)
+    def enter_block(self) -> None:
+        _blocks.set((*(each for each in _blocks.get() if each.is_in_block), self))
+        self.is_in_block = True
+
+    def is_called_by_block(self) -> bool:
+        return self in _blocks.get() and not is_in_signal_handler()
+
+    def is_called_by_holder(self) -> bool:
+        if self.is_in_block:
+            return self.is_called_by_block()
+        return self.listening == caller() and not is_in_signal_handler()
+
+    def end(self, state: State, reason: str, *, is_unexpected: bool = False) -> None:
+        if not self._ends and not self.is_inherited:
+            is_too_late = state == "released" and self.session.lease.state() == "lost"
+            self._ends.append(_EXPIRED if is_too_late else _End(state, reason, is_unexpected))
+            self._notify()
+
+    def handle(self, notice: wire.ClaimNotice) -> None:
+        if notice.kind == wire.NOTICE_KIND_LOST:
+            self._correct_to_lost(f"it was taken by force: {notice.note}".removesuffix(": "))
+        elif notice.kind == wire.NOTICE_KIND_RELEASE_REQUESTED and self.release_note is None:
+            self.release_note = notice.note
+            self._notify()
 
     def release_with(self, effects: wire.ReleaseRequest) -> Request:
         self.end("released", "it was released")
+        self.session.claims.pop(self.token, None)
         effects.token = self.token
         return self.session.requests.submit(wire.NumberedRequest(release=effects))
 
     def release_soon(self) -> Request | None:
-        return None if self.session.is_over() or self._final else self.release_with(wire.ReleaseRequest())
+        if self.is_inherited or self.session.is_over() or self.token not in self.session.claims:
+            return None
+        return self.release_with(wire.ReleaseRequest())
 
     async def confirm(self, release: Request | None) -> None:
         if release is None:
             return
         done, _ = await asyncio.wait([release.outcome], timeout=self.session.settings.connect_timeout)
         if done and isinstance(error := release.outcome.result(), LockkeeperError) and error.code == "NOT_HELD":
-            self._reason, self._final = str(error), "lost"
+            self._correct_to_lost(str(error))
 
+    def _correct_to_lost(self, reason: str) -> None:
+        """The cluster has ended the claim before any release arrived."""
+        self.session.claims.pop(self.token, None)
+        self._ends.insert(0, _End("lost", reason))
+        self._notify()
 
-class BaseLock:
-    """What blocking locks and those of asyncio have in common."""
-
-    def __init__(self, claim: Claim) -> None:
-        self._claim = claim
-
-    @property
-    def names(self) -> tuple[str, ...]:
-        return self._claim.names
-
-    @property
-    def token(self) -> int:
-        """The fencing token, which is greater than every token granted before it. Send it with every write."""
-        return self._claim.token
-
-    @property
-    def permit_numbers(self) -> tuple[int, ...]:
-        """Which permits of a semaphore these are, from 0. No other holder has the same."""
-        return self._claim.permit_numbers
-
-    @property
-    def state(self) -> State:
-        """Asks the clock, so it is right after a freeze. "unsure" means held, with late renewals."""
-        return self._claim.state
-
-    def assert_held(self) -> None:
-        """Raises `LockLostError` if the lock is lost or released."""
-        self._claim.assert_held()
-
-    def __repr__(self) -> str:
-        return f"<Lock {', '.join(self.names)} token={self.token} {self.state}>"
-
-    def _on_lost(
-        self, callback: Callable[[LockLostError], object], run: Callable[[Callable[[], object]], object] = start_thread
-    ) -> None:
-        def notify(_: object) -> None:
-            if self.state == "lost":
-                run(partial(callback, self._claim.loss()))
-
-        if self._claim.is_inherited:
-            notify(None)
-        else:
-            self._claim.ended.add_done_callback(notify)
-
-    def _check_block(self, error: BaseException | None) -> None:
-        """Runs at the end of a `with` block, after the release."""
-        raised_by_work(error)
-        if error is None and self.state == "lost" and not self._claim.is_inherited:
-            raise self._claim.loss("done")
+    def _notify(self) -> None:
+        for wake in self.wakeups.copy():
+            wake()

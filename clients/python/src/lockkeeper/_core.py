@@ -1,20 +1,21 @@
 from __future__ import annotations
 
 import asyncio
-import atexit
 import itertools
+import logging
 import os
 from collections.abc import Coroutine
-from typing import Any
+from typing import Any, NoReturn
 
 from . import _wire_pb2 as wire
-from ._background import Job
+from ._background import Job, ignore
 from ._claim import Claim
-from ._errors import ClosedError, LockLostError, UnavailableError, log
+from ._errors import ClosedError, LockLostError, UnavailableError
+from ._exit import unclosed
 from ._route import Route
 from ._session import Session
 from ._settings import Settings
-from ._waiting import backoff, spawn
+from ._waiting import backoff, log_soon, spawn
 
 
 class Core:
@@ -33,7 +34,7 @@ class Core:
         session = self._sessions.get(os.getpid())
         if session is None or session.is_over():
             session = self._sessions[os.getpid()] = Session(self.settings, self.route)
-            _unclosed.add(self)
+            unclosed().add(self)
         return session
 
     def connect(self) -> Job[None]:
@@ -60,7 +61,10 @@ class Core:
         async def resize() -> None:
             await self.session().resize(request)
 
-        return Job(resize)
+        def unknown(error: UnavailableError) -> NoReturn:
+            raise UnavailableError(str(error), outcome="unknown")
+
+        return Job(resize, fallback=unknown)
 
     def campaign(self, request: wire.AcquireRequest) -> Job[Claim]:
         """Is like `hold`, but continues through outages of any length."""
@@ -71,35 +75,24 @@ class Core:
                 try:
                     return await self.acquire(request)
                 except (UnavailableError, LockLostError) as error:
-                    log.warning("campaigning again for %r: %s", request.names[0], error)
+                    log_soon(logging.WARNING, "campaigning again for %r: %s", request.names[0], error)
                 await asyncio.sleep(backoff(next(failures)))
 
         return Job(win, Claim.release_soon)
 
-    def close(self) -> Job[object]:
+    def close(self, *, is_exiting: bool = False) -> Job[object]:
+        """Ends the locks in the calling thread, so that their holders know before the cluster does."""
+        if not is_exiting and (session := self._sessions.get(os.getpid())):
+            for claim in session.claims.copy().values():
+                claim.end("released", "the keeper is closed", is_unexpected=not claim.is_called_by_holder())
+
         def start() -> Coroutine[Any, Any, object]:
             self.is_closed = True
             return asyncio.wait([spawn(self._close())])  # It goes on if the caller is interrupted.
 
-        return Job(start)
+        return Job(start, fallback=ignore)
 
     async def _close(self) -> None:
         if session := self._sessions.get(os.getpid()):
             await session.close()
-        _unclosed.discard(self)
-
-
-def release(claim: Claim) -> Job[None]:
-    return Job(lambda: claim.confirm(None if claim.is_inherited else claim.release_soon()))
-
-
-# These keepers have opened a session in this process.
-_unclosed: set[Core] = set()
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_unclosed.clear)
-
-
-@atexit.register
-def _close_all() -> None:
-    for core in list(_unclosed):
-        core.close().block()
+        unclosed().discard(self)

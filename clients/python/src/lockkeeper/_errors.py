@@ -21,12 +21,39 @@ class LockkeeperError(Exception):
     cluster's reason for a refusal, or empty.
     """
 
-    def __init__(self, message: str, *, outcome: Outcome = "not done", code: str = "", result: Any = None) -> None:
+    def __init__(
+        self, message: str, *rebuilt: Any, outcome: Outcome = "not done", code: str = "", result: Any = None
+    ) -> None:
+        # Task queues such as Celery keep only the class and the args of an exception, so the args have everything.
+        if rebuilt:
+            outcome, code = rebuilt
         super().__init__(message)
         self.outcome = outcome
         self.code = code
         self.result = result
         self._step_outcome = outcome
+        # A NotDoneError says nothing about the work that has called its `once`, or has waited for its task.
+        self._has_left_once = bool(rebuilt)
+
+    def __setattr__(self, name: str, value: object) -> None:
+        super().__setattr__(name, value)
+        if name in ("outcome", "code"):
+            self.args = (str(self), getattr(self, "outcome", "unknown"), getattr(self, "code", ""))
+
+    def __str__(self) -> str:
+        return str(self.args[0]) if self.args else ""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _blank, (type(self),), {"args": self.args, **vars(self)}
+
+
+def _blank(kind: type[LockkeeperError]) -> LockkeeperError:
+    """Bypasses the constructor, which may have other arguments in a subclass."""
+    return kind.__new__(kind)
+
+
+class NotDoneError(LockkeeperError):
+    """The work of `once` raises this to declare that it has done nothing, so that the next caller may run it."""
 
 
 class RefusedError(LockkeeperError):
@@ -36,8 +63,8 @@ class RefusedError(LockkeeperError):
 class InvalidError(RefusedError, ValueError):
     """An argument or a setting is invalid."""
 
-    def __init__(self, message: str) -> None:
-        super().__init__(message, code="INVALID")
+    def __init__(self, message: str, *rebuilt: Any) -> None:
+        super().__init__(message, *rebuilt, code="INVALID")
 
 
 class LockTimeoutError(LockkeeperError, TimeoutError):
@@ -67,25 +94,6 @@ class NoResultError(LockkeeperError):
 def outcome_of(error: BaseException) -> Outcome:
     """Returns the outcome of the call that raised `error`. It is "unknown" unless the error says otherwise."""
     return error.outcome if isinstance(error, LockkeeperError) else "unknown"
-
-
-def raised_by_work(error: BaseException | None) -> None:
-    """An error's outcome describes one step of the caller's work, and says nothing about the steps before it."""
-    if isinstance(error, LockkeeperError):
-        error.outcome = "unknown"
-
-
-def may_have_taken_effect(error: BaseException) -> bool:
-    """True if `error` or one that it wraps reports a step that is done, or whose outcome is unknown."""
-    found = [error]
-    for each in found:
-        if isinstance(each, LockkeeperError) and each._step_outcome != "not done":
-            return True
-        grouped = getattr(each, "exceptions", ())
-        for inner in (each.__cause__, each.__context__, *(grouped if isinstance(grouped, tuple) else ())):
-            if isinstance(inner, BaseException) and all(inner is not seen for seen in found):
-                found.append(inner)
-    return False
 
 
 def refused(refusal: wire.Refusal) -> RefusedError:

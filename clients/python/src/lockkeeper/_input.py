@@ -68,6 +68,7 @@ def claim_request(
     lock_delay: Duration = 0,
     label: str = "",
     value: str = "",
+    min_hold: Duration = 0,
 ) -> wire.AcquireRequest:
     wait_ms = None if timeout is None else to_ms("timeout", timeout, 0, DAY)
     return wire.AcquireRequest(
@@ -77,6 +78,7 @@ def claim_request(
         if_available=wait_ms == 0,
         lock_delay_ms=to_ms("lock_delay", lock_delay, 0, KEPT_MAX),
         label=checked_text("the label", label, 256),
+        min_hold_ms=to_ms("min_hold", min_hold, 0, KEPT_MAX),
         data=checked_text("the value", value, 16_384),
     )
 

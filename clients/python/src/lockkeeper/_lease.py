@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import sys
-import threading
 import time
 from typing import Literal
 
@@ -25,7 +24,7 @@ class Lease:
     def __init__(self, ttl: float, sent_at: float) -> None:
         self._ttl = ttl
         self._sent_at = sent_at
-        self._mutex = threading.RLock()
+        self._is_lost = False
 
     @property
     def deadline(self) -> float:
@@ -37,14 +36,17 @@ class Lease:
         """Is never far away, because renewals also show that the node is alive."""
         return self._sent_at + min(self._ttl / 3, 5)
 
+    @property
+    def unsure_at(self) -> float:
+        return self._sent_at + self._ttl * 2 / 3
+
     def state(self) -> State:
-        with self._mutex:
-            if now() >= self.deadline:
-                return "lost"
-            return "held" if now() < self._sent_at + self._ttl * 2 / 3 else "unsure"
+        at = now()
+        if at >= self.deadline:
+            self._is_lost = True  # A renewal that another thread is recording must not undo this.
+        return "lost" if self._is_lost else "held" if at < self.unsure_at else "unsure"
 
     def renewed(self, sent_at: float) -> None:
         """Has no effect after the deadline: a lost lock never becomes held again."""
-        with self._mutex:
-            if self.state() != "lost":
-                self._sent_at = max(self._sent_at, sent_at)
+        if self.state() != "lost":
+            self._sent_at = max(self._sent_at, sent_at)

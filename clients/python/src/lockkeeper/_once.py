@@ -2,37 +2,36 @@ from __future__ import annotations
 
 import asyncio
 import copy
-import json
-from collections.abc import Coroutine
+import itertools
+from collections.abc import Callable, Coroutine
+from functools import partial
 from typing import Any
 
 from . import _wire_pb2 as wire
-from ._background import Job
+from ._background import Job, call_soon, ignore
 from ._claim import Claim
 from ._core import Core
 from ._errors import (
+    InvalidError,
     LockkeeperError,
     LockLostError,
     LockTimeoutError,
     NoResultError,
+    NotDoneError,
     RefusedError,
-    may_have_taken_effect,
-    raised_by_work,
 )
+from ._failures import Failures, declares_not_done, raised_by_work
 from ._input import KEPT_MAX, Duration, checked_text, claim_request, to_ms
 from ._lease import now
+from ._results import DONE, UNKNOWN, Codec, decode, encode, unknown
 from ._waiting import backoff, spawn
 
-# Markers stand for a result in all clients. They are not JSON, so that none mistakes them for one.
-_DONE = "(done)"
-_UNKNOWN = "(unknown)"
-_RESULT_BYTES_MAX = 16_384
 # A caller waits this long for its result to be stored. The keeper goes on trying after that.
 _STORE_TIMEOUT = 60
 
 
 class Turn:
-    """One caller's claim on a key of `once`: `take` it, do the work, and then `succeed` or `fail`."""
+    """One caller's claim on a key of `once`: `take` it, `begin` the work, and then `succeed` or `fail`."""
 
     def __init__(
         self,
@@ -43,11 +42,18 @@ class Turn:
         timeout: Duration | None,
         lock_delay: Duration | None,
         at_most_once: bool,
+        strict: bool,
+        codec: Codec | None,
     ) -> None:
+        if not isinstance(codec, Codec | None):
+            raise InvalidError(f"the codec is {codec!r}; give a lockkeeper.Codec")
         self._core = core
         self._key = key
         self._ttl_ms = to_ms("ttl", ttl, 0.001, KEPT_MAX)  # The cluster would refuse it only after the work.
-        self._at_most_once = at_most_once
+        self._at_most_once = at_most_once or strict
+        self._strict = strict
+        self._codec = codec
+        self._failures = Failures()
         delay = core.settings.ttl if lock_delay is None else lock_delay
         self._request = claim_request([key], wire.CLAIM_MODE_ONCE, timeout, delay)
         self._request.fingerprint = checked_text("the fingerprint", fingerprint, 256)
@@ -56,53 +62,65 @@ class Turn:
     def take(self) -> Job[Claim | wire.StoredResult]:
         return Job(self._take, self._give_up)
 
-    def succeed(self, claim: Claim, result: object) -> Job[Any]:
+    def begin(self, claim: Claim) -> None:
+        """The caller may have been held up since the grant."""
+        if claim.has_ended:
+            call_soon(lambda: self._give_up(claim))
+            raise claim.loss()
+
+    def succeed(self, claim: Claim, result: object) -> Job[Callable[[], Any]]:
+        """The job returns a function that reports the result, so that the codec runs in the caller's thread."""
         was_lost, problem = claim.state == "lost", None
         try:
-            data = _encode(result)
-        except Exception as error:
-            data, problem = _DONE, error
+            data = encode(result, self._codec)
+        except BaseException as error:
+            data, problem = DONE, error
 
-        async def report(storing: asyncio.Task[bool]) -> Any:
-            await asyncio.wait([storing], timeout=_STORE_TIMEOUT)
+        def report(is_stored: bool) -> Any:
             done = f"the work for {self._key!r} is done"
-            if problem:
+            if isinstance(problem, Exception):
                 raise NoResultError(f"{done}, but its result can't be stored: {problem}", outcome="done", result=result)
-            if was_lost or not (storing.done() and storing.result()):
+            if problem:
+                raise problem
+            if was_lost or not is_stored:
                 message = f"{done}, but the lock is lost, so another caller may run it too"
                 raise LockLostError(message, outcome="done", result=result)
             return self.decode(data)
 
-        return Job(lambda: report(spawn(self._store(claim, data))))
+        async def wait(storing: asyncio.Task[bool]) -> Callable[[], Any]:
+            await asyncio.wait([storing], timeout=_STORE_TIMEOUT)
+            return partial(report, storing.done() and storing.result())
+
+        return Job(lambda: wait(spawn(self._store(claim, data))), fallback=lambda _: partial(report, False))
 
     def fail(self, claim: Claim, error: BaseException) -> Job[object]:
         """Lets the next caller run the work, unless it may have taken effect."""
-        # Work that was cancelled or interrupted may have sent a request whose reply it has not seen.
-        is_unknown = may_have_taken_effect(error) or (self._at_most_once and not isinstance(error, Exception))
+        is_unknown = self._is_unknown(claim, error)
         raised_by_work(error)
+        if isinstance(error, NotDoneError):
+            error._has_left_once = True
+        if is_unknown and isinstance(error, LockkeeperError):
+            error.outcome = error._step_outcome = "unknown"
 
         def start() -> Coroutine[Any, Any, object]:
-            if claim.is_inherited:
-                return claim.confirm(None)
             if is_unknown:
-                return asyncio.wait([spawn(self._store(claim, _UNKNOWN))], timeout=_STORE_TIMEOUT)
+                # After a loss, this can take as long as the outage. The running mark keeps others out meanwhile.
+                timeout = 0 if self._running and claim.state == "lost" else _STORE_TIMEOUT
+                return asyncio.wait([spawn(self._store(claim, UNKNOWN))], timeout=timeout)
             self._unmark()
             return claim.confirm(claim.release_soon())
 
-        return Job(start)
+        return Job(start, fallback=ignore)
 
     def decode(self, data: str) -> Any:
-        if data == _UNKNOWN:
-            raise self._unknown()
-        try:
-            return json.loads(data or "null")  # TypeScript stores undefined as "".
-        except ValueError:
-            message = f"the work for {self._key!r} is done, but its result could not be stored; do not repeat it"
-            raise NoResultError(message, outcome="done") from None
+        return decode(self._key, data, self._codec)
 
-    def _unknown(self) -> NoResultError:
-        message = f"the work for {self._key!r} was started; check whether it took effect before you use a new key"
-        return NoResultError(message, outcome="unknown")
+    def _is_unknown(self, claim: Claim, error: BaseException) -> bool:
+        if self._failures.may_have_taken_effect(error):
+            return True
+        if not self._at_most_once or declares_not_done(error):
+            return False
+        return self._strict or claim.has_ended or self._failures.is_interruption(error)
 
     async def _take(self) -> Claim | wire.StoredResult:
         try:
@@ -127,6 +145,7 @@ class Turn:
         request = copy.deepcopy(self._request)
         for field, value in changes.items():
             setattr(request, field, value)
+        failures = itertools.count()
         while True:
             try:
                 return await self._core.session().acquire(request)
@@ -134,6 +153,7 @@ class Turn:
                 # The request is stale if its reply, a stored result, was lost and has expired since.
                 if error.code != "STALE_REQUEST":
                     raise
+            await asyncio.sleep(backoff(next(failures)))
 
     async def _mark_running(self) -> None:
         """Holds a second lock during the work.
@@ -145,7 +165,7 @@ class Turn:
         try:
             self._running = await self._core.acquire(request)
         except LockTimeoutError:
-            raise self._unknown() from None
+            raise unknown(self._key) from None
         self._running.cooldown_on_close_ms = self._ttl_ms  # A session that is closed leaves no lock delay.
 
     def _unmark(self) -> None:
@@ -202,14 +222,5 @@ class Turn:
                 raise
             free_reservation = wire.UpdateRequest(token=claim.token)
             claim.session.requests.submit(wire.NumberedRequest(update=free_reservation))
-            marker = data if data == _UNKNOWN else _DONE
+            marker = data if data == UNKNOWN else DONE
             await claim.release_with(wire.ReleaseRequest(result=marker, result_ttl_ms=self._ttl_ms)).reply()
-
-
-def _encode(result: object) -> str:
-    text = json.dumps(result, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-    # The cluster takes U+FFFD and lone surrogates for broken text, and JSON has another way to write them.
-    data = text.replace("\ufffd", "\\ufffd").encode(errors="backslashreplace")
-    if len(data) > _RESULT_BYTES_MAX:
-        raise ValueError(f"it has {len(data)} bytes, and {_RESULT_BYTES_MAX} fit; return less, such as an id")
-    return data.decode()

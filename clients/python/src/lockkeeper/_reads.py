@@ -2,9 +2,10 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass
-from typing import TypeVar
+from typing import Generic, TypeVar
 
 from . import _wire_pb2 as wire
 from ._background import Job, call_soon
@@ -47,35 +48,37 @@ async def _read(core: Core, attempt: Callable[[Connection], Awaitable[T]]) -> T:
         await asyncio.sleep(backoff(next(failures)))
 
 
-def holders(core: Core, name: str, role: wire.ClaimRole) -> Job[list[Holder]]:
-    async def all_pages(connection: Connection) -> list[Holder]:
-        claims: list[wire.ClaimState] = []
-        while True:
-            request = wire.ListClaimsRequest(name=name, role=role, after=claims[-1].id if claims else 0, page_size=1000)
-            page = await connection.unary("ListClaims", request, wire.ListClaimsResponse)
-            claims += page.claims
-            if not page.has_more:
-                return [_holder_of(claim) for claim in claims]
+async def _list(connection: Connection, name: str, role: wire.ClaimRole) -> list[Holder]:
+    claims: list[wire.ClaimState] = []
+    while True:
+        request = wire.ListClaimsRequest(name=name, role=role, after=claims[-1].id if claims else 0, page_size=1000)
+        page = await connection.unary("ListClaims", request, wire.ListClaimsResponse)
+        claims += page.claims
+        if not page.has_more:
+            return [_holder_of(claim) for claim in claims]
 
+
+def holders(core: Core, name: str, role: wire.ClaimRole) -> Job[list[Holder]]:
     async def read() -> list[Holder]:
         try:
-            return await within(core.settings.connect_timeout, _read(core, all_pages))
+            return await within(
+                core.settings.connect_timeout, _read(core, lambda connection: _list(connection, name, role))
+            )
         except UnavailableError:
             raise core.route.outage() from None
 
     return Job(read)
 
 
-class LeaderWatch:
-    """Follows the holder of a name, at one node after another."""
+class _Watch(ABC, Generic[T]):
+    """Follows a name, at one node after another."""
 
     def __init__(self, core: Core, name: str) -> None:
         self._core = core
         self._request = wire.WatchRequest(name=name)
         self._call: Call | None = None
-        self._leader: Holder | None = None
 
-    def next(self) -> Job[list[Holder | None]]:
+    def next(self) -> Job[list[T]]:
         return Job(lambda: _read(self._core, self._receive))
 
     def close(self) -> None:
@@ -86,17 +89,37 @@ class LeaderWatch:
             self._call.close()
         self._call = None
 
-    async def _receive(self, connection: Connection) -> list[Holder | None]:
+    async def _receive(self, connection: Connection) -> list[T]:
         if self._call is None or self._call.connection is not connection:
             self._call = connection.open("Watch", self._request)
         call = self._call
         try:
             response = await call.receive(wire.WatchResponse)
+            news = await self._news_in(response, connection)
         except BaseException:
             self._end_call()
             raise
         call.send(RESUME)
         self._request.after_revision = response.revision
+        return news
+
+    @abstractmethod
+    async def _news_in(self, response: wire.WatchResponse, connection: Connection) -> list[T]: ...
+
+
+class MemberWatch(_Watch[list[Holder]]):
+    _members: list[Holder] | None = None
+
+    async def _news_in(self, response: wire.WatchResponse, connection: Connection) -> list[list[Holder]]:
+        # The state in a response has only the first members.
+        before, self._members = self._members, await _list(connection, self._request.name, wire.CLAIM_ROLE_MEMBER)
+        return [] if self._members == before else [list(self._members)]
+
+
+class LeaderWatch(_Watch[Holder | None]):
+    _leader: Holder | None = None
+
+    async def _news_in(self, response: wire.WatchResponse, connection: Connection) -> list[Holder | None]:
         return list(self._leaders_in(response))
 
     def _leaders_in(self, response: wire.WatchResponse) -> Iterator[Holder | None]:

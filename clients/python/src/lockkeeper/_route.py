@@ -68,7 +68,7 @@ class Route:
 
     def describe(self) -> str:
         """Says what has failed since a node was last reached."""
-        tried = ", ".join(f"{address} ({problem})" for address, problem in self.problems.items())
+        tried = ", ".join(f"{address} ({problem})" for address, problem in self.problems.copy().items())
         return f"tried {tried}" if tried else "no node has replied"
 
     def outage(self) -> UnavailableError:

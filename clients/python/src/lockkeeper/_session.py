@@ -2,11 +2,13 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import logging
 import secrets
 from collections.abc import Iterable
 
 from . import _wire_pb2 as wire
 from ._attach import stay_attached
+from ._background import worker
 from ._claim import Claim
 from ._connection import MESSAGE, Connection
 from ._errors import (
@@ -16,21 +18,20 @@ from ._errors import (
     LockkeeperError,
     LockTimeoutError,
     UnavailableError,
-    log,
     refused,
 )
 from ._lease import Lease, now
 from ._requests import Requests
 from ._route import Link, Route
 from ._settings import Settings
-from ._waiting import spawn
+from ._waiting import log_soon, spawn
 
 _CLOSE_TIMEOUT = 2
 # A renewal tests a node that leaves a request unanswered for this long.
 _SILENCE_MAX = 0.5
 # The cluster enforces a timeout. The client gives up by itself this much later.
 _TIMEOUT_GRACE = 1
-_LOSSES_MAX = 1024
+_NOTICES_MAX = 1024
 
 
 class Session:
@@ -40,6 +41,7 @@ class Session:
         self.settings = settings
         self.route = route
         self.lease = Lease(0, 0)
+        self.priority = worker().priority
         self.link: Link | None = None
         self.check_link = asyncio.Event()
         self.requests = Requests(self._send)
@@ -47,7 +49,7 @@ class Session:
         self._credentials = wire.SessionCredentials(key=1 + secrets.randbelow(2**53 - 1))
         self._cluster_id = ""
         self._own_seq = 0  # Slot 0 has the renewals and the closing.
-        self._losses: dict[int, str] = {}  # A repeated reply may grant what has been taken by force since.
+        self._notices: dict[int, wire.ClaimNotice] = {}  # A notice may arrive before the reply that grants its claim.
         self._link_changed = asyncio.Event()
         self._closing: ClosedError | None = None
         self._end: asyncio.Future[LockkeeperError] = asyncio.get_running_loop().create_future()
@@ -67,16 +69,20 @@ class Session:
                 raise
             late = f"{', '.join(map(repr, wanted.names))} was not granted within {wanted.wait_ms / 1000:g} s"
             raise LockTimeoutError(late, code=error.code) from None
-        return grant.stored_result if grant.HasField("stored_result") else self._granted(wanted.names, grant)
+        if grant.HasField("stored_result"):
+            return grant.stored_result
+        claim = self._granted(wanted.names, grant)
+        claim.assert_held()
+        return claim
 
     async def acquire_any(self, wanted: wire.AcquireAnyRequest) -> list[Claim]:
         """Leaves out the locks that were lost before the reply arrived."""
         reply = await self._perform(wire.NumberedRequest(acquire_any=wanted), self.settings.connect_timeout)
-        return [
+        claims = [
             self._granted([wanted.names[grant.index]], wire.AcquireResponse(token=grant.token))
             for grant in reply.acquire_any.grants
-            if grant.token not in self._losses
         ]
+        return [claim for claim in claims if not claim.has_ended]
 
     async def resize(self, wanted: wire.ResizeRequest) -> None:
         try:
@@ -99,9 +105,8 @@ class Session:
     def _granted(self, names: Iterable[str], grant: wire.AcquireResponse) -> Claim:
         self._assert_usable()
         claim = self.claims[grant.token] = Claim(self, names, grant)
-        if grant.token in self._losses:
-            claim.end("lost", self._losses[grant.token])
-            raise claim.loss()
+        if notice := self._notices.pop(grant.token, None):
+            claim.handle(notice)
         return claim
 
     async def connection(self) -> Connection:
@@ -139,6 +144,7 @@ class Session:
         if self.lease.state() != "held":
             raise UnavailableError(f"the node took too long to open a session with a TTL of {self.settings.ttl:g} s")
         self._credentials.id, self._cluster_id = welcome.session.id, welcome.cluster_id
+        self.priority.leases.add(self.lease)
 
     def needs_node(self) -> bool:
         """Stays with a refusing node for a while, because constant moves would burden a busy cluster."""
@@ -187,20 +193,20 @@ class Session:
             self.route.learn(response.topology, link)
             self.check_link.set()
         for notice in response.notices:
-            if notice.kind == wire.NOTICE_KIND_LOST:
-                self._handle_loss(notice.token, f"it was taken by force: {notice.note}".removesuffix(": "))
+            self._handle_notice(notice)
         for reply in response.replies:
             self._handle_reply(link, reply)
         if response.HasField("session_ended"):
             self.lose("the cluster has ended the session")
         self._close_if_drained()
 
-    def _handle_loss(self, token: int, reason: str) -> None:
-        self._losses[token] = reason
-        if len(self._losses) > _LOSSES_MAX:
-            del self._losses[next(iter(self._losses))]
-        if claim := self.claims.get(token):
-            claim.end("lost", reason)
+    def _handle_notice(self, notice: wire.ClaimNotice) -> None:
+        if claim := self.claims.get(notice.token):
+            claim.handle(notice)
+        elif notice.kind == wire.NOTICE_KIND_LOST or notice.token not in self._notices:
+            self._notices[notice.token] = notice
+            if len(self._notices) > _NOTICES_MAX:
+                del self._notices[next(iter(self._notices))]
 
     def _handle_reply(self, link: Link, reply: wire.NumberedReply) -> None:
         refusal = refused(reply.refusal) if reply.HasField("refusal") else None
@@ -249,11 +255,13 @@ class Session:
             claim.end("lost", reason)
         self.finish(self._closing or UnavailableError(f"the session is lost: {reason}"))
         if claims:
-            log.warning("the session and its locks are lost: %s", reason)
+            log_soon(logging.WARNING, "the session and its locks are lost: %s", reason)
 
     def finish(self, cause: LockkeeperError) -> None:
         if not self._end.done():
             self._end.set_result(cause)
+            self.priority.leases.discard(self.lease)
+            self.claims.clear()
             self._set_link(None)
             self.requests.finish(cause)
             for task in self._tasks:
@@ -267,6 +275,7 @@ class Session:
                 claim.end("released", str(closed))
                 if claim.cooldown_on_close_ms:
                     claim.release_with(wire.ReleaseRequest(cooldown_ms=claim.cooldown_on_close_ms))
+            self.claims.clear()
             for request in list(self.requests.pending.values()):
                 if request.acquires:
                     self.requests.withdraw(request, closed)

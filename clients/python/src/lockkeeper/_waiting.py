@@ -1,13 +1,12 @@
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
 import random
-import threading
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
-from ._errors import UnavailableError
+from ._errors import UnavailableError, log
+from ._threads import call_in, start_native_thread
 
 T = TypeVar("T")
 
@@ -39,23 +38,33 @@ async def within(seconds: float, work: Coroutine[Any, Any, T]) -> T:
         task.cancel()
 
 
-def start_thread(work: Callable[[], object]) -> None:
+def _start_thread(work: Callable[[], object]) -> None:
     try:
-        threading.Thread(target=work, name="lockkeeper-call", daemon=True).start()
+        start_native_thread(work)
     except RuntimeError:  # The interpreter is shutting down.
         work()
 
 
+def log_soon(level: int, message: str, *args: object) -> None:
+    """Keeps the application's log handlers, which take mutexes and may block, out of the background thread."""
+    if level >= log.getEffectiveLevel():
+        _start_thread(lambda: log.log(level, message, *args))
+
+
 async def in_thread(work: Callable[[], T]) -> T:
     """Unlike `asyncio.to_thread`, this still works when the main thread has ended, and does not delay the exit."""
-    future: concurrent.futures.Future[T] = concurrent.futures.Future()
+    loop, done = asyncio.get_running_loop(), asyncio.Event()
+    outcome: list[T | Exception] = []
 
     def run() -> None:
-        if future.set_running_or_notify_cancel():
-            try:
-                future.set_result(work())
-            except Exception as error:
-                future.set_exception(error)
+        try:
+            outcome.append(work())
+        except Exception as error:
+            outcome.append(error)
+        call_in(loop, done.set)
 
-    start_thread(run)
-    return await asyncio.wrap_future(future)
+    _start_thread(run)
+    await done.wait()
+    if isinstance(result := outcome.pop(), Exception):
+        raise result
+    return result

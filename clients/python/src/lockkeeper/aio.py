@@ -8,16 +8,17 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import itertools
 import os
-import sys
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
-from contextlib import closing
-from functools import cached_property
+from contextlib import closing, suppress
 from typing import Any, TypeVar
 
 from . import _wire_pb2 as wire
-from ._claim import BaseLock, Claim
-from ._core import Core, release
+from ._background import StalledError
+from ._block import AsyncBlock
+from ._claim import Claim
+from ._core import Core
 from ._entering import Entering
 from ._errors import LockLostError, LockTimeoutError, log
 from ._input import (
@@ -28,11 +29,15 @@ from ._input import (
     claim_request,
     permits_request,
     resize_request,
-    to_seconds,
 )
+from ._listeners import Listener, listen_in_loop
+from ._lock import BaseLock
 from ._once import Turn
-from ._reads import Holder, LeaderWatch, holders
+from ._reads import Holder, LeaderWatch, MemberWatch, holders
+from ._results import Codec
 from ._settings import Settings, Token
+from ._threads import AsyncWakeup
+from ._waiting import backoff
 
 __all__ = ["Election", "Group", "Keeper", "Lock", "Semaphore", "connect"]
 
@@ -54,8 +59,8 @@ def connect(
         core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label))
         try:
             await core.connect().wait()
-        except BaseException:
-            await core.close().wait()
+        except BaseException as error:
+            await core.close().clean_up(error)
             raise
         return Keeper(core)
 
@@ -65,55 +70,40 @@ def connect(
 class Lock(BaseLock):
     """Something that was granted: a lock, permits, a leadership or a membership.
 
-    If it is lost or its keeper is closed during an `async with` block, the block is cancelled and raises
-    `LockLostError`, as `asyncio.timeout` raises `TimeoutError`.
+    If anything but its `async with` block ends it, the block is cancelled and raises `LockLostError`, as
+    `asyncio.timeout` raises `TimeoutError`.
     """
 
-    _block: asyncio.Task[Any] | None = None
-    _has_cancelled = False
+    _block: AsyncBlock | None = None
 
     async def wait_ended(self, timeout: Duration | None = None) -> bool:
         """Returns True as soon as the lock is lost or released, or False after `timeout`."""
-        if not self._claim.is_inherited:
-            await asyncio.wait([self._ended], timeout=to_seconds(timeout))
-        return self.state in ("lost", "released")
-
-    def on_lost(self, callback: Callable[[LockLostError], object]) -> None:
-        """Calls a plain function in the running loop when the lock is lost, or soon if it is."""
-        self._on_lost(callback, asyncio.get_running_loop().call_soon_threadsafe)
+        wakeup = AsyncWakeup()
+        for seconds in self._waits(timeout, wakeup.notify):
+            await wakeup.wait(seconds)
+        return self._claim.has_ended
 
     async def release(self) -> None:
         """Never fails, and goes on if the task is cancelled."""
-        self._block = None
-        await release(self._claim).wait()
+        if self._block and self._claim.is_called_by_block():
+            self._block.disarm()
+        await self._release().wait()
 
     async def __aenter__(self) -> Lock:
-        self.assert_held()
-        self._block = asyncio.current_task()
-        self._ended.add_done_callback(self._cancel_block)
+        self._begin_block()
+        self._block = AsyncBlock()
+        self._listen(Listener(self._claim, lambda: self._claim.has_ended, self._block.cancel))
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        is_only_ours = self._has_cancelled
-        if sys.version_info >= (3, 11) and self._has_cancelled and (task := asyncio.current_task()):
-            is_only_ours = task.uncancel() == 0
-        await self.release()
-        if is_only_ours and isinstance(error, asyncio.CancelledError):
+        is_cancelled_by_us = self._block and self._block.end(error)
+        await self._end_block().clean_up(error)
+        if is_cancelled_by_us:
             raise self._claim.loss("unknown") from error
         self._check_block(error)
 
-    @cached_property
-    def _ended(self) -> asyncio.Future[None]:
-        loop = asyncio.get_running_loop()
-        ended = loop.create_future()
-        self._claim.ended.add_done_callback(
-            lambda _: loop.is_closed() or loop.call_soon_threadsafe(ended.set_result, None)
-        )
-        return ended
-
-    def _cancel_block(self, _: object) -> None:
-        if self._block:
-            self._has_cancelled = self._block.cancel()
+    def _listen(self, listener: Listener) -> None:
+        listen_in_loop(listener)
 
 
 def _hold(core: Core, request: wire.AcquireRequest) -> Entering[Lock]:
@@ -139,17 +129,20 @@ class Keeper:
         shared: bool = False,
         lock_delay: Duration = 0,
         label: str = "",
+        min_hold: Duration = 0,
     ) -> Entering[Lock]:
         """Waits for the lock. After an exception or a cancellation, nothing is held and nothing waits."""
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
-        return _hold(self._core, claim_request(names, mode, timeout, lock_delay, label))
+        return _hold(self._core, claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold))
 
     async def try_lock(
-        self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = ""
+        self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = "", min_hold: Duration = 0
     ) -> Lock | None:
         """Returns None instead of waiting."""
         try:
-            return await self.lock(names, timeout=0, shared=shared, lock_delay=lock_delay, label=label)
+            return await self.lock(
+                names, timeout=0, shared=shared, lock_delay=lock_delay, label=label, min_hold=min_hold
+            )
         except LockTimeoutError:
             return None
 
@@ -159,7 +152,7 @@ class Keeper:
         """Locks the first `count` names that are free now. After an exception or a cancellation, none is held."""
         claims = await self._core.hold_any(any_request(names, count, lock_delay, label)).wait()
         # The loop may have been blocked since the grant.
-        return [Lock(claim) for claim in claims if claim.state in ("held", "unsure")]
+        return [Lock(claim) for claim in claims if not claim.has_ended]
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
         return Semaphore(self._core, checked_name(name), capacity)
@@ -186,21 +179,24 @@ class Keeper:
         timeout: Duration | None = None,
         lock_delay: Duration | None = None,
         at_most_once: bool = False,
+        strict: bool = False,
+        codec: Codec | None = None,
     ) -> Any:
         """See `lockkeeper.Keeper.once`. A loss does not cancel the work, so that its result can still be stored."""
-        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once)
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec)
         claim = await turn.take().wait()
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)
+        turn.begin(claim)
         try:
-            claim.assert_held()
             started = work(Lock(claim))
             # A plain function has done its work by now, which a TypeError would let the next caller repeat.
             result = await started if inspect.isawaitable(started) else started
         except BaseException as error:
-            await turn.fail(claim, error).wait()
+            await turn.fail(claim, error).clean_up(error)
             raise
-        return await turn.succeed(claim, result).wait()
+        report = await turn.succeed(claim, result).wait()
+        return report()
 
     async def close(self) -> None:
         await self._core.close().wait()
@@ -208,8 +204,8 @@ class Keeper:
     async def __aenter__(self) -> Keeper:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, *exception: Any) -> None:
+        await self._core.close().clean_up(exception[1] if exception else None)
 
 
 class Semaphore:
@@ -234,15 +230,19 @@ class Election:
     async def lead(self, work: Callable[[Lock], Awaitable[T]], value: str = "", *, lock_delay: Duration = 0) -> T:
         """Calls `work` each time this program becomes the leader, and cancels it when the leadership is lost."""
         request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value)
+        failures = itertools.count()
         while True:
-            leadership = Lock(await self._core.campaign(request).wait())
             try:
-                async with leadership:
-                    return await work(leadership)
-            except Exception as error:
-                if leadership.state != "lost":
-                    raise
-                log.warning("campaigning again for %r: %r", self.name, error)
+                leadership = Lock(await self._core.campaign(request).wait())
+            except StalledError:
+                continue
+            term = await _serve(leadership, work)
+            if leadership.state != "lost":
+                return term.result()
+            log.warning(
+                "campaigning again for %r: %r", self.name, "cancelled" if term.cancelled() else term.exception()
+            )
+            await asyncio.sleep(backoff(next(failures)))
 
     async def leader(self) -> Holder | None:
         return next(iter(await holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).wait()), None)
@@ -252,6 +252,26 @@ class Election:
             while True:
                 for leader in await watch.next().wait():
                     yield leader
+
+
+async def _serve(leadership: Lock, work: Callable[[Lock], Awaitable[T]]) -> asyncio.Task[T]:
+    """Runs a term to its end in a task of its own, so that its cancellation is never taken for that of the caller."""
+
+    async def run() -> T:
+        async with leadership:
+            return await work(leadership)
+
+    term = asyncio.create_task(run())
+    term.add_done_callback(lambda _: leadership._release().detach())  # It may be cancelled before it begins.
+    try:
+        await asyncio.wait([term])
+    except asyncio.CancelledError:
+        term.cancel()
+        with suppress(LockLostError):
+            await term
+        if term.exception():
+            raise
+    return term
 
 
 class Group:
@@ -265,3 +285,9 @@ class Group:
 
     async def members(self) -> list[Holder]:
         return await holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).wait()
+
+    async def observe(self) -> AsyncGenerator[list[Holder], None]:
+        with closing(MemberWatch(self._core, self.name)) as watch:
+            while True:
+                for members in await watch.next().wait():
+                    yield members

@@ -12,6 +12,8 @@ from .._input import DAY, Duration, to_ms
 Rows = Sequence[Sequence[Any]]
 Script = Generator[str, Rows, None]
 
+_READ_ONLY = "default_transaction_read_only"
+
 
 class Fenced(Protocol):
     """A `Lock`, or a description of one that another process holds."""
@@ -61,12 +63,29 @@ class Fences:
         ]
         self._keys = {key for fence in self._fences for key in fence}
         self._token = token
+        self.has_changed_session = False
         idle_ms = to_ms("idle_timeout", idle_timeout, 0.001, DAY)
         self._limit_idle = f"set local idle_in_transaction_session_timeout = {idle_ms}"
 
-    def raise_token(self) -> Script:
-        """Stores the token unless a greater one is stored, and checks it."""
+    def prepare(self, backend_pid: int) -> Script:
+        """Runs in a transaction of its own, before that of the work."""
         yield "set transaction isolation level read committed"
+        stored = yield from self._read(locking="")
+        if all(stored.get(own) == self._token and name in stored for name, own, _ in self._fences):
+            self._compare(stored)
+        else:
+            yield from self._raise_token()
+        # A block that ends our transaction past the gate then finds the session read-only. A pooler would pass the
+        # setting on to other clients, so it is left out if the process id that the driver knows is not the server's.
+        is_direct = f"pg_backend_pid() = {backend_pid} and current_setting('{_READ_ONLY}') = 'off'"
+        self.has_changed_session = bool((yield f"select set_config('{_READ_ONLY}', 'on', false) where {is_direct}"))
+
+    def restore_session(self) -> Script:
+        if self.has_changed_session:
+            yield f"set {_READ_ONLY} = off"
+
+    def _raise_token(self) -> Script:
+        """Stores the token unless a greater one is stored, and checks it."""
         yield self._limit_idle
         if len(self._keys) > len(self._fences):
             yield _store(self._keys, 0)
@@ -78,7 +97,6 @@ class Fences:
         yield from self._check()
 
     def before_work(self) -> Script:
-        yield "set transaction read write"
         yield self._limit_idle
         # PostgreSQL runs the query of a held cursor at the commit, and this query fails.
         # So nothing can commit the transaction until the guard has closed the cursor.
@@ -87,11 +105,14 @@ class Fences:
 
     def after_work(self) -> Script:
         yield "close lockkeeper_guard"
+        yield from self.restore_session()
         yield from self._check()
 
     def _check(self) -> Script:
+        self._compare((yield from self._read()))
+
+    def _compare(self, stored: dict[str, int]) -> None:
         """Passes only if each fence has exactly this token."""
-        stored = yield from self._read()
         for fence in self._fences:
             shared, own, other = (stored.get(key, -1) for key in fence)
             newest = shared if shared > other else own
@@ -103,9 +124,9 @@ class Fences:
                 gone = f"the token of {fence.name!r} is gone from lockkeeper_fences"
                 raise RefusedError(f"{gone}; do not delete rows that are in use", code="CONFLICT")
 
-    def _read(self) -> Generator[str, Rows, dict[str, int]]:
+    def _read(self, locking: str = "for share") -> Generator[str, Rows, dict[str, int]]:
         keys = ", ".join(map(_literal, self._keys))
-        rows = yield f"select name, token from lockkeeper_fences where name in ({keys}) order by name for share"
+        rows = yield f"select name, token from lockkeeper_fences where name in ({keys}) order by name {locking}"
         return {name: int(token) for name, token in rows}
 
 

@@ -1,0 +1,44 @@
+from __future__ import annotations
+
+import asyncio
+import sys
+from typing import Any
+
+
+class AsyncBlock:
+    """Cancels the task of an `async with` block, and tells that cancellation from all others."""
+
+    def __init__(self) -> None:
+        self._task = asyncio.current_task()
+        self._message = f"the lock of block {id(self):x} has ended"
+        self._at_entry = _cancellations(self._task)
+        self._before_ours: int | None = None
+        self._is_armed = True
+
+    def disarm(self) -> None:
+        self._is_armed = False
+
+    def cancel(self) -> None:
+        before = _cancellations(self._task)
+        if self._is_armed and self._task and self._task.cancel(self._message):
+            self._before_ours = before
+
+    def end(self, error: BaseException | None) -> bool:
+        """Returns True if `error` is our cancellation, and nobody else wants the task to end."""
+        task, self._task = self._task, None
+        if task is None or self._before_ours is None:
+            return False
+        if sys.version_info >= (3, 11):
+            task.uncancel()
+        others = _cancellations(task)
+        if not isinstance(error, asyncio.CancelledError) or others > self._before_ours:
+            return False
+        # Before Python 3.13, a TaskGroup whose child has failed leaves the count raised.
+        is_first = error.args == (self._message,) and not isinstance(error.__context__, asyncio.CancelledError)
+        return others <= self._at_entry or is_first
+
+
+def _cancellations(task: asyncio.Task[Any] | None) -> int:
+    if sys.version_info >= (3, 11) and task:
+        return task.cancelling()
+    return 0

@@ -1,0 +1,49 @@
+"""Closes the keepers of a process when it exits normally."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import sys
+import threading
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ._core import Core
+
+_unclosed: dict[int, set[Core]] = {}
+
+
+def unclosed() -> set[Core]:
+    """Returns the keepers that have opened a session in this process."""
+    if os.getpid() not in _unclosed:
+        _unclosed[os.getpid()] = set()
+        process = sys.modules.get("multiprocessing.process")
+        if process and process.parent_process():  # Such a child does not run the exit handlers that it inherits.
+            import_module("multiprocessing.util").Finalize(None, _close_after_threads, exitpriority=-100)
+    return _unclosed[os.getpid()]
+
+
+@atexit.register
+def _close_all() -> None:
+    for core in list(_unclosed.get(os.getpid(), ())):
+        core.close(is_exiting=True).block()
+
+
+def _close_after_threads() -> None:
+    """The finalizers of multiprocessing may run while other threads still work under their locks."""
+
+    def working() -> list[threading.Thread]:
+        ours = threading.main_thread(), threading.current_thread()
+        return [each for each in threading.enumerate() if each not in ours and not each.daemon and each.is_alive()]
+
+    def close() -> None:
+        while threads := working():
+            threads[0].join()
+        _close_all()
+
+    if working():
+        threading.Thread(target=close, name="lockkeeper-exit", daemon=False).start()
+    else:
+        _close_all()

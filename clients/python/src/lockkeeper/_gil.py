@@ -1,0 +1,59 @@
+"""Gets renewals through while the application makes one long C call after another, each of which holds the GIL.
+
+The background thread gives up the GIL at every system call, and gets it back only after the application's next C
+call. A renewal takes several system calls. So once the thread is late, the application pauses until it has renewed.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from contextlib import suppress
+
+from ._lease import Lease, now
+from ._threads import thread_id, unpatched
+
+_LATE = 0.05
+_PAUSE_MAX = 0.5
+
+_python = None
+with suppress(ImportError, AttributeError):  # Only CPython has this API.
+    import ctypes
+
+    _python = ctypes.pythonapi if ctypes.pythonapi.Py_AddPendingCall else None
+
+
+class RenewalPriority:
+    """Lives as long as its process, because a pending call holds no reference to it."""
+
+    def __init__(self) -> None:
+        self.leases: set[Lease] = set()
+        self._pid = os.getpid()
+        self._late_thread = 0
+        self._pause = 0.0
+        self._is_pending = False
+
+    def report(self, lateness: float) -> None:
+        """The background thread calls this whenever it may have waited for the GIL."""
+        if lateness < _LATE or not self.leases:
+            return
+        self._late_thread, self._pause = thread_id(), min(lateness, _PAUSE_MAX)
+        if _python and not self._is_pending:
+            # The main thread calls __bool__ between two bytecodes. A ctypes callback would swallow KeyboardInterrupt.
+            self._is_pending = True
+            if _python.Py_AddPendingCall(_python.PyObject_IsTrue, ctypes.py_object(self)) != 0:
+                self._is_pending = False
+
+    def give_way(self) -> None:
+        """Pauses while a renewal is due, for no longer than the background thread was held up."""
+        if not self._pause or thread_id() == self._late_thread or os.getpid() != self._pid:
+            return
+        until = now() + self._pause
+        while now() < until and any(now() >= each.renew_at and each.state() != "lost" for each in self.leases.copy()):
+            unpatched(time.__name__, "sleep")(0.002)
+        self._pause = 0
+
+    def __bool__(self) -> bool:
+        self._is_pending = False
+        self.give_way()
+        return False  # A pending call returns 0 for success.

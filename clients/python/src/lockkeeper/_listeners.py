@@ -1,0 +1,113 @@
+"""Notifies holders in their own loop or thread. They read the clock there, in case the background thread stalls."""
+
+from __future__ import annotations
+
+import _thread
+import asyncio
+import inspect
+import math
+import os
+import threading
+from collections import deque
+from collections.abc import Awaitable, Callable
+from functools import partial
+
+from ._claim import Claim
+from ._lease import now
+from ._threads import Wakeup, call_in
+from ._waiting import spawn
+
+
+class Listener:
+    """Has a callback that is due whenever `event` returns a true value that differs from the last one."""
+
+    def __init__(self, claim: Claim, event: Callable[[], object], callback: Callable[[], object]) -> None:
+        self.claim = claim
+        self.callback = callback
+        self._event = event
+        self._last: object = None
+
+    def is_due(self) -> bool:
+        event = self._event()
+        if not event or event == self._last:
+            return False
+        self._last = event
+        return True
+
+
+def listen_in_loop(listener: Listener) -> None:
+    loop = asyncio.get_running_loop()
+    timer: asyncio.TimerHandle | None = None
+
+    def check() -> None:
+        nonlocal timer
+        if timer:
+            timer.cancel()
+        if (at := listener.claim.changes_at()) < math.inf:
+            timer = loop.call_later(at - now(), check)
+        if listener.is_due() and inspect.isawaitable(started := listener.callback()):
+            spawn(_finish(started))
+
+    listener.claim.wakeups.add(partial(call_in, loop, check))
+    loop.call_soon(check)
+
+
+def listen_in_thread(listener: Listener) -> None:
+    new = _Dispatcher()
+    dispatcher = _dispatchers.setdefault(os.getpid(), new)
+    if dispatcher is new:
+        try:
+            _thread.start_new_thread(new.run, ())  # Under gevent, a Thread would fail at its end in a forked child.
+        except RuntimeError:
+            del _dispatchers[os.getpid()]
+            raise
+    listener.claim.wakeups.add(partial(dispatcher.check_soon, listener))
+    dispatcher.check_soon(listener)
+
+
+class _Dispatcher:
+    """Starts a thread for each callback that is due. Under gevent, all of these are greenlets of the application."""
+
+    def __init__(self) -> None:
+        self._pid = os.getpid()
+        self._unchecked: deque[Listener] = deque()
+        self._held: set[Listener] = set()
+        self._next_at = math.inf
+        self._wakeup: Wakeup | None = None
+
+    def check_soon(self, listener: Listener) -> None:
+        self._unchecked.append(listener)
+        if self._wakeup:
+            self._wakeup.notify()
+
+    def run(self) -> None:
+        self._wakeup = Wakeup()
+        while self._pid == os.getpid():  # A greenlet survives a fork.
+            if now() >= self._next_at:
+                self._unchecked.extend(self._held)
+                self._next_at = math.inf
+            while self._unchecked:
+                self._check(self._unchecked.popleft())
+            self._wakeup.wait(self._next_at - now() if self._held else None)
+
+    def _check(self, listener: Listener) -> None:
+        at = listener.claim.changes_at()
+        self._next_at = min(self._next_at, at)
+        (self._held.add if at < math.inf else self._held.discard)(listener)
+        if listener.is_due():
+            try:
+                threading.Thread(target=_call, args=[listener], name="lockkeeper-callback", daemon=True).start()
+            except RuntimeError:  # The interpreter is exiting.
+                _call(listener)
+
+
+_dispatchers: dict[int, _Dispatcher] = {}
+
+
+def _call(listener: Listener) -> None:
+    if inspect.isawaitable(started := listener.callback()):
+        asyncio.run(_finish(started))
+
+
+async def _finish(started: Awaitable[object]) -> None:
+    await started

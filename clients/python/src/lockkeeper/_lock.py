@@ -1,0 +1,109 @@
+from __future__ import annotations
+
+import math
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator
+
+from ._background import Job, ignore
+from ._caller import caller
+from ._claim import Claim
+from ._errors import InvalidError, LockLostError
+from ._failures import raised_by_work
+from ._input import Duration, to_seconds
+from ._lease import State, now
+from ._listeners import Listener
+
+
+class BaseLock(ABC):
+    """What blocking locks and those of asyncio have in common."""
+
+    def __init__(self, claim: Claim) -> None:
+        self._claim = claim
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        return self._claim.names
+
+    @property
+    def token(self) -> int:
+        """The fencing token, which is greater than every token granted before it. Send it with every write."""
+        return self._claim.token
+
+    @property
+    def permit_numbers(self) -> tuple[int, ...]:
+        """Which permits of a semaphore these are, from 0. No other holder has the same."""
+        return self._claim.permit_numbers
+
+    @property
+    def state(self) -> State:
+        """Asks the clock, so it is right after a freeze. "unsure" means held, with late renewals."""
+        return self._claim.state
+
+    def assert_held(self) -> None:
+        """Raises `LockLostError` if the lock is lost or released."""
+        self._claim.assert_held()
+
+    def on_lost(self, callback: Callable[[LockLostError], object]) -> None:
+        """Calls `callback` when the lock is lost or is ended by another part of the program, or soon if it was.
+
+        All callbacks may be async. Those of `lockkeeper.aio` run in the current loop, and others in a new thread.
+        """
+        claim = self._claim
+        claim.listening = caller()
+        self._on(lambda: claim.is_taken_away, callback, claim.loss)
+
+    def on_unsure(self, callback: Callable[[float], object]) -> None:
+        """Calls `callback` each time the lock becomes "unsure", with the seconds that are left until it is lost."""
+        lease = self._claim.session.lease
+        self._on(lambda: self.state == "unsure" and lease.deadline, callback, lambda: max(lease.deadline - now(), 0))
+
+    def on_release_requested(self, callback: Callable[[str], object]) -> None:
+        """Calls `callback` with the note of the first request to release the lock. The lock stays held."""
+        claim = self._claim
+        self._on(lambda: claim.release_note is not None, callback, lambda: claim.release_note)
+
+    def __repr__(self) -> str:
+        return f"<Lock {', '.join(self.names)} token={self.token} {self.state}>"
+
+    @abstractmethod
+    def _listen(self, listener: Listener) -> None: ...
+
+    def _on(self, event: Callable[[], object], callback: Callable[..., object], argument: Callable[[], object]) -> None:
+        if not callable(callback):
+            raise InvalidError(f"the callback is {callback!r}; give a function")
+        self._listen(Listener(self._claim, event, lambda: callback(argument())))
+
+    def _waits(self, timeout: Duration | None, notify: Callable[[], None]) -> Iterator[float]:
+        """Yields how long to wait for `notify`, until the lock has ended or the timeout has passed."""
+        seconds = to_seconds(timeout)
+        until = math.inf if seconds is None else now() + seconds
+        self._claim.wakeups.add(notify)
+        try:
+            while (at := self._claim.changes_at()) < math.inf:
+                yield min(at, until) - now()
+                if now() >= until:
+                    return
+        finally:
+            self._claim.wakeups.discard(notify)
+
+    def _release(self) -> Job[None]:
+        claim = self._claim
+        if claim.is_in_block and not claim.is_called_by_block():
+            claim.end("released", "it was released from outside its block", is_unexpected=True)
+        else:
+            claim.end("released", "it was released")
+        return Job(lambda: claim.confirm(claim.release_soon()), fallback=ignore)
+
+    def _begin_block(self) -> None:
+        self.assert_held()
+        self._claim.enter_block()
+
+    def _end_block(self) -> Job[None]:
+        self._claim.is_in_block = False
+        return self._release()
+
+    def _check_block(self, error: BaseException | None) -> None:
+        """Runs at the end of a `with` block, after the release."""
+        raised_by_work(error)
+        if error is None and self._claim.is_taken_away and not self._claim.is_inherited:
+            raise self._claim.loss("done")

@@ -1,0 +1,96 @@
+"""Threads of the operating system and ways to wait for them, whether or not gevent has patched the process."""
+
+from __future__ import annotations
+
+import _thread
+import asyncio
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from importlib import import_module
+from typing import Any
+
+
+def _gevent() -> Any:
+    """Returns gevent if it has turned threads into greenlets. It may do that at any time after our import."""
+    monkey = sys.modules.get("gevent.monkey")
+    return sys.modules["gevent"] if monkey and monkey.is_module_patched("threading") else None
+
+
+def unpatched(module: str, name: str) -> Any:
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey.get_original(module, name) if monkey else getattr(sys.modules[module], name)
+
+
+def thread_id() -> int:
+    return int(unpatched(_thread.__name__, "get_ident")())
+
+
+def start_native_thread(work: Callable[[], object]) -> None:
+    """A greenlet would stop during a blocking C call, and would share its event loop with the application."""
+    if not (gevent := _gevent()):
+        return threading.Thread(target=work, name="lockkeeper", daemon=True).start()
+
+    def run() -> None:
+        try:
+            work()
+        finally:
+            gevent.get_hub().destroy()  # Each thread that touches a socket gets a hub, with file descriptors.
+
+    unpatched(_thread.__name__, "start_new_thread")(run, ())
+
+
+class Wakeup:
+    """Wakes the thread or greenlet that has created it.
+
+    Unlike `threading.Event`, it has no mutex that a signal handler or a finalizer could find locked.
+    """
+
+    def __init__(self) -> None:
+        gevent = _gevent()
+        # Signal handlers may run in the hub, which can't switch to itself.
+        self._hub = gevent.get_hub() if gevent and gevent.getcurrent() is not gevent.get_hub() else None
+        if self._hub is None:
+            self._lock = unpatched(_thread.__name__, "allocate_lock")()
+            self._lock.acquire()
+        else:
+            self._event = import_module("gevent.event").Event()
+
+    def notify(self) -> None:
+        if self._hub is None:
+            with suppress(RuntimeError):  # It is notified already.
+                self._lock.release()
+        elif loop := self._hub.loop:
+            loop.run_callback_threadsafe(self._event.set)
+
+    def wait(self, seconds: float | None) -> None:
+        if self._hub is None:
+            self._lock.acquire(timeout=-1 if seconds is None else max(seconds, 0))
+        else:
+            self._event.wait(seconds)
+            self._event.clear()
+
+
+class AsyncWakeup:
+    """Is a `Wakeup` for a task."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._event = asyncio.Event()
+
+    def notify(self) -> None:
+        call_in(self._loop, self._event.set)
+
+    async def wait(self, seconds: float) -> None:
+        timer = self._loop.call_later(seconds, self._event.set)
+        try:
+            await self._event.wait()
+        finally:
+            timer.cancel()
+            self._event.clear()
+
+
+def call_in(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:
+    with suppress(RuntimeError):  # The loop is closed.
+        loop.call_soon_threadsafe(callback)

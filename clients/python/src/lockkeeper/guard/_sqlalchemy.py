@@ -1,0 +1,131 @@
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager, nullcontext, suppress
+from importlib import import_module
+from typing import Any
+
+from ._drivers import driver_of
+from ._fences import Rows
+from ._gate import Gate
+from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, is_a
+
+
+class SqlAlchemyConnection(Adapter):
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+
+    @contextmanager
+    def connected(self) -> Iterator[None]:
+        connection = self._connection
+        check_usable(is_in_transaction=connection.in_transaction(), database=connection.dialect.name)
+        self._dbapi = connection.connection.dbapi_connection
+        self._driver = driver_of(self._dbapi)
+        yield
+
+    def begin(self) -> Any:
+        return self._connection.begin()
+
+    @contextmanager
+    def begin_work(self, attempt: Attempt) -> Iterator[None]:
+        with self._driver.read_only():
+            # This must come before the queries of the application's listeners for the beginning of a transaction.
+            with closing(self._dbapi.cursor()) as cursor:
+                cursor.execute(READ_WRITE)
+            with self.begin():
+                yield
+
+    @contextmanager
+    def gated(self, gate: Gate) -> Iterator[None]:
+        def check(_connection: object, _cursor: object, statement: str, *_: object) -> None:
+            gate.admit(statement)
+
+        with _listening(self._connection, "before_cursor_execute", check), self._driver.gated(gate):
+            yield
+
+    def execute(self, statement: str) -> Rows:
+        result = self._connection.exec_driver_sql(statement)
+        return list(result) if result.returns_rows else []
+
+    def backend_pid(self) -> int:
+        return self._driver.backend_pid()
+
+    def discard(self) -> None:
+        if self._connection.closed:
+            self._dbapi.close()
+        else:
+            self._connection.invalidate()
+
+
+class SqlAlchemySession(SqlAlchemyConnection):
+    """Lends the session a connection, which returns to the pool only after its settings are restored."""
+
+    def __init__(self, session: Any) -> None:
+        check_usable(is_in_transaction=session.in_transaction())
+        self._session = session
+        self._loaded: list[tuple[object, set[str]]] = []
+
+    @contextmanager
+    def connected(self) -> Iterator[None]:
+        bind = self._session.get_bind()
+        if bind.dialect.is_async:  # There, the use of an expired attribute raises instead of loading it.
+            states = map(import_module("sqlalchemy").inspect, self._session)
+            self._loaded = [(state.object, set(state.attrs.keys()) - state.unloaded) for state in states]
+        lent = nullcontext(bind) if is_a(bind, "sqlalchemy.engine.Connection") else bind.connect()
+        with lent as self._connection, super().connected():
+            yield
+
+    @contextmanager
+    def begin(self) -> Iterator[None]:
+        with self._session.begin():
+            self._session.connection(bind_arguments={"bind": self._connection})
+            yield
+
+    @contextmanager
+    def gated(self, gate: Gate) -> Iterator[None]:
+        def check(_session: object, _transaction: object, connection: Any) -> None:
+            if connection is not self._connection:
+                connection.invalidate()  # The session keeps it even if the block catches the error.
+                gate.refuse("the session has used a second connection, which is not fenced; use another session for it")
+
+        self._read_objects_again()
+        with _listening(self._session, "after_begin", check), super().gated(gate):
+            yield
+            self._session.flush()
+
+    def _read_objects_again(self) -> None:
+        """The session may have loaded them while an earlier holder could still change their rows."""
+        self._session.expire_all()
+        for instance, attributes in self._loaded:
+            if attributes:
+                with suppress(import_module("sqlalchemy.exc").InvalidRequestError):  # The row is deleted.
+                    self._session.refresh(instance, attributes)
+
+
+class AsyncSqlAlchemy:
+    """Runs a blocking adapter through `run_sync`."""
+
+    def __init__(self, target: Any, adapter: Callable[[Any], Adapter]) -> None:
+        self._run_sync = target.run_sync
+        self._adapter = adapter
+
+    async def install(self) -> None:
+        await self._run_sync(lambda blocking: self._adapter(blocking).install())
+
+    @asynccontextmanager
+    async def transaction(self, attempt: Attempt) -> AsyncIterator[None]:
+        steps = await self._run_sync(lambda blocking: self._adapter(blocking).transaction(attempt))
+        async with AsyncExitStack() as stack:
+            await self._run_sync(lambda _: steps.__enter__())
+            stack.push_async_exit(lambda *error: self._run_sync(lambda _: steps.__exit__(*error)))
+            yield
+
+
+@contextmanager
+def _listening(target: object, name: str, listener: Callable[..., None]) -> Iterator[None]:
+    event = import_module("sqlalchemy.event")
+    event.listen(target, name, listener)
+    try:
+        yield
+    finally:
+        event.remove(target, name, listener)

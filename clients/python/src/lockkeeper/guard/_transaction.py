@@ -1,0 +1,141 @@
+"""The steps of a guarded transaction, and what they need from a library."""
+
+from __future__ import annotations
+
+import sys
+from abc import ABC, abstractmethod
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+
+from .._errors import InvalidError, LockkeeperError
+from .._failures import Failures
+from .._input import Duration
+from ._fences import Fenced, Fences, Rows, Script, create_table
+from ._gate import Gate
+
+READ_WRITE = "set transaction read write"
+# The database refuses a commit with these states: after a conflict, or for a deferred constraint or trigger.
+_REFUSED_COMMIT = ("40001", "40P01", "22", "23", "P0")
+_NO_SUCH_CURSOR = "34000"
+
+
+def is_a(value: object, class_path: str) -> bool:
+    """Imports nothing: a library that is not loaded has no instances."""
+    module, _, name = class_path.rpartition(".")
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))
+
+
+def check_usable(*, is_in_transaction: bool, database: str = "postgresql") -> None:
+    if database != "postgresql":
+        raise InvalidError(f"the guard works with PostgreSQL, not with {database}")
+    if is_in_transaction:  # An earlier holder could still change what it has read.
+        raise InvalidError("the connection is in a transaction; commit it or roll it back before the guard begins")
+
+
+class Attempt:
+    """Knows how far a guarded transaction has come, and adds that to its exception."""
+
+    def __init__(self, lock: Fenced, idle_timeout: Duration) -> None:
+        self.fences = Fences(lock, idle_timeout)
+        self.gate = Gate()
+        self.is_committing = self.is_committed = False
+        self._lock = lock
+        self._failures = Failures()
+
+    def __enter__(self) -> Attempt:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if error is None:
+            return
+        if report := self._report(error):
+            if isinstance(error, Exception):
+                raise report from error
+            raise error from report  # A cancellation must stay one.
+        is_foreign = isinstance(error, Exception) and not isinstance(error, LockkeeperError)
+        if is_foreign and not self._failures.may_have_taken_effect(error):
+            self._lock.assert_held()  # A holder that was frozen finds its connection closed, and needs to know why.
+
+    def _report(self, error: BaseException) -> LockkeeperError | None:
+        if self.is_committed:
+            return LockkeeperError(f"the transaction is committed, and a later step failed: {error!r}", outcome="done")
+        if self.is_committing and not _sql_state(error).startswith(_REFUSED_COMMIT):
+            return LockkeeperError(f"the commit may have taken effect: {error!r}", outcome="unknown")
+        if _sql_state(error) == _NO_SUCH_CURSOR:
+            message = "the block has ended the transaction, so its later statements were not fenced"
+            return LockkeeperError(message, outcome="unknown")
+        return None
+
+
+def _sql_state(error: BaseException) -> str:
+    is_wrapper = is_a(error, "django.db.Error") or is_a(error, "sqlalchemy.exc.DBAPIError")
+    original = error.__cause__ if is_wrapper else error
+    return str(getattr(original, "sqlstate", None) or getattr(original, "pgcode", None) or "")
+
+
+class Adapter(ABC):
+    """Runs the guard on the connection of one blocking library."""
+
+    def install(self) -> None:
+        with self.connected(), self.begin():
+            self._run(create_table())
+
+    @contextmanager
+    def transaction(self, attempt: Attempt) -> Iterator[None]:
+        fences, is_restored = attempt.fences, False
+        with self.connected():
+            try:
+                with self.begin():
+                    self._run(fences.prepare(self.backend_pid()))
+                with self.begin_work(attempt):
+                    self._run(fences.before_work())
+                    with self.gated(attempt.gate):
+                        yield
+                    attempt.gate.check()
+                    self._run(fences.after_work())
+                    attempt.is_committing = True
+                is_restored = attempt.is_committing  # psycopg swallows its Rollback.
+            finally:
+                if fences.has_changed_session and not is_restored:
+                    with suppress(Exception):
+                        self._restore(fences)
+
+    def connected(self) -> AbstractContextManager[object]:
+        """Keeps one connection for several transactions."""
+        return nullcontext()
+
+    @abstractmethod
+    def begin(self) -> AbstractContextManager[object]:
+        """Runs a transaction."""
+
+    @abstractmethod
+    def begin_work(self, attempt: Attempt) -> AbstractContextManager[object]:
+        """Runs a transaction that may write. If the block ends it, the driver's next one is read-only."""
+
+    @abstractmethod
+    def gated(self, gate: Gate) -> AbstractContextManager[object]:
+        """Passes the statements of the block through the gate."""
+
+    @abstractmethod
+    def execute(self, statement: str) -> Rows: ...
+
+    @abstractmethod
+    def backend_pid(self) -> int: ...
+
+    @abstractmethod
+    def discard(self) -> None:
+        """Closes a connection whose settings can't be restored."""
+
+    def _run(self, script: Script) -> None:
+        with suppress(StopIteration):
+            statement = next(script)
+            while True:
+                statement = script.send(self.execute(statement))
+
+    def _restore(self, fences: Fences) -> None:
+        try:
+            with self.begin():
+                self._run(fences.restore_session())
+        except BaseException:
+            self.discard()
+            raise

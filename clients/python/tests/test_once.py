@@ -1,0 +1,63 @@
+import json
+import pickle
+import signal
+import subprocess
+import uuid
+from datetime import date
+from decimal import Decimal
+
+import pytest
+
+import lockkeeper
+from lockkeeper import Codec
+
+
+def throw(error):
+    raise error
+
+
+def interrupt(_):
+    before = signal.signal(signal.SIGUSR1, lambda *_: throw(RuntimeError("enough")))
+    try:
+        signal.raise_signal(signal.SIGUSR1)
+    finally:
+        signal.signal(signal.SIGUSR1, before)
+
+
+def wrap_timeout(_):
+    raise RuntimeError("no receipt") from subprocess.TimeoutExpired("pay", 1)
+
+
+@pytest.mark.parametrize("work", [interrupt, wrap_timeout])
+def test_work_that_runs_at_most_once_is_not_repeated_after_an_interruption(keeper, name, work):
+    for error in (RuntimeError, lockkeeper.NoResultError):
+        with pytest.raises(error):
+            keeper.once(name, work, ttl=600, at_most_once=True)
+
+
+def test_an_exception_that_the_caller_is_handling_says_nothing_about_the_work(keeper, name):
+    try:
+        raise lockkeeper.NoResultError("of another key", outcome="unknown")
+    except lockkeeper.NoResultError:
+        with pytest.raises(ZeroDivisionError):
+            keeper.once(name, lambda _: 1 / 0, ttl=600)
+    assert keeper.once(name, lambda _: "again", ttl=600) == "again"
+
+
+@pytest.mark.parametrize(
+    ("value", "decode"), [(Decimal("0.10"), Decimal), (uuid.UUID(int=7), uuid.UUID), (date.max, date.fromisoformat)]
+)
+def test_a_codec_gives_every_caller_the_same_value(keeper, name, value, decode):
+    for work in (lambda _: value, pytest.fail):
+        assert keeper.once(name, work, ttl=600, codec=Codec(str, decode)) == value
+    with pytest.raises(lockkeeper.NoResultError) as caught:
+        keeper.once(name, pytest.fail, ttl=600, codec=Codec(str, int))
+    assert (caught.value.outcome, caught.value.result) == ("done", str(value))
+
+
+@pytest.mark.parametrize("kind", [getattr(lockkeeper, each) for each in lockkeeper.__all__ if each.endswith("Error")])
+def test_an_error_survives_pickling_and_being_rebuilt_from_its_args(kind):
+    error = kind("text")
+    error.outcome, error.code = "done", "LIMIT"
+    for copy in (pickle.loads(pickle.dumps(error)), kind(*json.loads(json.dumps(error.args)))):
+        assert (type(copy), str(copy), copy.outcome, copy.code) == (kind, "text", "done", "LIMIT")
