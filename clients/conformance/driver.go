@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,13 +18,14 @@ import (
 )
 
 type command struct {
-	ID, Call, Permits, Capacity, Count                int
-	Op, Addresses, Name, Value, Fingerprint, URL, SQL string
-	Also, Names                                       []string
-	TTLMs, ConnectTimeoutMs, WaitMs                   int
-	Token                                             uint64
-	Shared, Try, Pauses, Fails, AtMostOnce            bool
-	Result                                            any
+	ID, Call, Permits, Capacity, Count                        int
+	Op, Addresses, Name, Value, Fingerprint, URL, SQL         string
+	JSON, Ends                                                string
+	Also, Names                                               []string
+	TTLMs, ConnectTimeoutMs, WaitMs, MinHoldMs, LockDelayMs   int
+	Token                                                     uint64
+	Shared, Try, Pauses, Fails, AtMostOnce, Strict, AfterDone bool
+	Result                                                    any
 }
 
 var (
@@ -44,7 +46,7 @@ func main() {
 		if input.Decode(&c) != nil {
 			return
 		}
-		ctx, cancel := context.WithCancel(context.Background())
+		ctx, cancel := context.WithCancelCause(context.Background())
 		cancels.Store(c.ID, cancel)
 		go func() {
 			if value, err := c.perform(ctx); err == nil {
@@ -90,7 +92,11 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 		err = keeper.Close()
 	case "cancel":
 		cancel, _ := cancels.Load(c.Call)
-		cancel.(context.CancelFunc)()
+		var cause error
+		if c.AfterDone {
+			cause = &lockkeeper.Error{Outcome: lockkeeper.Done, Err: lockkeeper.ErrNoResult}
+		}
+		cancel.(context.CancelCauseFunc)(cause)
 	case "proceed":
 		close(proceed)
 	case "lock":
@@ -116,11 +122,7 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 		return c.lock().PermitNumbers(), nil
 	case "members":
 		members, err := keeper.Group(c.Name).Members(ctx)
-		values := []string{}
-		for _, member := range members {
-			values = append(values, member.Value)
-		}
-		return values, err
+		return valuesOf(members), err
 	case "leader":
 		leader, err := keeper.Election(c.Name).Leader(ctx)
 		return valueOf(leader), err
@@ -139,14 +141,22 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 			return term.Err()
 		})
 	case "once":
-		options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, AtMostOnce: c.AtMostOnce}
-		return lockkeeper.Once(ctx, keeper, c.Name, options, func(ctx context.Context, lock *lockkeeper.Lock) (any, error) {
-			keep(lock, nil)
-			if c.URL != "" {
-				return nil, c.increment(ctx, lock)
+		result, err := c.once(ctx)
+		if c.JSON != "" && err == nil {
+			text, err := json.Marshal(result)
+			return string(text), err
+		}
+		return result, err
+	case "listen":
+		go func() { <-c.lock().Unsure(); emit("unsure") }()
+		go func() { <-c.lock().ReleaseRequested(); emit("requested " + c.lock().ReleaseNote()) }()
+	case "observeGroup":
+		for members, err := range keeper.Group(c.Name).Observe(ctx) {
+			if err != nil {
+				return nil, err
 			}
-			return c.Result, c.work()
-		})
+			emit("members " + strings.Join(valuesOf(members), ","))
+		}
 	case "increment":
 		err = c.increment(ctx, c.lock())
 	default:
@@ -156,7 +166,7 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 }
 
 func (c command) acquire(ctx context.Context) (*lockkeeper.Lock, error) {
-	options := []lockkeeper.Option{lockkeeper.Also(c.Also...)}
+	options := []lockkeeper.Option{lockkeeper.Also(c.Also...), lockkeeper.MinHold(ms(c.MinHoldMs))}
 	if c.Shared {
 		options = append(options, lockkeeper.Shared())
 	}
@@ -204,6 +214,43 @@ func valueOf(leader *lockkeeper.Holder) string {
 		return "none"
 	}
 	return leader.Value
+}
+
+func valuesOf(members []lockkeeper.Holder) []string {
+	values := []string{}
+	for _, member := range members {
+		values = append(values, member.Value)
+	}
+	return values
+}
+
+func (c command) once(ctx context.Context) (any, error) {
+	options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, AtMostOnce: c.AtMostOnce, Strict: c.Strict, LockDelay: ms(c.LockDelayMs)}
+	return lockkeeper.Once(ctx, keeper, c.Name, options, func(ctx context.Context, lock *lockkeeper.Lock) (any, error) {
+		keep(lock, nil)
+		if c.URL != "" {
+			return nil, c.increment(ctx, lock)
+		}
+		if c.JSON != "" {
+			return json.RawMessage(c.JSON), nil
+		}
+		return c.Result, errors.Join(c.work(), c.fail(ctx))
+	})
+}
+
+func (c command) fail(ctx context.Context) (err error) {
+	switch c.Ends {
+	case "not done":
+		err = lockkeeper.DidNothing(errors.New("declined"))
+	case "nested not done":
+		_, err = command{Name: c.Name + "/inner", Ends: "not done"}.once(ctx)
+	case "timed out":
+		err = os.ErrDeadlineExceeded
+	case "when stopped":
+		<-ctx.Done()
+		err = errors.New("stopped")
+	}
+	return err
 }
 
 func (c command) work() error {

@@ -55,7 +55,14 @@ class Driver:
                 self.proceed.set()
             case "lock":
                 names, timeout = [name, *c.get("also", [])], 0 if c.get("try") else c.get("waitMs", 0) / 1000 or None
-                return self.keep(await self.keeper.lock(names, timeout=timeout, shared=c.get("shared")))
+                options = {"shared": c.get("shared"), "min_hold": c.get("minHoldMs", 0) / 1000}
+                return self.keep(await self.keeper.lock(names, timeout=timeout, **options))
+            case "listen":
+                lock.on_unsure(lambda _: send(event="unsure"))
+                lock.on_release_requested(lambda note: send(event=f"requested {note}"))
+            case "observeGroup":
+                async for members in self.keeper.group(name).observe():
+                    send(event=f"members {','.join(member.value for member in members)}")
             case "lockAny":
                 locks = await self.keeper.try_lock_any(c["names"], c["count"])
                 return [[each.names[0], self.keep(each)] for each in locks]
@@ -87,7 +94,9 @@ class Driver:
                 await self.keeper.election(name).lead(self.serve, c["value"])
             case "once":
                 options = {"fingerprint": c.get("fingerprint", ""), "at_most_once": c.get("atMostOnce")}
-                return await self.keeper.once(name, lambda lock: self.work_once(c, lock), ttl=3600, **options)
+                options |= {"strict": c.get("strict"), "lock_delay": c.get("lockDelayMs", 0) / 1000 or None}
+                result = await self.keeper.once(name, lambda lock: self.work_once(c, lock), ttl=3600, **options)
+                return json.dumps(result) if "json" in c else result
             case "increment":
                 await self.increment(c, lock)
             case op:
@@ -95,7 +104,7 @@ class Driver:
 
     def keep(self, lock):
         self.locks[lock.token] = lock
-        lock.on_lost(lambda error: send(event=f"lost {error}"))
+        lock.on_lost(lambda error: lock.state == "lost" and send(event=f"lost {error}"))
         return lock.token
 
     async def serve(self, _):
@@ -115,7 +124,20 @@ class Driver:
     async def work_once(self, c, lock):
         self.keep(lock)
         await (self.increment(c, lock) if "url" in c else self.work(c))
-        return c.get("result")
+        await self.fail(c.get("ends"), lock)
+        return json.loads(c["json"]) if "json" in c else c.get("result")
+
+    async def fail(self, how, lock):
+        match how:
+            case "not done":
+                raise lockkeeper.NotDoneError("declined")
+            case "nested not done":
+                await self.keeper.once(f"{lock.names[0]}/inner", lambda _: self.fail("not done", lock), ttl=3600)
+            case "timed out":
+                await asyncio.wait_for(asyncio.Future(), 0)
+            case "when stopped":
+                await lock.wait_ended()
+                raise RuntimeError("stopped")
 
     async def increment(self, c, lock):
         import psycopg

@@ -30,13 +30,37 @@ export interface DriverWork {
   sql?: string
 }
 
+export interface DriverOnce extends DriverWork {
+  result?: unknown
+  /** The work returns this JSON, and the command returns the result as JSON. */
+  json?: string
+  fingerprint?: string
+  atMostOnce?: boolean
+  strict?: boolean
+  lockDelayMs?: number
+  /** How the work fails in the end. `when stopped` throws a plain error after a loss or a cancellation. */
+  ends?: 'when stopped' | 'timed out' | 'not done' | 'nested not done'
+}
+
 /** A command that acquires returns the token, and prints the event `lost CAUSE` when the library signals a loss. */
 export interface DriverCommands {
   connect(c: { addresses: string; ttlMs: number; connectTimeoutMs: number }): unknown
   close(c: object): unknown
-  cancel(c: { call: number }): unknown
+  /** With `afterDone`, the reason is the error of another call, whose work is done. */
+  cancel(c: { call: number; afterDone?: boolean }): unknown
   proceed(c: object): unknown
-  lock(c: { name: string; also?: string[]; shared?: boolean; try?: boolean; waitMs?: number }): number
+  lock(c: {
+    name: string
+    also?: string[]
+    shared?: boolean
+    try?: boolean
+    waitMs?: number
+    minHoldMs?: number
+  }): number
+  /** Prints `unsure` and `requested NOTE`. */
+  listen(c: { token: number }): unknown
+  /** Prints `members VALUE,VALUE` for each change. */
+  observeGroup(c: { name: string }): unknown
   lockAny(c: { names: string[]; count: number }): [name: string, token: number][]
   resize(c: { name: string; capacity: number }): unknown
   unsetCapacity(c: { name: string }): unknown
@@ -53,7 +77,7 @@ export interface DriverCommands {
   observe(c: { name: string }): unknown
   /** Prints `term begins` and `term ends`. */
   lead(c: { name: string; value: string }): unknown
-  once(c: DriverWork & { result?: unknown; fingerprint?: string; atMostOnce?: boolean }): unknown
+  once(c: DriverOnce): unknown
   increment(c: DriverWork & { token: number }): unknown
 }
 
@@ -143,7 +167,9 @@ export class ClientDriver implements AsyncDisposable {
       ReturnType<DriverCommands[Op]>
     >
     result.catch(() => undefined)
-    return Object.assign(result, { cancel: (): Promise<unknown> => this.call('cancel', { call: id }) })
+    return Object.assign(result, {
+      cancel: (options = {}): Promise<unknown> => this.call('cancel', { call: id, ...options }),
+    })
   }
 
   /** Waits until this many events match. */

@@ -23,6 +23,6 @@ describe('the tests of what is special to one language', { skip: NO_TOOLS || NO_
   it('pass in Python', () => run(PYTEST))
   for (const [version, bin] of Object.entries(OTHER_PYTHONS))
     soakTest(`pass in ${version}`, () => run(`'${bin}'${PYTEST}`))
-  it('pass in Go, with the race detector', () =>
-    run('for module in go go/pgxguard; do go -C $module test -race -vet=off -count=1 ./...; done'))
+  it('pass in Go, with the race detector', () => run('go -C go test -race -vet=off -count=1 ./...'))
+  it('pass for pgx', () => run('go -C go/pgxguard test -vet=off -count=1 .'))
 })

@@ -7,7 +7,7 @@ import { NO_POSTGRES } from '../guards/database-server.js'
 import { blocksOf, commandsIn, outputPattern } from '../pages.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
-import { emptyFolder, NO_TOOLS, shell } from './tools.js'
+import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRES }, () => {
   const node = new ProxiedNode()
@@ -21,6 +21,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     const env = {
       LOCKKEEPER_ADDRESSES: node.address,
       DATABASE_URL: database.url,
+      PATH: pathWithCommand(),
       PYTHONPATH: '',
       PIP_NO_COMPILE: '0',
     }

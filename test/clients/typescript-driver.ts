@@ -8,10 +8,12 @@ import {
   type Held,
   type Keeper,
   LockTimeoutError,
+  NoResultError,
+  NotDoneError,
   outcomeOf,
   type Permits,
 } from '../../src/client/index.js'
-import type { DriverCommands, DriverWork } from './driver.js'
+import type { DriverCommands, DriverOnce, DriverWork } from './driver.js'
 
 const KINDS: Record<string, string> = {
   AbortError: 'cancelled',
@@ -45,6 +47,16 @@ async function work({ pauses, fails }: DriverWork): Promise<void> {
   if (fails) throw new Error('the work has failed')
 }
 
+async function fail({ name, ends }: DriverOnce, stopped: AbortSignal): Promise<void> {
+  if (ends === 'not done') throw new NotDoneError('declined')
+  if (ends === 'timed out') throw new Error('no reply', { cause: new DOMException('', 'TimeoutError') })
+  if (ends === 'nested not done')
+    await keeper.once(`${name}/inner`, () => fail({ name, ends: 'not done' }, stopped), { ttl: '1h' })
+  if (ends !== 'when stopped') return
+  await once(stopped, 'abort')
+  throw new Error('stopped')
+}
+
 async function increment(c: DriverWork, held: Held): Promise<void> {
   pool ??= new (await import('pg')).Pool({ connectionString: c.url }).on('error', () => undefined)
   const guard = postgresGuard(pool, { idleMsMax: 60_000 })
@@ -70,7 +82,17 @@ const commands: {
     keeper = await connect(addresses, options)
   },
   close: () => keeper.close(),
-  cancel: ({ call }) => calls.get(call)!.abort(),
+  cancel: ({ call, afterDone }) => calls.get(call)!.abort(afterDone && new NoResultError('other', 'done')),
+  listen({ token }) {
+    const lock = locks.get(token)!
+    lock.onExpiring(() => send({ event: 'unsure' }))
+    lock.onReleaseRequested((note) => send({ event: `requested ${note}` }))
+  },
+  async observeGroup({ name }) {
+    const group = keeper.group(name)
+    for await (const _ of group.watch())
+      send({ event: `members ${(await group.members()).map(({ data }) => data)}` })
+  },
   proceed: () => proceed.abort(),
   lock: ({ name, also = [], shared, try: ifAvailable = false, ...wait }, signal) =>
     keeper
@@ -94,13 +116,21 @@ const commands: {
       send({ event: `leader ${leader?.value ?? 'none'}` })
   },
   lead: ({ name, value }, signal) => keeper.election(name).lead(serve, { value, signal }),
-  once({ result, fingerprint = '', atMostOnce = false, ...c }) {
+  once({ result, fingerprint = '', atMostOnce = false, strict = false, lockDelayMs, ...c }, signal) {
     const run = async (held: Held) => {
       keep(held)
       await (c.url === undefined ? work(c) : increment(c, held))
+      await fail(c, AbortSignal.any([signal, held.signal]))
       return result
     }
-    return keeper.once(c.name, run, { ttl: '1h', fingerprint, atMostOnce })
+    return keeper.once(c.name, run, {
+      ttl: '1h',
+      fingerprint,
+      atMostOnce,
+      strict,
+      signal,
+      ...(lockDelayMs && { lockDelayMs }),
+    })
   },
   increment: (c) => increment(c, locks.get(c.token)!),
 }

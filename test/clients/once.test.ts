@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict'
+import { after, before, describe, it } from 'node:test'
+import { type ClientDriver, connectAll, LANGUAGES, scenario } from './driver.js'
+import { ProxiedNode } from './proxied-node.js'
+import { NO_TOOLS, pathWithCommand, shell } from './tools.js'
+
+const UNKNOWN = { outcome: 'unknown' }
+const BLOCKED = { kind: 'no result', ...UNKNOWN }
+
+describe('work that is done once', { skip: NO_TOOLS }, () => {
+  const node = new ProxiedNode()
+  let clients: ClientDriver[] & AsyncDisposable
+  before(async () => {
+    clients = await connectAll(node.address)
+  })
+  after(() => clients?.[Symbol.asyncDispose]())
+
+  function inEach(title: string, run: (client: ClientDriver, name: string) => Promise<void>): void {
+    scenario(title, (language, name) => run(clients[LANGUAGES.indexOf(language)]!, name))
+  }
+
+  async function assertBlocked(name: string): Promise<void> {
+    for (const client of clients)
+      await assert.rejects(client.call('once', { name, atMostOnce: true }), BLOCKED)
+  }
+
+  for (const end of ['forced', 'cancelled'])
+    inEach(`at most, is not repeated after it was ${end}`, async (client, name) => {
+      client.events.length = 0
+      const running = client.call('once', { name, atMostOnce: true, lockDelayMs: 1, ends: 'when stopped' })
+      await client.event(/working/)
+      await (end === 'forced' ? node.other.forceRelease(name) : running.cancel())
+      await assert.rejects(running, UNKNOWN)
+      await assertBlocked(name)
+    })
+
+  inEach('at most, is repeated after a plain failure, but not after a timeout', async (client, name) => {
+    for (const work of [{ fails: true }, { ends: 'timed out' }] as const)
+      await assert.rejects(client.call('once', { name, atMostOnce: true, ...work }), {
+        kind: 'other',
+        ...UNKNOWN,
+      })
+    await assertBlocked(name)
+  })
+
+  inEach('strictly, is repeated only if it declares that it has done nothing', async (client, name) => {
+    await assert.rejects(client.call('once', { name, strict: true, ends: 'not done' }), {
+      outcome: 'not done',
+    })
+    await assert.rejects(client.call('once', { name, strict: true, fails: true }), {
+      kind: 'other',
+      ...UNKNOWN,
+    })
+    await assertBlocked(name)
+  })
+
+  inEach('strictly, does not take the declaration of nested work for its own', async (client, name) => {
+    await assert.rejects(client.call('once', { name, strict: true, ends: 'nested not done' }), UNKNOWN)
+    await assertBlocked(name)
+  })
+
+  inEach('does not report the error of another call that has cancelled its wait', async (client, name) => {
+    let finish = (_: unknown): void => undefined
+    const finished = new Promise((resolve) => {
+      finish = resolve
+    })
+    const first = node.other.once(name, () => finished, { ttl: '1h' })
+    await node.has(name, 1, 0)
+    const waiting = client.call('once', { name })
+    await node.has(name, 1, 1)
+    await waiting.cancel({ afterDone: true })
+    // A cancellation of asyncio has no outcome of its own.
+    await assert.rejects(waiting, {
+      kind: 'cancelled',
+      outcome: name.startsWith('Python') ? 'unknown' : 'not done',
+    })
+    await node.has(name, 1, 0)
+    finish(null)
+    await first
+  })
+
+  it('at most, by the command line, is repeated after a failure, but not after a signal', async () => {
+    const script = `for end in 'exit 1' 'kill $$' 'exit 2'; do
+      lockkeeper once command --at-most-once --fingerprint same -- sh -c "$end" || echo $?; done`
+    assert.equal(
+      await shell(script, { PATH: pathWithCommand(), LOCKKEEPER_ADDRESSES: node.address }),
+      '1\n143\n73\n',
+    )
+  })
+
+  it('never has a 64-bit integer in its result rounded', async () => {
+    const [typescript, python, go] = clients
+    const work = { name: 'large id', json: '[9007199254740993]' }
+    for (const client of [go!, python!]) assert.equal(await client.call('once', work), work.json)
+    await assert.rejects(typescript!.call('once', work), { kind: 'no result', outcome: 'done' })
+    await assert.rejects(
+      node.other.once(work.name, () => 0, { ttl: '1h' }),
+      { result: ['9007199254740993'] },
+    )
+    const result = [2 ** 64, 0.12345678901234568, '"9007199254740993']
+    for (const client of clients)
+      assert.deepEqual(await client.call('once', { name: 'large float', result }), result)
+  })
+})
