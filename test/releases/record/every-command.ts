@@ -54,7 +54,8 @@ export function appendEveryCommand(log: LogWriter): void {
     { ...acquireAny(0, ['leader', 'shard/1', 'shard/2'], 2), ...other.next() },
     { ...resize(0, 'pool', 2), ...other.next() },
   ])
-  log.setPolicy({ isEnabled: false, users: [{ name: 'operator', roles: ['admin'] }] })
+  const { policy } = log.machine.access
+  log.setPolicy({ ...policy, users: [...policy.users, { name: 'operator', roles: ['admin'] }] })
   appendKeys(log)
   leaveWork(log)
 }

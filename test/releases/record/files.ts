@@ -27,10 +27,11 @@ export async function recordFiles(): Promise<StoredFiles> {
   await using cluster = await createCluster()
   const { directory, nodes } = cluster
   await start(cluster)
+  const staticToken = await enableAccessControl(cluster)
   await stop(cluster)
   for (const id of NODE_IDS) await leaveWorkInCheckpoint(cluster.dataDirectory(id), id)
   await start(cluster)
-  const used = await use(cluster)
+  const used = await use(cluster, staticToken)
   await cluster.settled()
   await Promise.all(nodes.map((node) => node.kill()))
   await keep(cluster, 'killed')
@@ -113,8 +114,8 @@ async function replay(directory: string): Promise<Pick<ReplayedDisk, 'machine' |
   return replayed ?? assert.fail(JSON.stringify(finding))
 }
 
-/** Leaves a session open: the process must be ended with `exit`. */
-async function use(cluster: LocalCluster): Promise<Pick<StoredFiles, 'staticToken' | 'heldToken'>> {
+/** Resolves with a static token. It must come before `leaveWorkInCheckpoint`, because a change of the policy causes a checkpoint. */
+async function enableAccessControl(cluster: LocalCluster): Promise<string> {
   await lockkeeper(
     cluster,
     'role',
@@ -128,6 +129,14 @@ async function use(cluster: LocalCluster): Promise<Pick<StoredFiles, 'staticToke
   await lockkeeper(cluster, 'user', 'set', 'billing', '--role', 'payments')
   const staticToken = (await lockkeeper(cluster, 'token', 'create', 'billing')).trim()
   await lockkeeper(cluster, 'auth', 'enable')
+  return staticToken
+}
+
+/** Leaves a session open: the process must be ended with `exit`. */
+async function use(
+  cluster: LocalCluster,
+  staticToken: string,
+): Promise<Pick<StoredFiles, 'staticToken' | 'heldToken'>> {
   const keeper = await connect(cluster.addresses, {
     tls: cluster.tls,
     token: staticToken,
