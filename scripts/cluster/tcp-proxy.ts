@@ -23,6 +23,8 @@ export class TcpProxy implements AsyncDisposable {
   readonly delayMs: Record<Direction, number> = { forward: 0, back: 0 }
   /** As a load balancer: if there are any, new connections go to these in turn, and not to `target`. */
   targets: readonly string[] = []
+  /** Chooses the target of a new connection, if it returns one. */
+  route: ((client: Socket) => string | undefined) | undefined
   /** New connections are reset when they have carried nothing for this long; 0: never. */
   idleMsMax = 0
   /** Connections so far. */
@@ -73,7 +75,8 @@ export class TcpProxy implements AsyncDisposable {
 
   async #accept(client: Socket): Promise<void> {
     this.#track(client)
-    const target = this.targets[this.accepted++ % this.targets.length]
+    const inTurn = this.targets[this.accepted++ % this.targets.length]
+    const target = this.route?.(client) ?? inTurn
     client.setTimeout(this.idleMsMax, () => client.resetAndDestroy())
     if (this.#refusing) client.resetAndDestroy()
     await this.#gates.forward.opened

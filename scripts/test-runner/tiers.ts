@@ -54,6 +54,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     redis: 'redis/',
     monitoring: 'monitoring/',
     browser: 'browser/',
+    chaos: 'chaos/',
   },
   clients: { clients: 'clients/' },
   soak: {
@@ -70,7 +71,7 @@ const ALONE = /-timing$|^processes\/|\/(attacks|small-heap)$/
 /** These start first, so that the other cores don't wait for one of them at the end. */
 const LONG = `
   commands/ simulation/ cluster/random-runs/twin cluster/releases/upgrade cluster/procedures/ deployment/installs deployment/image
-  deployment/release etcd/clients redis/libraries guards/postgres browser/`
+  deployment/release etcd/clients redis/libraries guards/postgres browser/ chaos/`
 
 /** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
 const TOGETHER = `

@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
+import { execute } from '../../scripts/publishing/release.js'
+import { copyRuntimeModules } from '../../scripts/publishing/runtime-modules.js'
+import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
+import { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
+import { Operator } from '../../src/client/reading/operator.js'
+import { numberOf } from '../../src/platform/member-id.js'
+import { emptyFolder } from '../clients/tools.js'
+import { eventually } from '../cluster/harness/eventually.js'
+import { run } from '../deployment/installing.js'
+import { descriptorsOf, socketBetween } from './processes.js'
+
+const HEALED_MS = 120_000
+
+/** A machine keeps its addresses when its node is replaced. */
+export interface ChaosHost {
+  node: NodeProcess
+  readonly data: string
+  readonly client: string
+  readonly redis: string
+  /** All nodes reach it here. A connection then takes the link of the host whose process has opened it. */
+  readonly peer: TcpProxy
+  readonly links: Map<ChaosHost, TcpProxy>
+}
+
+/** Real nodes with TLS and roles, which are operated with the command line of the packed release. */
+export class ChaosCluster implements AsyncDisposable {
+  readonly hosts: ChaosHost[] = []
+  readonly main = installPackage()
+  #lastId = 0
+
+  /** `directory` gets the data, the certificates and the logs. */
+  constructor(readonly directory: string) {}
+
+  get addresses(): string[] {
+    return this.hosts.map(({ client }) => client)
+  }
+
+  certificatesOf(user: 'admin' | 'worker'): string {
+    return join(this.directory, 'certs/clients', user)
+  }
+
+  /** `main` is the program with which the nodes begin. */
+  async found(size: number, main: string): Promise<void> {
+    while (this.hosts.length < size) await this.#addHost()
+    for (const { links, peer } of this.hosts)
+      for (const from of this.hosts) links.set(from, await TcpProxy.listen(peer.target))
+    this.#configure()
+    await this.operate('certs init --config cluster.yaml')
+    await this.operate('certs client worker --role worker')
+    await Promise.all(this.hosts.map(({ node }) => node.start({}, main)))
+    await this.whole()
+    await this.operate('role set worker --allow acquire,read:chaos/')
+    await this.operate('auth enable')
+  }
+
+  /** A node of a cluster that has run starts with --join, as the manual says. */
+  start({ node }: ChaosHost): Promise<void> {
+    return node.start({ LOCKKEEPER_JOIN: '1' }, this.main)
+  }
+
+  /** Starts a node with a new number on a host that has none, and makes it a voter. */
+  async addNode(host: ChaosHost): Promise<void> {
+    host.node = this.#newNode()
+    this.#configure()
+    await this.operate(`certs node ${host.node.id} --config cluster.yaml`)
+    await this.start(host)
+    await this.operate(`members add ${host.node.id} ${host.peer.address} ${host.client}`)
+  }
+
+  operate(command: string): Promise<string> {
+    const env = { LOCKKEEPER_ADDRESSES: this.addresses.join(), LOCKKEEPER_TLS: this.certificatesOf('admin') }
+    return run([process.execPath, this.main, ...command.split(' ')], { cwd: this.directory, env })
+  }
+
+  /** Waits until each node is a connected voter, and resolves with the leader's host. */
+  async whole(): Promise<ChaosHost> {
+    using operator = new Operator(this.addresses, this.certificatesOf('admin'))
+    return await eventually('all nodes are voters', HEALED_MS, async () => {
+      for (const { node } of this.hosts)
+        assert.ok(node.isRunning, `node ${node.id} has ended: ${node.output().slice(-2_000)}`)
+      const { members = [], changing, leaderId } = await operator.members().catch(() => ({}))
+      const isWhole =
+        !changing &&
+        members.length === this.hosts.length &&
+        members.every(({ voter, connected }) => voter && connected)
+      return isWhole ? this.hosts.find(({ node }) => node.id === numberOf(leaderId)) : undefined
+    })
+  }
+
+  heal(): void {
+    for (const { links } of this.hosts) for (const link of links.values()) link.heal()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.heal()
+    await Promise.all(this.hosts.map(({ node }) => node.stop()))
+    for (const { peer, links } of this.hosts)
+      for (const proxy of [peer, ...links.values()]) await proxy[Symbol.asyncDispose]()
+  }
+
+  async #addHost(): Promise<void> {
+    const [client, redis, listening] = await freeAddresses(3)
+    const peer = await TcpProxy.listen(listening)
+    const links = new Map<ChaosHost, TcpProxy>()
+    peer.route = ({ remotePort = 0, localPort = 0 }) => {
+      const socket = socketBetween(remotePort, localPort)
+      return [...links].find(([{ node }]) => node.isRunning && descriptorsOf(node.pid!).includes(socket))?.[1]
+        .address
+    }
+    const data = join(this.directory, `host-${this.hosts.length + 1}`)
+    this.hosts.push({ node: this.#newNode(), data, client, redis, peer, links })
+  }
+
+  #newNode(): NodeProcess {
+    const id = ++this.#lastId
+    return new NodeProcess({
+      id,
+      configFile: join(this.directory, 'cluster.yaml'),
+      logFile: join(this.directory, `node-${id}.log`),
+    })
+  }
+
+  #configure(): void {
+    const nodes = this.hosts.map(({ node: { id }, data, client, redis, peer }) => {
+      const tls = join(this.directory, `certs/nodes/${id}`)
+      return { id, data, tls, client, redis, peer: peer.address, listen: { peer: peer.target } }
+    })
+    writeFileSync(join(this.directory, 'cluster.yaml'), JSON.stringify({ cluster: { id: 'chaos' }, nodes }))
+  }
+}
+
+/** Unpacks the file of `npm pack` next to its dependencies, and returns the program. */
+function installPackage(): string {
+  const folder = emptyFolder()
+  execute(['npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', folder])
+  execute(['sh', '-c', 'tar -xzf *.tgz'], folder)
+  copyRuntimeModules(folder)
+  return join(folder, 'package/dist/src/cli/main.js')
+}

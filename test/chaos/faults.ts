@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict'
+import { rm } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { memberName, numberOf } from '../../src/platform/member-id.js'
+import { flipByteOfLog, zeroTailOfLog } from '../cluster/harness/damage.js'
+import type { ChaosCluster, ChaosHost } from './chaos-cluster.js'
+import { TTL_MS } from './libraries.js'
+import { withChildren } from './processes.js'
+
+/** Causes a fault, and ends it again. `share` is random, from 0 to 1. */
+export type ChaosFault = (cluster: ChaosCluster, victim: ChaosHost, share: number) => Promise<void>
+
+/** Half of the faults last longer than a session. */
+export const faultLasts = (share: number): Promise<void> => sleep(2 * TTL_MS * share)
+
+/** These come once, at the start. */
+export const FAULTS_OF_ALL: Readonly<Record<string, ChaosFault>> = {
+  'rolling upgrade': async (cluster) => {
+    for (const host of cluster.hosts) {
+      assert.equal((await host.node.stop())?.code, 0)
+      await cluster.start(host)
+      await cluster.whole()
+    }
+  },
+  'kill of all nodes': async (cluster) => {
+    await Promise.all(cluster.hosts.map(({ node }) => node.kill()))
+    await Promise.all(cluster.hosts.map((host) => cluster.start(host)))
+  },
+}
+
+/** The victim's processes survive these. */
+export const INTERRUPTIONS: Readonly<Record<string, ChaosFault>> = {
+  pause: async (_, { node }, share) => {
+    const pids = withChildren(node.pid!)
+    for (const pid of pids) process.kill(pid, 'SIGSTOP')
+    await faultLasts(share)
+    for (const pid of pids.reverse()) process.kill(pid, 'SIGCONT')
+  },
+  partition: cutting((from, to, victim) => from === victim || to === victim),
+  'one-way partition': cutting((_, to, victim) => to === victim),
+  'partition of all nodes': cutting(() => true),
+}
+
+export const CRASHES: Readonly<Record<string, ChaosFault>> = {
+  kill: whileKilled((_, share) => faultLasts(share / 2)),
+  'flipped bit': whileKilled(flipByteOfLog),
+  'zeroed log': whileKilled((data) => zeroTailOfLog(data)),
+  'emptied disk': whileKilled((data) => rm(data, { recursive: true })),
+  'replaced member': async (cluster, victim) => {
+    const { members } = JSON.parse(await cluster.operate('members --json'))
+    const member = members.find(({ id }) => numberOf(id) === victim.node.id)
+    await cluster.operate(`members remove ${memberName(member.id)}`)
+    await victim.node.kill()
+    await rm(victim.data, { recursive: true })
+    await cluster.addNode(victim)
+  },
+}
+
+function cutting(isCut: (from: ChaosHost, to: ChaosHost, victim: ChaosHost) => boolean): ChaosFault {
+  return async (cluster, victim, share) => {
+    for (const to of cluster.hosts)
+      for (const [from, link] of to.links) if (isCut(from, to, victim)) link.cut()
+    await faultLasts(share)
+    cluster.heal()
+  }
+}
+
+function whileKilled(meanwhile: (data: string, share: number) => Promise<void>): ChaosFault {
+  return async (cluster, victim, share) => {
+    await victim.node.kill()
+    await meanwhile(victim.data, share)
+    await cluster.start(victim)
+  }
+}

@@ -1,0 +1,35 @@
+import { randomInt } from 'node:crypto'
+import { mkdirSync, mkdtempSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { Command, Option } from 'commander'
+import { wholeNumber } from '../../src/cli/parsers.js'
+import { needsCommit, PREVIOUS } from '../cluster/harness/released-build.js'
+import { needsLinux } from '../needs.js'
+import { runChaos } from './chaos-run.js'
+
+const program = new Command('npm run chaos --')
+  .description(
+    'Runs the packed release with faults and five client libraries, and lets Porcupine judge what they saw.',
+  )
+  .option('--minutes <n>', 'how long faults are caused', wholeNumber(1, 180), 1)
+  .addOption(new Option('--nodes <n>', 'the size of the cluster').choices(['3', '5']).default('3'))
+  .option(
+    '--seed <n>',
+    'chooses the faults; real processes do not repeat their timing',
+    wholeNumber(0, 2 ** 31),
+  )
+  .parse()
+const { minutes, nodes, seed = randomInt(2 ** 31) } = program.opts()
+const missing = needsLinux('/proc') || needsCommit(PREVIOUS.commit)
+if (missing) program.error(`This ${missing}.`)
+
+mkdirSync('dist/test-logs', { recursive: true })
+const folder = mkdtempSync(resolve('dist/test-logs/chaos-'))
+console.log(`The seed is ${seed}. The logs and the history go to ${folder}`)
+try {
+  await runChaos({ minutes, nodes: Number(nodes), seed, folder })
+} catch (error) {
+  console.error(error)
+  process.exitCode = 1
+}
+process.exit()
