@@ -13,6 +13,8 @@ export interface Job {
   readonly isAlone?: boolean
   /** It starts before the others. */
   readonly isLong?: boolean
+  /** If it takes longer, it is considered to hang. The default is 15. */
+  readonly minutesMax?: number
   /** Reads the output. Without it, the job counts as one test. */
   readonly count?: (output: string) => Counts
 }
@@ -32,9 +34,6 @@ export interface JobResult extends Counts {
   readonly output: string
 }
 
-/** A job that takes longer is considered to hang. */
-const JOB_MS_MAX = 900_000
-
 /** Reads the output of `node --test-reporter=spec`. */
 export function countTests(output: string): Counts {
   const total = (name: string): number => lastNumber(output, new RegExp(`^ℹ ${name} (\\d+)$`, 'gm'))
@@ -45,7 +44,7 @@ export function countTests(output: string): Counts {
   return { passed: total('pass'), failed: total('fail') + total('cancelled'), skipped, leftToSoak }
 }
 
-/** Reads the last line of `npm run simulate`. */
+/** Reads the last line of `npm run simulate` or `npm run explore`. */
 export function countSeeds(output: string): Counts {
   const passed = lastNumber(output, /^(\d+) passed, \d+ failed$/gm)
   return { passed, failed: lastNumber(output, /^\d+ passed, (\d+) failed$/gm), skipped: [] }
@@ -77,12 +76,15 @@ export async function runJob(job: Job, logFile: string): Promise<JobResult> {
   return { job, seconds, output, passed, failed: Math.max(failed, hasFailed ? 1 : 0), skipped, leftToSoak }
 }
 
-async function problemOf({ command, env }: Job, log: FileHandle): Promise<string | undefined> {
+async function problemOf(
+  { command, env, minutesMax = 15 }: Job,
+  log: FileHandle,
+): Promise<string | undefined> {
   const [program, ...args] = command
   const child = spawn(program, args, {
     stdio: ['ignore', log.fd, log.fd],
     env: { ...process.env, ...env },
-    signal: AbortSignal.timeout(JOB_MS_MAX),
+    signal: AbortSignal.timeout(minutesMax * 60_000),
   })
   try {
     const [code, signal] = await once(child, 'exit')

@@ -30,7 +30,7 @@ export function jobsOf(tier: Tier): Job[] {
     case 'default':
       return [check('lint', 'biome', 'check'), check('lint', 'knip'), ...tests, seeds(1, SEEDS.default)]
     case 'cluster':
-      return [...tests, seeds(1 + SEEDS.default, SEEDS.cluster)]
+      return [explore(), ...tests, seeds(1 + SEEDS.default, SEEDS.cluster)]
     case 'faults':
     case 'clients':
       return tests
@@ -39,6 +39,7 @@ export function jobsOf(tier: Tier): Job[] {
     case 'soak':
       return [
         ...[...tests, ...atFullLength(files)].map((job) => ({ ...job, env: { SOAK: '1' } })),
+        explore('--soak'),
         ...withNewestNode(files),
         seeds(randomInt(1, 2 ** 30), SEEDS.soak),
       ]
@@ -79,6 +80,17 @@ function testJob(part: string, file: string): Job {
 
 function check(part: string, program: string, ...args: readonly string[]): Job {
   return { name: [program, ...args].join(' '), part, command: [`node_modules/.bin/${program}`, ...args] }
+}
+
+function explore(...args: readonly string[]): Job {
+  return {
+    name: ['npm run explore --', ...args].join(' '),
+    part: 'search',
+    command: ['node', 'dist/test/explore/main.js', ...args],
+    isLong: true,
+    minutesMax: 60,
+    count: countSeeds,
+  }
 }
 
 /** The simulation has a thread for each core. */

@@ -39,6 +39,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     'large state': 'cluster/large-state/',
     'random runs': 'cluster/random-runs/',
     simulation: 'simulation/',
+    search: 'explore/',
   },
   faults: {
     disks: 'faults/disks/',

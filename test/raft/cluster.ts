@@ -101,7 +101,7 @@ export const SHORT_TIMEOUTS: Omit<RaftConfig, 'id'> = {
  * and crashes. The invariants are checked after every step, over the whole history of the cluster.
  */
 export class RaftCluster {
-  readonly checker = new SafetyChecker()
+  checker: Pick<SafetyChecker, 'observe' | 'committed'> = new SafetyChecker()
   readonly members = new Map<NodeId, ClusterNode>()
   network: InFlight[] = []
   /** A node that may send any message. While it does, correct nodes may be reported for a leap of their term, too. */

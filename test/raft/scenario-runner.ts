@@ -1,5 +1,5 @@
 import type { Configuration, Entry, Input, Message, NodeId, Output, Status } from '../../raft/index.js'
-import { type InFlight, RaftCluster, SHORT_TIMEOUTS } from './cluster.js'
+import { type InFlight, RaftCluster, SHORT_TIMEOUTS, type Snapshot } from './cluster.js'
 
 /**
  * Runs the commands of a scenario and returns what happened. Nothing is random: election timeouts are 10, 12, 14, 16
@@ -7,11 +7,19 @@ import { type InFlight, RaftCluster, SHORT_TIMEOUTS } from './cluster.js'
  * were sent.
  */
 export class ScenarioRunner {
-  #cluster = new RaftCluster([], fixedRandom)
+  #cluster: RaftCluster
   readonly #known = new Map<NodeId, Status>()
   readonly #stalled = new Set<NodeId>()
   readonly #cut = new Set<string>()
   #lines: string[] = []
+
+  constructor(cluster = new RaftCluster([], fixedRandom)) {
+    this.#cluster = cluster
+  }
+
+  get cluster(): RaftCluster {
+    return this.#cluster
+  }
 
   perform(command: string): string[] {
     this.#lines = []
@@ -30,6 +38,13 @@ export class ScenarioRunner {
     nodes_and_joiners: (ids) => this.#createCluster(ids, SHORT_TIMEOUTS, ids.slice(0, ids.indexOf('and'))),
     /** As `nodes`, but each append has only one entry. */
     nodes_with_narrow_appends: (ids) => this.#createCluster(ids, { ...SHORT_TIMEOUTS, appendBytesMax: 1 }),
+    /** The nodes, the first voters and the election timeout of a story that `npm run explore` has found. */
+    nodes_of_a_search: ([ids, voters, electionTicks]) => {
+      this.#cluster = clusterOfSearch(idsOf(ids), idsOf(voters), Number(electionTicks))
+      for (const { id, node } of this.#cluster.running) this.#known.set(id, node!.status())
+    },
+    /** Ticks this node until it steps down or asks for pre-votes, for at most two election timeouts. */
+    time_out: ([id]) => this.#timeOut(Number(id)),
     /** Ticks this node until it leads; messages are delivered, but not printed. */
     elect: ([id]) => {
       for (let tick = 0; tick < 10; tick++) {
@@ -59,6 +74,8 @@ export class ScenarioRunner {
     next: (links) => {
       for (const link of links) this.#deliverNext((message) => linkOf(message) === link, true)
     },
+    /** Delivers and prints a copy of the message at this place in the network. */
+    receive: ([place]) => this.#deliver(this.#cluster.network[Number(place)]!, true),
     /** Delivers and prints all messages. */
     run: () => this.#deliverAll(() => true, true),
     /** Delivers all messages without printing them. */
@@ -80,6 +97,8 @@ export class ScenarioRunner {
     stall: ([id]) => {
       this.#stalled.add(Number(id))
     },
+    /** A stalled disk completes its oldest write. */
+    write: ([id]) => this.#writeOldest(Number(id)),
     unstall: ([id]) => {
       this.#stalled.delete(Number(id))
       this.#write(Number(id))
@@ -97,6 +116,13 @@ export class ScenarioRunner {
     },
     snapshots_arrive: () => this.#endSnapshots(true),
     snapshots_get_lost: () => this.#endSnapshots(false),
+    /** A copy of the snapshot at this place arrives, and its sender does not learn of that. */
+    install: ([place]) => this.#install(this.#cluster.snapshots[Number(place)]!),
+    end_snapshot: ([id, peer]) => this.#step(Number(id), { kind: 'snapshot_ended', peer: Number(peer) }),
+    restart: (id) => {
+      this.#actions.crash!(id)
+      this.#actions.start!(id)
+    },
     crash: ([id]) => this.#cluster.crash(Number(id)),
     start: ([id]) => {
       this.#cluster.start(Number(id))
@@ -118,10 +144,25 @@ export class ScenarioRunner {
 
   #write(id: NodeId): void {
     const member = this.#cluster.member(id)
-    while (!this.#stalled.has(id) && member.pending.length > 0) {
-      const { id: write } = member.pending[0]!
-      member.disk.perform(member.pending.shift()!)
-      this.#print(this.#cluster.step(id, [{ kind: 'written', write }]))
+    while (!this.#stalled.has(id) && member.pending.length > 0) this.#writeOldest(id)
+  }
+
+  #writeOldest(id: NodeId): void {
+    const { disk, pending } = this.#cluster.member(id)
+    const write = pending.shift()!
+    disk.perform(write)
+    this.#print(this.#cluster.step(id, [{ kind: 'written', write: write.id }]))
+  }
+
+  #timeOut(id: NodeId): void {
+    const { network, settings } = this.#cluster
+    const node = this.#cluster.member(id).node!
+    const { role } = node.view()
+    for (let tick = 0; tick < 2 * settings.electionTicks && node.view().role === role; tick++) {
+      const sent = network.length
+      this.#step(id, { kind: 'tick' })
+      const message = network[sent]?.message
+      if (message?.kind === 'request_vote' && message.preVote) return
     }
   }
 
@@ -146,14 +187,20 @@ export class ScenarioRunner {
 
   #endSnapshots(arrive: boolean): void {
     for (const snapshot of this.#cluster.snapshots.splice(0)) {
-      const { from, to, checkpoint } = snapshot
-      if (arrive && this.#cluster.install(snapshot)) {
-        this.#lines.push(`${to} installs a snapshot up to ${checkpoint.start.index}`)
-        this.#lines.push(...changes(this.#known.get(to), this.#cluster.member(to).node!.status()))
-        this.#known.set(to, this.#cluster.member(to).node!.status())
-      }
-      this.#step(from, { kind: 'snapshot_ended', peer: to })
+      if (arrive) this.#install(snapshot)
+      this.#step(snapshot.from, { kind: 'snapshot_ended', peer: snapshot.to })
     }
+  }
+
+  #install(snapshot: Snapshot): void {
+    if (!this.#cluster.install(snapshot)) return
+    const { to, checkpoint } = snapshot
+    const status = this.#cluster.member(to).node!.status()
+    this.#lines.push(
+      `${to} installs a snapshot up to ${checkpoint.start.index}`,
+      ...changes(this.#known.get(to), status),
+    )
+    this.#known.set(to, status)
   }
 
   #keep(kept: (message: InFlight) => boolean): void {
@@ -192,6 +239,16 @@ export class ScenarioRunner {
   }
 }
 
+/** All nodes have the same timeouts, each tick of a leader is a heartbeat, and each append has one entry. */
+export function clusterOfSearch(
+  ids: readonly NodeId[],
+  voters: readonly NodeId[],
+  electionTicks: number,
+): RaftCluster {
+  const settings = { ...SHORT_TIMEOUTS, electionTicks, heartbeatTicks: 1, appendBytesMax: 1 }
+  return new RaftCluster(ids, () => () => 0.7, settings, voters)
+}
+
 function fixedRandom(id: NodeId): () => number {
   return () => (id - 1) / 5
 }
@@ -217,7 +274,7 @@ function changes(before: Status | undefined, status: Status): string[] {
       `${id} is ${role} in term ${term}${role === 'follower' ? `, leader ${leader || 'unknown'}` : ''}`,
     )
   }
-  if (before !== undefined && showMembers(before.config) !== showMembers(config))
+  if (before !== undefined && before.config !== config && showMembers(before.config) !== showMembers(config))
     lines.push(`${id} has members ${showMembers(config)}`)
   return lines
 }

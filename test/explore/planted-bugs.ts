@@ -1,0 +1,54 @@
+interface PlantedBug {
+  readonly file: string
+  readonly right: string
+  readonly wrong: string
+  /** One of the default searches that finds it. */
+  readonly search: string
+  readonly breaks: RegExp
+}
+
+/** Known ways to get Raft wrong. They show that the search can fail. */
+export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
+  'commits-old-term': {
+    file: 'leader.js',
+    right: ' && log.termAt(index) === term',
+    wrong: '',
+    search: 'figure-8',
+    breaks: /durability/,
+  },
+  'forgets-vote': {
+    file: 'node-state.js',
+    right: 'hardStateChanged ? this.#hardState :',
+    wrong: 'hardStateChanged ? { term: this.term, vote: 0 } :',
+    search: 'first-election',
+    breaks: /election safety/,
+  },
+  'acknowledges-early': {
+    file: 'follower.js',
+    right: 'sendAfterWrite(this.#leader, this.#accepted)',
+    wrong: 'send(this.#leader, this.#accepted)',
+    search: 'pending-writes',
+    breaks: /durability/,
+  },
+  'counts-unwritten-entry': {
+    file: 'leader.js',
+    right: 'log.writes.persistedIndex, matchOf',
+    wrong: 'log.lastIndex, matchOf',
+    search: 'pending-writes',
+    breaks: /durability/,
+  },
+  'skips-joint-consensus': {
+    file: 'membership.js',
+    right: 'sameVoters ? [] : current.voters',
+    wrong: '[]',
+    search: 'joint-consensus',
+    breaks: /majorities/,
+  },
+  'reads-without-majority': {
+    file: 'reads.js',
+    right: ' || majorityRound < round.number',
+    wrong: '',
+    search: 'reads',
+    breaks: /stale/,
+  },
+}
