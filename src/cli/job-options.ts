@@ -6,6 +6,16 @@ const HELP_FLAGS = ['-h', '--help']
 /** As for commander, a negative number is not an option. */
 const OPTION = /^-(?!(\d+|\d*\.\d+)(e[+-]?\d+)?$)./s
 
+export const SHELL_HINT = "to run a command line, write -- sh -c 'COMMAND LINE'"
+/** What users of flock(1) type. */
+const FLOCK_HINTS: readonly (readonly [flags: readonly string[], hint: string])[] = [
+  [['-n', '--nb', '--nonblock', '--nonblocking'], 'to give up at once, write --wait 0'],
+  [['-w', '--timeout'], 'to limit the wait, write --wait with a unit, as in --wait 30s'],
+  [['-c', '--command'], SHELL_HINT],
+  [['-x', '-e', '--exclusive'], 'a lock is exclusive by default'],
+  [['-s'], 'for a shared lock, write --shared'],
+]
+
 interface TypedOption {
   readonly flag: string
   readonly isOurs: boolean
@@ -24,6 +34,10 @@ export function guardJobOptions(parent: Command): void {
 /** Scripts rely on our options at the very end, as in `lock backup ./job --wait 0`, so those only cause a warning. */
 function check(command: Command, words: readonly string[]): void {
   const { options, jobLength } = scan(command, words)
+  for (const { flag, position } of options) {
+    const hint = FLOCK_HINTS.find(([flags]) => flags.includes(flag))?.[1]
+    if (hint !== undefined && position <= 0) command.error(`error: unknown option '${flag}'; ${hint}`)
+  }
   if (jobLength <= 0) return
   const remedy = 'write the options of lockkeeper first, then "--", and then the command with its own options'
   // A misspelt option of ours may have a value, so the start of the job is unknown. Commander reports that option.

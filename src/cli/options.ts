@@ -103,6 +103,7 @@ export function logLevelOption(level: LogLevel): Option {
 export interface HoldFlags {
   readonly ttl: number
   readonly label?: string
+  readonly leaveRunning?: boolean
 }
 
 export function waitOption(): Option {
@@ -116,6 +117,10 @@ export function ttlOption(): Option {
   return new Option('--ttl <duration>', description)
     .argParser(duration(TTL_MS_MIN, LIMITS.ttlMsMax))
     .default(10_000, '10s')
+}
+
+export function leaveRunningOption(): Option {
+  return new Option('--leave-running', 'when the command ends by itself, let its background processes go on')
 }
 
 export function labelOption(): Option {

@@ -59,3 +59,17 @@ for (const start of ['lock a', 'once a', 'elect a me', 'group join a', '--connec
         assert.deepEqual(await parse(t, `${start} ${rest}`), { code: 0, job, stderr: '' })
     })
   })
+
+it('says what to write for the options of flock', async (t) => {
+  const hints = {
+    '-n a job': /--wait 0/,
+    '-w 30 a job': /--wait 30s/,
+    'a -c job': /-- sh -c/,
+    'a --nonblock -- job': /--wait 0/,
+  }
+  for (const [line, hint] of Object.entries(hints)) {
+    const { code, stderr } = await parse(t, `lock ${line}`)
+    assert.equal(code, 64)
+    assert.match(stderr, hint)
+  }
+})

@@ -4,7 +4,12 @@ import { once } from 'node:events'
 import { describe, it } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type CliError, EXIT } from '../../src/cli/exit-codes.js'
+import { endProcesses } from '../../src/cli/running/end-processes.js'
+import { processesOfJob } from '../../src/cli/running/job-processes.js'
 import { startProcessGroup } from '../../src/cli/running/process-group.js'
+import { systemClock } from '../../src/platform/clock.js'
+import { eventually } from '../cluster/harness/eventually.js'
+import { needs } from '../needs.js'
 
 const module = (name: string) =>
   JSON.stringify(new URL(`../../src/cli/running/${name}.js`, import.meta.url).href)
@@ -15,14 +20,28 @@ describe('a command in a process group of its own', () => {
       LOCKKEEPER_TOKEN: '42',
     })
     assert.equal(await group.exited, 42)
-    assert.equal(group.isAlive(), false)
+    assert.deepEqual(group.job.running(), [])
   })
 
   it('is signalled together with the processes that it started', async () => {
     const group = await startProcessGroup(['sh', '-c', 'sleep 60 & sleep 61'], {})
-    group.signal('SIGKILL')
+    group.members.signal('SIGKILL')
     assert.equal(await group.exited, 137)
-    await gone(group.id)
+    await gone(group.identity.group)
+  })
+
+  it('is found in other groups with the means of macOS, also after their parent has ended', {
+    skip: needs('/bin/ps'),
+  }, async () => {
+    const group = await startProcessGroup(['bash', '-c', `set -m; (trap '' TERM; exec sleep 60) & wait`], {})
+    const job = processesOfJob({ ...group.identity, startedAt: 0 }, 'darwin')
+    const pid = await eventually(
+      'it sleeps',
+      30_000,
+      () => /sleep \(pid (\d+)/.exec(job.running().join())?.[1],
+    )
+    assert.deepEqual(await endProcesses(job, 50, systemClock), [])
+    assert.doesNotMatch(group.job.running().join(), new RegExp(`pid ${pid}`))
   })
 
   it('has one exit code if it does not exist, and another if it is not executable', async () => {
@@ -51,7 +70,7 @@ describe('the watchdog', () => {
   })
 
   it('does not touch the group after it was dismissed', async () => {
-    const looks = 'setTimeout(() => process.exit(group.isAlive() ? 42 : 1), 300)'
+    const looks = 'setTimeout(() => process.exit(group.job.running().length > 0 ? 42 : 1), 300)'
     const { master, groupId } = await startMaster(
       'exec sleep 60',
       `watchdog.dismiss(); watchdog.trigger(); ${looks}`,
@@ -68,8 +87,8 @@ async function startMaster(script: string, then = '') {
     const { startProcessGroup } = await import(${module('process-group')})
     const watchdog = startWatchdog(100)
     const group = await startProcessGroup(['sh', '-c', ${JSON.stringify(script)}], {})
-    watchdog.watch(group)
-    console.log(group.id)
+    watchdog.watch(group.identity)
+    console.log(group.identity.group)
     ${then}`
   const master = spawn(process.execPath, ['--input-type=module', '-e', program], {
     stdio: ['ignore', 'pipe', 'inherit'],

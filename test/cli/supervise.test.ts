@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EXIT } from '../../src/cli/exit-codes.js'
 import type { ProcessGroup } from '../../src/cli/running/process-group.js'
-import { graceMs, lostMarginMs, supervise } from '../../src/cli/running/supervise.js'
+import { graceMs, LINGER_MS, lostMarginMs, supervise } from '../../src/cli/running/supervise.js'
 import { Lease } from '../../src/client/renewal/lease.js'
 import { FakeClock } from '../fake-clock.js'
 import fc from '../fast-check.js'
@@ -14,7 +14,8 @@ const GRACE_MS = graceMs(TTL_MS)
 
 /** Records the signals that it receives, and when. */
 class FakeGroup implements ProcessGroup {
-  readonly id = 1
+  readonly members = this
+  readonly job = this
   readonly sent: string[] = []
   readonly exited: Promise<number>
   readonly outputEnded = Promise.resolve()
@@ -31,8 +32,8 @@ class FakeGroup implements ProcessGroup {
     })
   }
 
-  isAlive(): boolean {
-    return this.alive
+  running(): string[] {
+    return this.alive ? ['job'] : []
   }
 
   signal(signal: NodeJS.Signals): void {
@@ -70,7 +71,12 @@ function hold() {
   const clock = new FakeClock()
   const group = new FakeGroup(clock)
   const handle = new FakeLock(clock)
-  const done = supervise(group, handle, GRACE_MS, clock)
+  const done = supervise(
+    group,
+    handle,
+    { grace: GRACE_MS, leavesRunning: false, isStopping: () => false },
+    clock,
+  ).then(({ code }) => code)
   return { clock, group, lose: () => handle.lose(), done }
 }
 
@@ -89,11 +95,11 @@ describe('a command that exits', () => {
     let released = false
     void done.then(() => (released = true))
     group.exit(0)
-    await clock.pass(GRACE_MS - 1)
-    assert.deepEqual(group.sent, ['SIGTERM at 0'])
+    await clock.pass(LINGER_MS + GRACE_MS - 1)
+    assert.deepEqual(group.sent, [`SIGTERM at ${LINGER_MS}`])
     assert.equal(released, false)
     await clock.pass(1)
-    assert.deepEqual(group.sent, ['SIGTERM at 0', `SIGKILL at ${GRACE_MS}`])
+    assert.deepEqual(group.sent, [`SIGTERM at ${LINGER_MS}`, `SIGKILL at ${LINGER_MS + GRACE_MS}`])
     assert.equal(await done, 0)
   })
 })

@@ -117,6 +117,11 @@ describe('docs/use/migrating.md', () => {
     })
   }
 
+  it('flock-before.sh and flock-after.sh let two processes take turns', { skip: needs('flock') }, async () => {
+    await takeTurns('flock-before.sh', {})
+    assert.equal(new Set(await takeTurns('flock-after.sh', lockkeeper)).size, 2)
+  })
+
   it('shedlock-after.sh skips the job while it runs, and soon afterwards', async () => {
     const run = () => start('shedlock-after.sh', lockkeeper)
     await using first = run()
@@ -143,9 +148,11 @@ describe('docs/use/migrating.md', () => {
   it('names no program that is not run here', () => {
     const tested = [
       ...GUIDES.flatMap((guide) => guide.slice(0, 2)),
+      'flock-before.sh',
+      'flock-after.sh',
       'shedlock-after.sh',
       'shedlock-after.mjs',
     ]
-    assert.deepEqual([...project.files.keys()], tested)
+    assert.deepEqual([...project.files.keys()].sort(), tested.sort())
   })
 })

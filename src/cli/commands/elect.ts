@@ -1,5 +1,13 @@
 import type { Command } from 'commander'
-import { addressesOf, connectOption, type HoldFlags, labelOption, ttlOption, waitOption } from '../options.js'
+import {
+  addressesOf,
+  connectOption,
+  type HoldFlags,
+  labelOption,
+  leaveRunningOption,
+  ttlOption,
+  waitOption,
+} from '../options.js'
 import { validData, validName } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
@@ -40,11 +48,18 @@ export function addElect(program: Command): void {
     .addOption(waitOption())
     .addOption(ttlOption())
     .addOption(labelOption())
+    .addOption(leaveRunningOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, value: string, command: string[], options: ElectFlags, self: Command) => {
       const { wait: waitMs, ttl: ttlMs, label = command[0] ?? '' } = options
-      const request = { addresses: addressesOf(self), ttlMs, waitMs, target: `the election "${name}"` }
+      const request = {
+        ...options,
+        addresses: addressesOf(self),
+        ttlMs,
+        waitMs,
+        target: `the election "${name}"`,
+      }
       process.exitCode = await withSession(request, async (session) => {
         const election = session.keeper.election(name)
         const leadership = await acquire(session, [name], (waiting) =>

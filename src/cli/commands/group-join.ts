@@ -1,5 +1,12 @@
 import type { Command } from 'commander'
-import { addressesOf, connectOption, type HoldFlags, labelOption, ttlOption } from '../options.js'
+import {
+  addressesOf,
+  connectOption,
+  type HoldFlags,
+  labelOption,
+  leaveRunningOption,
+  ttlOption,
+} from '../options.js'
 import { validData, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfRunning } from '../printing/help.js'
@@ -33,11 +40,12 @@ export function addGroupJoin(parent: Command): void {
     .option('--data <text>', 'what others see of this member', validData)
     .addOption(ttlOption())
     .addOption(labelOption())
+    .addOption(leaveRunningOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, command: string[], options: JoinFlags, self: Command) => {
       const { data = '', ttl: ttlMs, label = command[0] ?? '' } = options
-      const request = { addresses: addressesOf(self), ttlMs, target: `"${name}"` }
+      const request = { ...options, addresses: addressesOf(self), ttlMs, target: `"${name}"` }
       process.exitCode = await withSession(request, async (session) => {
         const group = session.keeper.group(name)
         const membership = await group.join(data, { label, signal: session.waiting.signal })

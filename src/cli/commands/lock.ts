@@ -3,7 +3,15 @@ import { quote } from '../../client/errors.js'
 import type { Held, Permits } from '../../client/index.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { addressesOf, connectOption, type HoldFlags, labelOption, ttlOption, waitOption } from '../options.js'
+import {
+  addressesOf,
+  connectOption,
+  type HoldFlags,
+  labelOption,
+  leaveRunningOption,
+  ttlOption,
+  waitOption,
+} from '../options.js'
 import { duration, repeated, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { acquire } from '../running/acquire.js'
@@ -34,13 +42,17 @@ Environment of the command:
 Pass the token to the resource that the lock protects, and let the resource
 refuse every token that is smaller than the greatest it has seen.
 
-SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded to the command. When it exits,
-processes that it left running in its process group are ended, and the lock is
-released. If the lock is lost, the group is sent SIGTERM at once, and SIGKILL
-before another client can be granted the lock. This also happens if lockkeeper
-is killed. Only the fencing token protects the resource if the lock was taken by
-force (--steal, force-release), if a process has left the group (setsid), or
-while the machine is suspended.
+If the lock is lost, the command and all its descendants are sent SIGTERM at
+once, and SIGKILL before another client can be granted the lock. This also
+happens if lockkeeper is killed, or when the command ends after a signal.
+SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded. A process that can't be
+stopped, such as one of another user, is named on stderr. Only the fencing token
+protects the resource from it, if the lock was taken by force (--steal,
+force-release), or while lockkeeper or the machine is suspended.
+
+When the command ends by itself, what it has left in its process group gets two
+more seconds under the lock, and is then ended and named. Daemons that have left
+the group go on, and with --leave-running everything does.
 
 On Linux, the command gets the terminal, so sudo and ssh can ask for a password,
 unless stdin or stderr is redirected or stdout is a pipe. If all output is
@@ -115,6 +127,7 @@ export function addLock(program: Command): void {
     )
     .addOption(ttlOption())
     .addOption(labelOption())
+    .addOption(leaveRunningOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(lockAndRun)
@@ -131,7 +144,13 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
     throw new CliError(EXIT.usage, `--permits must be at most --of, which is ${options.of}`)
   const names = [name, ...(options.and ?? options.or ?? [])]
   const target = quote(names)
-  const request = { addresses: addressesOf(self), ttlMs: options.ttl, waitMs: options.wait, target }
+  const request = {
+    ...options,
+    addresses: addressesOf(self),
+    ttlMs: options.ttl,
+    waitMs: options.wait,
+    target,
+  }
   process.exitCode = await withSession(request, async (session) => {
     const take = options.or === undefined ? acquireLock : acquireFree
     const held = await take(session, names, { ...options, label: options.label ?? command[0]! })

@@ -5,7 +5,7 @@ import { type Held, LockLostError, NoResultError, RefusedError } from '../../cli
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { addressesOf, connectOption, type HoldFlags, labelOption, ttlOption, waitOption } from '../options.js'
+import { addressesOf, connectOption, type HoldFlags, labelOption, leaveRunningOption, ttlOption, waitOption } from '../options.js'
 import { duration, validLabel, validName } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'
@@ -69,11 +69,12 @@ export function addOnce(program: Command): void {
     .addOption(waitOption())
     .addOption(ttlOption())
     .addOption(labelOption())
+    .addOption(leaveRunningOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (key: string, command: string[], options: OnceFlags, self: Command) => {
       const { ttl: ttlMs, wait: waitMs } = options
-      const request = { addresses: addressesOf(self), ttlMs, waitMs, target: `"${key}"` }
+      const request = { ...options, addresses: addressesOf(self), ttlMs, waitMs, target: `"${key}"` }
       process.exitCode = await withSession(request, (session) => runOnce(session, key, command, options))
     })
 }
@@ -144,7 +145,7 @@ async function runOnce(
 async function resultOf(held: Held, command: readonly string[], session: CliSession): Promise<StoredOutput> {
   const chunks: Buffer[] = []
   let bytes = 0
-  const code = await runWhileHeld(held, command, session, (chunk) => {
+  const { code } = await runWhileHeld(held, command, session, (chunk) => {
     if (bytes <= OUTPUT_BYTES_MAX) chunks.push(chunk)
     bytes += chunk.length
   })

@@ -4,14 +4,15 @@ import { quote } from '../../client/errors.js'
 import { LockkeeperError, LockLostError } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
 import { messageOf } from '../errors.js'
-import { EXIT } from '../exit-codes.js'
+import { CliError, EXIT } from '../exit-codes.js'
+import { SHELL_HINT } from '../job-options.js'
 import { formatDuration } from '../printing/durations.js'
 import { printError } from '../printing/print.js'
 import type { JobLocks } from './job-locks.js'
 import { startProcessGroup } from './process-group.js'
 import type { CliSession } from './session.js'
-import { onTerminalStop } from './signals.js'
-import { graceMs, supervise } from './supervise.js'
+import { type EndSignal, onTerminalStop } from './signals.js'
+import { graceMs, type JobEnding, LINGER_MS, supervise } from './supervise.js'
 import { startWatchdog } from './watchdog.js'
 
 /** How long to wait for the output of processes that have left the command's group. */
@@ -28,22 +29,21 @@ export async function runAndRelease(
   command: readonly string[],
   session: CliSession,
 ): Promise<number> {
-  const run = command.length === 0 ? holdUntilSignal(held, session) : runWhileHeld(held, command, session)
-  const code = await run
+  const code =
+    command.length === 0
+      ? await holdUntilSignal(held, session)
+      : (await runWhileHeld(held, command, session)).code
   if (code !== EXIT.lost) await release(held, session)
   return code
 }
 
-/**
- * Resolves with the command's exit code, or with `EXIT.lost` if it was stopped because this was lost. `onOutput` gets what
- * the command writes to stdout, which goes to ours as well.
- */
+/** Stops the command if `held` is lost. `onOutput` gets what the command writes to stdout, which goes to ours as well. */
 export async function runWhileHeld(
   held: JobLocks,
   command: readonly string[],
-  { ttlMs, signals }: CliSession,
+  { ttlMs, signals, leavesRunning }: CliSession,
   onOutput?: (chunk: Buffer) => void,
-): Promise<number> {
+): Promise<JobEnding> {
   const grace = graceMs(ttlMs)
   const watchdog = startWatchdog(grace)
   const allowTerminalStop = onTerminalStop(() => printError(NOT_STOPPED))
@@ -51,20 +51,53 @@ export async function runWhileHeld(
   try {
     held.assertHeld()
     const group = await startProcessGroup(command, environmentOf(held), onOutput)
-    watchdog.watch(group)
-    signals.to((signal) => group.signal(signal))
+    watchdog.watch(group.identity)
+    let isStopping = false
+    const forward = (signal: EndSignal): void => {
+      // Many servers reload on SIGHUP, and go on.
+      if (signal !== 'SIGHUP') isStopping = true
+      group.job.signal(signal)
+    }
+    signals.to(forward)
     // A signal has arrived while the command was being started.
-    if (signals.interrupted.aborted) group.signal('SIGTERM')
+    if (signals.interrupted.aborted) forward('SIGTERM')
     held.signal.addEventListener('abort', () => watchdog.trigger(), { once: true })
-    const code = await supervise(group, held, grace, systemClock)
+    const ending = await supervise(
+      group,
+      held,
+      { grace, leavesRunning, isStopping: () => isStopping },
+      systemClock,
+    )
+    watchdog.dismiss()
     // Until it has exited, the command may have the terminal.
     await Promise.race([Promise.all([group.exited, group.outputEnded]), setTimeout(STRAY_OUTPUT_MS)])
-    if (code === EXIT.lost) printError(`${lossText(held)}; the command was stopped`)
-    return code
+    report(ending, held)
+    explainNotFound(ending.code, command)
+    return ending
+  } catch (error) {
+    if (error instanceof CliError) explainNotFound(error.exitCode, command)
+    throw error
   } finally {
     watchdog.dismiss()
     allowTerminalStop()
   }
+}
+
+function report({ how, leftBehind, survivors }: JobEnding, held: JobLocks): void {
+  const ended = leftBehind.filter((each) => !survivors.includes(each))
+  if (how === 'lost')
+    printError(`${lossText(held)}${survivors.length === 0 ? '; the command was stopped' : ''}`)
+  if (ended.length > 0)
+    printError(
+      `ended what still ran ${formatDuration(LINGER_MS)} after the command: ${ended.join(', ')}. Wait for it in the command, or add --leave-running`,
+    )
+  if (survivors.length > 0)
+    printError(`could not stop ${survivors.join(', ')}. That goes on without the lock, so stop it yourself`)
+}
+
+function explainNotFound(code: number, [program = '']: readonly string[]): void {
+  if (code === EXIT.notFound && /[\s;|&<>]/.test(program))
+    printError(`the command is not given to a shell; ${SHELL_HINT}`)
 }
 
 function environmentOf(held: JobLocks): NodeJS.ProcessEnv {

@@ -1,24 +1,23 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { finished } from 'node:stream/promises'
 import { CliError, EXIT, exitCodeOfChild } from '../exit-codes.js'
-import { hasOnlyZombies } from './process-table.js'
+import { type JobIdentity, type ProcessSet, processesInGroup, processesOfJob } from './job-processes.js'
+import { processStat } from './process-table.js'
 import { asForegroundJob, canLendTerminal } from './terminal.js'
 
-/** A command and the processes it starts, except those that move to another group. */
+/** A command that runs in a process group of its own. */
 export interface ProcessGroup {
-  /** Also the pid of its first process. */
-  readonly id: number
-  /** The pid of the shell that lends the terminal to the group, if it has the terminal. */
-  readonly shell?: number
+  readonly identity: JobIdentity
+  /** The processes that have stayed in the group. */
+  readonly members: ProcessSet
+  /** All processes of the command, wherever they have moved. */
+  readonly job: ProcessSet
   /** The exit code of the command; 128 + n if signal n ended it. */
   readonly exited: Promise<number>
   /** Resolves when `onOutput` will not be called again: every process that could write has exited. */
   readonly outputEnded: Promise<void>
-  /** Whether any process of the group is running. */
-  isAlive(): boolean
-  /** Signals all of them; has no effect if none is running. */
-  signal(signal: NodeJS.Signals): void
 }
 
 /**
@@ -34,10 +33,12 @@ export async function startProcessGroup(
   const getsTerminal = canLendTerminal()
   const [file = '', ...args] = getsTerminal ? asForegroundJob(command) : command
   const stdout = onOutput === undefined ? 'inherit' : 'pipe'
+  // The name is unique, not the value, so that a command under two locks has both marks.
+  const mark = `LOCKKEEPER_JOB_${randomBytes(8).toString('hex')}`
   const child = spawn(file, args, {
     detached: !getsTerminal,
     stdio: ['inherit', stdout, 'inherit', getsTerminal ? 'pipe' : 'ignore'],
-    env: { ...process.env, ...env },
+    env: { ...process.env, ...env, [mark]: '1' },
   })
   if (onOutput !== undefined) child.stdout?.on('data', onOutput).pipe(process.stdout, { end: false })
   const exited = new Promise<number>((resolve) => {
@@ -49,14 +50,9 @@ export async function startProcessGroup(
   })
   const id = getsTerminal ? await jobOf(child) : child.pid!
   const outputEnded = child.stdout === null ? Promise.resolve() : finished(child.stdout)
-  return {
-    id,
-    ...(getsTerminal && { shell: child.pid! }),
-    exited,
-    outputEnded,
-    isAlive: () => signalGroup(id, 0) && !hasOnlyZombies(id),
-    signal: (signal) => void signalGroup(id, signal),
-  }
+  const startedAt = processStat('self')?.startedAt ?? 0
+  const identity = { group: id, mark, startedAt, ...(getsTerminal && { shell: child.pid! }) }
+  return { identity, members: processesInGroup(id), job: processesOfJob(identity), exited, outputEnded }
 }
 
 /** The process group that the shell of `asForegroundJob` has started. */
@@ -65,16 +61,6 @@ async function jobOf(shell: ChildProcess): Promise<number> {
   const [line] = await Promise.race([once(report, 'data'), once(report, 'end')])
   if (line === undefined) throw new CliError(EXIT.notExecutable, '/bin/sh could not start the command')
   return Number(line)
-}
-
-/** Whether there was a process to signal. */
-function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(-id, signal)
-  } catch (error) {
-    // EPERM: a process is left that belongs to another user.
-    return (error as NodeJS.ErrnoException).code === 'EPERM'
-  }
 }
 
 function startFailure(file: string, error: NodeJS.ErrnoException): CliError {

@@ -1,11 +1,21 @@
+import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 
-/** What Linux says about a process in /proc/PID/stat: see proc(5). */
-interface ProcessStat {
+export interface ListedProcess {
   readonly pid: number
+  readonly name: string
+  readonly parent: number
   readonly group: number
+  /** It is 0 where the system does not say it. */
+  readonly session: number
+  /** A later process with the same pid has a greater value. */
+  readonly startedAt: number
   /** It has exited, and its parent has not collected its exit code. */
   readonly isZombie: boolean
+}
+
+/** What Linux says about a process in /proc/PID/stat: see proc(5). */
+interface ProcessStat extends ListedProcess {
   /** Whether it has a controlling terminal. */
   readonly hasTerminal: boolean
   /** Whether its group is the one that may read from that terminal. */
@@ -22,10 +32,23 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
   }
   // The name before these fields may contain spaces and parentheses.
   const fields = line.slice(line.lastIndexOf(')') + 2).split(' ')
-  const { 0: state, 2: group, 4: terminal, 5: foregroundGroup, 17: threads } = fields
+  const {
+    0: state,
+    1: parent,
+    2: group,
+    3: session,
+    4: terminal,
+    5: foregroundGroup,
+    17: threads,
+    19: startedAt,
+  } = fields
   return {
     pid: Number.parseInt(line, 10),
+    name: line.slice(line.indexOf('(') + 1, line.lastIndexOf(')')),
+    parent: Number(parent),
     group: Number(group),
+    session: Number(session),
+    startedAt: Number(startedAt),
     // The state is that of the first thread, and others may still run.
     isZombie: state === 'Z' && threads === '1',
     hasTerminal: terminal !== '0',
@@ -33,20 +56,35 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
   }
 }
 
-/**
- * Whether all that is left of a process group are zombies, which still accept signals. They stay forever if PID 1 does not
- * collect them, as Node.js does not. False if that can't be known.
- */
-export function hasOnlyZombies(group: number): boolean {
+/** Lists the processes of this machine, or none if the system does not show them. */
+export function listProcesses(platform: NodeJS.Platform): ListedProcess[] {
+  if (platform !== 'linux') return listedByPs()
   // There is no /proc, or it has the ids of another PID namespace.
-  if (processStat('self')?.pid !== process.pid) return false
-  const zombies = membersOf(group)
-  if (zombies.length === 0 || !zombies.every(({ isZombie }) => isZombie)) return false
-  // One of them may have started another process while /proc was read.
-  return membersOf(group).every(({ pid }) => zombies.some((zombie) => zombie.pid === pid))
+  if (processStat('self')?.pid !== process.pid) return []
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
+  return pids.flatMap((pid) => processStat(pid) ?? [])
 }
 
-function membersOf(group: number): ProcessStat[] {
-  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
-  return pids.flatMap((pid) => processStat(pid) ?? []).filter((stat) => stat.group === group)
+/** Whether the process was started with this variable. False if its environment can't be read. */
+export function hasVariable(pid: number, name: string): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/environ`).includes(`${name}=`)
+  } catch {
+    return false
+  }
+}
+
+function listedByPs(): ListedProcess[] {
+  const columns = ['pid', 'ppid', 'pgid', 'stat', 'lstart', 'comm'].flatMap((name) => ['-o', `${name}=`])
+  const { stdout } = spawnSync('/bin/ps', ['-A', ...columns], { encoding: 'utf8', env: { LC_ALL: 'C' } })
+  const rows = (stdout ?? '').matchAll(/^ *(\d+) +(\d+) +(\d+) +(\S+) +(.*? \d{4}) +(.*)$/gm)
+  return [...rows].map(([, pid, parent, group, state, started, name]) => ({
+    pid: Number(pid),
+    name: name!,
+    parent: Number(parent),
+    group: Number(group),
+    session: 0,
+    startedAt: Date.parse(started!),
+    isZombie: state!.startsWith('Z'),
+  }))
 }

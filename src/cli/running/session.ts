@@ -11,12 +11,15 @@ export interface SessionRequest {
   readonly waitMs?: number | undefined
   /** What is waited for, in messages. */
   readonly target: string
+  readonly leaveRunning?: boolean | undefined
 }
 
 /** A session with the cluster while a command of ours runs. */
 export interface CliSession {
   readonly keeper: Keeper
   readonly ttlMs: number
+  /** After a normal end of the command, its work in the background is left alone. */
+  readonly leavesRunning: boolean
   readonly signals: SignalForwarder
   /** Options for each wait: for the rest of the time, and until a signal. */
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
@@ -31,7 +34,7 @@ const CONNECT_MS_USUAL = 1_000
 
 /** Resolves with what `use` does. Rejects with a `CliError` after a signal, or as the client does. */
 export async function withSession<T>(
-  { addresses, ttlMs, waitMs, target }: SessionRequest,
+  { addresses, ttlMs, waitMs, target, leaveRunning: leavesRunning = false }: SessionRequest,
   use: (session: CliSession) => Promise<T>,
 ): Promise<T> {
   const signals = new SignalForwarder(target)
@@ -45,7 +48,7 @@ export async function withSession<T>(
     const tookMs = Math.round(systemClock.nowMs() - beganMs)
     const leftMs = waitMs === undefined || tookMs < CONNECT_MS_USUAL ? waitMs : Math.max(0, waitMs - tookMs)
     const waiting = leftMs === undefined ? { signal } : { signal, waitMs: leftMs }
-    return await use({ keeper, ttlMs, signals, waiting })
+    return await use({ keeper, ttlMs, leavesRunning, signals, waiting })
   } catch (error) {
     signal.throwIfAborted()
     throw error

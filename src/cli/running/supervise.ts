@@ -1,7 +1,7 @@
 import type { Lock } from '../../client/index.js'
 import type { Clock } from '../../platform/clock.js'
-import { EXIT } from '../exit-codes.js'
-import { endGroup } from './end-group.js'
+import { EXIT, exitCodeOfSignal } from '../exit-codes.js'
+import { endProcesses, runningAt } from './end-processes.js'
 import type { ProcessGroup } from './process-group.js'
 import { aborted } from './signals.js'
 
@@ -14,6 +14,30 @@ const MARGIN_SHARE_MAX = 1 / 3
 const GRACE_SHARE = 0.7
 const GRACE_MS_MAX = 30_000
 const POLL_MS = 100
+/** How long work in the background may go on after its command has ended by itself. */
+export const LINGER_MS = 2_000
+/** A terminal sends its signals to the command directly, so only the exit code shows them. */
+const INTERRUPTED_CODES = (['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGKILL', 'SIGTERM'] as const).map(
+  exitCodeOfSignal,
+)
+
+export interface SuperviseOptions {
+  /** As of `graceMs`. */
+  readonly grace: number
+  /** After a normal end, work in the background is left alone. */
+  readonly leavesRunning: boolean
+  /** Whether this process has been asked to stop. */
+  isStopping(): boolean
+}
+
+export interface JobEnding {
+  readonly how: 'exited' | 'interrupted' | 'lost'
+  readonly code: number
+  /** What the command has left in the background at its normal end, and what was then sent TERM. */
+  readonly leftBehind: readonly string[]
+  /** What could not be stopped. */
+  readonly survivors: readonly string[]
+}
 
 /**
  * How long before the cluster could grant the lock to another client the command is sent TERM, in ms: two seconds or a fifth of
@@ -29,28 +53,38 @@ export function graceMs(ttlMs: number): number {
 }
 
 /**
- * Waits until the command has exited and ends what it left running in its group: nothing of it outlives the lock. If the lock
- * is lost first, ends the group. Resolves with the command's exit code, or with `EXIT.lost`. `grace` is as of `graceMs`.
+ * Waits until the command has exited. If the lock is lost first, or the command was interrupted, this ends all its processes. After a
+ * normal end, it ends only what stays in the command's group, so daemons survive.
  */
 export async function supervise(
   group: ProcessGroup,
   lock: Pick<Lock, 'signal' | 'remainingMs'>,
-  grace: number,
+  options: SuperviseOptions,
   clock: Clock,
-): Promise<number> {
+): Promise<JobEnding> {
   const deadline = watchDeadline(lock, clock)
-  const lost = aborted(lock.signal).then(async () => {
-    const overdueMs = Math.max(0, clock.nowMs() - deadline.atMs())
-    await endGroup(group, Math.max(0, grace - overdueMs), clock)
-    return EXIT.lost
-  })
-  const exited = group.exited.then(async (code) => {
-    await endGroup(group, grace, clock)
-    return code
-  })
-  const code = await Promise.race([exited, lost])
+  const exited = group.exited.then((code) =>
+    lock.signal.aborted ? undefined : cleanUp(group, code, options, clock),
+  )
+  const ending = await Promise.race([exited, aborted(lock.signal)])
   deadline.stop()
-  return lock.signal.aborted ? EXIT.lost : code
+  if (ending !== undefined && !lock.signal.aborted) return ending
+  const overdueMs = Math.max(0, clock.nowMs() - deadline.atMs())
+  const survivors = await endProcesses(group.job, Math.max(0, options.grace - overdueMs), clock)
+  return { how: 'lost', code: EXIT.lost, leftBehind: [], survivors }
+}
+
+async function cleanUp(
+  { job, members }: ProcessGroup,
+  code: number,
+  { grace, leavesRunning, isStopping }: SuperviseOptions,
+  clock: Clock,
+): Promise<JobEnding> {
+  if (isStopping() || INTERRUPTED_CODES.includes(code))
+    return { how: 'interrupted', code, leftBehind: [], survivors: await endProcesses(job, grace, clock) }
+  const leftBehind = leavesRunning ? [] : await runningAt(clock.nowMs() + LINGER_MS, members, clock)
+  const survivors = leftBehind.length === 0 ? [] : await endProcesses(members, grace, clock)
+  return { how: 'exited', code, leftBehind, survivors }
 }
 
 /**
