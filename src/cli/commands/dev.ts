@@ -1,4 +1,6 @@
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { isIPv6 } from 'node:net'
+import { parseAddress } from '../../platform/net/address.js'
 import type { LogLevel } from '../../platform/log/logger.js'
 import { logLevelOption } from '../options.js'
 import { wholeNumber } from '../parsers.js'
@@ -10,6 +12,7 @@ Examples:
   lockkeeper dev
   lockkeeper lock hello -- echo "only me"          in another terminal
   lockkeeper dev --port 0 --temporary              for tests; prints its ports
+  lockkeeper dev --host 0.0.0.0                    in a container
 
 Data is durable, but there is no second node: not for production.
 
@@ -19,6 +22,7 @@ ${exitCodes({
 })}`
 
 interface DevFlags {
+  readonly host: string
   readonly port: number
   readonly data: string
   readonly temporary?: true
@@ -36,12 +40,19 @@ export function addDev(program: Command): void {
       wholeNumber(0, 65_535 - ADMIN_PORT_OFFSET),
       7101,
     )
+    .option('--host <host>', 'where it listens; 0.0.0.0 lets other containers and machines connect', hostName, '127.0.0.1')
     .option('--data <directory>', 'data directory', './data/dev')
     .addOption(new Option('--temporary', 'use a new data directory, and delete it at exit').conflicts('data'))
     .addOption(logLevelOption('warn'))
     .addHelpText('after', HELP)
-    .action(async ({ port, data, temporary, logLevel }: DevFlags) => {
+    .action(async ({ host, port, data, temporary, logLevel }: DevFlags) => {
       const { runDevNode } = await import('../running/dev-node.js')
-      await runDevNode(port, temporary ? undefined : data, logLevel)
+      await runDevNode({ host, port }, temporary ? undefined : data, logLevel)
     })
+}
+
+function hostName(typed: string): string {
+  const host = isIPv6(typed) ? `[${typed}]` : typed
+  if (parseAddress(`${host}:1`) === undefined) throw new InvalidArgumentError('Give a name or an IP address, and the port with --port.')
+  return host
 }

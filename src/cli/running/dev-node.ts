@@ -8,6 +8,7 @@ import {
   type NodeConfig,
 } from '../../platform/config/config.js'
 import type { LogLevel } from '../../platform/log/logger.js'
+import { type Address, isLoopback, isWildcard, parseAddress } from '../../platform/net/address.js'
 import { ListenError } from '../../platform/net/listen.js'
 import { freeAddresses, isFree } from '../local-cluster/free-ports.js'
 import { printError } from '../printing/print.js'
@@ -19,20 +20,34 @@ const FREE_PORT_ATTEMPTS = 3
 const PORT_MAX = 65_535
 
 /** Runs a cluster of one node, as `runNode` does. Port 0 chooses free ports. Without `data`, the directory is temporary. */
-export function runDevNode(port: number, data: string | undefined, logLevel: LogLevel): Promise<void> {
+export function runDevNode(address: Address, data: string | undefined, logLevel: LogLevel): Promise<void> {
   const directory = data ?? temporaryDirectory()
-  return port === 0 ? runOnFreePorts(directory, logLevel) : runOnPort(port, directory, logLevel)
+  if (!isLoopback(address))
+    printError(`warning: this node has no TLS and no access control, so anybody who reaches it at ${address.host} can take and release every lock`)
+  const run = (config: NodeConfig): Promise<void> => runNode(onHost(config, address), logLevel)
+  return address.port === 0 ? runOnFreePorts(directory, run) : runOnPort(address.port, directory, run)
+}
+
+type DevRun = (config: NodeConfig) => Promise<void>
+
+/** Moves the ports for clients and operators. No other node needs the one for peers. */
+function onHost(config: NodeConfig, address: Address): NodeConfig {
+  const moved = (own: string): string => `${address.host}:${parseAddress(own)!.port}`
+  const ports = { client: moved(config.client), redis: config.redis && moved(config.redis) }
+  // Nobody can connect to a wildcard, so the node does not announce one.
+  const changes = { admin: moved(config.admin!), ...(isWildcard(address) ? { listen: ports } : ports) }
+  return { ...config, ...changes, nodes: config.nodes.map((node) => ({ ...node, ...changes })) }
 }
 
 /** Most users don't need the port for Redis clients, so the node starts without it if it has to. */
-async function runOnPort(port: number, data: string, logLevel: LogLevel): Promise<void> {
+async function runOnPort(port: number, data: string, run: DevRun): Promise<void> {
   const redisPort = port + REDIS_PORT_OFFSET
   const hasRedis = redisPort <= PORT_MAX && (await isFree(redisPort))
   if (!hasRedis)
     printError(
       `port ${redisPort} is not available, so this node serves no Redis clients; for them, choose another --port`,
     )
-  await runNode(devConfig(port, data, hasRedis), logLevel)
+  await run(devConfig(port, data, hasRedis))
 }
 
 function temporaryDirectory(): string {
@@ -42,10 +57,10 @@ function temporaryDirectory(): string {
 }
 
 /** A node needs its addresses before it listens, so the system cannot choose them. */
-async function runOnFreePorts(data: string, logLevel: LogLevel): Promise<void> {
+async function runOnFreePorts(data: string, run: DevRun): Promise<void> {
   for (let attempt = 1; ; attempt++)
     try {
-      return await runNode(configAt(await freeAddresses(4), data), logLevel)
+      return await run(configAt(await freeAddresses(4), data))
     } catch (error) {
       if (!(error instanceof ListenError) || attempt === FREE_PORT_ATTEMPTS) throw error
     }

@@ -9,6 +9,7 @@ import { type RunningNode, startNode } from '../../server/start-node.js'
 import { exitCodeOf, messageOf } from '../errors.js'
 import { CliError, EXIT, exitCodeOfSignal } from '../exit-codes.js'
 import { aborted, onEndSignal } from './signals.js'
+import { warnOfLoopbackNames } from './loopback-names.js'
 import { reportToSystemd } from './systemd.js'
 import { writesToTerminal } from './terminal.js'
 
@@ -26,6 +27,7 @@ export async function runNode(config: NodeConfig, logLevel: LogLevel, foundAfter
     logger.error({ dropped }, 'log lines could not be written, and were dropped')
   const requested = stopRequest(logger)
   changeLevelOnSignal(logger, logLevel)
+  void warnOfLoopbackNames(config, logger)
   const gateway = new GatewayProcess(config, logger)
   const stop = AbortSignal.any([requested, gateway.lost])
   try {
