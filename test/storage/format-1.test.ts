@@ -14,6 +14,7 @@ import { encodeBase, encodeEntry, encodeHardState } from '../../src/storage/log/
 import { openLog, RecoverableLog } from '../../src/storage/log/index.js'
 import { openNodeDisk, RecoverableDisk } from '../../src/storage/node-disk/index.js'
 import { flipByteOfFile } from '../cluster/harness/damage.js'
+import { needsLinux } from '../needs.js'
 import { entry, plain, run, startAt } from '../suites/log-store-suite.js'
 import { powerCuts } from '../suites/power-cuts.js'
 import { appendToOldLog, hasOldCounter, IDENTITY } from './old-log.js'
@@ -48,7 +49,9 @@ describe('a log of format 1', () => {
     await database.close()
   }
 
-  it('is converted whole after a power cut at any step, also if the earlier version has run again', async () => {
+  it('is converted whole after a power cut at any step, also if the earlier version has run again', {
+    skip: needsLinux('/proc'),
+  }, async () => {
     await fill(run(1, 5, 1))
     // The entries up to the start are left by an interrupted compaction.
     const start = startAt(2, 1)

@@ -18,6 +18,7 @@ import {
 } from '../../src/storage/leveldb/errors.js'
 import { type Identity, openLog } from '../../src/storage/log/index.js'
 import { MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
+import { needsLinux } from '../needs.js'
 import { logStoreSuite, plain, run, write } from '../suites/log-store-suite.js'
 
 const IDENTITY = { clusterId: 'blue', nodeId: 1 }
@@ -196,7 +197,9 @@ describe('a data directory', () => {
   })
 
   describe('on a disk that fails', () => {
-    it('stops when there is no room for the next segment, and keeps what it has acknowledged', async () => {
+    it('stops when there is no room for the next segment, and keeps what it has acknowledged', {
+      skip: needsLinux('prlimit'),
+    }, async () => {
       const store = await openStore(directory, IDENTITY)
       let last = 0
       fileSizeLimit('200000')
@@ -212,7 +215,7 @@ describe('a data directory', () => {
       assert.deepEqual((await load()).entries.slice(0, last), run(1, last, 0))
     })
 
-    it('rejects the write that failed, and every later one', async () => {
+    it('rejects the write that failed, and every later one', { skip: needsLinux('prlimit') }, async () => {
       const store = await openStore(directory, IDENTITY)
       await store.load()
       await store.write(write({ hardState: { term: 1, vote: 1 }, entries: run(1, 1, 1) }))

@@ -6,7 +6,7 @@ import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { effort } from '../../soak.js'
+import { soakTest } from '../../soak.js'
 import { eventually } from '../harness/eventually.js'
 import { UnarySession } from '../harness/unary-session.js'
 
@@ -50,24 +50,28 @@ const LOSSES: readonly [what: string, loss: (directory: string) => Promise<void>
   ],
 ]
 
-for (const [what, loss, says] of effort(LOSSES.slice(0, 1), LOSSES))
-  test(`a leader whose data directory ${what} while it runs stops, and the others have all that it acknowledged`, {
-    timeout: 120_000,
-  }, async () => {
-    await using cluster = await LocalCluster.start()
-    const leader = await cluster.leader()
-    const others = cluster.nodes.filter(({ id }) => id !== leader.id)
-    using session = new UnarySession(cluster.clientAddress(leader.id))
-    await session.open(LONG_TTL_MS)
-    await session.acquire('before', 0)
-    await loss(cluster.dataDirectory(leader.id))
-    let newest = await session.acquire('after', 0).catch(() => 0)
-    await eventually('the leader stops', NOTICED_MS, () => !leader.isRunning || undefined)
-    assert.match(leader.output(), says)
-    await cluster.leader(others)
-    using again = session.at(cluster.clientAddress(others[0]!.id))
-    await again.acquire('later', 0).then((token) => {
-      assert.ok(token > newest)
-      newest = token
-    })
-  })
+for (const [row, [what, loss, says]] of LOSSES.entries())
+  (row === 0 ? test : soakTest)(
+    `a leader whose data directory ${what} while it runs stops, and the others have all that it acknowledged`,
+    {
+      timeout: 120_000,
+    },
+    async () => {
+      await using cluster = await LocalCluster.start()
+      const leader = await cluster.leader()
+      const others = cluster.nodes.filter(({ id }) => id !== leader.id)
+      using session = new UnarySession(cluster.clientAddress(leader.id))
+      await session.open(LONG_TTL_MS)
+      await session.acquire('before', 0)
+      await loss(cluster.dataDirectory(leader.id))
+      let newest = await session.acquire('after', 0).catch(() => 0)
+      await eventually('the leader stops', NOTICED_MS, () => !leader.isRunning || undefined)
+      assert.match(leader.output(), says)
+      await cluster.leader(others)
+      using again = session.at(cluster.clientAddress(others[0]!.id))
+      await again.acquire('later', 0).then((token) => {
+        assert.ok(token > newest)
+        newest = token
+      })
+    },
+  )

@@ -10,7 +10,7 @@ import { type Keeper, type Lock, LockkeeperError } from '../../../src/client/ind
 import { restoreBackup } from '../../../src/cluster/recovery/backup/restore.js'
 import { Machine } from '../../../src/machine/machine.js'
 import { writeBackup } from '../../recovery/backup/write-backup.js'
-import { effort, soakTest } from '../../soak.js'
+import { soakTest } from '../../soak.js'
 import { flipByteOf } from '../harness/damage.js'
 import { eventually } from '../harness/eventually.js'
 import { ALL, Site, type SiteOptions, TIMEOUT_MS } from '../harness/site.js'
@@ -52,18 +52,21 @@ describe('lost disks (faults 17, 30, 31)', { concurrency: 2, timeout: 900_000 },
         assert.equal(count(one, other), count(one) * count(other), `columns ${other} and ${one}`)
   })
 
-  for (const [founded, options, losses] of effort(TABLE.slice(3, 4), TABLE))
-    it(`node 1 of a cluster founded ${founded}, ${JSON.stringify(options)}, rejoins three times and grants no held lock`, async () => {
-      await using site = await Site.create(options)
-      await found(site, founded)
-      await using keeper = await site.connect(site.addresses, { ttlMs: TTL_MS })
-      const held = await keeper.lock('payout')
-      if (options.readOnly && options.listenApart) await damageAll(site, keeper)
-      for (const loss of losses) {
-        await lose(site, loss)
-        await assertHeld(site, held)
-      }
-    })
+  for (const [row, [founded, options, losses]] of TABLE.entries())
+    (row === 3 ? it : soakTest)(
+      `node 1 of a cluster founded ${founded}, ${JSON.stringify(options)}, rejoins three times and grants no held lock`,
+      async () => {
+        await using site = await Site.create(options)
+        await found(site, founded)
+        await using keeper = await site.connect(site.addresses, { ttlMs: TTL_MS })
+        const held = await keeper.lock('payout')
+        if (options.readOnly && options.listenApart) await damageAll(site, keeper)
+        for (const loss of losses) {
+          await lose(site, loss)
+          await assertHeld(site, held)
+        }
+      },
+    )
 
   soakTest('a copy of the disk from before the cluster grew is given up', async () => {
     await using site = await Site.create()
