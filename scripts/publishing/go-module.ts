@@ -1,13 +1,15 @@
 /**
  * In the checkout, the Go module is called `lockkeeper`, which programs with a `replace` depend on. Go fetches a module only under
- * the path that it declares. So a release has a commit of its own with the public path, and the tag that Go looks for.
+ * the path that it declares. So a release has a commit of its own with the public path, and the tags that Go looks for.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { copySources, execute, packFolder, type ReleasePlan, sourcesIn } from './release.js'
 
 const FOLDER = 'clients/go'
-const OWN_IMPORT = /(?<=^(?:import |\t)(?:\w+ )?")lockkeeper(?=[\w/]*"$)|(?<=^module )lockkeeper$/gm
+const OWN_IMPORT =
+  /(?<=^(?:import |\t)(?:\w+ )?")lockkeeper(?=[\w/]*"$)|(?<=^module |^replace )lockkeeper\b/gm
+const OWN_REQUIREMENT = /(?<=^\t)lockkeeper v0\.0\.0$/m
 
 export function packGoModule(plan: ReleasePlan): void {
   const name = `lockkeeper-go-${plan.version}`
@@ -25,10 +27,15 @@ function bundlePublicModule({ scratch, home, version }: ReleasePlan, bundle: str
   for (const path of sourcesIn(FOLDER).filter((path) => /\.(go|mod)$/.test(path)))
     writeFileSync(
       join(folder, path),
-      readFileSync(join(folder, path), 'utf8').replace(OWN_IMPORT, publicPath),
+      readFileSync(join(folder, path), 'utf8')
+        .replace(OWN_IMPORT, publicPath)
+        .replace(OWN_REQUIREMENT, `${publicPath} v${version}`),
     )
-  execute(['go', 'fmt', './...'], folder)
-  execute(['go', 'vet', './...'], folder)
+  const modules = sourcesIn(FOLDER).flatMap((path) =>
+    path.endsWith('go.mod') ? join(FOLDER, path, '..') : [],
+  )
+  for (const module of modules)
+    for (const tool of ['fmt', 'vet']) execute(['go', tool, './...'], join(repository, module))
 
   const [commit, name, email, date] = execute(['git', 'log', '-1', '--format=%H%n%cn%n%ce%n%cI']).split('\n')
   const git = (...args: string[]): string =>
@@ -36,10 +43,10 @@ function bundlePublicModule({ scratch, home, version }: ReleasePlan, bundle: str
       GIT_AUTHOR_DATE: date,
       GIT_COMMITTER_DATE: date,
     })
-  const tag = `${FOLDER}/v${version}`
+  const tags = modules.map((module) => `${module}/v${version}`)
   git('init')
   git('add', '.')
   git('commit', '--no-gpg-sign', '-m', `Publish the Go client of ${commit}`)
-  git('tag', '--no-sign', tag)
-  git('bundle', 'create', bundle, tag)
+  for (const tag of tags) git('tag', '--no-sign', tag)
+  git('bundle', 'create', bundle, ...tags)
 }
