@@ -1,8 +1,6 @@
 /** The TypeScript driver of the conformance suite. `driver.ts` describes the commands. */
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import type { Pool } from 'pg'
-import { postgresGuard } from '../../src/client/guards/sql/drivers.js'
 import {
   connect,
   type Held,
@@ -12,7 +10,9 @@ import {
   NotDoneError,
   outcomeOf,
   type Permits,
-} from '../../src/client/index.js'
+} from 'lockkeeper'
+import { postgresGuard } from 'lockkeeper/guards'
+import type { Pool } from 'pg'
 import type { DriverCommands, DriverOnce, DriverWork } from './driver.js'
 
 const KINDS: Record<string, string> = {

@@ -1,7 +1,9 @@
 """The client of a Lockkeeper cluster. `lockkeeper.aio` has the same for asyncio.
 
+```python
 with lockkeeper.connect() as keeper, keeper.lock("orders/42", timeout=5) as lock:
     ship(42, fencing_token=lock.token)
+```
 """
 
 from ._blocking import Election, Group, Keeper, Lock, Semaphore, connect
