@@ -117,7 +117,9 @@ describe('docs/use/migrating.md', () => {
     })
   }
 
-  it('flock-before.sh and flock-after.sh let two processes take turns', { skip: needs('flock') }, async () => {
+  it('flock-before.sh and flock-after.sh let two processes take turns', {
+    skip: needs('flock'),
+  }, async () => {
     await takeTurns('flock-before.sh', {})
     assert.equal(new Set(await takeTurns('flock-after.sh', lockkeeper)).size, 2)
   })

@@ -194,7 +194,8 @@ describe('a configuration file is refused', () => {
   })
 
   it('if it is empty', () => {
-    for (const text of ['', ' \n', '# later\n', '---\n']) refused(() => text, file, 'is empty', 'cluster-configs/three.yaml')
+    for (const text of ['', ' \n', '# later\n', '---\n'])
+      refused(() => text, file, 'is empty', 'cluster-configs/three.yaml')
   })
 
   it('if it has an unknown key', () => {

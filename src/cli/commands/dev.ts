@@ -1,7 +1,7 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
 import { isIPv6 } from 'node:net'
-import { parseAddress } from '../../platform/net/address.js'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { LogLevel } from '../../platform/log/logger.js'
+import { parseAddress } from '../../platform/net/address.js'
 import { logLevelOption } from '../options.js'
 import { wholeNumber } from '../parsers.js'
 import { exitCodes } from '../printing/help.js'
@@ -40,7 +40,12 @@ export function addDev(program: Command): void {
       wholeNumber(0, 65_535 - ADMIN_PORT_OFFSET),
       7101,
     )
-    .option('--host <host>', 'where it listens; 0.0.0.0 lets other containers and machines connect', hostName, '127.0.0.1')
+    .option(
+      '--host <host>',
+      'where it listens; 0.0.0.0 lets other containers and machines connect',
+      hostName,
+      '127.0.0.1',
+    )
     .option('--data <directory>', 'data directory', './data/dev')
     .addOption(new Option('--temporary', 'use a new data directory, and delete it at exit').conflicts('data'))
     .addOption(logLevelOption('warn'))
@@ -53,6 +58,7 @@ export function addDev(program: Command): void {
 
 function hostName(typed: string): string {
   const host = isIPv6(typed) ? `[${typed}]` : typed
-  if (parseAddress(`${host}:1`) === undefined) throw new InvalidArgumentError('Give a name or an IP address, and the port with --port.')
+  if (parseAddress(`${host}:1`) === undefined)
+    throw new InvalidArgumentError('Give a name or an IP address, and the port with --port.')
   return host
 }

@@ -5,7 +5,15 @@ import { type Held, LockLostError, NoResultError, RefusedError } from '../../cli
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { addressesOf, connectOption, type HoldFlags, labelOption, leaveRunningOption, ttlOption, waitOption } from '../options.js'
+import {
+  addressesOf,
+  connectOption,
+  type HoldFlags,
+  labelOption,
+  leaveRunningOption,
+  ttlOption,
+  waitOption,
+} from '../options.js'
 import { duration, validLabel, validName } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'

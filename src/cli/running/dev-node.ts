@@ -23,7 +23,9 @@ const PORT_MAX = 65_535
 export function runDevNode(address: Address, data: string | undefined, logLevel: LogLevel): Promise<void> {
   const directory = data ?? temporaryDirectory()
   if (!isLoopback(address))
-    printError(`warning: this node has no TLS and no access control, so anybody who reaches it at ${address.host} can take and release every lock`)
+    printError(
+      `warning: this node has no TLS and no access control, so anybody who reaches it at ${address.host} can take and release every lock`,
+    )
   const run = (config: NodeConfig): Promise<void> => runNode(onHost(config, address), logLevel)
   return address.port === 0 ? runOnFreePorts(directory, run) : runOnPort(address.port, directory, run)
 }

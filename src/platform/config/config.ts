@@ -109,7 +109,13 @@ export type ClusterFile = z.infer<typeof clusterSchema> & { readonly yaml: Locat
 export function loadCluster(file: string): ClusterFile {
   const yaml = parseYaml(file, readText(file))
   if (yaml.value === null)
-    throw new ConfigError(file, [{ line: undefined, key: '', text: 'is empty, or has only comments; start from cluster-configs/three.yaml' }])
+    throw new ConfigError(file, [
+      {
+        line: undefined,
+        key: '',
+        text: 'is empty, or has only comments; start from cluster-configs/three.yaml',
+      },
+    ])
   const problems: ConfigProblem[] = []
   const schema = z.toJSONSchema(clusterSchema, { io: 'input' })
   const value = convertValues(yaml, schema, (path, text) => problems.push(problemAt(yaml, path, text)))

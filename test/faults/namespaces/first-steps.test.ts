@@ -18,7 +18,11 @@ describe('in a network of its own', { skip: needsNamespaces() || needs('ip') }, 
   const cwd = mkdtempSync(join(tmpdir(), 'lockkeeper-first-steps-'))
   after(() => rmSync(cwd, { recursive: true }))
   const start = (script: string, env = {}) =>
-    new Program('unshare', ['--net', '--mount', '--pid', '--mount-proc', '--kill-child', 'bash', '-ec', `${SET_UP}\n${script}`], { cwd, env: { ...env, TMPDIR: cwd } })
+    new Program(
+      'unshare',
+      ['--net', '--mount', '--pid', '--mount-proc', '--kill-child', 'bash', '-ec', `${SET_UP}\n${script}`],
+      { cwd, env: { ...env, TMPDIR: cwd } },
+    )
 
   it('the dev node of the manual warns, is healthy, and serves clients at the name of its service', async () => {
     const [compose] = blocksOf('docs/use/testing.md', { heading: 'As a service in compose and in CI' })
@@ -35,9 +39,16 @@ describe('in a network of its own', { skip: needsNamespaces() || needs('ip') }, 
   })
 
   it('a node says that only its own name resolves to loopback', async () => {
-    const nodes = [1, 2].map((id) => ({ id, peer: `node-${id}:7201`, client: `node-${id}:7101`, data: `${id}` }))
+    const nodes = [1, 2].map((id) => ({
+      id,
+      peer: `node-${id}:7201`,
+      client: `node-${id}:7101`,
+      data: `${id}`,
+    }))
     const config = JSON.stringify({ cluster: { id: 'a' }, nodes })
-    await using node = start(`echo '${config}' >a.yaml; lockkeeper serve --config a.yaml --node 1 --join --insecure 2>&1`)
+    await using node = start(
+      `echo '${config}' >a.yaml; lockkeeper serve --config a.yaml --node 1 --join --insecure 2>&1`,
+    )
     assert.match((await node.line(/loopback/)).text, /"node-1:7201".*"127\.0\.1\.1".*listen\.peer/)
   })
 })
