@@ -12,7 +12,7 @@ import { migrateDirectory } from '../../../src/cluster/format-0/migrate.js'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
 import { openReadOnlyCopy } from '../../../src/storage/node-disk/index.js'
 import { assertAcknowledged, readFixture, writeFiles } from '../../releases/format-0/fixtures.js'
-import { effort } from '../../soak.js'
+import { soakTest } from '../../soak.js'
 import { eventually } from '../harness/eventually.js'
 
 const MAIN = fileURLToPath(new URL('../../../src/cli/main.js', import.meta.url))
@@ -63,8 +63,9 @@ describe('a cluster of format 0 whose three nodes were killed with different log
   })
 
   // The deposed leader has the longest log, and the last leader the newest. Both have entries that no other node has.
-  for (const late of effort(['leader'], ['leader', 'follower'])) {
-    it(`keeps all that was acknowledged, and agrees, if the last ${late} starts after the others have a leader`, async () => {
+  for (const late of ['leader', 'follower']) {
+    const test = late === 'leader' ? it : soakTest
+    test(`keeps all that was acknowledged, and agrees, if the last ${late} starts after the others have a leader`, async () => {
       await using cluster = await oldCluster()
       for (const { id } of cluster.nodes)
         assert.match((await lockkeeper('migrate', '--data', cluster.dataDirectory(id))).stdout, /^Migrated/)
