@@ -84,7 +84,7 @@ describe('the example applications', { skip: NO_TOOLS || NO_POSTGRES }, () => {
       built,
     )
     await database.pool.query(
-      'drop table if exists shipments; create table shipments (id serial, order_id int)',
+      'drop table if exists shipments, lockkeeper_fences; create table shipments (id serial, order_id int)',
     )
     await using cluster = await LocalCluster.start({ nodes: 3 })
     await using keeper = await connect(cluster.addresses, {
