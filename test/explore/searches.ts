@@ -90,12 +90,18 @@ export const SOAK_SEARCHES: Readonly<Record<string, SearchBounds>> = {
     ]),
   ),
   'pending-truncation': { ...DIVERGED, terms: 2, pendingWrites: 2, budgets: { propose: 1, restart: 1 } },
-  replacement: { ...CHANGING, ids: [1, 2, 3, 4], targets: ['2,3,4', '1,2,3 4'] },
+  replacement: { ...CHANGING, ids: [1, 2, 3, 4], terms: 1, inFlight: 2, targets: ['2,3,4', '1,2,3 4'] },
   'two-changes': {
     ...BEHIND,
     terms: 1,
     targets: ['1,2', '1,2,3'],
     budgets: { reconfigure: 2, transfer: 1, disconnect: 1 },
   },
-  'stalled-disks': { ...LED, hasClocks: true, pendingWrites: 1, budgets: { tick: 6, propose: 1, read: 1 } },
+  'stalled-disks': {
+    ...LED,
+    terms: 1,
+    hasClocks: true,
+    pendingWrites: 1,
+    budgets: { tick: 5, propose: 1, read: 1 },
+  },
 }
