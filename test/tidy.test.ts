@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { generatedPages } from '../scripts/build/pages/pages.js'
 import { brokenLinks } from '../scripts/publishing/site/links.js'
+import { RefusalCode } from '../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { SHORTCUTS } from './tidy/banned.js'
 import { bannedText, repeatedTypes, undeclaredSoak, untestedFaults } from './tidy/checks.js'
 import { files, readText, sources } from './tidy/files.js'
@@ -44,6 +45,12 @@ describe('tidy', () => {
   it('the generated pages are current', () => {
     const outdated = generatedPages().filter(({ path, text }) => readText(path) !== text)
     none(outdated.map(({ path }) => `${path} is out of date; run: npm run generate`))
+  })
+
+  it('each code of the contract is in the list of errors', () => {
+    const codes = Object.keys(RefusalCode).filter((code) => /^(?!UNSPECIFIED)[A-Z]/.test(code))
+    const page = readText('docs/reference/errors.md')
+    none(codes.filter((code) => !page.includes(`| \`${code}\``)).map((code) => `add ${code} to errors.md`))
   })
 
   it('each feature in the comparison links to its test', () => {

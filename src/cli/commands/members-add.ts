@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { RefusedError } from '../../client/errors.js'
 import { Operator } from '../../client/reading/operator.js'
 import { CliError, EXIT } from '../exit-codes.js'
@@ -42,11 +42,10 @@ export function addMembersAdd(members: Command): void {
     .argument('<peer>', 'host:port at which other nodes reach it', address)
     .argument('<client>', 'host:port at which clients reach it', address)
     .option('--learner', 'do not make it a voter')
-    .option(
-      '--timeout <duration>',
-      'give up when it has received nothing for this long',
-      duration(1_000, 86_400_000),
-      60_000,
+    .addOption(
+      new Option('--timeout <duration>', 'give up when it has received nothing for this long')
+        .argParser(duration(1_000, 86_400_000))
+        .default(60_000, '1m'),
     )
     .addOption(connectOption())
     .addHelpText('after', HELP)

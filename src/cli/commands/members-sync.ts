@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { createConnector } from '../../client/connector.js'
 import { ConnectError } from '../../client/errors.js'
 import { Operator } from '../../client/reading/operator.js'
@@ -49,11 +49,10 @@ export function addMembersSync(members: Command): void {
     .description('Makes the nodes in a configuration file the voters of their cluster.')
     .addOption(configOption())
     .option('--before-rollout', 'add no node, and refuse an unsafe rolling restart')
-    .option(
-      '--timeout <duration>',
-      'give up after this long without a change',
-      duration(1_000, 86_400_000),
-      60_000,
+    .addOption(
+      new Option('--timeout <duration>', 'give up after this long without a change')
+        .argParser(duration(1_000, 86_400_000))
+        .default(60_000, '1m'),
     )
     .addHelpText('after', HELP)
     .action(async ({ config: file, beforeRollout = false, timeout }: SyncFlags) => {

@@ -48,7 +48,11 @@ export function addSale(program: Command): void {
     .addOption(count('servers', 'processes that sell', 4))
     .addOption(count('pauses', 'servers that freeze in a purchase', 2))
     .addOption(count('crashes', 'servers that crash in a purchase', 1))
-    .option('--ttl <duration>', 'after which a frozen server loses its locks', duration(min, max), 1_000)
+    .addOption(
+      new Option('--ttl <duration>', 'after which a frozen server loses its locks')
+        .argParser(duration(min, max))
+        .default(1_000, '1s'),
+    )
     .option('--page', 'start and watch sales in a browser, until interrupted')
     .addHelpText('after', HELP)
     .action(async ({ ttl: ttlMs, page = false, ...flags }: SaleFlags) => {

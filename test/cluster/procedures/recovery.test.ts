@@ -18,7 +18,10 @@ test('the manual recovers from a lost disk and a lost majority, and moves, adds,
   for (const id of [2, 3]) await machines.loseDisk(id)
   await operator.follow('A majority is lost')
   await operator.follow('Check a disk')
+  // Real files have the cluster's name in other places too, and sections after the nodes.
+  await operator.machines.run("echo 'metrics: { prefixes: [orders/] }' >>lockkeeper.yaml")
   await operator.follow('Restore')
+  await operator.machines.run("grep -F '[orders/]' lockkeeper.yaml")
 
   await operator.follow('Add a node')
   await operator.seesVoters('1', '2', '3', '4')
