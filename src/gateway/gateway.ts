@@ -13,6 +13,7 @@ import { version } from '../platform/version.js'
 import { NODE_LIMITS } from '../protocol/node-limits.js'
 import { RefusalError } from '../protocol/refusal.js'
 import { CoreLink } from './admission/core-link.js'
+import type { WriteDeadlines } from './admission/write-deadlines.js'
 import { ClientPort } from './client-port.js'
 import { CredentialSweep } from './credential-sweep.js'
 import { gatewayParts } from './gateway-parts.js'
@@ -33,6 +34,7 @@ export class Gateway {
   #clientPort: ClientPort | undefined
   /** The ports that are open only while the core serves clients. */
   readonly #ports: { readonly listener: Listener; readonly address: string }[] = []
+  #deadlines: WriteDeadlines | undefined
   #sweep: CredentialSweep | undefined
   #revoked: ReadonlySet<string> = new Set()
   /** States are applied one after the other. */
@@ -109,6 +111,8 @@ export class Gateway {
       await listener.listen(admin)
     }
     this.#sweep = new CredentialSweep(this.#link, listeners, parts.jwt)
+    this.#deadlines = parts.relay.deadlines
+    this.#deadlines.onTick(0)
   }
 
   async #listen(): Promise<void> {
@@ -131,6 +135,7 @@ export class Gateway {
   }
 
   #onInterval(): void {
+    this.#deadlines?.onTick(performance.nodeTiming.idleTime)
     this.#logLines = 0
     this.#sweep?.run(this.#revoked)
     if (++this.#silentReports <= SILENT_REPORTS_MAX) return this.#report()

@@ -2,6 +2,8 @@
 export interface Clock {
   /** From an arbitrary origin, never going back; changes of the wall clock do not affect it. May be fractional. */
   nowMs(): number
+  /** That origin as a time of `hostMs`; 0 by default. */
+  readonly originMs?: number
   /** Runs `action` once, not before `delayMs` have passed. */
   after(delayMs: number, action: () => void): Timer
   /**
@@ -15,9 +17,15 @@ export interface Timer {
   cancel(): void
 }
 
+/** The monotonic time of the operating system, which the gateway and the core can compare. */
+export function hostMs(clock: Clock): number {
+  return (clock.originMs ?? 0) + clock.nowMs()
+}
+
 /** The system's monotonic clock and event loop. */
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
+  originMs: -performance.now() + Number(process.hrtime.bigint()) / 1e6,
 
   after(delayMs, action) {
     // Newer versions of Node.js print a warning for a negative delay.

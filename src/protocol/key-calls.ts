@@ -35,6 +35,8 @@ export const KEY_LIMITS = {
   /** The longest TTL of a lease. */
   ttlMsMax: 31 * 24 * 60 * 60 * 1000,
   leaseTtlMsMin: 100,
+  /** A write takes effect within this time of reaching its node, or never. */
+  writeMsMax: 5_000,
 } as const
 
 /** The `modRevision` of a key that does not exist. A raw key is absent only if its name is free. */
@@ -175,11 +177,17 @@ export interface SwappedKey extends KeyId {
   readonly write: KeyWrite | undefined
 }
 
+/** Nothing tells a late command of these clients from a new one, so a late release could free a later hold. */
+export interface TimedWrite {
+  /** After this time of `hostMs`, it is refused with `NOT_LEADER`. By default, it has `writeMsMax` from its proposal. */
+  readonly deadlineMs?: number
+}
+
 /**
  * Performs all writes or none, at most once. A swap that creates no key counts as a renewal or a release: it passes
  * rate limits and shortages. See `wasNotDone` for its failures.
  */
-export interface SwapRequest {
+export interface SwapRequest extends TimedWrite {
   /** Each key once. A name with a put has no other write. */
   readonly keys: readonly SwappedKey[]
   /** Shown to operators as the session of each new key without a lease: the protocol and the client. Text of up to 256 bytes. */
@@ -202,7 +210,7 @@ export type SwapResponse =
   /** Nothing was written. These are the present states, as a confirmed read returns them. */
   | { readonly outcome: 'changed'; readonly revision: number; readonly keys: readonly KeyState[] }
 
-/** Here `NOT_LEADER` means that the node has found no leader, and has not proposed the write. */
+/** Here `NOT_LEADER` means that the node could not get the write to a leader in time. */
 const NOT_DONE: ReadonlySet<CodeName> = new Set([
   'BUSY',
   'CONFLICT',
@@ -220,7 +228,7 @@ export function wasNotDone(error: unknown): boolean {
 }
 
 /** `CONFLICT` if a lease with this id exists. A lease is a session of its user, and counts in the quota of sessions. */
-export interface GrantLeaseRequest {
+export interface GrantLeaseRequest extends TimedWrite {
   /** '': the core chooses a positive one. */
   readonly lease: LeaseId
   /** From `leaseTtlMsMin` to `ttlMsMax`. */
@@ -249,8 +257,8 @@ export interface LeaseDetails extends LeaseResponse {
 
 /** Both ends know these lists of fields, so a swap and its response carry only values. Other objects carry their own list. */
 const STRUCTURES = [
-  ['keys', 'label'],
-  ['keys', 'label', 'requests'],
+  ['keys', 'label', 'deadlineMs'],
+  ['keys', 'label', 'deadlineMs', 'requests'],
   ['name', 'key', 'seen', 'write'],
   ['kind'],
   ['kind', 'ttlMs'],
@@ -312,5 +320,5 @@ export const KEY_CALLS = {
   /** A confirmed read. */
   getLease: keyCall<LeaseRequest, LeaseDetails, false>('GetLease', false),
   /** Ends the lease and its keys. It may be repeated. */
-  revokeLease: keyCall<LeaseRequest, LeaseResponse, false>('RevokeLease', false),
+  revokeLease: keyCall<LeaseRequest & TimedWrite, LeaseResponse, false>('RevokeLease', false),
 }

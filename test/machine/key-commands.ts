@@ -21,9 +21,28 @@ export function put(seen: number, rest: Partial<KeyStep> = {}): KeyStep {
 }
 
 export function swap(session: number, seq: number, ...steps: KeyStep[]): Swap {
-  return { op: 'swap', session, key: 100 + session, slot: 0, seq, steps, label: 'adapter' }
+  return {
+    op: 'swap',
+    session,
+    key: 100 + session,
+    slot: 0,
+    seq,
+    steps,
+    label: 'adapter',
+    notAfter: undefined,
+  }
 }
 
 export function grantLease(session: number, seq: number, lease: string, ttlMs = 5_000): GrantLease {
-  return { op: 'grantLease', session, key: 100 + session, slot: 0, seq, lease, ttlMs, label: '' }
+  return {
+    op: 'grantLease',
+    session,
+    key: 100 + session,
+    slot: 0,
+    seq,
+    lease,
+    ttlMs,
+    label: '',
+    notAfter: undefined,
+  }
 }

@@ -40,6 +40,18 @@ function tokenOf(reply: CommandReply): number {
 }
 
 describe('a swap', () => {
+  it('is refused after its deadline, as the grant of a lease is, unless it has been performed before', () => {
+    const { machine } = withAdapter()
+    const notAfter = machine.at
+    const take = { ...swap(2, 1, put(SEEN.absent, { ttlMs: 500 })), notAfter }
+    const taken = machine.do(take)
+    machine.pass(notAfter + 1)
+    assert.deepEqual(machine.do(take), taken)
+    for (const late of [swap(2, 2, remove(tokenOf(taken))), grantLease(2, 3, '7')])
+      assert.equal(outcome(machine.do({ ...late, notAfter })), 'TIMEOUT')
+    assert.equal(outcome(machine.do(swap(2, 4, remove(tokenOf(taken))))), 'swapped')
+  })
+
   it('is not performed again when its copy arrives after the key was released (P5)', () => {
     const { machine } = withAdapter()
     const take = swap(2, 1, put(SEEN.absent, { ttlMs: 500 }))

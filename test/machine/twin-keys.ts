@@ -56,6 +56,7 @@ export class TwinKeys extends TwinInterventions {
     const adapter = this.sessionWith(command.session)
     if (adapter.use !== 'adapter') return 'UNSUPPORTED'
     adapter.deadline = this.at + adapter.ttlMs
+    if (command.notAfter !== undefined && command.notAfter < this.at) return 'TIMEOUT'
     if (command.op === 'swap') return this.swap(adapter, command)
     const { lease, ttlMs } = command
     if (this.hasNoRole(adapter.principal)) return 'PERMISSION_DENIED'

@@ -82,6 +82,27 @@ describe('the calls for keys', () => {
     )
   })
 
+  it('refuse a write that has waited beyond its deadline, before the core or on the way to the log', async (t) => {
+    const served = await ServedNode.start()
+    const { clock, proposals } = served.node.servedClients.context
+    await served.call('grantLease', { lease: '7', ttlMs: 60_000, label: '' })
+    const writes = {
+      swap: { keys: [{ ...RAW, seen: ABSENT, write: put('v') }], label: '' },
+      grantLease: { lease: '8', ttlMs: 5_000, label: '' },
+      revokeLease: { lease: '7' },
+    }
+    const endWithin = (method, ms) =>
+      endOf(served.call(method, { ...writes[method], deadlineMs: clock.nowMs() + ms }))
+    for (const method of Object.keys(writes)) assert.equal(await endWithin(method, 0), 'NOT_LEADER')
+    const submit = proposals.submit.bind(proposals)
+    t.mock.method(proposals, 'submit', (...args) => Boolean(clock.after(50, () => submit(...args))))
+    for (const method of ['swap', 'grantLease']) {
+      assert.equal(await endWithin(method, 20), 'NOT_LEADER')
+      assert.equal((await read(served)).modRevision, ABSENT)
+    }
+    for (const method of Object.keys(writes)) assert.equal(await endWithin(method, 1_000), 'OK')
+  })
+
   it('keep the bytes of a value, whatever they are', async () => {
     const served = await ServedNode.start()
     for (const value of [

@@ -12,6 +12,7 @@ import { type CodeName, RefusalError } from '../../src/protocol/refusal.js'
 import { DRIFT_MAX } from '../../src/testing/simulated/process.js'
 import { Actor } from './actor.js'
 import type { CallerParts } from './caller.js'
+import { PausingGateway } from './pausing-gateway.js'
 
 const CALL_MS_MAX = 2_000
 const PAUSE_MS = 60
@@ -27,11 +28,13 @@ const UNEXPECTED: ReadonlySet<string> = new Set(['INVALID', 'INTERNAL', 'STALE_R
  */
 export class KeyClient extends Actor {
   readonly #parts: CallerParts
+  readonly #gateway: PausingGateway
   #calls = 0
 
   constructor(parts: CallerParts) {
     super()
     this.#parts = parts
+    this.#gateway = new PausingGateway(parts)
     this.begin(() => this.#live())
   }
 
@@ -117,16 +120,10 @@ export class KeyClient extends Actor {
     request: RequestTo<M>,
     onNotDone: () => void = () => undefined,
   ): Promise<ResponseOf<M> | undefined> {
-    const { network, process, random, addresses, history } = this.#parts
+    const { random, addresses, history } = this.#parts
     try {
       const timeoutMs = random.between(100, CALL_MS_MAX)
-      return (await network.call(
-        process,
-        random.pick(addresses()),
-        method,
-        request,
-        timeoutMs,
-      )) as ResponseOf<M>
+      return (await this.#gateway.call(random.pick(addresses()), method, request, timeoutMs)) as ResponseOf<M>
     } catch (error) {
       if (!(error instanceof LockkeeperError) || UNEXPECTED.has(error.code))
         history.broken('key client: unexpected error', { method, request, error })

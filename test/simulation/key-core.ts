@@ -5,6 +5,7 @@ import { RefusalCode } from '../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import type { RequestTo, ResponseOf } from '../../src/protocol/methods.js'
 import { CALLER_LEFT, type CodeName, RefusalError } from '../../src/protocol/refusal.js'
 import type { CallerParts } from './caller.js'
+import { PausingGateway } from './pausing-gateway.js'
 
 const CALL_MS_MAX = 2_000
 const RETRY_MS = 200
@@ -13,11 +14,13 @@ const UNEXPECTED: ReadonlySet<string> = new Set(['INVALID', 'INTERNAL', 'STALE_R
 /** What an adapter reaches in place of its own node: any node, for each call. That is harder than in a gateway. */
 export class SimulatedKeyCore implements KeyCore {
   readonly #parts: CallerParts
+  readonly #gateway: PausingGateway
   readonly #tamper: (snapshot: KeysSnapshot) => KeysSnapshot
   #labels = 0
 
   constructor(parts: CallerParts, tamper: (snapshot: KeysSnapshot) => KeysSnapshot) {
     this.#parts = parts
+    this.#gateway = new PausingGateway(parts)
     this.#tamper = tamper
   }
 
@@ -27,9 +30,9 @@ export class SimulatedKeyCore implements KeyCore {
   }
 
   async call<M extends KeyMethod | 'listNames'>(method: M, request: RequestTo<M>): Promise<ResponseOf<M>> {
-    const { network, process, random, addresses } = this.#parts
+    const { random, addresses } = this.#parts
     try {
-      const response = await network.call(process, random.pick(addresses()), method, request, CALL_MS_MAX)
+      const response = await this.#gateway.call(random.pick(addresses()), method, request, CALL_MS_MAX)
       return (method === 'readKeys' ? this.#tamper(response as KeysSnapshot) : response) as ResponseOf<M>
     } catch (error) {
       throw this.#refusalOf(error, request)

@@ -64,6 +64,8 @@ export class LogModel extends Twin {
   readonly byToken = new Map<number, LoggedClaim>()
   readonly byLabel = new Map<string, LoggedClaim>()
   readonly versions = new Map<string, NameVersion[]>()
+  /** Says for the label of a swap whether it would be late now. */
+  readonly isSwapLate = new Map<string, () => boolean>()
   /** Every access policy, with the index from which on it is in force. */
   readonly #policies = [{ index: 0, policy: this.policy }]
   readonly #contradiction: Contradiction
@@ -135,6 +137,9 @@ export class LogModel extends Twin {
       this.#contradiction('P5 exactly once: a swap was done twice, or after it was reported as not done', {
         command,
       })
+    // A node that has not applied the rise of the level yet logs no deadline.
+    if (command.notAfter !== undefined && this.isSwapLate.get(command.label)?.())
+      this.#contradiction('P5 exactly once: a swap was done after its deadline', { command })
     this.#swaps.add(command.label)
     return reply
   }

@@ -127,7 +127,7 @@ export class RedisClient extends Actor {
   async #command(words: CommandWords): Promise<RespReply> {
     const operation =
       words[0] === 'EVAL' ? scriptOperationOf(words, 0, this.#scripts) : keyOperationOf(words, 0)
-    const reply = await this.#access.perform(operation)
+    const reply = await this.#access.perform(operation, Number.POSITIVE_INFINITY)
     if (reply instanceof RespError) throw reply
     return reply
   }

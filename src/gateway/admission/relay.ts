@@ -6,6 +6,7 @@ import { RefusalError } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import type { ReadCredential } from '../credentials.js'
 import type { CoreLink } from './core-link.js'
+import { WriteDeadlines } from './write-deadlines.js'
 
 export const BACKLOG_IS_FULL = busy(
   'this connection sends faster than the node can serve it; repeat the request later',
@@ -17,6 +18,7 @@ export class CallRelay {
   readonly readCredential: ReadCredential
   readonly callsMax: number
   readonly pools: Readonly<Record<CallPurpose | 'backlog', BytePool>>
+  readonly deadlines = new WriteDeadlines()
   calls = 0
   callsRefused = 0
   /** Called before a call whose response has the figures of the gateway. */

@@ -15,6 +15,8 @@ const TOO_MANY_WATCHES = new RefusalError(
   `${WATCHES_MAX} watches and waiting locks on one connection; end some, or use another client`,
 )
 
+const WRITES: ReadonlySet<UnaryMethod> = new Set(['swap', 'grantLease', 'revokeLease'] as const)
+
 /** The mean pause of `keepTrying`. It varies, because thousands of waiters may have failed together. */
 const RETRY_MS = 1_000
 
@@ -56,12 +58,19 @@ export class ConnectedCore implements KeyCore {
   readonly #connection: GrpcConnection
   readonly #terms: EtcdCallTerms
   readonly #turns: CallTurns
+  /** The deadline of its writes. It begins again after the call has waited for a lock, and for each attempt to undo one. */
+  #deadlineMs = 0
 
   constructor(connection: GrpcConnection, terms: EtcdCallTerms) {
     this.#connection = connection
     this.#terms = terms
     this.#turns = turnsByConnection.get(connection) ?? new CallTurns()
     turnsByConnection.set(connection, this.#turns)
+    this.#renewDeadline()
+  }
+
+  #renewDeadline(): void {
+    this.#deadlineMs = this.#connection.client.relay.deadlines.next()
   }
 
   get label(): string {
@@ -91,10 +100,14 @@ export class ConnectedCore implements KeyCore {
 
   /** To be called within `outlastClient`. */
   async keepTrying(attempt: () => Promise<boolean>): Promise<void> {
-    if (await attempt()) return
+    const succeeds = (): Promise<boolean> => {
+      this.#renewDeadline()
+      return attempt()
+    }
+    if (await succeeds()) return
     void this.#connection.outlast(async () => {
       do await sleep(RETRY_MS * (0.5 + Math.random()), undefined, { ref: false })
-      while (!(await attempt()))
+      while (!(await succeeds()))
     })
   }
 
@@ -105,7 +118,8 @@ export class ConnectedCore implements KeyCore {
     try {
       if (turn !== undefined) await turn
       if (accepted.socket.destroyed && !this.#terms.outlastsClient) throw CALLER_LEFT
-      return await client.call(method, request, this.#authorization, this.#terms.timeoutMs())
+      const timed = WRITES.has(method) ? { ...request, deadlineMs: this.#deadlineMs } : request
+      return await client.call(method, timed, this.#authorization, this.#terms.timeoutMs())
     } finally {
       this.#turns.end()
     }
@@ -168,6 +182,7 @@ export class ConnectedCore implements KeyCore {
         if (refusal !== undefined) throw refusal
         const snapshot = responseDeserialize(response!)
         response = undefined
+        this.#renewDeadline()
         yield snapshot
         relayed.resume()
       }

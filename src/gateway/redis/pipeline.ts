@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream'
+import type { WriteDeadlines } from '../admission/write-deadlines.js'
 import { NodeDownError } from './errors.js'
 import { REDIS_LIMITS } from './limits.js'
 import { CommandReader, type CommandWords } from './resp/command-reader.js'
@@ -17,16 +18,17 @@ export class PipelinedJob {
   /**
    * @param names it runs after the earlier commands with one of these names. Undefined: it runs alone, after all
    * earlier commands, and before the next one is looked at.
-   * @param run may reject with a `RespError`
+   * @param run gets the deadline of its writes, and may reject with a `RespError`
    */
   constructor(
     readonly names: readonly string[] | undefined,
-    readonly run: () => RespReply | Promise<RespReply>,
+    readonly run: (deadlineMs: number) => RespReply | Promise<RespReply>,
   ) {}
 }
 
 export interface CommandHandler {
   readonly version: RespVersion
+  readonly deadlines: WriteDeadlines
   /** True from WATCH or MULTI until the end of that transaction. */
   readonly isInTransaction: boolean
   /** May throw a `RespError`. */
@@ -181,18 +183,26 @@ export class Pipeline {
     if (earlier.length > 0) await Promise.all(earlier)
     // Otherwise each command on the same key would wait for a leader in its turn.
     if (this.#isNodeDown) return NODE_IS_DOWN
+    const { deadlines } = this.#handler
+    const deadlineMs = deadlines.next()
     try {
-      return await run()
+      return await run(deadlineMs)
     } catch (error) {
       return this.#replyToFailure(error)
+    } finally {
+      // The commands behind it may have waited just as long, and must not get new deadlines.
+      const hasOthers = this.#places.length > 1 || this.#socket.isPaused()
+      if (hasOthers && deadlines.hasPassed(deadlineMs)) this.#sendAway()
     }
   }
 
+  #sendAway(): void {
+    this.#isNodeDown = true
+    this.end()
+  }
+
   #replyToFailure(error: unknown): RespError {
-    if (error instanceof NodeDownError) {
-      this.#isNodeDown = true
-      this.end()
-    }
+    if (error instanceof NodeDownError) this.#sendAway()
     if (error instanceof RespError) return error
     this.#onBug(error)
     return new RespError('UNKNOWN internal error in this node; see its log')

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream'
 import type { LineLogger } from '../../platform/log/logger.js'
+import type { WriteDeadlines } from '../admission/write-deadlines.js'
 import type { ServingHealth } from '../node-health.js'
 import { NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
@@ -29,6 +30,7 @@ export interface RedisConnectionOptions {
   /** The address of the client. */
   readonly peer: string
   readonly calls: RedisCalls
+  readonly deadlines: WriteDeadlines
   /** For the limits of the port: see `AcceptedConnection`. */
   readonly buffers: { heldBytes: number }
   readonly scripts: ScriptCache
@@ -103,6 +105,10 @@ export class RedisConnection implements CommandHandler {
     })
   }
 
+  get deadlines(): WriteDeadlines {
+    return this.#options.deadlines
+  }
+
   get isInTransaction(): boolean {
     return this.#multi.hasBegun
   }
@@ -137,7 +143,7 @@ export class RedisConnection implements CommandHandler {
   }
 
   #jobOf(operation: KeyOperation): PipelinedJob {
-    const run = (): Promise<RespReply> => this.#access.perform(operation)
+    const run = (deadlineMs: number): Promise<RespReply> => this.#access.perform(operation, deadlineMs)
     return operation.mayUseAnyName
       ? alone(run)
       : new PipelinedJob(this.#multi.withWatched(operation.names), run)
@@ -146,14 +152,16 @@ export class RedisConnection implements CommandHandler {
   #ping(words: CommandWords): PipelinedJob {
     const operation = keyOperationOf(words, this.#database)
     const isSubscriber = this.version === 2 && this.#subscriptions.count > 0
-    return this.#ifHealthy(() => (isSubscriber ? ['pong', words[1] ?? ''] : this.#access.perform(operation)))
+    return this.#ifHealthy((deadlineMs) =>
+      isSubscriber ? ['pong', words[1] ?? ''] : this.#access.perform(operation, deadlineMs),
+    )
   }
 
   /** Load balancers and pools check a node with these commands, and without a credential. */
   #ifHealthy(run: PipelinedJob['run']): PipelinedJob {
-    return new PipelinedJob([], async () => {
+    return new PipelinedJob([], async (deadlineMs) => {
       if (!(await this.#options.health.isHealthy)) throw NO_LEADER
-      return await run()
+      return await run(deadlineMs)
     })
   }
 

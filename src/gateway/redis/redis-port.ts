@@ -23,6 +23,7 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
   const monitor = new NodeMonitor(others, files)
   const shared = {
     health,
+    deadlines: relay.deadlines,
     monitor,
     scripts: new ScriptCache(),
     cursors: new ScanCursors(),

@@ -16,6 +16,7 @@
  *    semaphore can be resized.
  * 5. Deadlocks are found behind long queues, and only a claim in the cycle is refused. Large replies to `acquireAny` are
  *    forgotten with their claims. Operator sessions exist. Certificates can be revoked.
+ *    The writes of adapters have deadlines.
  */
 export const FEATURE_LEVEL = 5
 

@@ -45,6 +45,10 @@ const REQUEST = struct('RequestId', {
 })
 
 const INTERVENTION = { name: [NAME], note: [LABEL, 'For people: who does this, and why.'] } as const
+const NOT_AFTER = [
+  optional(ID_OR_0),
+  'An entry with a later `at` refuses it with TIMEOUT, because its client may have moved on.',
+] as const
 const TOKEN_OR_0 = [ID_OR_0, 'Of one holder or member; 0: all holders.'] as const
 
 export const MODE = union('Mode', 'Mode', 'kind', 'How a claim shares its names with others.', {
@@ -388,6 +392,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
         'The label of the sessions that it makes for keys without a lease, and the note of what it does by force.',
       ],
     },
+    later: { 5: { notAfter: NOT_AFTER } },
   },
   grantLease: {
     number: 74,
@@ -399,6 +404,7 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
       ttlMs: [integer(LIMITS.ttlMsMin, LIMITS.keyTtlMsMax)],
       label: [LABEL],
     },
+    later: { 5: { notAfter: NOT_AFTER } },
   },
   acquireAny: {
     number: 75,

@@ -408,6 +408,8 @@ export interface Swap extends RequestId {
   readonly steps: readonly KeyStep[]
   /** The label of the sessions that it makes for keys without a lease, and the note of what it does by force. */
   readonly label: string
+  /** An entry with a later `at` refuses it with TIMEOUT, because its client may have moved on. */
+  readonly notAfter: number | undefined
 }
 
 /**
@@ -419,6 +421,8 @@ export interface GrantLease extends RequestId {
   readonly lease: string
   readonly ttlMs: number
   readonly label: string
+  /** An entry with a later `at` refuses it with TIMEOUT, because its client may have moved on. */
+  readonly notAfter: number | undefined
 }
 
 /** Makes an exclusive claim on each of the first names that are free. See `acquire` for the options. */
@@ -674,9 +678,9 @@ export function writeCommand(value: Command): unknown[] {
     case 'resume':
       return [72, value.session, value.key, value.slot, value.seq, value.name, value.note]
     case 'swap':
-      return [73, value.session, value.key, value.slot, value.seq, value.steps.map(writeKeyStep), value.label]
+      return writeSwap(value)
     case 'grantLease':
-      return [74, value.session, value.key, value.slot, value.seq, value.lease, value.ttlMs, value.label]
+      return writeGrantLease(value)
     case 'acquireAny':
       return writeAcquireAny(value)
     case 'resize':
@@ -816,6 +820,37 @@ function writeRelease(value: Release): unknown[] {
     value.successor,
     value.cooldownMs,
     value.result === undefined ? null : writeWorkResult(value.result),
+  ]
+}
+
+function writeSwap(value: Swap): unknown[] {
+  if (value.notAfter === undefined)
+    return [73, value.session, value.key, value.slot, value.seq, value.steps.map(writeKeyStep), value.label]
+  return [
+    73,
+    value.session,
+    value.key,
+    value.slot,
+    value.seq,
+    value.steps.map(writeKeyStep),
+    value.label,
+    value.notAfter ?? null,
+  ]
+}
+
+function writeGrantLease(value: GrantLease): unknown[] {
+  if (value.notAfter === undefined)
+    return [74, value.session, value.key, value.slot, value.seq, value.lease, value.ttlMs, value.label]
+  return [
+    74,
+    value.session,
+    value.key,
+    value.slot,
+    value.seq,
+    value.lease,
+    value.ttlMs,
+    value.label,
+    value.notAfter ?? null,
   ]
 }
 
@@ -1531,7 +1566,6 @@ function readSwap(tuple: readonly unknown[]): Swap | undefined {
   const steps = readList(tuple[5], readKeyStep)
   const label = tuple[6]
   if (
-    tuple.length !== 7 ||
     typeof session !== 'number' ||
     typeof key !== 'number' ||
     typeof slot !== 'number' ||
@@ -1540,7 +1574,10 @@ function readSwap(tuple: readonly unknown[]): Swap | undefined {
     typeof label !== 'string'
   )
     return undefined
-  return { op: 'swap', session, key, slot, seq, steps, label }
+  if (tuple.length === 7) return { op: 'swap', session, key, slot, seq, steps, label, notAfter: undefined }
+  const notAfter = tuple[7]
+  if (tuple.length !== 8 || (notAfter !== null && typeof notAfter !== 'number')) return undefined
+  return { op: 'swap', session, key, slot, seq, steps, label, notAfter: notAfter ?? undefined }
 }
 
 function readGrantLease(tuple: readonly unknown[]): GrantLease | undefined {
@@ -1552,7 +1589,6 @@ function readGrantLease(tuple: readonly unknown[]): GrantLease | undefined {
   const ttlMs = tuple[6]
   const label = tuple[7]
   if (
-    tuple.length !== 8 ||
     typeof session !== 'number' ||
     typeof key !== 'number' ||
     typeof slot !== 'number' ||
@@ -1562,7 +1598,11 @@ function readGrantLease(tuple: readonly unknown[]): GrantLease | undefined {
     typeof label !== 'string'
   )
     return undefined
-  return { op: 'grantLease', session, key, slot, seq, lease, ttlMs, label }
+  if (tuple.length === 8)
+    return { op: 'grantLease', session, key, slot, seq, lease, ttlMs, label, notAfter: undefined }
+  const notAfter = tuple[8]
+  if (tuple.length !== 9 || (notAfter !== null && typeof notAfter !== 'number')) return undefined
+  return { op: 'grantLease', session, key, slot, seq, lease, ttlMs, label, notAfter: notAfter ?? undefined }
 }
 
 function readAcquireAny(tuple: readonly unknown[]): AcquireAny | undefined {
@@ -2002,7 +2042,10 @@ export function checkSwapFields(value: Swap): Refused | undefined {
   return (
     checkRequestIdFields(value) ??
     checkEach('steps', value.steps, 1, 128, checkKeyStepFields) ??
-    checkText('label', value.label, 0, 256)
+    checkText('label', value.label, 0, 256) ??
+    (value.notAfter === undefined
+      ? undefined
+      : checkInteger('not_after', value.notAfter, 0, Number.MAX_SAFE_INTEGER))
   )
 }
 
@@ -2011,7 +2054,10 @@ export function checkGrantLeaseFields(value: GrantLease): Refused | undefined {
     checkRequestIdFields(value) ??
     checkText('lease', value.lease, 1, 20) ??
     checkInteger('ttl_ms', value.ttlMs, 100, 2_678_400_000) ??
-    checkText('label', value.label, 0, 256)
+    checkText('label', value.label, 0, 256) ??
+    (value.notAfter === undefined
+      ? undefined
+      : checkInteger('not_after', value.notAfter, 0, Number.MAX_SAFE_INTEGER))
   )
 }
 
@@ -2063,8 +2109,8 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   70: [8],
   71: [8],
   72: [7],
-  73: [0, 0, 7],
-  74: [0, 0, 8],
+  73: [0, 0, 7, 7, 8],
+  74: [0, 0, 8, 8, 9],
   75: [0, 0, 0, 12],
   76: [0, 0, 0, 8],
   127: [5],
@@ -2198,6 +2244,8 @@ function hashSwap(hash: number, value: Swap): number {
   let next = hashNumber(hash, 73)
   next = value.steps.reduce(hashKeyStep, hashNumber(next, value.steps.length))
   next = hashText(next, value.label)
+  if (value.notAfter === undefined) return next
+  next = value.notAfter === undefined ? hashAbsent(next) : hashNumber(next, value.notAfter)
   return next
 }
 
@@ -2206,6 +2254,8 @@ function hashGrantLease(hash: number, value: GrantLease): number {
   next = hashText(next, value.lease)
   next = hashNumber(next, value.ttlMs)
   next = hashText(next, value.label)
+  if (value.notAfter === undefined) return next
+  next = value.notAfter === undefined ? hashAbsent(next) : hashNumber(next, value.notAfter)
   return next
 }
 

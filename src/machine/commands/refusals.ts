@@ -38,6 +38,7 @@ export function refuse(code: Refused['code'], message: string): Refused {
 // The frequent ones are one object each: a slot that remembers a refusal remembers a reference.
 export const NOT_FREE = refuse('TIMEOUT', 'not free now; to wait in the queue, leave out if_available')
 export const WAIT_TIMED_OUT = refuse('TIMEOUT', 'wait_ms has passed; acquire again, or wait longer')
+export const TOO_LATE = refuse('TIMEOUT', 'the write has reached the log too late; send it again')
 export const CANCELLED = refuse('CANCELLED', 'cancelled by its own session; acquire again with a new seq')
 export const SESSION_EXPIRED = refuse('SESSION_EXPIRED', 'the session expired or was closed; open a new one')
 export const SESSION_UNKNOWN = refuse('SESSION_UNKNOWN', 'no such session was ever opened; open one')

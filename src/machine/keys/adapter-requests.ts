@@ -32,6 +32,7 @@ export class AdapterRequests {
   perform(adapter: Session, request: Swap | GrantLease): CommandReply {
     if (adapter.use !== 'adapter') return refusals.UNSUPPORTED
     this.#lifecycle.sessions.renew(adapter, this.#lifecycle.at)
+    if (this.#lifecycle.at > (request.notAfter ?? NEVER)) return refusals.TOO_LATE
     return request.op === 'swap' ? this.#swap(adapter, request) : this.#grantLease(adapter, request)
   }
 

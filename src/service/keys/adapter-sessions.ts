@@ -1,14 +1,18 @@
 import type { CommandReply, GrantLease, RequestId, Swap } from '../../machine/commands/command.js'
 import { LEFTOVERS_IN_THE_WAY, SESSION_EXPIRED } from '../../machine/commands/refusals.js'
+import type { TimedWrite } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
 import { principalOf } from '../access/client-identity.js'
 import { propose } from '../requests/proposal.js'
 import type { ServedClients } from '../served-clients.js'
+import { checkTimeLeft, LATE_WRITE } from './late-writes.js'
 
 /** A request is repeated this often if the machine has not performed it for a reason that passes. */
 const ATTEMPTS_MAX = 20
 const RETRY_MS = 10
+
+type MakeWrite = (numbers: RequestId, notAfter: number | undefined) => Swap | GrantLease
 
 interface AdapterSession {
   readonly key: number
@@ -39,16 +43,23 @@ export class AdapterSessions {
   }
 
   /** Resolves with the reply. Rejects with a `RefusalError`, for which `wasNotDone` is right. */
-  async perform(caller: Caller, make: (numbers: RequestId) => Swap | GrantLease): Promise<CommandReply> {
+  async perform(caller: Caller, write: TimedWrite, make: MakeWrite): Promise<CommandReply> {
+    const { clock, replica } = this.#servedClients.context
+    let notAfter: number | undefined
     const session = this.#sessionOf(caller)
     session.users++
     try {
       for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
         if (!this.#isOpen(session)) await beforeProposing(this.#open(session, caller))
-        const reply = await this.#attempt(session, caller, make)
+        const leftMs = checkTimeLeft(write, clock)
+        // While an adapter session is open, the leader logs its time about every 300 ms. An older time only shortens the limit.
+        // Later attempts keep it, because the clock of a suspended machine may have stood still.
+        if (replica.machine.level >= 5) notAfter ??= replica.machine.at + leftMs
+        const reply = await this.#attempt(session, caller, (numbers) => make(numbers, notAfter))
+        if (reply.kind === 'refused' && reply.code === 'TIMEOUT') throw LATE_WRITE
         if (reply === SESSION_EXPIRED) session.id = 0
         else if (reply.kind !== 'refused' || reply.code !== 'BUSY') return reply
-        else await new Promise<void>((resolve) => this.#servedClients.context.clock.after(RETRY_MS, resolve))
+        else await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve))
       }
       return LEFTOVERS_IN_THE_WAY
     } finally {

@@ -7,6 +7,7 @@ import {
   KEY_LIMITS,
   type LeaseId,
   type LeaseRequest,
+  type TimedWrite,
 } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import type { Caller } from '../access/caller.js'
@@ -15,6 +16,7 @@ import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 import { type AdapterSessions, beforeProposing } from './adapter-sessions.js'
 import { checkLevel } from './key-reads.js'
+import { checkTimeLeft } from './late-writes.js'
 
 const LEASE_ID = /^-?[1-9]\d{0,18}$/
 
@@ -45,22 +47,24 @@ export class Leases {
     if (this.#servedClients.context.replica.machine.level < 3)
       await beforeProposing(this.#reads.confirm(caller))
     checkLevel(this.#servedClients)
-    const reply = await this.#sessions.perform(caller, (numbers) => ({
+    const reply = await this.#sessions.perform(caller, request, (numbers, notAfter) => ({
       op: 'grantLease',
       ...numbers,
       lease,
       ttlMs,
       label,
+      notAfter,
     }))
     if (reply.kind === 'refused') throw RefusalError.of(reply)
     return this.#encoded(lease, ttlMs)
   }
 
   readonly renewLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
-    this.#perform('keepAlive', lease, caller)
+    this.#perform('keepAlive', { lease }, caller)
 
-  readonly revokeLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
-    this.#perform('closeSession', lease, caller)
+  /** A client may use the id again. The command names the session, so it needs no deadline in the log. */
+  readonly revokeLease = (request: LeaseRequest & TimedWrite, caller: Caller): Promise<Buffer> =>
+    this.#perform('closeSession', request, caller)
 
   readonly getLease = ({ lease }: LeaseRequest, caller: Caller): Promise<Buffer> =>
     this.#reads.read(caller, () => {
@@ -76,7 +80,14 @@ export class Leases {
     })
 
   /** This node may not know the lease yet, or may still know an earlier one with the same id. */
-  async #perform(op: 'keepAlive' | 'closeSession', lease: LeaseId, caller: Caller): Promise<Buffer> {
+  async #perform(
+    op: 'keepAlive' | 'closeSession',
+    request: LeaseRequest & TimedWrite,
+    caller: Caller,
+  ): Promise<Buffer> {
+    const { lease } = request
+    const { clock } = this.#servedClients.context
+    checkTimeLeft(request, clock)
     const known = this.#open(lease)
     const isOwn = known?.principal.name === caller.principal.name
     if (isOwn && (await this.#isPerformed(op, known, caller))) return this.#encoded(lease, known.ttlMs)
@@ -84,6 +95,7 @@ export class Leases {
     if (!isOwn) await this.#reads.confirm(caller)
     const session = this.#own(lease, caller)
     const isOther = session !== undefined && !(isOwn && session.id === known.id)
+    if (isOther) checkTimeLeft(request, clock)
     return this.#encoded(lease, isOther && (await this.#isPerformed(op, session, caller)) ? session.ttlMs : 0)
   }
 

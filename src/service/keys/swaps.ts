@@ -29,9 +29,10 @@ export class Swaps {
     this.#sessions = sessions
   }
 
-  readonly swap = async ({ keys, label }: SwapRequest, caller: Caller): Promise<Buffer> => {
+  readonly swap = async (request: SwapRequest, caller: Caller): Promise<Buffer> => {
+    const { keys, label } = request
     const steps = keys.map(toStep)
-    const problem = validateCommand({ op: 'swap', ...ANY_NUMBERS, steps, label })
+    const problem = validateCommand({ op: 'swap', ...ANY_NUMBERS, steps, label, notAfter: undefined })
     if (problem !== undefined) throw RefusalError.of(problem)
     if (!this.#mayApply(steps, caller)) {
       const response = await beforeProposing(this.#reads.read(caller, () => this.#withoutLog(steps, caller)))
@@ -39,7 +40,7 @@ export class Swaps {
     }
     const audits = this.#auditForced(steps, label, caller)
     try {
-      const response = await this.#propose(steps, label, caller)
+      const response = await this.#propose(steps, request, caller)
       if (response.outcome === 'applied') for (const end of audits) end('OK')
       return encoded(response)
     } catch (error) {
@@ -48,10 +49,21 @@ export class Swaps {
     }
   }
 
-  async #propose(steps: readonly KeyStep[], label: string, caller: Caller): Promise<SwapResponse> {
+  async #propose(steps: readonly KeyStep[], request: SwapRequest, caller: Caller): Promise<SwapResponse> {
+    const { label } = request
     const reply = await this.#sessions.perform(
       caller,
-      ({ session, key, slot, seq }): Swap => ({ op: 'swap', session, key, slot, seq, steps, label }),
+      request,
+      ({ session, key, slot, seq }, notAfter): Swap => ({
+        op: 'swap',
+        session,
+        key,
+        slot,
+        seq,
+        steps,
+        label,
+        notAfter,
+      }),
     )
     if (reply.kind === 'changed') return this.#changed(steps, caller)
     if (reply.kind === 'refused') throw RefusalError.of(reply)

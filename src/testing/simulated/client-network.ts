@@ -2,6 +2,7 @@ import type { NodeId } from '../../../raft/index.js'
 import { Connections } from '../../client/connection/connections.js'
 import { NodeConnector } from '../../client/connection/node-connector.js'
 import type { ConnectionEnvironment } from '../../client/connection/transport.js'
+import type { Clock } from '../../platform/clock.js'
 import { randomKey } from '../../platform/random.js'
 import { METHODS, type StreamingMethod, type UnaryMethod } from '../../protocol/methods.js'
 import type { ClientServing } from '../../server/node-inputs.js'
@@ -60,6 +61,11 @@ export class ClientNetwork {
   /** Clients that are attached to the node at this host. */
   attachedTo(host: string): number {
     return this.#serving.get(host)?.servedClients.servedStreams ?? 0
+  }
+
+  /** The clock of the node at this address, if it serves. */
+  clockAt(address: string): Clock | undefined {
+    return this.#serving.get(toHost(address))?.servedClients.context.clock
   }
 
   /** Resets some connections. */

@@ -1,4 +1,5 @@
 /** The table of promises by protocols: each scenario is written once, and runs for every protocol. */
+
 import assert from 'node:assert/strict'
 import { after, before, describe, it, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -15,6 +16,7 @@ import {
 } from '../../../scripts/cluster/protocols/protocols.js'
 import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
+import { KEY_LIMITS } from '../../../src/protocol/key-calls.js'
 import { runCli } from '../harness/cli.js'
 import { eventually, within } from '../harness/eventually.js'
 
@@ -298,6 +300,40 @@ describe('through every protocol', () => {
     trouble: killNode,
     check: async (_, { name }, t) => {
       assert.deepEqual(await clientElsewhere(t, REENTRANT).read(`*${name}-*`), [`${name}-held`])
+    },
+  })
+
+  scenario('a paused node frees no later hold, and takes no lock for a client without a session', {
+    prepare: async (cell, t) => {
+      const taker = clientOf(t, cell.protocol)
+      await taker.take(`${cell.name}-early`)
+      return { ...cell, taker, holding: await hold(cell), outcomes: [] as Promise<string>[] }
+    },
+    trouble: async (t, states) => {
+      const operator = clientOf(t, NATIVE, {
+        address: NATIVE.addressesIn(network.cluster)[node % 3],
+        token: '',
+      })
+      const { session } = await operator.call('openSession', { ttlMs: 300_000 })
+      const coreAndGateway = -network.cluster.node(node).pid!
+      process.kill(coreAndGateway, 'SIGSTOP')
+      try {
+        for (const [slot, { protocol, name, taker, holding, outcomes }] of states.entries()) {
+          await operator.call('forceRelease', { session, slot, seq: 1, name })
+          outcomes.push(outcomeOf(holding.release()), outcomeOf(taker.take(`${name}-late`)))
+          await clientElsewhere(t, protocol).take(name)
+        }
+        await sleep(KEY_LIMITS.writeMsMax)
+      } finally {
+        process.kill(coreAndGateway, 'SIGCONT')
+      }
+    },
+    check: async ({ outcomes, client, name }) => {
+      const [, taken] = await Promise.all(outcomes)
+      assert.equal(await claimsOn(name), 1)
+      if (client instanceof ContractClient) return
+      assert.match(taken, /leader/)
+      assert.equal(await claimsOn(`${name}-late`), 0)
     },
   })
 

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { readSparingHolders } from '../../../src/gateway/admission/holder-reads.js'
+import { WriteDeadlines } from '../../../src/gateway/admission/write-deadlines.js'
 import { ScanCursors } from '../../../src/gateway/redis/keys/key-listing.js'
 import { RedisConnection } from '../../../src/gateway/redis/redis-connection.js'
 import { ScriptCache } from '../../../src/gateway/redis/script-cache.js'
@@ -24,6 +25,7 @@ export class MemoryPort implements Disposable {
   readonly lossListeners = new Set<(address: string) => void>()
   /** A test calls these listeners to report a change. */
   readonly watches = new Set()
+  nowMs = 0
   #revision = 1
   readonly #server = createServer({ noDelay: true }).listen(0, '127.0.0.1')
   readonly #listening = once(this.#server, 'listening')
@@ -55,6 +57,7 @@ export class MemoryPort implements Disposable {
         id,
         peer: 'test',
         calls,
+        deadlines: new WriteDeadlines(() => this.nowMs),
         buffers: this.buffers,
         scripts,
         cursors,

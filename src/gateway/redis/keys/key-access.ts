@@ -75,16 +75,18 @@ export class KeyAccess {
     this.#swaps = new MergedSwaps((request) => options.calls.swap(request, authorization))
   }
 
-  /** Rejects with a `RespError` if the core refuses. */
-  perform(operation: KeyOperation): Promise<RespReply> {
-    if (operation.extensions !== undefined) return this.#extendEach(operation.extensions)
-    const reply = this.#perform(operation, NONE_KNOWN)
-    return operation.isCompound ? reply.catch((error) => this.#repeatAsHolder(operation, error)) : reply
+  /** Rejects with a `RespError` if the core refuses. All attempts share the deadline. */
+  perform(operation: KeyOperation, deadlineMs: number): Promise<RespReply> {
+    if (operation.extensions !== undefined) return this.#extendEach(operation.extensions, deadlineMs)
+    const reply = this.#perform(operation, NONE_KNOWN, deadlineMs)
+    return operation.isCompound
+      ? reply.catch((error) => this.#repeatAsHolder(operation, error, deadlineMs))
+      : reply
   }
 
   /** In one swap, a lock that changes hands often, or whose permission is gone, would let all the others expire. */
-  async #extendEach(extensions: readonly KeyOperation[]): Promise<RespReply> {
-    const outcomes = await Promise.allSettled(extensions.map((each) => this.perform(each)))
+  async #extendEach(extensions: readonly KeyOperation[], deadlineMs: number): Promise<RespReply> {
+    const outcomes = await Promise.allSettled(extensions.map((each) => this.perform(each, deadlineMs)))
     return outcomes.map((outcome) => {
       const reply: unknown = outcome.status === 'fulfilled' ? outcome.value : outcome.reason
       if (Array.isArray(reply)) return reply[0]
@@ -94,12 +96,12 @@ export class KeyAccess {
   }
 
   /** Some scripts extend a key, or take it if it is absent. By a wrong guess, such a script is refused as one that takes. */
-  async #repeatAsHolder(operation: KeyOperation, error: unknown): Promise<RespReply> {
+  async #repeatAsHolder(operation: KeyOperation, error: unknown, deadlineMs: number): Promise<RespReply> {
     if (!(error instanceof NodeBusyError)) throw error
-    return await this.#perform(operation, await this.read(namesToRead([], operation)))
+    return await this.#perform(operation, await this.read(namesToRead([], operation)), deadlineMs)
   }
 
-  async #perform(operation: KeyOperation, read: KnownKeys): Promise<RespReply> {
+  async #perform(operation: KeyOperation, read: KnownKeys, deadlineMs: number): Promise<RespReply> {
     const { slice } = this.#options
     let confirmed = read
     let swapped: Overlay | undefined
@@ -110,7 +112,7 @@ export class KeyAccess {
       const names = [...overlay.reads.keys()]
       const isConfirmed = names.every((name) => confirmed.has(name))
       if (overlay.writes.size > 0 && (isConfirmed || !overlay.usesTime)) {
-        const changed = await this.#swap(overlay, names)
+        const changed = await this.#swap(overlay, names, deadlineMs)
         if (changed === undefined) return reply
         confirmed = changed
         swapped = overlay
@@ -160,7 +162,11 @@ export class KeyAccess {
   }
 
   /** Resolves with the present keys if they are not as the overlay has read them. */
-  async #swap(overlay: Overlay, names: readonly string[]): Promise<KnownKeys | undefined> {
+  async #swap(
+    overlay: Overlay,
+    names: readonly string[],
+    deadlineMs: number,
+  ): Promise<KnownKeys | undefined> {
     const keys = names.map((name) => ({
       name,
       key: '',
@@ -169,7 +175,7 @@ export class KeyAccess {
     }))
     let response: SwapResponse
     try {
-      response = await this.#swaps.swap({ keys, label: this.#options.label() })
+      response = await this.#swaps.swap({ keys, label: this.#options.label(), deadlineMs })
     } catch (error) {
       throw this.#errorOf(error, true)
     }

@@ -50,9 +50,15 @@ export class MergedSwaps {
 
   async #sendTogether(swaps: readonly WaitingSwap[]): Promise<void> {
     const keys = swaps.map(({ request }) => request.keys[0]!)
+    const deadlineMs = Math.min(...swaps.map(({ request }) => request.deadlineMs ?? Number.POSITIVE_INFINITY))
     let response: SwapResponse
     try {
-      response = await this.#send({ keys, label: swaps[0]!.request.label, requests: swaps.length })
+      response = await this.#send({
+        keys,
+        label: swaps[0]!.request.label,
+        deadlineMs,
+        requests: swaps.length,
+      })
     } catch (error) {
       // Without a leader, each would only wait for one again.
       if (!wasNotDone(error) || (error as RefusalError).code === 'NOT_LEADER') {
