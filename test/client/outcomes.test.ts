@@ -179,6 +179,16 @@ for (const name of ['once', 'consumeOnce']) {
       assert.equal((await second).outcome, 'unknown')
     })
 
+    it('that times out within a transaction that a guard rolls back, with atMostOnce', async () => {
+      await using world = await start()
+      const timeout = withOutcome(new DOMException('the provider has not replied', 'TimeoutError'), 'notDone')
+      await assert.rejects(
+        run(world.ann, () => Promise.reject(timeout), { atMostOnce: true }),
+        { outcome: 'unknown' },
+      )
+      await assert.rejects(run(world.bob, never), { name: 'NoResultError', outcome: 'unknown' })
+    })
+
     it('that fails after a step that may have taken effect, but repeats work that just fails', async () => {
       await using world = await start()
       const { ann, bob } = world

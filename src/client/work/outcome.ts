@@ -30,8 +30,7 @@ export function outcomeOf(error: unknown): Outcome {
 export function withOutcome<E>(error: E, outcome: Outcome, result?: unknown): E {
   if (typeof error !== 'object' || error === null) return error
   if ('outcome' in error && !isReport(error)) return error
-  const isOurs = isReport(Object.getPrototypeOf(error))
-  const target = isOurs ? copyOf(error) : error
+  const target = isOurs(error) ? copyOf(error) : error
   define(target, REPORTS_OUTCOME, true)
   define(target, 'outcome', outcome)
   if ('innerOutcome' in target) define(target, 'innerOutcome', undefined)
@@ -62,12 +61,12 @@ export function mayHaveTakenEffect(error: unknown): boolean {
 /** Libraries share no class for these, so this matches the names and codes of their errors. */
 const INTERRUPTION = /timed?_?out|deadline_?exceeded|AbortError$|^(ABORT_ERR|ECONNABORTED|ERR_CANCELED)$/i
 
-/** True if work was cancelled or timed out, so that it may have missed the reply to a request. */
+/** True if work was cancelled or timed out, so that it may have missed the reply to a request. A rollback does not undo that request. */
 export function isInterruption(error: unknown): boolean {
   return causesOf(error).some((each) => {
     const { name, code, constructor: kind } = Object(each)
     return (
-      !isReport(each) &&
+      !isOurs(each) &&
       [name, code, kind?.name].some((text) => typeof text === 'string' && INTERRUPTION.test(text))
     )
   })
@@ -92,6 +91,11 @@ function causesOf(error: unknown): unknown[] {
 
 function isReport(error: unknown): error is OutcomeReport {
   return typeof error === 'object' && error !== null && REPORTS_OUTCOME in error
+}
+
+/** False for an error of a database or of the user, even if it has been given an outcome. */
+function isOurs(error: unknown): boolean {
+  return isReport(error) && isReport(Object.getPrototypeOf(error))
 }
 
 function copyOf<E extends object>(error: E): E {
