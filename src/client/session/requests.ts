@@ -116,8 +116,7 @@ export class SessionRequests {
    * @throws RefusedError `LIMIT` for an acquire that would leave too little room for releases
    */
   submit(operation: Operation, handlers: ReplyHandlers, limitMs = NEVER, onLimit?: OnLimit): Pending {
-    if (this.#pending.size >= ACQUIRES_MAX && operationTraitsOf(operation).nameCount(operation.value) > 0)
-      throw tooMany()
+    if (this.#pending.size >= ACQUIRES_MAX && isAcquire(operation)) throw tooMany()
     const { slot, seq } = this.#slots.take()
     const pending: Pending = {
       slot,
@@ -188,7 +187,7 @@ export class SessionRequests {
   /** Fails all acquires, and withdraws them. Only the cancellations are sent from now on, because the requests may be what overloads the nodes. */
   withdrawAcquires(error: LockkeeperError): void {
     for (const pending of [...this.#pending]) {
-      if (!('names' in pending.operation.value) || !this.#pending.has(pending)) continue
+      if (!isAcquire(pending.operation) || !this.#pending.has(pending)) continue
       const { handlers } = pending
       pending.isAnswered = true
       this.cancel(pending)
@@ -294,6 +293,10 @@ export class SessionRequests {
 
 function isPowerOfTwo(n: number): boolean {
   return (n & (n - 1)) === 0
+}
+
+function isAcquire(operation: Operation): boolean {
+  return operationTraitsOf(operation).nameCount(operation.value) > 0
 }
 
 function tooMany(): RefusedError {
