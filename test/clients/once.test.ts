@@ -88,6 +88,18 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
     )
   })
 
+  it('strictly, by the command line, is repeated only if it did not start or has done nothing', async () => {
+    const script = `once() { lockkeeper once strict --fingerprint same "$@" || echo $?; }
+      once --strict -- ./missing
+      once --not-done-code 3 -- sh -c 'exit 3'
+      once --not-done-code 3 -- sh -c 'exit 1'
+      once --strict -- echo again`
+    assert.equal(
+      await shell(script, { PATH: pathWithCommand(), LOCKKEEPER_ADDRESSES: node.address }),
+      '127\n3\n1\n73\n',
+    )
+  })
+
   it('never has a 64-bit integer in its result rounded', async () => {
     const [typescript, python, go] = clients
     const work = { name: 'large id', json: '[9007199254740993]' }

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { type Command, Option } from 'commander'
-import { type Held, LockLostError, NoResultError, RefusedError } from '../../client/index.js'
+import { type Held, LockLostError, NoResultError, NotDoneError, RefusedError } from '../../client/index.js'
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
@@ -14,7 +14,7 @@ import {
   ttlOption,
   waitOption,
 } from '../options.js'
-import { duration, validLabel, validName } from '../parsers.js'
+import { duration, validLabel, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
@@ -29,6 +29,7 @@ const HELP = `
 Examples:
   lockkeeper once invoice-2024-031 -- ./send-invoice 2024-031
   lockkeeper once migrate-v42 --keep 30d -- ./migrate
+  lockkeeper once charge-17 --strict -- ./charge 17
 
 The first caller runs the command. Others wait until it has finished, and print
 its stored output (stdout, up to 15 KiB) without running it. So do later
@@ -39,6 +40,9 @@ caller runs it again. If it succeeds during an outage, this waits up to a minute
 to record that. If the caller that runs it is lost, the next one waits for one
 more --ttl, and takes over with a greater LOCKKEEPER_TOKEN. The environment of
 the command is the same as with "lockkeeper lock".
+
+Use --strict for payments: once the command has started, it runs again only if
+it has exited with the code that you give as --not-done-code.
 
 ${exitCodesOfRunning({
   0: 'the command succeeded, now or earlier',
@@ -51,6 +55,8 @@ interface OnceFlags extends HoldFlags {
   readonly keep: number
   readonly fingerprint?: string
   readonly atMostOnce?: boolean
+  readonly strict?: boolean
+  readonly notDoneCode?: number
 }
 
 export function addOnce(program: Command): void {
@@ -74,6 +80,15 @@ export function addOnce(program: Command): void {
       validLabel,
     )
     .option('--at-most-once', 'do not run the command again after a loss, a signal or exit code 124')
+    .option('--strict', 'do not run the command again after any failure')
+    .addOption(
+      new Option(
+        '--not-done-code <code>',
+        'as --strict, but this exit code says that the command did nothing',
+      )
+        .argParser(wholeNumber(1, TIMEOUT_CODE - 1))
+        .implies({ strict: true }),
+    )
     .addOption(waitOption())
     .addOption(ttlOption())
     .addOption(labelOption())
@@ -104,11 +119,11 @@ const TIMEOUT_CODE = 124
 class CommandFailed extends Error {
   constructor(
     readonly exitCode: number,
-    wasSignalled: boolean,
+    readonly wasStopped: boolean,
   ) {
     super(`exit code ${exitCode}`)
     // With `atMostOnce`, `once()` does not repeat work whose error has this name.
-    if (wasSignalled || exitCode > SIGNAL_CODE_BASE || exitCode === TIMEOUT_CODE) this.name = 'AbortError'
+    if (wasStopped || exitCode > SIGNAL_CODE_BASE || exitCode === TIMEOUT_CODE) this.name = 'AbortError'
   }
 }
 
@@ -116,8 +131,10 @@ async function runOnce(
   session: CliSession,
   key: string,
   command: readonly string[],
-  { keep, fingerprint = digestOf(command), label = command[0]!, atMostOnce = false }: OnceFlags,
+  flags: OnceFlags,
 ): Promise<number> {
+  const { keep, fingerprint = digestOf(command), label = command[0]! } = flags
+  const { strict = false, atMostOnce = strict, notDoneCode } = flags
   let hasRun = false
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
@@ -126,38 +143,53 @@ async function runOnce(
     } catch (error) {
       // Closing releases the key, and waits less for an unavailable cluster. With `atMostOnce` it would leave the outcome unknown.
       if (!atMostOnce) await session.keeper.close()
-      throw error
+      throw didNothing(error, notDoneCode)
+        ? new NotDoneError('the command did nothing', { cause: error })
+        : error
     }
   }
   try {
     const result = await acquire(session, [key], (waiting) =>
-      session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, atMostOnce }),
+      session.keeper.once(key, work, { ...waiting, ttl: keep, fingerprint, label, atMostOnce, strict }),
     )
     if (!hasRun) process.stdout.write(outputOf(result))
     if (result?.isCut) printError(`"${key}" has succeeded; its output was too long to be stored`)
     return 0
   } catch (error) {
-    if (error instanceof CommandFailed) return error.exitCode
-    if (error instanceof RefusedError && error.code === 'CONFLICT') throw differentCommand(key)
-    if (error instanceof NoResultError && error.outcome === 'unknown')
-      throw new CliError(EXIT.conflict, error.message)
-    // Any other exit code would make a script repeat the command.
-    if (!(error instanceof NoResultError || error instanceof LockLostError) || error.outcome !== 'done')
-      throw error
-    printError(error.message)
-    return 0
+    return exitCodeAfter(error instanceof NotDoneError ? error.cause : error, key)
   }
+}
+
+/** True if the command could not be started, or says so itself. */
+function didNothing(error: unknown, notDoneCode: number | undefined): boolean {
+  if (error instanceof CommandFailed) return error.exitCode === notDoneCode && !error.wasStopped
+  return (
+    error instanceof CliError && (error.exitCode === EXIT.notFound || error.exitCode === EXIT.notExecutable)
+  )
+}
+
+/** Throws the errors that are reported as in other commands. */
+function exitCodeAfter(error: unknown, key: string): number {
+  if (error instanceof CommandFailed) return error.exitCode
+  if (error instanceof RefusedError && error.code === 'CONFLICT') throw differentCommand(key)
+  if (error instanceof NoResultError && error.outcome === 'unknown')
+    throw new CliError(EXIT.conflict, error.message)
+  // Any other exit code would make a script repeat the command.
+  if (!(error instanceof NoResultError || error instanceof LockLostError) || error.outcome !== 'done')
+    throw error
+  printError(error.message)
+  return 0
 }
 
 /** Rejects with `CommandFailed` if the command fails or is stopped. */
 async function resultOf(held: Held, command: readonly string[], session: CliSession): Promise<StoredOutput> {
   const chunks: Buffer[] = []
   let bytes = 0
-  const { code } = await runWhileHeld(held, command, session, (chunk) => {
+  const { code, how } = await runWhileHeld(held, command, session, (chunk) => {
     if (bytes <= OUTPUT_BYTES_MAX) chunks.push(chunk)
     bytes += chunk.length
   })
-  if (code !== 0) throw new CommandFailed(code, session.signals.hasReceived)
+  if (code !== 0) throw new CommandFailed(code, how === 'lost' || session.signals.hasReceived)
   return toStored(Buffer.concat(chunks))
 }
 
