@@ -71,7 +71,7 @@ nodes:
 # With mayProfile, administrators can take CPU profiles. Each pauses the node for 0.1 to 1 s, which can cause an election.
 #
 # clients:
-#   connectionsMax: 2048
+#   connectionsMax: 0 # follows the memory
 #   renewalsPerSecondMax: 15000
 #   mayProfile: false
 #

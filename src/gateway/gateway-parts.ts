@@ -6,7 +6,7 @@ import type { LineLogger } from '../platform/log/logger.js'
 import type { ConnectionLimits } from '../platform/net/accepted-connection.js'
 import { type ConnectionsByPort, connectionLimits, descriptorsMax } from '../platform/net/descriptors.js'
 import type { CredentialFiles } from '../platform/tls/credential-files.js'
-import { type GatewayLimits, gatewayLimitsOf } from '../protocol/node-limits.js'
+import { connectionsMaxOf, type GatewayLimits, gatewayLimitsOf } from '../protocol/node-limits.js'
 import type { CoreLink } from './admission/core-link.js'
 import { CallRelay } from './admission/relay.js'
 import { credentialReader } from './credentials.js'
@@ -35,12 +35,15 @@ export async function gatewayParts(
   if (inheritedDirectory !== undefined) closeFilesIn(inheritedDirectory)
   const jwt = config.jwt && new (await import('../platform/jwt/verifier.js')).JwtVerifier(config.jwt, logger)
   const limits = gatewayLimitsOf(memoryBytesMax)
+  const credentials = credentialsOf(config, 'client', logger)
+  const clientsMax =
+    config.clients.connectionsMax || connectionsMaxOf(memoryBytesMax, credentials !== undefined)
   return {
     config,
     jwt,
     relay: new CallRelay(link, credentialReader(jwt, logger), limits),
-    credentials: credentialsOf(config, 'client', logger),
-    connectionsMax: connectionLimits(descriptorsMax(), config.clients.connectionsMax),
+    credentials,
+    connectionsMax: connectionLimits(descriptorsMax(), clientsMax),
     limits,
     logger,
     load,

@@ -43,6 +43,7 @@ const CALLS: Readonly<Record<LinkedMethod, PurposeRow>> = {
   listRevocations: TAKES,
   checkAccess: TAKES,
   watchKeys: TAKES,
+  watchFreed: TAKES,
   getLease: TAKES,
   grantLease: TAKES,
 }

@@ -141,6 +141,15 @@ export interface KeysSnapshot {
   readonly omitted?: readonly number[]
 }
 
+export interface WatchFreedRequest {
+  /** It has a colon. */
+  readonly prefix: string
+}
+
+export interface FreedNames {
+  readonly names: readonly string[]
+}
+
 /** When a key ends. A queue key must have a lease, and keeps it. */
 export type KeyLifetime =
   /** With this lease of the same user. `SESSION_EXPIRED` if `renewLease` would not renew it. */
@@ -274,9 +283,9 @@ const packr = new Packr({
 })
 
 /** Without its optional add-on, msgpackr drops a byte order mark at the beginning of a text: that would be another name. */
-function checkNames({ keys = [], queues = [] }: Partial<KeysQuery>): void {
+function checkNames({ keys = [], queues = [], prefix = '' }: Partial<KeysQuery & WatchFreedRequest>): void {
   const hasMark = ({ name }: { readonly name: string }): boolean => name.startsWith('\ufeff')
-  if (keys.some(hasMark) || queues.some(hasMark))
+  if (keys.some(hasMark) || queues.some(hasMark) || hasMark({ name: prefix }))
     throw new RefusalError('INVALID', 'a key must not begin with a byte order mark (U+FEFF); remove it')
 }
 
@@ -311,6 +320,11 @@ export const KEY_CALLS = {
    * It needs the permission `watch` too, and counts in the quota of watches. After `NO_LEADER`, watch again.
    */
   watchKeys: keyCall<WatchKeysRequest, KeysSnapshot, true>('WatchKeys', true),
+  /**
+   * Responds when it has begun, and then with the names with the prefix that have become free and still are. It needs
+   * `watch` for the prefix, and omits the names for which that is denied. It ends without a leader, and with `BUSY` for a slow consumer.
+   */
+  watchFreed: keyCall<WatchFreedRequest, FreedNames, true>('WatchFreed', true),
   grantLease: keyCall<GrantLeaseRequest, LeaseResponse, false>('GrantLease', false),
   /**
    * Never revives a lease. One that has lost a key by force, or a waiting key for want of a permission, is not renewed

@@ -109,6 +109,16 @@ export function gatewayLimitsOf(ceilingBytes: number) {
   return { clients, admin, backlog, callsMax }
 }
 
+/** What a connection may take, with its garbage. Anyone who reaches the port can open one. */
+const CONNECTION_BYTES = { plain: 48 * KIB, tls: 88 * KIB } as const
+const CONNECTIONS = { min: 2_048, max: 16_384 } as const
+
+/** The connections that a gateway accepts by default. A hundred instances of Redisson open from 2,500 to 6,500. */
+export function connectionsMaxOf(ceilingBytes: number, hasTls: boolean): number {
+  const fitting = Math.floor((ceilingBytes - CEILING_BYTES.min) / CONNECTION_BYTES[hasTls ? 'tls' : 'plain'])
+  return Math.max(CONNECTIONS.min, Math.min(CONNECTIONS.max, fitting))
+}
+
 export type GatewayLimits = ReturnType<typeof gatewayLimitsOf>
 
 /** The heap that a stream takes, and the part of the heap that all of them may take. */

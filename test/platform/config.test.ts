@@ -139,7 +139,8 @@ describe('a valid configuration file', () => {
   })
 
   it('may allow more connections in a clients section', () => {
-    assert.equal(load(VALID).clients.connectionsMax, 2_048)
+    assert.equal(load(VALID).clients.connectionsMax, 0)
+    assert.throws(() => load(`${VALID}clients:\n  connectionsMax: 15\n`), /from 16 to 16384/)
     assert.equal(load(`${VALID}clients:\n  connectionsMax: 16384\n`).clients.connectionsMax, 16_384)
   })
 

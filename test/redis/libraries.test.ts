@@ -93,6 +93,7 @@ describe('unmodified Redis libraries', {
     const current = {
       redsync: [CURRENT.redsync, addresses],
       jedis: [CURRENT.jedis, addresses],
+      'lock:python-redis-lock': [[...CURRENT.python, worker('redis_lock_worker.py')], addresses],
       'redlock:pottery': [[...CURRENT.python, worker('pottery_worker.py')], addresses],
     }
     const programs = {

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
-import { DEFAULT_CLIENTS } from '../../src/platform/config/config.js'
 import { connectionLimits } from '../../src/platform/net/descriptors.js'
-import { gatewayLimitsOf, NODE_LIMITS } from '../../src/protocol/node-limits.js'
+import { connectionsMaxOf, gatewayLimitsOf, NODE_LIMITS } from '../../src/protocol/node-limits.js'
 import { RawRedisClient } from '../gateway/redis/raw-client.js'
 import { OneNode } from './one-node.js'
 
@@ -18,9 +17,9 @@ describe('the sockets of a node', () => {
 
   it('are counted in its status, with their limits', async () => {
     const { clientPort, peerPort, descriptorsMax } = await node.call('getStatus', {})
-    const places = connectionLimits(descriptorsMax, DEFAULT_CLIENTS.connectionsMax)
+    const places = connectionLimits(descriptorsMax, 2_048)
     assert.deepEqual([clientPort?.connections, clientPort?.calls], [1, 1])
-    assert.equal(clientPort?.connectionsMax, places.clients)
+    assert.ok(clientPort?.connectionsMax >= places.clients)
     assert.equal(clientPort?.callsPerConnectionMax, NODE_LIMITS.grpcCallsMax)
     assert.deepEqual([peerPort?.connections, peerPort?.connectionsMax], [0, places.peers])
   })
@@ -37,6 +36,13 @@ it('a gateway with little memory allows fewer calls in progress', () => {
   assert.deepEqual(calls, [1_572, 2_647, 16_384])
 })
 
+it('a gateway with more memory accepts more connections by default', () => {
+  const limits = [256, 1_024].flatMap((mib) =>
+    [false, true].map((hasTls) => connectionsMaxOf(mib * 2 ** 20, hasTls)),
+  )
+  assert.deepEqual(limits, [2_048, 2_048, 16_384, 9_681])
+})
+
 describe('the descriptors of a process', () => {
   const cases: [number, ReturnType<typeof connectionLimits>][] = [
     [150, { peers: 18, operators: 18, clients: 41 }],
@@ -45,7 +51,7 @@ describe('the descriptors of a process', () => {
   ]
   for (const [descriptors, places] of cases) {
     it(`are shared out: ${descriptors} of them`, () => {
-      assert.deepEqual(connectionLimits(descriptors, DEFAULT_CLIENTS.connectionsMax), places)
+      assert.deepEqual(connectionLimits(descriptors, 2_048), places)
     })
   }
 })

@@ -42,7 +42,7 @@ export class RedisClient extends Actor {
       readKeys: (request) => core.call('readKeys', request),
       swap: (request) => core.call('swap', request),
       listNames: (request) => core.call('listNames', request),
-      watchKeys: () => {
+      watch: () => {
         throw new Error('this client subscribes to nothing')
       },
     }

@@ -1,7 +1,7 @@
 import type { KEY_CALLS, KeysSnapshot, WatchKeysRequest } from '../../protocol/key-calls.js'
 import type { RequestTo, ResponseOf } from '../../protocol/methods.js'
 
-export type KeyMethod = Exclude<keyof typeof KEY_CALLS, 'watchKeys'>
+export type KeyMethod = Exclude<keyof typeof KEY_CALLS, 'watchKeys' | 'watchFreed'>
 
 /**
  * All that the logic of the adapter needs: the key calls, in the name of one client. The gateway makes them over the

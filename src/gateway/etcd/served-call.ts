@@ -1,8 +1,9 @@
 import type { EventEmitter } from 'node:events'
 import type { ServerDuplexStream, ServerUnaryCall, ServerWritableStream, StatusObject } from '@grpc/grpc-js'
 import type { LineLogger } from '../../platform/log/logger.js'
-import { CALLER_LEFT, internalRefusal } from '../../protocol/refusal.js'
+import { CALLER_LEFT, internalRefusal, RefusalError } from '../../protocol/refusal.js'
 import type { GrpcConnection } from '../grpc/grpc-connection.js'
+import { logLimit } from '../limit-log.js'
 import { ConnectedCore } from './connected-core.js'
 import { asEtcdError, ETCD_ERRORS, EtcdError } from './etcd-error.js'
 import { admitStream } from './stream-room.js'
@@ -82,6 +83,8 @@ export class ServedCall {
   /** Ends the call with what this returns. */
   statusOf(cause: unknown): Partial<StatusObject> {
     this.onEnd()
+    if (cause instanceof RefusalError && (cause.code === 'BUSY' || cause.code === 'LIMIT'))
+      logLimit(this.#logger, this.core.label, cause.message)
     const { status, message } = asEtcdError(cause) ?? asEtcdError(internalRefusal(this.#logger, cause))!
     // gRPC fails to encode half of a character, and the process would end.
     return { code: status, details: message.replace(/\p{Cs}/gu, '\ufffd') }

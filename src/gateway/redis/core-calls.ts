@@ -8,13 +8,13 @@ export function redisCallsOf(client: ClientConnection): RedisCalls {
     readKeys: (request, authorization) => client.call('readKeys', request, authorization),
     swap: (request, authorization) => client.call('swap', request, authorization),
     listNames: (request, authorization) => client.call('listNames', request, authorization),
-    watchKeys(request, authorization, { onSnapshot, onEnd }) {
-      const { requestSerialize, responseDeserialize } = KEY_CALLS.watchKeys
+    watch(method, request, authorization, { onSnapshot, onEnd }) {
+      const { requestSerialize, responseDeserialize } = KEY_CALLS[method]
       const call = client.open(
-        { method: 'watchKeys', request: requestSerialize(request), authorization, timeoutMs: 0 },
+        { method, request: requestSerialize(request as never), authorization, timeoutMs: 0 },
         {
           onResponse(response) {
-            onSnapshot(responseDeserialize(response))
+            onSnapshot(responseDeserialize(response) as never)
             call.resume()
           },
           onEnd: (refusal) => onEnd(refusal ?? CALLER_LEFT),

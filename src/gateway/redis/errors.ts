@@ -20,6 +20,10 @@ export function notForLocks(problem: string): UnsupportedError {
   )
 }
 
+export function overLimit(problem: string): UnsupportedError {
+  return new UnsupportedError(notForLocks(problem).text, problem)
+}
+
 export function unknownCommand(name: string): UnsupportedError {
   return notForLocks(`unknown command ${quoted(name)}`)
 }
@@ -48,5 +52,6 @@ export function errorOfRefusal(refusal: RefusalError, wasWrite: boolean): RespEr
   if (wasWrite && !wasNotDone(refusal))
     return new Kind(`UNKNOWN the command may or may not have been done (${code}); read the key to find out`)
   const mayPass = NODE_DOWN.has(code) || code === 'BUSY'
-  return new Kind(`${mayPass ? 'TRYAGAIN' : 'ERR'} the command was not done: ${message}`)
+  const limit = code === 'BUSY' || code === 'LIMIT' ? refusal.message : undefined
+  return new Kind(`${mayPass ? 'TRYAGAIN' : 'ERR'} the command was not done: ${message}`, limit)
 }

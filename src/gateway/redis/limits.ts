@@ -15,7 +15,9 @@ export const REDIS_LIMITS = {
   rememberedKeysMax: 1_024,
   rememberedValueBytesMax: 128,
   databasesMax: 65_536,
-  channelsMax: 32,
+  /** Each channel of a lock also counts as a call of the gateway. Those of Sentinel do not, and need no credential. */
+  channelsMax: 8_192,
+  failoverChannelsMax: 32,
   patternBytesMax: 512,
   /** The names that one SCAN examines. This many fit into a reply. */
   pageNamesMax: 100,

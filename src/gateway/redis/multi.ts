@@ -1,5 +1,5 @@
 import { KEY_LIMITS } from '../../protocol/key-calls.js'
-import { EXEC_ABORTED, notForLocks } from './errors.js'
+import { EXEC_ABORTED, overLimit } from './errors.js'
 import { nameOfKey } from './keys/arguments.js'
 import { transactionOf } from './keys/compound-operations.js'
 import type { KeyAccess } from './keys/key-access.js'
@@ -44,7 +44,7 @@ export class Multi {
       (name) => !this.#watched.has(name),
     )
     if (this.#watched.size + added.length > KEY_LIMITS.keysMax)
-      throw notForLocks(`more than ${KEY_LIMITS.keysMax} keys are watched`)
+      throw overLimit(`more than ${KEY_LIMITS.keysMax} keys are watched`)
     this.#hasFailed = hadFailed
     const watched = this.#watched
     for (const name of added) watched.set(name, undefined)
@@ -64,7 +64,7 @@ export class Multi {
   queue(words: CommandWords, operationOf: () => KeyOperation): RespReply {
     try {
       this.#queuedBytes += words.reduce((sum, { length }) => sum + length + 1, ENTRY_BYTES)
-      if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw notForLocks('the transaction is too large')
+      if (this.#queuedBytes > REDIS_LIMITS.commandBytesMax) throw overLimit('the transaction is too large')
       this.#queued!.push(operationOf())
       return QUEUED
     } catch (error) {

@@ -35,6 +35,7 @@ export interface CommandHandler {
   handle(words: CommandWords): RespReply | PipelinedJob
   /** The replies that wait for earlier ones have grown by this much, or have shrunk. */
   hold(bytes: number): void
+  onLimit(limit: string): void
 }
 
 interface ReplyPlace {
@@ -103,7 +104,10 @@ export class Pipeline {
     const place: ReplyPlace = { encoded: undefined, commandBytes: 0 }
     this.#places.push(place)
     this.#fill(place, message)
-    if (this.#socket.writableLength > pipelinedBytesMax) this.end()
+    if (this.#socket.writableLength > pipelinedBytesMax) {
+      this.#handler.onLimit(`a subscriber has more than ${pipelinedBytesMax} bytes of unread messages`)
+      this.end()
+    }
     this.#advanceSoon()
   }
 
@@ -159,6 +163,7 @@ export class Pipeline {
   }
 
   #fill(place: ReplyPlace, reply: RespReply): void {
+    if (reply instanceof RespError && reply.limit !== undefined) this.#handler.onLimit(reply.limit)
     place.encoded = encodeReply(reply, this.#handler.version)
     this.#handler.hold(place.encoded.length)
   }

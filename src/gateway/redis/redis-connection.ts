@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream'
 import type { LineLogger } from '../../platform/log/logger.js'
 import type { WriteDeadlines } from '../admission/write-deadlines.js'
+import { logLimit } from '../limit-log.js'
 import type { ServingHealth } from '../node-health.js'
 import { NodeDownError, notForLocks, SYNTAX_ERROR, unknownSubcommand } from './errors.js'
 import { type Arity, checkArity, databaseOf } from './keys/arguments.js'
@@ -8,6 +9,7 @@ import { scriptOperationOf } from './keys/compound-operations.js'
 import { KeyAccess, type KeyAccessOptions, type RedisCalls } from './keys/key-access.js'
 import { type KeyOperation, keyOperationOf } from './keys/key-commands.js'
 import { keysReply, type ListingContext, type ScanCursors, scanReply } from './keys/key-listing.js'
+import { SignalWaits } from './keys/signal-list.js'
 import { Multi } from './multi.js'
 import type { NodeMonitor } from './node-monitor.js'
 import { type CommandHandler, Pipeline, PipelinedJob } from './pipeline.js'
@@ -71,6 +73,10 @@ export class RedisConnection implements CommandHandler {
       SENTINEL: [[1, 2], (it, words) => alone(() => sentinelReply(words, it.#options.addresses, it.#access))],
       SCAN: [[1], (it, words) => alone(() => scanReply(words, it.#listing))],
       KEYS: [[1, 1], (it, [, pattern]) => alone(() => keysReply(pattern!, it.#listing))],
+      BLPOP: [
+        [2],
+        (it, words) => new PipelinedJob([], () => it.#waits.wait(words, it.#access, it.#database)),
+      ],
       SUBSCRIBE: [[1], (it, words) => alone(() => it.#changeSubscriptions(words))],
       PSUBSCRIBE: [[1], (it, words) => alone(() => it.#changeSubscriptions(words))],
       UNSUBSCRIBE: [[0], (it, words) => alone(() => it.#changeSubscriptions(words))],
@@ -82,6 +88,7 @@ export class RedisConnection implements CommandHandler {
   readonly #options: RedisConnectionOptions
   readonly #accessOptions: KeyAccessOptions
   readonly #pipeline: Pipeline
+  readonly #waits = new SignalWaits()
   readonly #multi = new Multi()
   readonly #subscriptions: Subscriptions
   #access: KeyAccess
@@ -99,7 +106,9 @@ export class RedisConnection implements CommandHandler {
       logger.error({ err }, 'a Redis command failed unexpectedly'),
     )
     this.#subscriptions = new Subscriptions(this.#pipeline)
+    socket.once('end', this.#waits.end)
     socket.once('close', () => {
+      this.#waits.end()
       this.#isClosed = true
       options.monitor.unsubscribe(this.#onNodeLost)
     })
@@ -115,7 +124,12 @@ export class RedisConnection implements CommandHandler {
 
   /** Closes the connection when its work in progress is done. */
   drain(): void {
+    this.#waits.end()
     this.#pipeline.drain()
+  }
+
+  onLimit(limit: string): void {
+    logLimit(this.#options.logger, this.#accessOptions.label(), limit)
   }
 
   hold(bytes: number): void {

@@ -1,12 +1,10 @@
-import { ABSENT, type KeysSnapshot } from '../../protocol/key-calls.js'
-import { notForLocks } from './errors.js'
-import { nameOfKey } from './keys/arguments.js'
+import { overLimit } from './errors.js'
 import type { KeyAccess } from './keys/key-access.js'
-import { checkRedissonObject, keysOfChannel } from './keys/redisson.js'
 import { REDIS_LIMITS } from './limits.js'
+import { type LockChannel, lockChannelOf } from './lock-channels.js'
 import type { Pipeline } from './pipeline.js'
 import type { CommandWords } from './resp/command-reader.js'
-import { quoted, RespPushes, type RespReply } from './resp/reply.js'
+import { RespPushes, type RespReply } from './resp/reply.js'
 import { switchTexts } from './sentinel.js'
 
 /** The events of Sentinel, and the channel on which clients of StackExchange.Redis announce a new master. */
@@ -14,20 +12,15 @@ const FAILOVER_CHANNEL =
   /^(\*|(\[-\+\]|[-+])?(switch-master|[so]down|slave|replica|sentinel)[\w-]{0,32}|__Booksleeve_MasterChanged)$/
 const SWITCH_MASTER = '+switch-master'
 const SWITCH_MASTER_PATTERNS = ['*', SWITCH_MASTER, '[-+]switch-master']
-/** This message makes one waiting thread of Redisson try again. */
-const UNLOCKED = '0'
 
-/**
- * The channels of one connection. It gets `+switch-master` when another node is lost, and a message on the channel of
- * a Redisson lock when that is free. Other channels are refused: a client would wait for their messages forever.
- */
+/** Each function cancels the watch of a channel. Closing the connection cancels them too. */
+type WatchedChannels = Map<string, () => void>
+
+/** The channels of one connection. It gets `+switch-master` when another node is lost, and the messages of lock-channels.ts. */
 export class Subscriptions {
-  readonly #channels = new Set<string>()
-  readonly #patterns = new Set<string>()
-  /** Each function cancels the watch of a channel. Closing the connection cancels them too. */
-  readonly #watches = new Map<string, () => void>()
-  /** These channels have a message, and their SUBSCRIBE is still in progress. */
-  readonly #due = new Set<string>()
+  readonly #channels: WatchedChannels = new Map()
+  readonly #patterns: WatchedChannels = new Map()
+  #failoverCount = 0
   readonly #pipeline: Pipeline
 
   constructor(pipeline: Pipeline) {
@@ -67,70 +60,67 @@ export class Subscriptions {
     const kind = command.toLowerCase()
     const subscribed = kind.startsWith('p') ? this.#patterns : this.#channels
     const adds = !kind.includes('un')
-    try {
-      if (adds) {
-        const added = [...new Set(channels)].filter((channel) => !subscribed.has(channel))
-        if (this.count + added.length > REDIS_LIMITS.channelsMax)
-          throw notForLocks(`too many channels; a connection has at most ${REDIS_LIMITS.channelsMax}`)
-        for (const channel of added.filter((each) => !FAILOVER_CHANNEL.test(each))) {
-          checkRedissonObject(channel)
-          const keys = kind === 'subscribe' ? keysOfChannel(channel) : []
-          if (keys.length === 0) throw notForLocks(`nothing is published on ${quoted(channel)}`)
-          await this.#watch(
-            channel,
-            keys.map((key) => nameOfKey(key, database)),
-            access,
-          )
+    const changed = channels.length > 0 ? channels : [...subscribed.keys()]
+    if (changed.length === 0) return new RespPushes([[kind, null, this.count]])
+    const added = adds ? [...new Set(channels)].filter((channel) => !subscribed.has(channel)) : []
+    const ofLocks = added.filter((channel) => !FAILOVER_CHANNEL.test(channel))
+    this.#checkRoom(added.length, added.length - ofLocks.length)
+    const sources = ofLocks.map(
+      (each) => [each, lockChannelOf(each, kind === 'psubscribe', database)] as const,
+    )
+    const watches = await this.#watchAll(new Map(sources), access)
+    return new RespPushes(
+      changed.map((channel) => {
+        if (!adds) {
+          subscribed.get(channel)?.()
+          subscribed.delete(channel)
+        } else if (!subscribed.has(channel))
+          subscribed.set(channel, watches.get(channel) ?? this.#countFailover())
+        return [kind, channel, this.count]
+      }),
+    )
+  }
+
+  #checkRoom(added: number, forFailover: number): void {
+    const { channelsMax, failoverChannelsMax } = REDIS_LIMITS
+    if (this.count + added > channelsMax)
+      throw overLimit(`too many channels; a connection has at most ${channelsMax}`)
+    if (this.#failoverCount + forFailover > failoverChannelsMax)
+      throw overLimit(`too many channels of Sentinel; a connection has at most ${failoverChannelsMax}`)
+  }
+
+  #countFailover(): () => void {
+    this.#failoverCount++
+    return () => this.#failoverCount--
+  }
+
+  /** Resolves when no release can be missed. If one watch is refused, it cancels the others, and sends no message. */
+  async #watchAll(sources: ReadonlyMap<string, LockChannel>, access: KeyAccess): Promise<WatchedChannels> {
+    const watches: WatchedChannels = new Map()
+    let early: string[][] | undefined = []
+    const begin = ([channel, source]: [string, LockChannel]): Promise<void> =>
+      new Promise((resolve, reject) => {
+        let hasBegun = false
+        const onMessages = (messages: string[][]): void => {
+          if (early === undefined) this.#publish(messages)
+          else early.push(...messages)
+          hasBegun = true
+          resolve()
         }
-      }
-      const changed = channels.length > 0 ? channels : [...subscribed]
-      if (changed.length === 0) return new RespPushes([[kind, null, this.count]])
-      return new RespPushes(
-        changed.map((channel) => {
-          if (adds) subscribed.add(channel)
-          else subscribed.delete(channel)
-          return [kind, channel, this.count]
-        }),
-      )
-    } finally {
-      this.#settleWatches()
-    }
-  }
-
-  /** Cancels the watches without a subscription, and sends the messages that have waited for theirs. */
-  #settleWatches(): void {
-    for (const [channel, cancel] of this.#watches) {
-      const isDue = this.#due.delete(channel)
-      if (!this.#channels.has(channel)) {
-        cancel()
-        this.#watches.delete(channel)
-      } else if (isDue) this.#publish(channel)
-    }
-  }
-
-  #publish(channel: string): void {
-    if (this.#channels.has(channel)) this.#pipeline.push(new RespPushes([['message', channel, UNLOCKED]]))
-    else this.#due.add(channel)
-  }
-
-  /** Resolves when no release can be missed. A lock that is free already is published too: its waiter may have reconnected. */
-  #watch(channel: string, names: readonly string[], access: KeyAccess): Promise<void> {
-    return new Promise((resolve, reject) => {
-      let wereFree: boolean[] | undefined
-      const onSnapshot = ({ keys }: KeysSnapshot): void => {
-        const areFree = keys.map(({ modRevision }) => modRevision === ABSENT)
-        // Changes are merged, so a lock that is still free may have been held meanwhile.
-        if (areFree.every(Boolean) || areFree.some((isFree, k) => isFree && wereFree?.[k] === false))
-          this.#publish(channel)
-        wereFree = areFree
-        resolve()
-      }
-      const onEnd = (error: unknown): void => {
         // Redis has no message that ends one subscription. Clients subscribe again on a new connection.
-        if (wereFree === undefined) reject(error)
-        else this.#pipeline.end()
-      }
-      this.#watches.set(channel, access.follow(names, { onSnapshot, onEnd }))
+        const onEnd = (error: unknown): void => (hasBegun ? this.#pipeline.end() : reject(error))
+        watches.set(channel, source(access, { onMessages, onEnd }))
+      })
+    await Promise.all([...sources].map(begin)).catch((error: unknown) => {
+      for (const cancel of watches.values()) cancel()
+      throw error
     })
+    this.#publish(early)
+    early = undefined
+    return watches
+  }
+
+  #publish(messages: readonly string[][]): void {
+    if (messages.length > 0) this.#pipeline.push(new RespPushes(messages))
   }
 }

@@ -63,7 +63,9 @@ const TICK_MS = expect('milliseconds from 1 to 100 (10 is the default)')
 const TICKS = expect('a whole number of ticks, 1 or more')
 const CHECKPOINT_MIB = expect('a whole number of MiB from 1 to 16 (2 is the default)')
 const RENEWALS_MAX = expect('a whole number from 100 to 3000000 (15000 is the default)')
-const CONNECTIONS_MAX = expect('a whole number from 16 to 16384 (2048 is the default)')
+const CONNECTIONS_MAX = expect(
+  'a whole number from 16 to 16384, or 0 to follow the memory (0 is the default)',
+)
 
 const listenAddress = hostAndPort(
   'host:port of this machine, for example 0.0.0.0:7101, or leave it out',
@@ -156,18 +158,20 @@ const storage = section(
   'checkpointMiB, or leave it out',
 )
 
-/** A connection takes 22 KiB of memory, and some 100 KiB with TLS. Anyone who reaches the port can open one. */
 export const DEFAULT_CLIENTS = {
-  connectionsMax: 2_048,
+  connectionsMax: 0,
   renewalsPerSecondMax: 15_000,
   mayProfile: false,
 } as const
 
 const clients = section(
   {
-    connectionsMax: between(16, 16_384, CONNECTIONS_MAX)
+    connectionsMax: between(0, 16_384, CONNECTIONS_MAX)
+      .refine((count) => count <= 0 || count >= 16, CONNECTIONS_MAX)
       .default(DEFAULT_CLIENTS.connectionsMax)
-      .describe('The connections of clients that a node accepts.'),
+      .describe(
+        'The connections of clients that a node accepts, at least 16. With 0, they follow its memory, and are at least 2,048.',
+      ),
     renewalsPerSecondMax: between(100, 3_000_000, RENEWALS_MAX)
       .default(DEFAULT_CLIENTS.renewalsPerSecondMax)
       .describe(

@@ -33,6 +33,7 @@ const NEEDS: { readonly [M in AnyMethod]: 'in the log' | ((request: RequestTo<M>
   listNames: () => 'a role',
   listSessions: () => ['read', ''],
   watch: ({ name }) => ['watch', name],
+  watchFreed: ({ prefix }) => ['watch', prefix],
   backup: () => ['backup', ''],
   getStatus: () => 'a role',
   listMembers: () => 'a role',

@@ -5,6 +5,7 @@ import { ChangeHistory } from './history.js'
 import { Listeners } from './listeners.js'
 import { ReleaseRequests } from './release-requests.js'
 import { UsageStatistics } from './usage.js'
+import { VacatedNames } from './vacated-names.js'
 
 /** Memory of a request that waits for a claim. Measured with 200,000 of them. */
 const WAITING_REQUEST_BYTES = 585
@@ -24,6 +25,7 @@ export class Attachments {
   readonly history: ChangeHistory
   readonly usage: UsageStatistics
   readonly releaseRequests: ReleaseRequests
+  readonly vacated: VacatedNames
   readonly #claims: Listeners<ClaimId, ClaimOutcome>
   readonly #keys: Listeners<string, undefined>
   readonly #sessionListeners: ((event: SessionEvent) => void)[] = []
@@ -34,6 +36,7 @@ export class Attachments {
     this.history = new ChangeHistory(hashSeed)
     this.usage = new UsageStatistics(hashSeed)
     this.releaseRequests = new ReleaseRequests(hashSeed)
+    this.vacated = new VacatedNames(hashSeed)
     this.#claims = new Listeners(hashSeed)
     this.#keys = new Listeners(hashSeed)
   }
@@ -72,6 +75,7 @@ export class Attachments {
   onChanges(changes: readonly NameChange[], otherNames: readonly string[] = []): void {
     this.history.onChanges(changes)
     this.usage.onChanges(changes)
+    this.vacated.onChanges(changes, otherNames)
     for (const listener of this.#changeListeners) changes.forEach(listener)
     if (this.#keys.size === 0) return
     // Once for each: a name may have thousands of changes, and as many listeners.

@@ -74,6 +74,7 @@ const RECORDED: { readonly [M in AuditedMethod]: PolicyVerb | 'with all' | 'if r
   checkAccess: 'if refused',
   readKeys: 'if refused',
   watchKeys: 'if refused',
+  watchFreed: 'if refused',
   // A write to another user's key is also recorded as a `forceRelease`.
   swap: 'with all',
   grantLease: 'if refused',

@@ -58,7 +58,7 @@ export class CallTable {
     const reads = new StateReads(servedClients)
     this.#policyRequests = new PolicyRequests(servedClients, reads)
     const watches = new Watches(servedClients, reads)
-    const { watchKeys, ...unaryKeyCalls } = keyCalls(servedClients, reads, watches, randomKey)
+    const { watchKeys, watchFreed, ...unaryKeyCalls } = keyCalls(servedClients, reads, watches, randomKey)
     // The public fields of each are the handlers of the calls with their names.
     this.#unary = {
       ...new WriteCalls(servedClients, reads, randomKey).handlers,
@@ -70,7 +70,7 @@ export class CallTable {
       ...new BatchedRenewals(servedClients),
       ...unaryKeyCalls,
     }
-    this.#streaming = { ...watches, ...new Backups(servedClients, reads), watchKeys }
+    this.#streaming = { ...watches, ...new Backups(servedClients, reads), watchKeys, watchFreed }
   }
 
   async call<M extends UnaryMethod>(

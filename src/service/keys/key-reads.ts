@@ -3,9 +3,11 @@ import type { QueuedWork } from '../../platform/work-queue.js'
 import {
   ABSENT,
   KEY_CALLS,
+  KEY_LIMITS,
   type KeyId,
   type KeysQuery,
   type ReadKeysRequest,
+  type WatchFreedRequest,
   type WatchKeysRequest,
 } from '../../protocol/key-calls.js'
 import { RefusalError } from '../../protocol/refusal.js'
@@ -15,6 +17,8 @@ import type { StateReads } from '../requests/state-reads.js'
 import type { ServedClients } from '../served-clients.js'
 import type { Watches } from '../watch/watches.js'
 import { checkQuery, snapshotOf } from './key-messages.js'
+
+const SLOW_CONSUMER = new RefusalError('BUSY', 'this watch has fallen too far behind; watch again')
 
 /** Throws `UNSUPPORTED` below feature level 3. This node's state must be at least as new as the call. */
 export function checkLevel({ context }: ServedClients): void {
@@ -75,6 +79,49 @@ export class KeyReads {
     }
     const needsLeader = query.needsLeader ?? false
     return await this.#watches.run(caller, start, { needsLeader, onPolicyChanged: () => wake() })
+  }
+
+  /** It settles as `watchKeys` does. */
+  readonly watchFreed = async (
+    { prefix }: WatchFreedRequest,
+    caller: Caller,
+    put: (response: Buffer) => Promise<void>,
+  ): Promise<never> => {
+    checkQuery({ keys: [{ name: prefix, key: '' }], queues: [] })
+    await this.#reads.confirm(caller)
+    const { attachments, replica, workQueue } = this.#servedClients.context
+    const isShown = (name: string): boolean =>
+      name.startsWith(prefix) &&
+      replica.machine.keys.modRevisionOf(name, '') === ABSENT &&
+      replica.machine.access.rules.authorize(caller.principal, 'watch', name).isAllowed
+    let unread: number | undefined
+    let sender: PacedSender | undefined
+    let responses = 0
+    const respond = async (): Promise<void> => {
+      caller.permission.check()
+      const page = unread === undefined ? [] : attachments.vacated.read(unread, KEY_LIMITS.keysMax)
+      if (page === undefined) throw SLOW_CONSUMER
+      unread = page.length < KEY_LIMITS.keysMax ? undefined : unread! + page.length
+      if (unread !== undefined) sender?.wake()
+      const names = page.filter(isShown)
+      if (responses++ === 0 || names.length > 0) await put(KEY_CALLS.watchFreed.responseSerialize({ names }))
+    }
+    const start = (end: (error: unknown) => void): (() => void) => {
+      sender = new PacedSender((step) => workQueue.add(caller.connection, step), respond, end)
+      sender.wake()
+      const stop = attachments.vacated.listen(prefix, (position) => {
+        unread ??= position
+        sender?.wake()
+      })
+      return () => {
+        sender?.stop()
+        stop()
+      }
+    }
+    return await this.#watches.run(caller, start, {
+      needsLeader: true,
+      onPolicyChanged: () => sender?.wake(),
+    })
   }
 
   /** Undefined if this node would refuse: its level or its access policy may be out of date. */

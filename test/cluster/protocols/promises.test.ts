@@ -312,7 +312,7 @@ describe('through every protocol', () => {
     trouble: async (t, states) => {
       const operator = clientOf(t, NATIVE, {
         address: NATIVE.addressesIn(network.cluster)[node % 3],
-        token: '',
+        token: undefined,
       })
       const { session } = await operator.call('openSession', { ttlMs: 300_000 })
       const coreAndGateway = -network.cluster.node(node).pid!

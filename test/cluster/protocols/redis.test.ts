@@ -134,6 +134,23 @@ describe('the Redis port of a cluster with TLS and roles', { timeout: 240_000 },
     assert.ok(waiter.token > nextToken)
   })
 
+  it('publishes the releases of a registry at another node, except those that the user may not watch', async () => {
+    await lockkeeper('role', 'set', 'spring', '--allow', 'watch:r:', '--deny', 'watch:r:secret')
+    await lockkeeper('user', 'set', 'shipping', '--role', 'spring', '--role', 'orders')
+    using viewer = await redis('shipping', 2)
+    using administrator = await redis('certificate', 3)
+    assert.match(await viewer.line('SUBSCRIBE other-channel'), /^-NOPERM/)
+    assert.match(await viewer.line('BLPOP lock-signal:other 0'), /^-NOPERM/)
+    assert.match(await viewer.line('SUBSCRIBE r-channel'), /subscribe/)
+    const keys = Array.from({ length: 300 }, (_, k) => `r:${k}`)
+    const messages = Promise.all(keys.map(() => viewer.send('')))
+    await (await keeper.lock('r:secret')).release()
+    await Promise.all(keys.map((key) => administrator.line(`SET ${key} v NX PX 50`)))
+    assert.deepEqual((await messages).map((each) => each.split(' ').at(-1)).sort(), keys.sort())
+    await lockkeeper('user', 'set', 'shipping', '--role', 'orders')
+    await viewer.closed
+  })
+
   it('lists and publishes only what the user may see, also for a native holder and an expiry', async () => {
     await lockkeeper('role', 'set', 'viewer', '--allow', 'read:seen/', '--allow', 'watch:seen/')
     await lockkeeper('user', 'set', 'shipping', '--role', 'viewer', '--role', 'orders')

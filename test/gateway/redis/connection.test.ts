@@ -117,6 +117,8 @@ describe('a command of a Redis client', () => {
         'LPUSH a 1',
         'ZADD a 1 b',
         'SUBSCRIBE a',
+        'PUBLISH a-channel a:1',
+        'BLPOP a 0',
       ]
       await expectReplies(
         client,

@@ -45,9 +45,10 @@ export class MemoryPort implements Disposable {
           hasMore: names.length > pageSize,
         }
       },
-      watchKeys: (request, _, listener) => {
+      watch: (method, request, _, listener) => {
         this.watches.add(listener)
-        this.#read(request).then(listener.onSnapshot, listener.onEnd)
+        const first = method === 'watchKeys' ? this.#read(request) : Promise.resolve({ names: [] })
+        first.then(listener.onSnapshot, listener.onEnd)
         return () => this.watches.delete(listener)
       },
     }

@@ -80,9 +80,10 @@ describe('the channel of a lock', () => {
     using port = new MemoryPort()
     using client = await port.connect()
     assert.match(
-      await client.call('SUBSCRIBE', ...Array.from({ length: 33 }, (_, k) => channelOf(k))),
+      await client.call('SUBSCRIBE', ...Array.from({ length: 33 }, (_, k) => `+sdown${k}`)),
       /too many/,
     )
+    assert.deepEqual(port.warnings, ['a client has reached a limit'])
     assert.match(await client.call('SUBSCRIBE', channelOf('b'), 'news'), /nothing is published/)
     assert.match(await client.call('PSUBSCRIBE', channelOf('*')), /nothing is published/)
     await client.line('SETNX a v')

@@ -1,4 +1,5 @@
 /** Scripts and transactions: several commands on one overlay, which commit in one swap. */
+
 import { KEY_LIMITS } from '../../../protocol/key-calls.js'
 import { EXEC_ABORTED } from '../errors.js'
 import type { LuaScript } from '../lua/script.js'
@@ -9,6 +10,7 @@ import { checkArity, databaseOf, integerOf, nameOfKey } from './arguments.js'
 import { type KeyOperation, keyOperationOf } from './key-commands.js'
 import type { Overlay } from './overlay.js'
 import { checkRedissonObject, isSideKey, sideKeyReply, WATCHDOG_SHA } from './redisson.js'
+import { isSignalOf, signals } from './signal-list.js'
 
 const NO_SCRIPT = new RespError('NOSCRIPT No matching script. Please use EVAL.')
 
@@ -42,7 +44,9 @@ function callOfScript(
 ): KeyOperation {
   for (const key of keys) checkRedissonObject(key)
   return {
-    names: keys.filter((key) => !isSideKey(key)).map((key) => nameOfKey(key, database)),
+    names: keys
+      .filter((key) => !isSideKey(key) && !isSignalOf(keys[0]!, key))
+      .map((key) => nameOfKey(key, database)),
     mayUseAnyName: keys.length === 0,
     isCompound: true,
     run: (overlay) => script(keys, args, commandsOfScript(overlay, database, keys[0] ?? ''), overlay),
@@ -58,6 +62,7 @@ function commandsOfScript(
   let database = firstDatabase
   const lock = { key: firstKey, name: nameOfKey(firstKey, database) }
   return (words) => {
+    if (signals(firstKey, words)) return 1
     const reply = sideKeyReply(overlay, lock, words)
     if (reply !== undefined) return reply
     if (words[0].toUpperCase() !== 'SELECT') return keyOperationOf(words, database).run(overlay)

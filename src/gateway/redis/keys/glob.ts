@@ -1,4 +1,4 @@
-import { notForLocks } from '../errors.js'
+import { overLimit } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 
 type GlobPart = '*' | ((byte: string) => boolean)
@@ -16,7 +16,7 @@ export class Glob {
   constructor(pattern: string) {
     const { patternBytesMax } = REDIS_LIMITS
     if (pattern.length > patternBytesMax)
-      throw notForLocks(`the pattern has more than ${patternBytesMax} bytes`)
+      throw overLimit(`the pattern has more than ${patternBytesMax} bytes`)
     this.prefix = /^[^*?[\\]*/.exec(pattern)![0]
     this.#parts = [...pattern.matchAll(PART)].map(partOf)
   }

@@ -7,12 +7,11 @@ import {
   type ReadKeysRequest,
   type SwapRequest,
   type SwapResponse,
-  type WatchKeysRequest,
   type WrittenKey,
 } from '../../../protocol/key-calls.js'
 import type { RequestTo, ResponseOf } from '../../../protocol/methods.js'
 import { internalRefusal, RefusalError } from '../../../protocol/refusal.js'
-import { errorOfRefusal, NodeBusyError, notForLocks } from '../errors.js'
+import { errorOfRefusal, NodeBusyError, notForLocks, overLimit } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import { RespError, type RespReply, sizeOfReply } from '../resp/reply.js'
 import type { TimeSlice } from '../time-slice.js'
@@ -31,8 +30,10 @@ const NO_KEY: KnownKey = {
 /** Shorter values are constants such as `1`, which all holders share. */
 const UNIQUE_VALUE_BYTES_MIN = 16
 
-interface SnapshotListener {
-  onSnapshot(snapshot: KeysSnapshot): void
+type WatchMethod = 'watchKeys' | 'watchFreed'
+
+interface SnapshotListener<M extends WatchMethod> {
+  onSnapshot(snapshot: ResponseOf<M>): void
   onEnd(error: unknown): void
 }
 
@@ -42,7 +43,12 @@ export interface RedisCalls {
   swap(request: SwapRequest, authorization: string): Promise<SwapResponse>
   listNames(request: RequestTo<'listNames'>, authorization: string): Promise<ResponseOf<'listNames'>>
   /** Returns a function that cancels the watch, without a call of `onEnd`. */
-  watchKeys(request: WatchKeysRequest, authorization: string, listener: SnapshotListener): () => void
+  watch<M extends WatchMethod>(
+    method: M,
+    request: RequestTo<M>,
+    authorization: string,
+    listener: SnapshotListener<M>,
+  ): () => void
 }
 
 export interface KeyAccessOptions {
@@ -150,12 +156,24 @@ export class KeyAccess {
   }
 
   /** Reports the keys that the user may watch, now and after each change, until the returned function is called. */
-  follow(names: readonly string[], { onSnapshot, onEnd }: SnapshotListener): () => void {
+  follow(names: readonly string[], listener: SnapshotListener<'watchKeys'>): () => void {
     const keys = names.map((name) => ({ name, key: '' }))
-    const request = { keys, queues: [], omitsRefused: true, needsLeader: true }
+    return this.#watch('watchKeys', { keys, queues: [], omitsRefused: true, needsLeader: true }, listener)
+  }
+
+  /** Reports the names with a prefix that become free, until the returned function is called. */
+  followFreed(prefix: string, listener: SnapshotListener<'watchFreed'>): () => void {
+    return this.#watch('watchFreed', { prefix }, listener)
+  }
+
+  #watch<M extends WatchMethod>(
+    method: M,
+    request: RequestTo<M>,
+    { onSnapshot, onEnd }: SnapshotListener<M>,
+  ): () => void {
     const listener = { onSnapshot, onEnd: (error: unknown) => onEnd(this.#errorOf(error, false)) }
     try {
-      return this.#options.calls.watchKeys(request, this.#authorization, listener)
+      return this.#options.calls.watch(method, request, this.#authorization, listener)
     } catch (error) {
       throw this.#errorOf(error, false)
     }
@@ -243,8 +261,10 @@ function evaluate({ run }: KeyOperation, overlay: Overlay): RespReply {
   try {
     return overlay.atomically(() => {
       const reply = run(overlay)
+      if (overlay.publishes && !overlay.releases)
+        throw notForLocks('PUBLISH works only in a script or transaction that removes a key')
       if (sizeOfReply(reply) > replyBytesMax)
-        throw notForLocks(`the reply has more than ${replyBytesMax} bytes`)
+        throw overLimit(`the reply has more than ${replyBytesMax} bytes`)
       return reply
     })
   } catch (error) {

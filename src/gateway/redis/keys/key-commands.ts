@@ -65,6 +65,10 @@ const KEY_COMMANDS = new Map<string, KeyCommand>(
     }),
     EXPIRE: expire(1_000),
     PEXPIRE: expire(1),
+    PUBLISH: withNoKey([2, 2], (overlay) => {
+      overlay.publishes = true
+      return 0
+    }),
     DEL: remove,
     UNLINK: remove,
     DELEX: withOneKey([1], removeIfEqual),

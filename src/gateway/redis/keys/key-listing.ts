@@ -1,6 +1,6 @@
 /** SCAN and KEYS list the names that have a holder, and that the user may read. */
 import { randomInt } from 'node:crypto'
-import { notForLocks, SYNTAX_ERROR } from '../errors.js'
+import { notForLocks, overLimit, SYNTAX_ERROR } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import type { CommandWords } from '../resp/command-reader.js'
 import { bytesOfText, RespError, type RespReply, sizeOfReply } from '../resp/reply.js'
@@ -69,7 +69,7 @@ export async function keysReply(pattern: string, context: ListingContext): Promi
     if (last === undefined) return found
     after = last
   }
-  throw notForLocks('there are too many names for KEYS; use SCAN, or a pattern with a longer prefix')
+  throw overLimit('there are too many names for KEYS; use SCAN, or a pattern with a longer prefix')
 }
 
 /** The next page begins after the name `last`, which is undefined at the end. */

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { ABSENT, KEY_LIMITS, type KeyLifetime, type KeyWrite, TAKEN } from '../../../protocol/key-calls.js'
-import { notForLocks } from '../errors.js'
+import { notForLocks, overLimit } from '../errors.js'
 import { REDIS_LIMITS } from '../limits.js'
 import { PendingToken, UnsupportedError } from '../resp/reply.js'
 
@@ -37,6 +37,9 @@ export class Overlay {
   usesTime = false
   /** The client has looked for its field in a hash, as Redisson does, which waits on a channel. */
   isWokenByRelease = false
+  /** Subscribers watch the locks themselves, so a message may only accompany a release, or an attempt at one. */
+  publishes = false
+  releases = false
   /** The scripts of a transaction share the steps of one. */
   stepsLeft: number = REDIS_LIMITS.scriptStepsMax
   /** Null: the key is removed. */
@@ -125,6 +128,7 @@ export class Overlay {
 
   /** Returns false if there is no key to remove. */
   remove(name: string): boolean {
+    this.releases = true
     if (!this.#isKey(name)) return false
     if (this.revisionOf(name) === ABSENT) this.#writes.delete(name)
     else this.#writes.set(name, null)
@@ -159,7 +163,7 @@ export class Overlay {
     let known = this.reads.get(name)
     if (known !== undefined) return known
     if (this.reads.size >= KEY_LIMITS.keysMax)
-      throw notForLocks(`a command uses more than ${KEY_LIMITS.keysMax} keys`)
+      throw overLimit(`a command uses more than ${KEY_LIMITS.keysMax} keys`)
     known = this.#lookUp(name)
     this.reads.set(name, known)
     return known

@@ -78,7 +78,7 @@ export class ScriptRun {
 
   spend(steps: number): void {
     this.budget.stepsLeft -= steps
-    if (this.budget.stepsLeft < 0) this.fail(`the script takes more than ${scriptStepsMax} steps`)
+    if (this.budget.stepsLeft < 0) this.#exceed(`the script takes more than ${scriptStepsMax} steps`)
   }
 
   /** For work that grows with the length of a string, such as comparing or hashing it. */
@@ -88,14 +88,14 @@ export class ScriptRun {
 
   /** Call it before the string is made. */
   allocate(length: number): void {
-    if (length > scriptStringBytesMax) this.fail(`a string has more than ${scriptStringBytesMax} bytes`)
+    if (length > scriptStringBytesMax) this.#exceed(`a string has more than ${scriptStringBytesMax} bytes`)
     this.spend(Math.ceil(length / BYTES_PER_STEP))
   }
 
   /** Runs something that may recurse. No error can be caught, so the depth needs no repair after one. */
   nested<T>(action: () => T): T {
     if (++this.#depth > scriptDepthMax)
-      this.fail(`calls or tables are nested more than ${scriptDepthMax} deep`)
+      this.#exceed(`calls or tables are nested more than ${scriptDepthMax} deep`)
     const result = action()
     this.#depth--
     return result
@@ -103,6 +103,10 @@ export class ScriptRun {
 
   fail(problem: string): never {
     throw new RespError(`ERR user_script:${this.line}: ${problem}`)
+  }
+
+  #exceed(limit: string): never {
+    throw new RespError(`ERR user_script:${this.line}: ${limit}`, limit)
   }
 }
 

@@ -119,7 +119,7 @@ function protocolError(problem: string): RespError {
 }
 
 function tooLarge(limit: string): RespError {
-  return protocolError(
-    `a command has more than ${limit}. This is Lockkeeper, which keeps locks and no other data`,
-  )
+  const problem = `a command has more than ${limit}`
+  const { text } = protocolError(`${problem}. This is Lockkeeper, which keeps locks and no other data`)
+  return new RespError(text, problem)
 }

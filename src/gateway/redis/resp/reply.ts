@@ -11,8 +11,14 @@ export class RespStatus {
 
 /** Also thrown. It is not an `Error`, because clients cause these as often as they like, and a stack trace is costly. */
 export class RespError {
-  /** @param text begins with a code, such as `ERR` */
-  constructor(readonly text: string) {}
+  /**
+   * @param text begins with a code, such as `ERR`
+   * @param limit describes the limit that has caused it, for the log
+   */
+  constructor(
+    readonly text: string,
+    readonly limit?: string,
+  ) {}
 }
 
 /** A command that Redis would perform and Lockkeeper does not. No script can catch it and continue as if it had a lock. */
