@@ -53,6 +53,7 @@ const PARTS: Readonly<Record<Tier, Readonly<Record<string, string>>>> = {
     frameworks: 'nestjs/ frameworks/',
     migrating: 'migrating/',
     redis: 'redis/',
+    java: 'java/',
     monitoring: 'monitoring/',
     browser: 'browser/',
     chaos: 'chaos/',
