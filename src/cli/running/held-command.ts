@@ -17,6 +17,8 @@ import { startWatchdog } from './watchdog.js'
 
 /** How long to wait for the output of processes that have left the command's group. */
 const STRAY_OUTPUT_MS = 1_000
+/** Many servers reload on SIGHUP, and go on. A command that exits within this time was stopped by it, whatever its exit code. */
+const HANGUP_MS = 10_000
 const NOT_STOPPED =
   'Ctrl-Z is ignored, because the lock could not be renewed. Press Ctrl-C to end the command'
 
@@ -52,10 +54,10 @@ export async function runWhileHeld(
     held.assertHeld()
     const group = await startProcessGroup(command, environmentOf(held), onOutput)
     watchdog.watch(group.identity)
-    let isStopping = false
+    let stoppingUntilMs = -Infinity
     const forward = (signal: EndSignal): void => {
-      // Many servers reload on SIGHUP, and go on.
-      if (signal !== 'SIGHUP') isStopping = true
+      const untilMs = signal === 'SIGHUP' ? systemClock.nowMs() + HANGUP_MS : Infinity
+      stoppingUntilMs = Math.max(stoppingUntilMs, untilMs)
       group.job.signal(signal)
     }
     signals.to(forward)
@@ -65,7 +67,7 @@ export async function runWhileHeld(
     const ending = await supervise(
       group,
       held,
-      { grace, leavesRunning, isStopping: () => isStopping },
+      { grace, leavesRunning, isStopping: () => systemClock.nowMs() < stoppingUntilMs },
       systemClock,
     )
     watchdog.dismiss()
@@ -83,13 +85,15 @@ export async function runWhileHeld(
   }
 }
 
-function report({ how, leftBehind, survivors }: JobEnding, held: JobLocks): void {
+function report({ how, code, leftBehind, survivors }: JobEnding, held: JobLocks): void {
   const ended = leftBehind.filter((each) => !survivors.includes(each))
   if (how === 'lost')
     printError(`${lossText(held)}${survivors.length === 0 ? '; the command was stopped' : ''}`)
   if (ended.length > 0)
     printError(
-      `ended what still ran ${formatDuration(LINGER_MS)} after the command: ${ended.join(', ')}. Wait for it in the command, or add --leave-running`,
+      how === 'interrupted'
+        ? `the exit code ${code} stands for a signal, so the rest of the job was ended: ${ended.join(', ')}`
+        : `ended what still ran ${formatDuration(LINGER_MS)} after the command: ${ended.join(', ')}. Wait for it in the command, or add --leave-running`,
     )
   if (survivors.length > 0)
     printError(`could not stop ${survivors.join(', ')}. That goes on without the lock, so stop it yourself`)

@@ -33,7 +33,7 @@ export interface SuperviseOptions {
 export interface JobEnding {
   readonly how: 'exited' | 'interrupted' | 'lost'
   readonly code: number
-  /** What the command has left in the background at its normal end, and what was then sent TERM. */
+  /** What the command has left in the background, and what was then sent TERM although nobody had asked this process to stop. */
   readonly leftBehind: readonly string[]
   /** What could not be stopped. */
   readonly survivors: readonly string[]
@@ -80,8 +80,11 @@ async function cleanUp(
   { grace, leavesRunning, isStopping }: SuperviseOptions,
   clock: Clock,
 ): Promise<JobEnding> {
-  if (isStopping() || INTERRUPTED_CODES.includes(code))
-    return { how: 'interrupted', code, leftBehind: [], survivors: await endProcesses(job, grace, clock) }
+  if (isStopping() || INTERRUPTED_CODES.includes(code)) {
+    // A script may also return such a code by itself, as `kill $!; wait $!` does.
+    const leftBehind = isStopping() ? [] : job.running()
+    return { how: 'interrupted', code, leftBehind, survivors: await endProcesses(job, grace, clock) }
+  }
   const leftBehind = leavesRunning ? [] : await runningAt(clock.nowMs() + LINGER_MS, members, clock)
   const survivors = leftBehind.length === 0 ? [] : await endProcesses(members, grace, clock)
   return { how: 'exited', code, leftBehind, survivors }

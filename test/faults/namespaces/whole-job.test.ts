@@ -57,6 +57,19 @@ describe('a command under a lock', {
       assert.deepEqual(pids.filter(runs), [])
     })
 
+  it('is stopped as a whole if its script traps SIGHUP and exits with a code of its own', async () => {
+    await using cli = new Cli(job('lock trapped', `trap 'exit 1' HUP; ${ESCAPES[0]} & wait`))
+    const { text: pid } = await cli.line(/^\d+$/)
+    cli.signal('SIGHUP')
+    assert.deepEqual([(await cli.ended()).code, runs(pid)], [1, false])
+  })
+
+  it('names what is ended because its script exits with the code of a signal', async () => {
+    const { code, stdout, stderr } = await runCli(job('lock coded', 'setsid sleep 100 & echo $!; exit 143'))
+    assert.deepEqual([code, runs(stdout)], [143, false])
+    assert.match(stderr, new RegExp(`143 stands for a signal.*\\(pid ${stdout.trim()}\\)`))
+  })
+
   it('is not reported as stopped if a process of another user goes on', async (t) => {
     const args = job('lock foreign', 'setpriv --reuid 65534 setsid --wait sh -c "$0"; true')
     await using cli = new Program('setpriv', [
