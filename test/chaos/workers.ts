@@ -39,8 +39,10 @@ export class ChaosWorkers {
 
   /** Whether each library has held each name since the history had this length. */
   haveAllHeldSince(length: number): boolean {
+    // A hold that its client never relied on can overlap with no other, so it would prove nothing.
+    const reliedOn = this.holds.slice(length).filter(({ held, granted }) => held > granted)
     return (
-      new Set(this.holds.slice(length).map(({ library, name }) => library + name)).size ===
+      new Set(reliedOn.map(({ library, name }) => library + name)).size ===
       this.libraries.length * NAMES.length
     )
   }
