@@ -40,7 +40,7 @@ describe('a configuration file', () => {
     'tabs after the colons': PLAIN.replaceAll(': ', ':\t'),
     'empty sections': `${PLAIN}    listen:\ntiming:\n#  tickMs: 20\nauth:\n  jwt:\nmetrics:\n  prefixes:\n`,
     units: `${PLAIN}timing: { tickMs: 10ms }\nstorage: { checkpointMiB: 2 MiB }\n`,
-    'other spellings': `${PLAIN}clients: { mayProfile: No, connectionsMax: 2_048 }\n`,
+    'other spellings': `${PLAIN}clients: { mayProfile: No, renewalsPerSecondMax: 15_000 }\n`,
     'a merge key': `${PLAIN}timing: { <<: { tickMs: 10 } }\n`,
     'a URL': withClient('GRPC://127.0.0.1:7101/'),
     'a variable in an address': withClient(`127.0.0.1:${variable('LK_PORT')}`),
