@@ -5,6 +5,7 @@ import type { LineLogger } from '../log/logger.js'
 import type { CredentialFiles, Credentials } from '../tls/credential-files.js'
 import { tlsOptionsOf } from '../tls/tls-options.js'
 import { AcceptedConnection, type ConnectionLimits } from './accepted-connection.js'
+import { HandshakeQueue } from './handshake-queue.js'
 import { listenAt } from './listen.js'
 
 /** The current use of a port, as `status` shows it. */
@@ -54,6 +55,7 @@ export class Listener {
   #countByAddress = new Map<string, number>()
   /** Why connections were refused or closed since the last sweep. */
   readonly #reasons = new Map<string, number>()
+  readonly #handshakes = new HandshakeQueue()
   #tls: { readonly server: TlsServer; credentials: Credentials } | undefined
   #servers: readonly Server[] = []
   #sweep: Timer | undefined
@@ -146,7 +148,19 @@ export class Listener {
     this.#countByAddress.set(address, (this.#countByAddress.get(address) ?? 0) + 1)
     socket.once('close', () => this.#remove(connection))
     if (tls === undefined) onConnection(connection)
-    else this.#tlsServer(tls).emit('connection', socket)
+    else this.#queueHandshake(socket, tls)
+  }
+
+  #queueHandshake(socket: Socket, tls: ListenerTls): void {
+    const giveUp = (): void => {
+      this.#count('TLS: ERR_TLS_HANDSHAKE_TIMEOUT')
+      socket.destroy()
+    }
+    socket.setTimeout(HANDSHAKE_MS, giveUp)
+    this.#handshakes.add(socket, () => {
+      socket.setTimeout(0).off('timeout', giveUp)
+      this.#tlsServer(tls).emit('connection', socket)
+    })
   }
 
   /** It never listens: connections are passed to it. */
