@@ -25,10 +25,13 @@ export const NODE_LIMITS = {
   /** Calls and streams of one connection. A TypeScript client puts at most 1,000 sessions on a native one. */
   grpcCallsMax: 512,
   nativeCallsMax: 4_096,
-  /** A gRPC call costs the gateway up to 1 ms before V8 has optimised it, so those of one turn of its event loop take 32 ms. */
-  grpcCallsPerTurn: 32,
   /** Calls that keep may exceed those: a gRPC connection with 512 waiting acquires can still make 32 renewals. */
   spareCalls: 32,
+  /**
+   * The calls that fill one turn of the gateway's event loop. Before V8 has optimised it, a call of gRPC or etcd costs
+   * up to 1 ms, and the others a fraction of that.
+   */
+  callsPerTurn: { grpc: 16, json: 64, native: 64, redis: 64 },
   /**
    * The parts of the gateway's `callsMax` at which a call is refused. If that is 2,000, a connection with 16 calls or more
    * gets `BUSY` from 1,500 on, and any other from 2,000 on. Renewals pass until 2,250 and 2,500.

@@ -69,7 +69,11 @@ export class AdminServer {
       clock: systemClock,
       logger,
       onConnection: (accepted) => {
-        const connection = new ClientConnection(relay, accepted, { callsMax: CALLS_PER_CONNECTION_MAX })
+        const connection = new ClientConnection(relay, accepted, {
+          callsMax: CALLS_PER_CONNECTION_MAX,
+          // A client of HTTP/1 has a pool of connections where other clients have one.
+          flow: { id: accepted.address, protocol: 'json' },
+        })
         clients.set(accepted.socket, { accepted, connection })
         accepted.socket.once('close', () => connection.close())
         server.emit('connection', accepted.socket)

@@ -1,9 +1,9 @@
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { purposeOf } from '../../protocol/call-purpose.js'
-import type { ReadKeysRequest } from '../../protocol/key-calls.js'
+import type { ReadKeysRequest, SwapRequest } from '../../protocol/key-calls.js'
 import { METHODS, type RequestTo, type ResponseOf, type UnaryMethod } from '../../protocol/methods.js'
 import { CALLER_LEFT, type RefusalError } from '../../protocol/refusal.js'
-import { ConnectionCredit } from './connection-credit.js'
+import { ConnectionCredit, type CreditTerms } from './connection-credit.js'
 import { readSparingHolders } from './holder-reads.js'
 import { BACKLOG_IS_FULL, type CallRelay, sizeRefusal } from './relay.js'
 import {
@@ -14,13 +14,11 @@ import {
   refusedCall,
 } from './relayed-call.js'
 
-export interface ConnectionTerms {
+export interface ConnectionTerms extends CreditTerms {
   /** Calls and streams at the same time. */
   readonly callsMax: number
   /** Whether `Attach` streams take so little memory here that they don't count towards the calls of the gateway. */
   readonly hasLightStreams?: boolean
-  /** The protocol should stop reading its client, or may go on. */
-  readonly onPaused?: (isPaused: boolean) => void
 }
 
 /** What a connection needs of its socket. */
@@ -43,7 +41,7 @@ export class ClientConnection {
   constructor(relay: CallRelay, socket: ClientSocket, terms: ConnectionTerms) {
     this.relay = relay
     this.socket = socket
-    this.credit = new ConnectionCredit(relay, socket, terms.onPaused)
+    this.credit = new ConnectionCredit(relay, socket, terms)
     this.#terms = terms
   }
 
@@ -107,7 +105,15 @@ export class ClientConnection {
     const purpose = purposeOf(method, request)
     const { requestSerialize, responseDeserialize } = METHODS[method]
     const encoded = requestSerialize(request as never)
-    const response = await this.exchange({ method, request: encoded, authorization, timeoutMs, purpose })
+    const mergedCalls = (method === 'swap' && (request as SwapRequest).requests) || 1
+    const response = await this.exchange({
+      method,
+      request: encoded,
+      authorization,
+      timeoutMs,
+      purpose,
+      mergedCalls,
+    })
     return responseDeserialize(response) as ResponseOf<M>
   }
 

@@ -5,6 +5,7 @@ import { FRAME } from '../../protocol/frames.js'
 import { accountOf, encodeWeight } from '../../protocol/link.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
 import type { CallPurpose } from '../../protocol/operations.js'
+import type { CallPacer, PacedFlow } from './call-pacer.js'
 import type { CoreLink, CreditSink } from './core-link.js'
 import type { CallRelay } from './relay.js'
 
@@ -15,6 +16,15 @@ export interface ChargedFrame {
   readonly call: { readonly number: number; readonly isOver: boolean; hasReachedCore: boolean }
   readonly payload: Uint8Array
   readonly requests: number
+  /** The pacer counts the frame as this many calls. The default is 1. */
+  readonly mergedCalls?: number
+}
+
+export interface CreditTerms {
+  /** Where calls with new work wait for the pacer. gRPC has none here: its calls wait before their request is read. */
+  readonly flow?: PacedFlow
+  /** The protocol should stop reading its client, or may go on. */
+  readonly onPaused?: (isPaused: boolean) => void
 }
 
 interface CreditAccount {
@@ -33,7 +43,8 @@ export class ConnectionCredit implements CreditSink {
   readonly number: number
   readonly #link: CoreLink
   readonly #buffers: { heldBytes: number }
-  readonly #onPaused: ((isPaused: boolean) => void) | undefined
+  readonly #pacer: CallPacer
+  readonly #terms: CreditTerms
   readonly #accounts: Readonly<Record<CallPurpose, CreditAccount>>
   readonly #backlog: PoolShare
   /** What had to wait since the backlog became full. */
@@ -41,15 +52,12 @@ export class ConnectionCredit implements CreditSink {
   #isPaused = false
   #isClosed = false
 
-  constructor(
-    { link, pools }: CallRelay,
-    buffers: { heldBytes: number },
-    onPaused?: (isPaused: boolean) => void,
-  ) {
+  constructor({ link, pools, pacers }: CallRelay, buffers: { heldBytes: number }, terms: CreditTerms) {
     this.number = link.connections.add(this)
     this.#link = link
     this.#buffers = buffers
-    this.#onPaused = onPaused
+    this.#pacer = pacers.takes
+    this.#terms = terms
     const accountFor = (purpose: CallPurpose): CreditAccount => ({
       number: accountOf(this.number, purpose),
       share: new PoolShare(pools[purpose]),
@@ -65,6 +73,26 @@ export class ConnectionCredit implements CreditSink {
 
   /** The frames of one call and purpose keep their order. */
   send(purpose: CallPurpose, frame: ChargedFrame): void {
+    const { flow } = this.#terms
+    const isPaced = flow !== undefined && purpose === 'takes' && frame.type === FRAME.open
+    if (!isPaced || this.#pacer.admits(flow, frame.mergedCalls)) return this.#sendWithCredit(purpose, frame)
+    this.#waitForPacer(flow, { ...frame, payload: copyIfSmallView(frame.payload) })
+  }
+
+  #waitForPacer(flow: PacedFlow, frame: ChargedFrame): void {
+    const bytes = waitingBytesOf(frame.payload)
+    this.hold(bytes)
+    this.#pacer.wait(
+      flow,
+      () => {
+        this.hold(-bytes)
+        if (!frame.call.isOver) this.#sendWithCredit('takes', frame)
+      },
+      frame.mergedCalls,
+    )
+  }
+
+  #sendWithCredit(purpose: CallPurpose, frame: ChargedFrame): void {
     const account = this.#accounts[purpose]
     if (account.waiting.isEmpty && !account.share.isFull) return this.#charge(account, frame)
     const bytes = waitingBytesOf(frame.payload)
@@ -125,7 +153,7 @@ export class ConnectionCredit implements CreditSink {
     if (this.#isPaused === this.#unrefusedBytes > NODE_LIMITS.unrefusedBytesMax) return
     this.#isPaused = !this.#isPaused
     // Later, because a protocol that goes on reading sends frames.
-    queueMicrotask(() => this.#onPaused?.(this.#isPaused))
+    queueMicrotask(() => this.#terms.onPaused?.(this.#isPaused))
   }
 }
 

@@ -5,6 +5,7 @@ import type { CallPurpose } from '../../protocol/operations.js'
 import { RefusalError } from '../../protocol/refusal.js'
 import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import type { ReadCredential } from '../credentials.js'
+import { CallPacer } from './call-pacer.js'
 import type { CoreLink } from './core-link.js'
 import { WriteDeadlines } from './write-deadlines.js'
 
@@ -12,13 +13,14 @@ export const BACKLOG_IS_FULL = busy(
   'this connection sends faster than the node can serve it; repeat the request later',
 )
 
-/** What the connections of all ports share: the way to the core, the credit, and the count of their calls. */
+/** What the connections of all ports share: the way to the core, the credit, the pacers, and the count of their calls. */
 export class CallRelay {
   readonly link: CoreLink
   readonly readCredential: ReadCredential
   readonly callsMax: number
   readonly pools: Readonly<Record<CallPurpose | 'backlog', BytePool>>
   readonly deadlines = new WriteDeadlines()
+  readonly pacers: Readonly<Record<CallPurpose, CallPacer>>
   calls = 0
   callsRefused = 0
   /** Called before a call whose response has the figures of the gateway. */
@@ -32,6 +34,7 @@ export class CallRelay {
     this.link = link
     this.readCredential = readCredential
     this.callsMax = callsMax
+    this.pacers = { takes: new CallPacer(2 * callsMax), keeps: new CallPacer(callsMax) }
   }
 
   /** Why a connection that has `own` calls, and may have `ownMax`, gets no further one. Undefined if it does. */

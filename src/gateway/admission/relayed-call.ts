@@ -20,6 +20,8 @@ export interface CallOpening {
   readonly timeoutMs: number
   /** By default, it follows from the method. */
   readonly purpose?: CallPurpose
+  /** How many calls of the client were merged into this one. The default is 1. */
+  readonly mergedCalls?: number
 }
 
 /** Neither is called from within `open`, or after `cancel`. */
@@ -83,7 +85,7 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
 
   start(credential: ShownCredential, opening: CallOpening): void {
     if (this.isOver) return
-    const { method, timeoutMs, request, purpose = purposeOf(method) } = opening
+    const { method, timeoutMs, request, purpose = purposeOf(method), mergedCalls = 1 } = opening
     const { credit, socket } = this.#host
     if (credential[0] === 'jwt' && mayLast(method)) this.signer = credential[4]
     const payload = encodeStart([
@@ -94,7 +96,13 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
       this.isAttach ? undefined : request,
       socket.selectors,
     ])
-    credit.send(this.isAttach ? 'keeps' : purpose, { type: FRAME.open, call: this, payload, requests: 1 })
+    credit.send(this.isAttach ? 'keeps' : purpose, {
+      type: FRAME.open,
+      call: this,
+      payload,
+      requests: 1,
+      mergedCalls,
+    })
     const early = this.#takeEarly()
     if (request !== undefined) this.send(request)
     for (const frame of early) this.send(frame)

@@ -1,7 +1,9 @@
 import { ServerInterceptingCall, type ServerInterceptor, type ServerListener } from '@grpc/grpc-js'
 import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import type { CallPacer } from './call-pacer.js'
+import type { PacedFlow } from '../admission/call-pacer.js'
+import type { CallRelay } from '../admission/relay.js'
 import type { ConnectionOfCall } from './contract-service.js'
+import { purposeOfPath } from './path-purpose.js'
 
 /** Each stream of a paused connection may still send a few frames of the size of a renewal: another one may be the cause. */
 const WHILE_PAUSED = { framesMax: 32, bytesMax: 64 } as const
@@ -11,7 +13,7 @@ const WHILE_PAUSED = { framesMax: 32, bytesMax: 64 } as const
  * calls whose request has not arrived. And it applies backpressure to `Attach`: a stream that is merely paused reads 16
  * further requests, which may have 64 MiB.
  */
-export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer): ServerInterceptor {
+export function callInterceptor(connectionOf: ConnectionOfCall, { pacers }: CallRelay): ServerInterceptor {
   return ({ path, requestStream }, call) => {
     const connection = connectionOf(call)
     const isAttach = path === LockkeeperService.attach.path
@@ -26,7 +28,11 @@ export function callInterceptor(connectionOf: ConnectionOfCall, pacer: CallPacer
     const listener: ServerListener = {
       onReceiveMetadata: (metadata, deliver) => {
         connection?.incomplete.onDelivered(Object.entries(metadata.getMap()).join().length)
-        pacer.add(call.getPeer(), path, () => endedBy === undefined && deliver(metadata))
+        // Each method is a flow of its own, so that a renewal does not wait behind the releases of its client.
+        const flow: PacedFlow = { id: call.getPeer() + path, protocol: 'grpc' }
+        const pacer = pacers[purposeOfPath(path)]
+        if (pacer.admits(flow)) deliver(metadata)
+        else pacer.wait(flow, () => endedBy === undefined && deliver(metadata))
       },
       onReceiveMessage: (request, deliver) => {
         // Only the small requests of health and reflection have no length.

@@ -6,7 +6,6 @@ import { MESSAGE_BYTES_MAX } from '../../protocol/request-limits.js'
 import type { CallRelay } from '../admission/relay.js'
 import { addEtcdServices } from '../etcd/etcd-services.js'
 import { callInterceptor } from './call-interceptor.js'
-import { CallPacer } from './call-pacer.js'
 import { addContract, type ConnectionOfCall } from './contract-service.js'
 import { GrpcConnection } from './grpc-connection.js'
 import { MEASURE_MS } from './incomplete-messages.js'
@@ -35,7 +34,7 @@ export class GrpcServer {
     const connectionOf: ConnectionOfCall = (call) => this.#connections.get(call.getPeer())
     // It sends no pings: one that is due after a GOAWAY fails, and gRPC then ends the calls in progress. TCP has keepalive.
     this.#server = new Server({
-      interceptors: [callInterceptor(connectionOf, new CallPacer(2 * relay.callsMax))],
+      interceptors: [callInterceptor(connectionOf, relay)],
       // Otherwise it counts every message, for statistics that are not used.
       'grpc.enable_channelz': 0,
       'grpc.max_concurrent_streams': grpcCallsMax + spareCalls + REFUSALS_PER_CONNECTION,

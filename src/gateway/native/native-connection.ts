@@ -46,6 +46,7 @@ export class NativeConnection {
     this.#accepted = accepted
     this.#connection = new ClientConnection(relay, accepted, {
       callsMax: NODE_LIMITS.nativeCallsMax,
+      flow: { id: accepted.key, protocol: 'native' },
       hasLightStreams: true,
       onPaused: (isPaused) => {
         this.#isPaused = isPaused

@@ -34,6 +34,7 @@ export function redisListener(parts: GatewayParts, own: string, health: ServingH
   function onConnection(accepted: AcceptedConnection): void {
     // The pipeline bounds the calls and their bytes, so the connection never has to be paused for the core.
     const client = new ClientConnection(relay, accepted, {
+      flow: { id: accepted.key, protocol: 'redis' },
       callsMax: REDIS_LIMITS.pipelinedMax + REDIS_LIMITS.channelsMax,
     })
     const connection = new RedisConnection(accepted.socket, {

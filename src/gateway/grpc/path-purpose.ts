@@ -1,0 +1,22 @@
+import { purposeOf } from '../../protocol/call-purpose.js'
+import { LockkeeperService } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { CallPurpose } from '../../protocol/operations.js'
+
+const KEEPING_PATHS: ReadonlySet<string> = new Set([
+  ...Object.entries(LockkeeperService)
+    .filter(([method]) => purposeOf(method as keyof typeof LockkeeperService) === 'keeps')
+    .map(([, { path }]) => path),
+  // A new stream may resume a session.
+  LockkeeperService.attach.path,
+  '/etcdserverpb.Lease/LeaseKeepAlive',
+  '/etcdserverpb.Lease/LeaseRevoke',
+  '/v3electionpb.Election/Resign',
+  '/v3lockpb.Lock/Unlock',
+  // A full node must not be taken for a dead one.
+  '/grpc.health.v1.Health/Check',
+])
+
+/** Returns the purpose of a gRPC call, as far as it is known before its request is read. */
+export function purposeOfPath(path: string): CallPurpose {
+  return KEEPING_PATHS.has(path) ? 'keeps' : 'takes'
+}
