@@ -19,6 +19,8 @@ import {
 
 /** By the name on the command line. */
 export const ATTACKS: Readonly<Record<string, Attack>> = {
+  // It comes first, because a gateway that has just started is several times slower.
+  flood,
   'page-flood': pageFlood,
   'unread-replies': unreadReplies,
   'waiting-requests': waitingRequests,
@@ -27,8 +29,6 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   'cancelled-calls': cancelledCalls,
   'early-cancels': earlyCancels,
   'ended-calls': endedCalls,
-  // A gateway that has just started is several times slower: see the known limits in docs/reference/overload.md.
-  flood,
   'cancelled-backups': cancelledBackups,
   'crowded-watch': crowdedWatch,
   'renewing-streams': renewingStreams,

@@ -34,26 +34,23 @@ export interface AttackResult {
 /** A cluster of three nodes on this machine with well-behaved clients, for one attack after the other. */
 export class AttackTarget implements AsyncDisposable {
   readonly #cluster: LocalCluster
-  readonly #bystanderTtlsMs: readonly number[]
   readonly #bystander: ChildProcess
 
-  private constructor(cluster: LocalCluster, leader: number, stayingTtlMs: number) {
-    this.#bystanderTtlsMs = [TTL_MS.bystander, stayingTtlMs]
+  private constructor(cluster: LocalCluster, leader: number) {
     this.#cluster = cluster
     const plan: BystanderPlan = {
       library: { address: cluster.addresses, tls: cluster.tls, ttlMs: TTL_MS.bystander },
-      endpoints: PROTOCOLS.map((protocol) => this.#endpoint(protocol, leader, stayingTtlMs)),
+      endpoints: PROTOCOLS.map((protocol) => this.#endpoint(protocol, leader, TTL_MS.bystander)),
     }
     this.#bystander = fork(new URL('./bystander.js', import.meta.url), [JSON.stringify(plan)], {
       execArgv: [],
     })
   }
 
-  /** `stayingTtlMs` is the TTL of the bystanders that can't leave the attacked node. */
-  static async start(isSecure: boolean, stayingTtlMs: number = TTL_MS.bystander): Promise<AttackTarget> {
+  static async start(isSecure: boolean): Promise<AttackTarget> {
     const cluster = await LocalCluster.create({ hasRedis: true, isSecure })
     await startWatched(cluster, { NODE_OPTIONS })
-    return new AttackTarget(cluster, (await cluster.settled()).id - 1, stayingTtlMs)
+    return new AttackTarget(cluster, (await cluster.settled()).id - 1)
   }
 
   /** Attacks the leader, and then ends the sessions that the attack has left. Both are measured. */
@@ -112,7 +109,7 @@ export class AttackTarget implements AsyncDisposable {
       const client = NATIVE.connect(endpoint)
       try {
         const { sessions } = await client.call('listSessions', { pageSize: 1_000 })
-        const left = sessions.filter(({ ttlMs }) => !this.#bystanderTtlsMs.includes(ttlMs))
+        const left = sessions.filter(({ ttlMs }) => ttlMs !== TTL_MS.bystander)
         if (left.length === 0) return
         await times(left.length, (k) => client.call('endSession', { id: left[k]!.id }))
       } catch {

@@ -6,18 +6,29 @@ import { ATTACKS } from '../../../scripts/measure/attack/attacks.js'
 import { AttackTarget } from '../../../scripts/measure/attack/target.js'
 import { effort } from '../../soak.js'
 
-describe('no session is lost, no leader is deposed and no process of a node ends', () => {
-  let target: AttackTarget
-  before(async () => {
-    // The attackers share the processors with the nodes, so a renewal can take seconds on a slow machine. A refused one always fails.
-    target = await AttackTarget.start(effort(false, true), effort(15_000, 5_000))
-  })
-  after(() => target?.[Symbol.asyncDispose]())
+// With TLS, the attacks that make thousands of connections take several times as long.
+const { 'many-connections': many, 'closed-connections': closed, ...others } = ATTACKS
+const CONNECTING = { 'many-connections': many, 'closed-connections': closed }
+const RUNS = effort(
+  [
+    { isSecure: true, attacks: others },
+    { isSecure: false, attacks: CONNECTING },
+  ],
+  [{ isSecure: true, attacks: ATTACKS }],
+)
 
-  for (const [name, attack] of Object.entries(ATTACKS))
-    it(`${name}: ${attack.summary}`, async (t) => {
-      const { problems, ...figures } = await target.suffer(name, attack)
-      t.diagnostic(JSON.stringify(figures))
-      assert.deepEqual(problems, [])
+for (const { isSecure, attacks } of RUNS)
+  describe(`${isSecure ? 'with' : 'without'} TLS, no session of 5 s is lost, no leader is deposed and no process of a node ends`, () => {
+    let target: AttackTarget
+    before(async () => {
+      target = await AttackTarget.start(isSecure)
     })
-})
+    after(() => target?.[Symbol.asyncDispose]())
+
+    for (const [name, attack] of Object.entries(attacks))
+      it(`${name}: ${attack.summary}`, async (t) => {
+        const { problems, ...figures } = await target.suffer(name, attack)
+        t.diagnostic(JSON.stringify(figures))
+        assert.deepEqual(problems, [])
+      })
+  })
