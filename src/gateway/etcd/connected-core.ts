@@ -23,6 +23,8 @@ const RETRY_MS = 1_000
 interface EtcdCallTerms {
   /** It is empty if the client has none. */
   readonly token: string
+  /** See `TimedWrite`. */
+  readonly writeDeadlineMs: number
   /** Says how long a call may take now: see `CallOpening`. */
   readonly timeoutMs: () => number
   /** The client wants its watches to end when the node has no leader. */
@@ -59,14 +61,14 @@ export class ConnectedCore implements KeyCore {
   readonly #terms: EtcdCallTerms
   readonly #turns: CallTurns
   /** The deadline of its writes. It begins again after the call has waited for a lock, and for each attempt to undo one. */
-  #deadlineMs = 0
+  #deadlineMs: number
 
   constructor(connection: GrpcConnection, terms: EtcdCallTerms) {
     this.#connection = connection
     this.#terms = terms
     this.#turns = turnsByConnection.get(connection) ?? new CallTurns()
     turnsByConnection.set(connection, this.#turns)
-    this.#renewDeadline()
+    this.#deadlineMs = terms.writeDeadlineMs
   }
 
   #renewDeadline(): void {

@@ -54,6 +54,7 @@ export class ServedCall {
     const token = shown.toString().replace(/^Bearer +/i, '')
     this.core = new ConnectedCore(connection, {
       token,
+      writeDeadlineMs: connection.writeDeadlines.get(call.metadata)!,
       timeoutMs: isStream ? () => STREAM_TIMEOUT_MS : timeoutMs,
       needsLeader: call.metadata.get('hasleader').includes('true'),
     })

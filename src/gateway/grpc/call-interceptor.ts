@@ -27,6 +27,7 @@ export function callInterceptor(connectionOf: ConnectionOfCall, { pacers }: Call
     connection?.incomplete.expect(1)
     const listener: ServerListener = {
       onReceiveMetadata: (metadata, deliver) => {
+        connection?.writeDeadlines.set(metadata, connection.client.relay.deadlines.next())
         connection?.incomplete.onDelivered(Object.entries(metadata.getMap()).join().length)
         // Each method is a flow of its own, so that a renewal does not wait behind the releases of its client.
         const flow: PacedFlow = { id: call.getPeer() + path, protocol: 'grpc' }

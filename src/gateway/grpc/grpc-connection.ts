@@ -1,4 +1,4 @@
-import type { ConnectionInjector } from '@grpc/grpc-js'
+import type { ConnectionInjector, Metadata } from '@grpc/grpc-js'
 import type { LineLogger } from '../../platform/log/logger.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { NODE_LIMITS } from '../../protocol/node-limits.js'
@@ -23,6 +23,8 @@ export class GrpcConnection {
   readonly accepted: AcceptedConnection
   readonly client: ClientConnection
   readonly incomplete: IncompleteMessages
+  /** By the headers of each call. They count from its arrival, because it may wait long for the pacer. */
+  readonly writeDeadlines = new WeakMap<Metadata, number>()
   readonly #logger: LineLogger
   readonly #streams = new Set<Pausable>()
   /** Undefined once the client was asked to leave. */
