@@ -9,6 +9,8 @@ export interface RequestNumbers {
 export interface FrameSink {
   /** Whether a request that takes is to be refused now. */
   readonly refusesTakes: boolean
+  /** Until the welcome, no renewal is split off: the core must see that it has come in one frame with the hello. */
+  readonly awaitsWelcome: boolean
   /** `piece` is a valid frame itself. Only renewals use the reserve: all other requests of a stream keep their order. */
   forward(purpose: CallPurpose, piece: Uint8Array, requests: number): void
 }
@@ -39,7 +41,7 @@ export function splitFrame(frame: Uint8Array, sink: FrameSink): RequestNumbers[]
     while (reader.pos < reader.len) {
       const start = reader.pos
       const request = requestIn(reader, sink.refusesTakes && refused.length < PER_FRAME.refusalsMax)
-      if (request === 'renewal' && renewals++ < PER_FRAME.renewalsMax) {
+      if (request === 'renewal' && !sink.awaitsWelcome && renewals++ < PER_FRAME.renewalsMax) {
         cut(start)
         sink.forward('keeps', frame.subarray(start, reader.pos), 1)
       } else if (typeof request === 'object') {

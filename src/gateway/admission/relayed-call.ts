@@ -78,6 +78,10 @@ export class ConnectionCall implements RelayedCall, ResponseSink, FrameSink {
     return this.#listener === undefined
   }
 
+  get awaitsWelcome(): boolean {
+    return !this.#isAnswered
+  }
+
   /** A client that does not read gets no refusals either. */
   get refusesTakes(): boolean {
     return this.#isAnswered && !this.#isPaused && this.#host.credit.isBacklogFull
