@@ -107,6 +107,15 @@ describe('a vote', () => {
 })
 
 describe('a pre-vote', () => {
+  it('does not count a grant for another term, which could depose a leader that has been elected since', () => {
+    const node = nodeOne({ term: 4 })
+    while (node.status().role !== 'candidate') node.step(ticks(1))
+    const grant = (term: number) =>
+      received(2, { kind: 'request_vote_response', term, preVote: true, granted: true })
+    assert.equal(node.step([grant(4)]).status.term, 4)
+    assert.equal(node.step([grant(5)]).status.term, 5)
+  })
+
   it('changes no state of the node that is asked (fault 9)', () => {
     const node = nodeOne({ term: 4 })
     assert.deepEqual(node.step([received(2, vote(9, 0, 0, true))]), {
