@@ -309,7 +309,7 @@ function createMembership(
   const directory = new Directory(self, [...contacts, ...nodes, ...loggedAddresses], replica)
   const clusterStart = new ClusterStart({ foundingId: randomKey(ports), wallMs, onClockBehind: onFatal })
   const shared = { self, replica, proposals, directory }
-  const membership = new MembershipService({ ...shared, connected: () => transport.connected() })
+  const membership = new MembershipService({ ...shared, transport })
   const peers = { replica, transport, clock }
   const isHealthy = (): boolean => isFitToLead(replica, reserves)
   const isChangingMembers = (): boolean => membership.isChanging()

@@ -104,6 +104,22 @@ describe('the leader', () => {
     })
   })
 
+  it('does not count on a voter that it reaches but refuses, as after the loss of a disk (fault 17)', async () => {
+    const node = await HandDrivenNode.leading()
+    await after(node, node.membership.add(4, FOURTH))
+    node.reached.add(4)
+    const acknowledgeAll = async (): Promise<void> => {
+      acknowledges(node, 4, node.replica.status.lastIndex)
+      await node.clock.pass(10)
+    }
+    await acknowledgeAll()
+    const promoted = node.membership.promote(4)
+    for (let round = 0; round < 6; round++) await acknowledgeAll()
+    await promoted
+    node.refused.add(4)
+    await assert.rejects(after(node, node.membership.remove(1)), /only 0 of the 1 voters/)
+  })
+
   it('keeps leadership if there is no other voter', async () => {
     const node = await HandDrivenNode.leading()
     assert.equal(await node.membership.transfer(0), 1)

@@ -86,6 +86,8 @@ export class HandDrivenNode {
   readonly disk = new MemoryDisk({ sync: (done) => this.#sync(done), random: () => this.survives })
   /** Peers that can be reached, if there is no network. */
   readonly reached: Set<NodeId>
+  /** The peers whose own connections this node does not accept. */
+  readonly refused = new Set<number>()
   readonly sent: { readonly to: NodeId; readonly item: PeerItem }[] = []
   readonly statuses: Status[] = []
   readonly fatal: unknown[] = []
@@ -434,7 +436,10 @@ export class HandDrivenNode {
       closeInbound: (peer, reason) => this.closed.push({ peer, reason }),
       connected: () => network?.reachable(this.id) ?? this.reached,
       roundTripsMs: () => new Map(),
-      levels: () => new Map(peers.map((id) => [id, FEATURE_LEVEL])),
+      levels: () =>
+        new Map(
+          [...peers, ...this.reached].filter((id) => !this.refused.has(id)).map((id) => [id, FEATURE_LEVEL]),
+        ),
       fence: () => undefined,
       stop: async () => undefined,
     }

@@ -21,8 +21,8 @@ export interface MembershipParts {
   readonly replica: Replica
   readonly proposals: Proposals
   readonly directory: Directory
-  /** Peers with a live stream. */
-  readonly connected: () => ReadonlySet<NodeId>
+  /** `connected` has the peers that have accepted this node, and `levels` those that this node has accepted. */
+  readonly transport: { connected(): ReadonlySet<NodeId>; levels(): ReadonlyMap<NodeId, number> }
 }
 
 /** A learner this close to the end of the leader's log can get a vote without delaying commits. */
@@ -74,9 +74,9 @@ export class MembershipService {
   }
 
   #list(): MemberList {
-    const { self, replica, directory, connected } = this.#parts
+    const { self, replica, directory } = this.#parts
     const matches = new Map(replica.progress().map(({ id, match }) => [id, match]))
-    const streams = connected()
+    const streams = this.#connected()
     const { lastIndex } = replica.status
     const members = directory.members().map((member) => ({
       ...member,
@@ -327,10 +327,10 @@ export class MembershipService {
 
   /** Without an acknowledged entry, a node may not even run: at the beginning of a log, it is still close to its end. */
   #mustBeCaughtUp(id: NodeId, lastIndex: number): void {
-    const { replica, connected } = this.#parts
+    const { replica } = this.#parts
     const match = replica.progress().find((follower) => follower.id === id)?.match ?? 0
     const behind = lastIndex - match
-    const isReached = connected().has(id)
+    const isReached = this.#connected().has(id)
     if (match > 0 && behind <= BEHIND_MAX && isReached) return
     const remedy = 'check that it was started with --join and an empty directory, and that it can be reached'
     if (match === 0 || !isReached)
@@ -345,10 +345,17 @@ export class MembershipService {
     if (!serving) throw this.#ignored('not_serving')
   }
 
+  /** Both directions count. A node that has lost its disk still accepts this one, but is refused, and can never vote again. */
+  #connected(): ReadonlySet<NodeId> {
+    const { transport } = this.#parts
+    const accepted = transport.levels()
+    return new Set([...transport.connected()].filter((id) => accepted.has(id)))
+  }
+
   /** Otherwise the change would begin, never end, and block all others. */
   #mustReachMajority(voters: readonly NodeId[]): void {
-    const { self, connected } = this.#parts
-    const streams = connected()
+    const { self } = this.#parts
+    const streams = this.#connected()
     const reached = voters.filter((id) => id === self || streams.has(id)).length
     if (reached > voters.length / 2) return
     throw new ChangeRefused(
