@@ -54,7 +54,7 @@ function joinWarning(rows: readonly NodeRow[]): string[] {
   const names = rows.filter(({ status }) => status?.wouldCreateCluster).map(({ id }) => memberName(id!))
   if (names.length === 0) return []
   return [
-    `With empty disks, ${names.length === 1 ? 'node' : 'nodes'} ${names.join(', ')} could create a second cluster, which begins with token 1.`,
+    `With empty disks, ${names.length === 1 ? 'node' : 'nodes'} ${names.join(', ')} could create a second cluster.`,
     '  Restart each with --join: see "Setting up" in docs/operate/install.md.',
   ]
 }
