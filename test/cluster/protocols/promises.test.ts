@@ -328,12 +328,19 @@ describe('through every protocol', () => {
         process.kill(coreAndGateway, 'SIGCONT')
       }
     },
-    check: async ({ outcomes, client, name }) => {
+    check: async ({ outcomes, client, name, protocol }, _, t) => {
       const [, taken] = await Promise.all(outcomes)
       assert.equal(await claimsOn(name), 1)
       if (client instanceof ContractClient) return
       assert.match(taken, /leader/)
       assert.equal(await claimsOn(`${name}-late`), 0)
+      // Until the node has read all that waited, it can't tell a new write from an old one.
+      const takes = () => outcomeOf(clientOf(t, protocol).take(`${name}-again`))
+      await eventually(
+        'the node takes writes again',
+        20_000,
+        async () => (await takes()) === 'done' || undefined,
+      )
     },
   })
 
