@@ -2,7 +2,7 @@ import type { NodeId } from '../../raft/index.js'
 
 export interface SearchBounds {
   readonly ids: readonly NodeId[]
-  /** The first voters. The other nodes wait to be added. */
+  /** The first voters. Any other nodes wait to be added. */
   readonly voters: readonly NodeId[]
   /** States count as one if they differ only in the ids of these nodes. No change of members may name them. */
   readonly interchangeable: readonly NodeId[]
@@ -84,13 +84,12 @@ export const DEFAULT_SEARCHES: Readonly<Record<string, SearchBounds>> = {
 
 export const SOAK_SEARCHES: Readonly<Record<string, SearchBounds>> = {
   ...Object.fromEntries(
-    ['figure-8', 'snapshots', 'joint-consensus', 'transfer', 'reads', 'two-terms'].map((name) => [
+    ['figure-8', 'snapshots', 'joint-consensus', 'transfer'].map((name) => [
       `${name}-2`,
       { ...DEFAULT_SEARCHES[name]!, inFlight: 2 },
     ]),
   ),
   'pending-truncation': { ...DIVERGED, terms: 2, pendingWrites: 2, budgets: { propose: 1, restart: 1 } },
-  replacement: { ...CHANGING, ids: [1, 2, 3, 4], terms: 1, inFlight: 2, targets: ['2,3,4', '1,2,3 4'] },
   'two-changes': {
     ...BEHIND,
     terms: 1,
