@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, ForceRelease, Suspend } from '../../src/machine/commands/command.js'
 import { LIMITS } from '../../src/machine/commands/limits.js'
+import { LEFTOVERS_IN_THE_WAY } from '../../src/machine/commands/refusals.js'
 import { acquire, granted, machineWith, options, outcome, release, SHARED } from './commands.js'
 
 const STEAL = options({ steal: true })
@@ -202,4 +203,11 @@ describe('the list of interventions', () => {
     forceOnce(2)
     assert.equal(machine.interventions.of(name).length, 2)
   })
+})
+
+it('refuses a steal for now if one of its names still waits for an earlier steal', () => {
+  const machine = machineWith(3, 5)
+  machine.apply({ at: machine.at, commands: readers(2 * LIMITS.workMax) })
+  const steals = [acquire(3, { options: STEAL }), acquire(1, { names: ['door', 'free'], options: STEAL })]
+  assert.deepEqual(machine.apply({ at: machine.at, commands: steals }).replies[1], LEFTOVERS_IN_THE_WAY)
 })

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Command, CommandReply } from '../../src/machine/commands/command.js'
+import { LIMITS } from '../../src/machine/commands/limits.js'
+import { Machine } from '../../src/machine/machine.js'
 import { decodeCommands, encodeCommands } from '../../src/replica/payload.js'
 import {
   acquire,
@@ -38,6 +40,15 @@ function decidedBy(machine: CheckedMachine, command: Command): string[] {
 }
 
 describe('taking whichever is free', () => {
+  it('repeats a small reply also after its lock has ended (P5)', () => {
+    const machine = machineWith(1, 5)
+    const request = acquireAny(1, ['a'], 1)
+    const reply = machine.do(request)
+    machine.do({ ...release(1, reply.grants[0].token), slot: 1 })
+    assert.equal(machine.claims.size, 0)
+    assert.deepEqual(machine.do(request), reply)
+  })
+
   it('passes no waiter, has one effect when it is repeated, and is undone by a cancellation', () => {
     const machine = machineWith(3, 4)
     machine.do(acquire(1, { names: ['a'] }))
@@ -135,4 +146,13 @@ it('below feature level 4, both are read as the unknown requests that they are t
     commands.map(({ op }) => op),
     ['unknownRequest', 'unknownRequest'],
   )
+})
+
+it('resizes only semaphores that already have a capacity when the cluster keeps no more attributes', (t) => {
+  const machine = new Machine()
+  const perform = (command: Command) => machine.apply({ at: 0, commands: [command] }).replies[0]!
+  for (const command of [RAISE, open(101), resize(1, 'old', 1)]) perform(command)
+  t.mock.getter(machine.nameAttributes, 'size', () => LIMITS.nameAttributesMax)
+  assert.equal(perform(resize(1, 'old', 2, 2)).kind, 'done')
+  assert.equal(outcome(perform(resize(1, 'new', 2, 3))), 'LIMIT')
 })

@@ -5,6 +5,8 @@ import { copyFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
+import { Level } from 'level'
+import { HARD_STATE_KEY } from '../../src/storage/log/format.js'
 import { RecoverableLog } from '../../src/storage/log/index.js'
 import { run } from '../suites/log-store-suite.js'
 import { appendToOldLog } from './old-log.js'
@@ -39,6 +41,13 @@ describe('a recoverable log of format 1 in tables', () => {
   it('has no certain end if the table with the newest head is damaged, although a table with an older one has a greater number', async () => {
     await leaveUnfinishedCopy()
     await damage(newest)
+    assert.equal(await endOfTerm(), undefined)
+  })
+
+  it('has no certain end if its newest head was damaged before it reached the database', async () => {
+    const database = new Level(join(directory, 'db'))
+    await database.put(HARD_STATE_KEY, 'damaged')
+    await database.close()
     assert.equal(await endOfTerm(), undefined)
   })
 

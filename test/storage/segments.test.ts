@@ -5,7 +5,9 @@ import { cp, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, it } from 'node:test'
+import { Level } from 'level'
 import { DamagedLogError } from '../../src/replica/ports/disk-errors.js'
+import { HARD_STATE_KEY, MARKER_KEY } from '../../src/storage/log/format.js'
 import { openLog, RecoverableLog, type SegmentLogStore, WriteCounter } from '../../src/storage/log/index.js'
 import { flipByteOf, recordsOfLog, segmentsIn, zeroTailOfLog } from '../cluster/harness/damage.js'
 import { effort } from '../soak.js'
@@ -84,6 +86,28 @@ describe('a log in segments', () => {
     assert.deepEqual((await RecoverableLog.read(directory)).end?.last, { index: 4, term: 1 })
     const { path, bytes } = (await recordsOfLog(directory)).at(-1)!
     await writeFile(path, bytes.fill(0xa5, BLOCK, 2 * BLOCK))
+    assert.equal((await RecoverableLog.read(directory)).end, undefined)
+  })
+
+  it('gives peers its intact entries, and none from a segment of another log', async () => {
+    const other = join(root, 'other')
+    await append(1, 3, other)
+    await append(4, 6, other)
+    for (const { path } of await segmentsIn(other)) await cp(path, join(directory, 'db', basename(path)))
+    const log = await RecoverableLog.read(directory)
+    assert.deepEqual(log.end?.last, { index: 3, term: 1 })
+    assert.deepEqual(
+      [3, 6].map((index) => log.upTo({ index, term: 1 }).length),
+      [3, 0],
+    )
+  })
+
+  it('has no certain end without the marker that says which segments are its own', async () => {
+    const location = join(directory, 'db')
+    const database = new Level(location)
+    await database.batch([MARKER_KEY, HARD_STATE_KEY].map((key) => ({ type: 'del', key })))
+    await database.compactRange('a', 'z')
+    await database.close()
     assert.equal((await RecoverableLog.read(directory)).end, undefined)
   })
 
