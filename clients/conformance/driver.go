@@ -101,6 +101,8 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 		close(proceed)
 	case "lock":
 		return keep(c.acquire(ctx))
+	case "cycle":
+		return c.cycle(ctx)
 	case "lockAny":
 		return c.acquireAny(ctx)
 	case "resize":
@@ -179,6 +181,30 @@ func (c command) acquire(ctx context.Context) (*lockkeeper.Lock, error) {
 		ctx = limited
 	}
 	return keeper.Lock(ctx, c.Name, options...)
+}
+
+func (c command) cycle(ctx context.Context) (tokens []uint64, err error) {
+	work := func(_ context.Context, lock *lockkeeper.Lock) error {
+		defer lock.ReleaseNoWait()
+		keep(lock, nil)
+		tokens = append(tokens, lock.Token())
+		return c.work()
+	}
+	for err == nil && len(tokens) < c.Count {
+		var lock *lockkeeper.Lock
+		switch {
+		case c.Capacity > 0:
+			lock, err = keeper.Semaphore(c.Name, c.Capacity).Acquire(ctx, 1)
+		case c.Try:
+			lock, err = keeper.TryLock(ctx, c.Name)
+		default:
+			err = keeper.WithLock(ctx, c.Name, work, lockkeeper.LockDelay(ms(c.LockDelayMs)))
+		}
+		if lock != nil {
+			err = work(ctx, lock)
+		}
+	}
+	return tokens, err
 }
 
 func (c command) acquireAny(ctx context.Context) (any, error) {

@@ -57,6 +57,8 @@ class Driver:
                 names, timeout = [name, *c.get("also", [])], 0 if c.get("try") else c.get("waitMs", 0) / 1000 or None
                 options = {"shared": c.get("shared"), "min_hold": c.get("minHoldMs", 0) / 1000}
                 return self.keep(await self.keeper.lock(names, timeout=timeout, **options))
+            case "cycle":
+                return [await self.cycle(c) for _ in range(c["count"])]
             case "listen":
                 lock.on_unsure(lambda _: send(event="unsure"))
                 lock.on_release_requested(lambda note: send(event=f"requested {note}"))
@@ -105,6 +107,17 @@ class Driver:
     def keep(self, lock):
         self.locks[lock.token] = lock
         lock.on_lost(lambda error: lock.state == "lost" and send(event=f"lost {error}"))
+        return lock.token
+
+    async def cycle(self, c):
+        options = {"timeout": 0 if c.get("try") else None, "wait_for_release": False}
+        if "capacity" in c:
+            acquiring = self.keeper.semaphore(c["name"], c["capacity"]).acquire(**options)
+        else:
+            acquiring = self.keeper.lock(c["name"], lock_delay=c.get("lockDelayMs", 0) / 1000, **options)
+        async with acquiring as lock:
+            self.keep(lock)
+            await self.work(c)
         return lock.token
 
     async def serve(self, _):

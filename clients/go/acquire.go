@@ -124,6 +124,10 @@ func (k *Keeper) perform(ctx context.Context, message *wire.NumberedRequest) res
 		return result{err: ended(ctx)}
 	}
 	k.mu.Lock()
+	if err := k.current.awaitQueued(ctx, message); err != nil {
+		k.mu.Unlock()
+		return result{err: err}
+	}
 	s, err := k.session()
 	if err != nil {
 		k.mu.Unlock()

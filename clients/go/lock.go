@@ -26,6 +26,7 @@ const (
 // Lock is something that was granted: a lock, permits, a leadership or a membership.
 type Lock struct {
 	session *session
+	claim   *wire.AcquireRequest // is nil after TryLockAny
 	names   []string
 	token   uint64
 	permits []uint32
@@ -101,11 +102,9 @@ func (l *Lock) Release() error {
 	if r := l.releaseIfHeld(); r != nil {
 		select {
 		case got := <-r.done:
-			if errors.Is(got.err, Code("NOT_HELD")) {
-				l.session.mu.Lock()
-				l.final, l.cause = Lost, failure(NotDone, "%w: %w", got.err, ErrLost)
-				l.session.mu.Unlock()
-			}
+			l.session.mu.Lock()
+			l.correctIfLost(got.err)
+			l.session.mu.Unlock()
 		case <-time.After(l.session.config.ConnectTimeout):
 		}
 	}
@@ -136,11 +135,17 @@ func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
 
 var errReleased = notDone(ErrReleased)
 
-// release, lose and end need session.mu.
+// release, correctIfLost, lose and end need session.mu.
 func (l *Lock) release(effects *wire.ReleaseRequest) *request {
 	l.end(Released, errReleased)
 	effects.Token = l.token
 	return l.session.submit(releaseOf(effects))
+}
+
+func (l *Lock) correctIfLost(releaseErr error) {
+	if errors.Is(releaseErr, Code("NOT_HELD")) {
+		l.final, l.cause = Lost, failure(NotDone, "%w: %w", releaseErr, ErrLost)
+	}
 }
 
 func (l *Lock) lose(reason string) {

@@ -16,6 +16,7 @@ type request struct {
 	message     *wire.NumberedRequest
 	encoded     []byte
 	values      context.Context // the caller's, for the context of a lock
+	queued      *Lock           // is set for a release that no caller waits for
 	order       uint64
 	isPostponed bool
 	isResolved  bool
@@ -37,6 +38,9 @@ func (r *request) resolve(with result) {
 	if !r.isResolved {
 		r.isResolved = true
 		r.done <- with
+		if r.queued != nil {
+			r.queued.session.dequeue(r.queued, with.err)
+		}
 	}
 }
 
@@ -164,7 +168,7 @@ func (s *session) granted(r *request, names []string, grant *wire.AcquireRespons
 	if grant.StoredResult != nil {
 		return result{stored: grant.StoredResult}
 	}
-	lock := &Lock{session: s, names: names, token: grant.Token, permits: grant.PermitNumbers, requested: make(chan struct{})}
+	lock := &Lock{session: s, claim: r.message.GetAcquire(), names: names, token: grant.Token, permits: grant.PermitNumbers, requested: make(chan struct{})}
 	lock.ctx, lock.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
 	s.locks[lock.token] = lock
 	for _, notice := range s.notices {

@@ -37,8 +37,9 @@ type session struct {
 	slots           slots
 	ownSeq          uint64 // numbers the requests of slot 0: renewals and the closing
 	locks           map[uint64]*Lock
-	unsure          chan struct{}       // is closed while renewals are late
-	notices         []*wire.ClaimNotice // a repeated reply may grant what has been taken by force since
+	queued          map[*Lock]chan struct{} // each is closed when the release is answered
+	unsure          chan struct{}           // is closed while renewals are late
+	notices         []*wire.ClaimNotice     // a repeated reply may grant what has been taken by force since
 	wasTokenRefused bool
 	isClosing       bool
 }
@@ -56,6 +57,7 @@ func startSession(k *Keeper) *session {
 		unsure:      make(chan struct{}),
 		slots:       slots{pending: map[uint32]*request{}},
 		locks:       map[uint64]*Lock{},
+		queued:      map[*Lock]chan struct{}{},
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	k.spawn(s.stayAttached)

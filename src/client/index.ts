@@ -49,7 +49,7 @@ export type {
   Reads,
   RenewalChannel,
 } from './ports.js'
-export type { ClaimOptions } from './primitives/claim-options.js'
+export type { ClaimOptions, ScopeOptions } from './primitives/claim-options.js'
 export type { CampaignOptions, Election, LeaderEvent } from './primitives/elections/election.js'
 export type { LeadOptions } from './primitives/elections/lead.js'
 export type { Candidate, Leadership } from './primitives/elections/leadership.js'

@@ -191,6 +191,7 @@ export class Keeper implements AsyncDisposable {
    * Runs `work` while holding the lock, and releases it. Rejects as `lock()` does (`notDone`), or with what `work` throws (`unknown`).
    * If `work` has returned, but the lock was lost before its release was confirmed, it rejects with a `LockLostError` whose `outcome` is
    * `done`, with the `result`: part of the work may then have run next to another holder's.
+   * With `waitForRelease: false`, it does not wait for that confirmation.
    */
   withLock<T>(names: string | readonly string[], work: (lock: Lock) => T | Promise<T>): Promise<T>
   withLock<T>(

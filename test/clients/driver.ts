@@ -57,6 +57,8 @@ export interface DriverCommands {
     waitMs?: number
     minHoldMs?: number
   }): number
+  /** Works under the lock or a permit, so many times in a row, and waits for no release. Returns the tokens. */
+  cycle(c: DriverWork & { count: number; try?: boolean; capacity?: number; lockDelayMs?: number }): number[]
   /** Prints `unsure` and `requested NOTE`. */
   listen(c: { token: number }): unknown
   /** Prints `members VALUE,VALUE` for each change. */

@@ -23,6 +23,16 @@ async function takeFreeAndResize(client: ClientDriver, held: string, capacity: n
   await Promise.all(locks.map(([, token]) => client.call('release', { token })))
 }
 
+/** Each acquire follows a release that is only queued. A try-lock would fail if it passed that release. */
+async function cycleWithoutWaiting(client: ClientDriver, name: string): Promise<void> {
+  const tokens = await client.call('cycle', { name, count: 3 })
+  tokens.push(...(await client.call('cycle', { name, count: 2, try: true })))
+  assert.ok(
+    tokens.every((token, k) => token > (tokens[k - 1] ?? 0)),
+    `${tokens}`,
+  )
+}
+
 describe('all clients keep their locks and increment one guarded row', {
   skip: NO_TOOLS || NO_POSTGRES,
 }, () => {
@@ -56,7 +66,10 @@ describe('all clients keep their locks and increment one guarded row', {
         assert.equal(await client.call('release', { token }), 'released')
       }
     }
-    const working = Promise.all(clients.map(work))
+    const cycle = async (client: ClientDriver, k: number): Promise<void> => {
+      while (!isOver) await cycleWithoutWaiting(client, `${name}/queued/${k}`)
+    }
+    const working = Promise.all([...clients.map(work), ...clients.map(cycle)])
     const progress = () => {
       const goals = counts.map((count) => count + 3)
       return eventually(

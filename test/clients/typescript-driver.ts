@@ -98,6 +98,22 @@ const commands: {
     keeper
       .lock([name, ...also], { mode: shared ? 'shared' : 'exclusive', ifAvailable, signal, ...wait })
       .then(keep),
+  async cycle({ count, capacity, lockDelayMs = 0, ...c }) {
+    const options = { waitForRelease: false, ...(c.try && { waitMs: 0 }) }
+    const tokens: number[] = []
+    const run = (held: Held) => {
+      tokens.push(keep(held))
+      return work(c)
+    }
+    while (tokens.length < count) {
+      if (capacity === undefined) await keeper.withLock(c.name, { ...options, lockDelayMs }, run)
+      else {
+        await using permit = await keeper.semaphore(c.name, { capacity }).acquire(options)
+        await run(permit)
+      }
+    }
+    return tokens
+  },
   lockAny: async ({ names, count }, signal) =>
     (await keeper.tryLockAny(names, { count, signal })).map((lock) => [lock.name, keep(lock)]),
   resize: ({ name, capacity }) => keeper.resize(name, capacity),

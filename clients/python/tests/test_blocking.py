@@ -6,6 +6,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import dns.message
 import dns.resolver
@@ -24,6 +25,32 @@ def test_takes_whichever_is_free_and_resizes(keeper, name):
     keeper.unset_capacity(name)
     with pool.acquire(), pytest.raises(lockkeeper.LockTimeoutError):
         pool.acquire(timeout=0)
+
+
+def test_a_block_ends_without_the_confirmation_of_its_release(keeper, name):
+    options = {"wait_for_release": False}
+    for take in (
+        lambda: keeper.lock(name, **options),
+        lambda: keeper.try_lock(name, **options),
+        lambda: keeper.try_lock_any([name], **options)[0],
+        lambda: keeper.semaphore(name, 1).acquire(**options),
+    ):
+        with take() as lock:
+            lock._claim.confirm = confirm = AsyncMock()
+        confirm.assert_not_called()
+        assert lock.state == "released"
+
+
+def test_a_block_that_does_not_wait_reports_a_known_loss(keeper, name, force_release):
+    with pytest.raises(lockkeeper.LockLostError) as raised, keeper.lock(name, wait_for_release=False) as lock:
+        force_release()
+        lock.wait_ended(60)
+    assert raised.value.outcome == "done"
+
+
+def test_the_exit_finishes_a_queued_release(keeper, name, program):
+    assert program("with keeper.lock(name, lock_delay=600, wait_for_release=False): pass").wait() == 0
+    keeper.lock(name, timeout=30).release()
 
 
 def test_threads_of_one_keeper_exclude_each_other(keeper, name):

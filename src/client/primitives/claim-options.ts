@@ -19,6 +19,18 @@ export interface ClaimOptions extends WaitOptions {
   readonly priority?: number
 }
 
+/** Options of locks and permits. */
+export interface ScopeOptions {
+  /**
+   * With `false`, `withLock()` and `await using` end when the release is queued, and report only a loss that is known by then. The keeper
+   * repeats the release until it is answered, and `close()` finishes it. `release()` always waits. `true` by default.
+   */
+  readonly waitForRelease?: boolean
+}
+
+/** A request, with the option that only its handle reads. */
+export type ScopedRequest = AcquireRequest & { waitForRelease?: boolean }
+
 /** Without `data`, which a campaign takes as its value. */
 export const CLAIM_OPTIONS = {
   waitMs: true,
@@ -59,12 +71,14 @@ export function toNames(names: string | readonly string[]): string[] {
 /** Without the numbers, which the session gives it. @throws RefusedError `INVALID` or `LIMIT` for what could not be sent */
 export function toAcquireRequest(
   names: string | readonly string[],
-  options: ClaimOptions,
+  options: ClaimOptions & ScopeOptions,
   kind: ClaimKind = {},
-): AcquireRequest {
-  const { waitMs, ifAvailable = false, label = '', data = '', owner = '' } = options
+): ScopedRequest {
+  const { waitMs, ifAvailable = false, label = '', data = '', owner = '', waitForRelease = true } = options
+  if (typeof waitForRelease !== 'boolean')
+    throw new RefusedError('INVALID', 'waitForRelease must be true or false')
   const limitMs = ifAvailable ? 0 : waitMs === undefined ? undefined : toWholeMs('waitMs', waitMs)
-  const request: AcquireRequest = {
+  const request: ScopedRequest = {
     session: undefined,
     slot: 0,
     seq: 0,
@@ -87,6 +101,7 @@ export function toAcquireRequest(
     // The keeper adds it.
     traceParent: '',
   }
+  if (!waitForRelease) request.waitForRelease = false
   for (const name of request.names) assertText('a name', name)
   assertText('a label', label)
   assertText('data', data)

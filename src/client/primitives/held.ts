@@ -17,7 +17,7 @@ import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
 import type { LeaseState } from '../renewal/lease.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
-import { assertText } from './claim-options.js'
+import { assertText, type ScopedRequest } from './claim-options.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
 
 /**
@@ -32,7 +32,7 @@ export type ReleaseOutcome = 'released' | 'lost'
 
 /**
  * A claim that was granted to this program. It is released at the end of an `await using` block, which does not report a loss, and
- * waits for the cluster for `connectTimeoutMs` at most.
+ * waits for the cluster for `connectTimeoutMs` at most. `waitForRelease: false` skips that wait.
  */
 export interface Held extends AsyncDisposable, DeprecatedExpiry {
   /** The name, or the first of several. */
@@ -112,6 +112,8 @@ export interface HandleSession {
   ): () => void
   /** @param onOverdue called if there is no reply within `connectTimeoutMs`; the release continues */
   release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome>
+  /** Releases it for a caller that does not wait. Returns false, and does nothing, if the caller has to wait. */
+  queueRelease(held: HeldClaim, claim: AcquireRequest): boolean
   /** Resolves with the number of claims concerned. Rejects with a `RefusedError`, or when the session is lost. */
   perform(operation: Operation): Promise<number>
 }
@@ -138,7 +140,7 @@ export interface HandleEntry extends Linked<HandleEntry> {
 export class HeldClaim implements Held {
   readonly token: number
   protected readonly session: HandleSession
-  protected readonly request: AcquireRequest
+  protected readonly request: ScopedRequest
   /** Not a public field, so that logging a lock does not print all the others. */
   readonly #entry: HandleEntry = { held: this, previous: undefined, next: undefined }
   /** Set when this handle has ended, whatever happens to its session afterwards. */
@@ -221,7 +223,15 @@ export class HeldClaim implements Held {
     return await this.releaseWith(cooldownMs === 0 ? undefined : { cooldownMs })
   }
 
+  /** Returns true if it was held until now, and its release is queued because of `waitForRelease: false`. */
+  queueRelease(): boolean {
+    return (
+      this.request.waitForRelease === false && this.isHeld && this.session.queueRelease(this, this.request)
+    )
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
+    if (this.queueRelease()) return Promise.resolve()
     return new Promise((resolve, reject) => {
       const done = (): void => resolve()
       this.releaseWith(undefined, done).then(done, reject)

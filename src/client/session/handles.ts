@@ -30,6 +30,10 @@ export class Handles {
     if (this.#live.has(entry)) this.#live.remove(entry)
   }
 
+  hasSeveralOf(token: number): boolean {
+    return [...this.#stillLive(token)].length > 1
+  }
+
   stateChanged(state: LeaseState): void {
     for (const held of this.#stillLive()) held.stateChanged(state)
   }

@@ -50,6 +50,7 @@ export interface Pending extends Linked<Pending> {
   refusal: RefusedError | undefined
   /** When it was last sent after a refusal. */
   sentMs: number
+  isHeldBack: boolean
   isSent: boolean
   isAnswered: boolean
   cancel: 'none' | 'sent' | 'answered'
@@ -113,9 +114,16 @@ export class SessionRequests {
 
   /**
    * @param onLimit called at `limitMs` if there is no result by then; perhaps repeatedly, unless it cancels the request
+   * @param after holds the request back until it resolves
    * @throws RefusedError `LIMIT` for an acquire that would leave too little room for releases
    */
-  submit(operation: Operation, handlers: ReplyHandlers, limitMs = NEVER, onLimit?: OnLimit): Pending {
+  submit(
+    operation: Operation,
+    handlers: ReplyHandlers,
+    limitMs = NEVER,
+    onLimit?: OnLimit,
+    after?: Promise<unknown>,
+  ): Pending {
     if (this.#pending.size >= ACQUIRES_MAX && isAcquire(operation)) throw tooMany()
     const { slot, seq } = this.#slots.take()
     const pending: Pending = {
@@ -127,6 +135,7 @@ export class SessionRequests {
       onLimit,
       refusal: undefined,
       sentMs: 0,
+      isHeldBack: after !== undefined,
       isSent: false,
       isAnswered: false,
       cancel: 'none',
@@ -136,6 +145,10 @@ export class SessionRequests {
     this.#pending.append(pending)
     this.#bySlot[slot] = pending
     this.#send(pending)
+    void after?.then(() => {
+      pending.isHeldBack = false
+      if (this.#pending.has(pending)) this.#send(pending)
+    })
     if (limitMs < this.#nextLimitMs) this.#checkLimitsAt(limitMs)
     return pending
   }
@@ -206,6 +219,7 @@ export class SessionRequests {
   }
 
   #send(pending: Pending): void {
+    if (pending.isHeldBack) return
     const { slot, seq, operation } = pending
     if (pending.refusal !== undefined) pending.sentMs = this.#clock.nowMs()
     if (!pending.isAnswered) pending.isSent = this.#sender.send({ slot, seq, operation }) || pending.isSent

@@ -39,8 +39,9 @@ import { withOutcome } from '../work/outcome.js'
 import { Failures } from './failures.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
+import { QueuedReleases } from './queued-releases.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
-import { type ReleaseEffects, releaseOf, SessionRequests } from './requests.js'
+import { type ReleaseEffects, type ReplyHandlers, releaseOf, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
 import { type AttemptTimeout, SessionStream } from './stream.js'
 
@@ -63,6 +64,7 @@ export class ClientSession implements HandleSession {
   readonly #requests: SessionRequests
   readonly keeper: SessionKeeper
   readonly #handles = new Handles()
+  readonly #queued = new QueuedReleases()
   #openTimeout: Timer | undefined
   readonly opened: Promise<void>
   #settleOpened: { resolve: () => void; reject: (error: LockkeeperError) => void } | undefined
@@ -161,15 +163,11 @@ export class ClientSession implements HandleSession {
     handlers: AcquireHandlers<H>,
     limit?: Limit,
   ): () => void {
-    const replyHandlers = {
-      onResult: (result: OperationResponse) => {
-        if (result.$case === 'acquire') this.#acquired(Handle, request, result.value, handlers)
-      },
-      onFailed: handlers.onFailed,
+    const onResult = (result: OperationResponse): void => {
+      if (result.$case === 'acquire') this.#acquired(Handle, request, result.value, handlers)
     }
     const operation = { $case: 'acquire', value: request } as const
-    const pending = this.#requests.submit(operation, replyHandlers, limit?.atMs, limit?.onLimit)
-    return () => this.#requests.cancel(pending)
+    return this.#submitClaim(operation, request, { onResult, onFailed: handlers.onFailed }, limit)
   }
 
   /** Like `acquire`, for each of the first `count` names that are free. A lock that was lost before the reply is left out. */
@@ -189,7 +187,12 @@ export class ClientSession implements HandleSession {
     }
     const operation = { $case: 'acquireAny', value: request } as const
     assertFits(operation)
-    const pending = this.#requests.submit(operation, { onResult, onFailed }, limit?.atMs, limit?.onLimit)
+    return this.#submitClaim(operation, request, { onResult, onFailed }, limit)
+  }
+
+  #submitClaim(operation: Operation, claim: AcquireRequest, handlers: ReplyHandlers, limit?: Limit) {
+    const after = this.#queued.aheadOf(claim)
+    const pending = this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)
     return () => this.#requests.cancel(pending)
   }
 
@@ -216,6 +219,17 @@ export class ClientSession implements HandleSession {
     return outcome
   }
 
+  queueRelease(held: HeldClaim, claim: AcquireRequest): boolean {
+    // The release of an outer hold must not pass that of an inner one, because it may carry a cooldown.
+    if (this.#queued.isFull || (claim.reentrant && this.#handles.hasSeveralOf(held.token))) return false
+    const report = (outcome: ReleaseOutcome): void => {
+      if (outcome === 'released' || this.#end !== undefined) return
+      this.keeper.emit({ kind: 'forced', error: LockLostError.of(held, 'it was taken by force', '') })
+    }
+    this.#queued.add(claim, held.releaseWith().then(report))
+    return true
+  }
+
   perform(operation: Operation): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.#end !== undefined) throw this.#end
@@ -224,7 +238,8 @@ export class ClientSession implements HandleSession {
       // Only a final refusal proves that the cluster has not performed it.
       const onFailed = (error: LockkeeperError): void =>
         reject(error instanceof RefusedError && !isTransient(error) ? error : withOutcome(error, 'unknown'))
-      this.#requests.submit(operation, { onResult, onFailed })
+      const after = operation.$case === 'resize' ? this.#queued.aheadOf() : undefined
+      this.#requests.submit(operation, { onResult, onFailed }, undefined, undefined, after)
     })
   }
 

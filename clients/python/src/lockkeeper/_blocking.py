@@ -98,7 +98,8 @@ class Lock(BaseLock):
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        self._end_block().block()
+        if release := self._end_block():
+            release.block()
         self._check_block(error)
 
     def _listen(self, listener: Listener) -> None:
@@ -123,6 +124,7 @@ class Keeper:
         lock_delay: Duration = 0,
         label: str = "",
         min_hold: Duration = 0,
+        wait_for_release: bool = True,
     ) -> Lock:
         """Waits for one name, or for several at once. After an exception, nothing is held and nothing waits.
 
@@ -132,25 +134,46 @@ class Keeper:
             lock_delay: Keeps everybody out for this long if this holder is lost.
             label: Shows operators what the lock is needed for.
             min_hold: Keeps everybody out until this long after the grant, even if the lock is released earlier.
+            wait_for_release: With False, a `with` block ends when the release is queued, and reports only a loss that
+                is known by then. The keeper repeats the release until it is answered. `release()` is not affected.
         """
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
-        return Lock(self._core.hold(claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold)).block())
+        request = claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold)
+        return Lock(self._core.hold(request).block(), wait_for_release)
 
     def try_lock(
-        self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = "", min_hold: Duration = 0
+        self,
+        names: Names,
+        *,
+        shared: bool = False,
+        lock_delay: Duration = 0,
+        label: str = "",
+        min_hold: Duration = 0,
+        wait_for_release: bool = True,
     ) -> Lock | None:
         """Returns None instead of waiting."""
         try:
-            return self.lock(names, timeout=0, shared=shared, lock_delay=lock_delay, label=label, min_hold=min_hold)
+            return self.lock(
+                names,
+                timeout=0,
+                shared=shared,
+                lock_delay=lock_delay,
+                label=label,
+                min_hold=min_hold,
+                wait_for_release=wait_for_release,
+            )
         except LockTimeoutError:
             return None
 
-    def try_lock_any(self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = "") -> list[Lock]:
+    def try_lock_any(
+        self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = "", wait_for_release: bool = True
+    ) -> list[Lock]:
         """Locks the first `count` of up to 128 names that are free now, each with a `Lock` of its own.
 
         It returns fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter.
         """
-        return [Lock(claim) for claim in self._core.hold_any(any_request(names, count, lock_delay, label)).block()]
+        claims = self._core.hold_any(any_request(names, count, lock_delay, label)).block()
+        return [Lock(claim, wait_for_release) for claim in claims]
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
         """All users of a semaphore must give the same capacity, unless it was resized."""
@@ -233,9 +256,10 @@ class Semaphore:
     def __init__(self, core: Core, name: str, capacity: int) -> None:
         self._core, self.name, self.capacity = core, name, capacity
 
-    def acquire(self, permits: int = 1, *, timeout: Duration | None = None) -> Lock:
+    def acquire(self, permits: int = 1, *, timeout: Duration | None = None, wait_for_release: bool = True) -> Lock:
         """Waits for permits, as `Keeper.lock` waits for a lock."""
-        return Lock(self._core.hold(permits_request(self.name, self.capacity, permits, timeout)).block())
+        request = permits_request(self.name, self.capacity, permits, timeout)
+        return Lock(self._core.hold(request).block(), wait_for_release)
 
 
 class Election:

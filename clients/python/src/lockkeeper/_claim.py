@@ -38,6 +38,9 @@ class Claim:
         self.names = tuple(names)
         self.token = grant.token
         self.permit_numbers = tuple(grant.permit_numbers)
+        self.kind = (wire.CLAIM_MODE_EXCLUSIVE, 0)
+        """The mode and the capacity."""
+        self.release: Request | None = None
         self.cooldown_on_close_ms = 0
         self.release_note: str | None = None
         self.is_in_block = False
@@ -118,14 +121,18 @@ class Claim:
     def release_soon(self) -> Request | None:
         if self.is_inherited or self.session.is_over() or self.token not in self.session.claims:
             return None
-        return self.release_with(wire.ReleaseRequest())
+        self.release = self.release_with(wire.ReleaseRequest())
+        self.release.outcome.add_done_callback(lambda outcome: self._check_release(outcome.result()))
+        return self.release
 
     async def confirm(self, release: Request | None) -> None:
         if release is None:
             return
-        done, _ = await asyncio.wait([release.outcome], timeout=self.session.settings.connect_timeout)
-        if done and isinstance(error := release.outcome.result(), LockkeeperError) and error.code == "NOT_HELD":
-            self._correct_to_lost(str(error))
+        await asyncio.wait([release.outcome], timeout=self.session.settings.connect_timeout)
+
+    def _check_release(self, outcome: wire.NumberedReply | LockkeeperError) -> None:
+        if isinstance(outcome, LockkeeperError) and outcome.code == "NOT_HELD":
+            self._correct_to_lost(str(outcome))
 
     def _correct_to_lost(self, reason: str) -> None:
         """The cluster has ended the claim before any release arrived."""

@@ -17,8 +17,9 @@ from ._listeners import Listener
 class BaseLock(ABC):
     """What blocking locks and those of asyncio have in common."""
 
-    def __init__(self, claim: Claim) -> None:
+    def __init__(self, claim: Claim, wait_for_release: bool = True) -> None:
         self._claim = claim
+        self._wait_for_release = wait_for_release
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -98,9 +99,13 @@ class BaseLock(ABC):
         self.assert_held()
         self._claim.enter_block()
 
-    def _end_block(self) -> Job[None]:
-        self._claim.is_in_block = False
-        return self._release()
+    def _end_block(self) -> Job[None] | None:
+        """Returns None if the release is queued instead."""
+        claim = self._claim
+        claim.is_in_block = False
+        release = self._release()
+        is_queued = not self._wait_for_release and claim.session.queued.add(claim)
+        return None if is_queued else release
 
     def _check_block(self, error: BaseException | None) -> None:
         """Runs at the end of a `with` block, after the release."""

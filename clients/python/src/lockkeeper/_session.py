@@ -21,6 +21,7 @@ from ._errors import (
     refused,
 )
 from ._lease import Lease, now
+from ._queued import QueuedReleases
 from ._requests import Requests
 from ._route import Link, Route
 from ._settings import Settings
@@ -45,6 +46,7 @@ class Session:
         self.link: Link | None = None
         self.check_link = asyncio.Event()
         self.requests = Requests(self._send)
+        self.queued = QueuedReleases()
         self.claims: dict[int, Claim] = {}
         self._credentials = wire.SessionCredentials(key=1 + secrets.randbelow(2**53 - 1))
         self._cluster_id = ""
@@ -72,6 +74,7 @@ class Session:
         if grant.HasField("stored_result"):
             return grant.stored_result
         claim = self._granted(wanted.names, grant)
+        claim.kind = (wanted.mode, wanted.capacity)
         claim.assert_held()
         return claim
 
@@ -92,6 +95,14 @@ class Session:
 
     async def _perform(self, message: wire.NumberedRequest, timeout: float | None) -> wire.NumberedReply:
         """Withdraws the request after the timeout or a cancellation."""
+        if ahead := self.queued.ahead_of(message):
+            began = now()
+            _, unanswered = await asyncio.wait(ahead, timeout=timeout)
+            self._assert_usable()
+            if unanswered:
+                raise self.route.outage()
+            if timeout is not None:
+                timeout -= now() - began
         request = self.requests.submit(message)
         try:
             await asyncio.wait([request.outcome], timeout=timeout)

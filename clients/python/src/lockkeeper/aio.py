@@ -97,7 +97,8 @@ class Lock(BaseLock):
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         is_cancelled_by_us = self._block and self._block.end(error)
-        await self._end_block().clean_up(error)
+        if release := self._end_block():
+            await release.clean_up(error)
         if is_cancelled_by_us:
             raise self._claim.loss("unknown") from error
         self._check_block(error)
@@ -106,9 +107,9 @@ class Lock(BaseLock):
         listen_in_loop(listener)
 
 
-def _hold(core: Core, request: wire.AcquireRequest) -> Entering[Lock]:
+def _hold(core: Core, request: wire.AcquireRequest, wait_for_release: bool = True) -> Entering[Lock]:
     async def granted() -> Lock:
-        lock = Lock(await core.hold(request).wait())
+        lock = Lock(await core.hold(request).wait(), wait_for_release)
         lock.assert_held()  # The loop may have been blocked since the grant.
         return lock
 
@@ -130,29 +131,44 @@ class Keeper:
         lock_delay: Duration = 0,
         label: str = "",
         min_hold: Duration = 0,
+        wait_for_release: bool = True,
     ) -> Entering[Lock]:
         """Waits for the lock. After an exception or a cancellation, nothing is held and nothing waits."""
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
-        return _hold(self._core, claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold))
+        request = claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold)
+        return _hold(self._core, request, wait_for_release)
 
     async def try_lock(
-        self, names: Names, *, shared: bool = False, lock_delay: Duration = 0, label: str = "", min_hold: Duration = 0
+        self,
+        names: Names,
+        *,
+        shared: bool = False,
+        lock_delay: Duration = 0,
+        label: str = "",
+        min_hold: Duration = 0,
+        wait_for_release: bool = True,
     ) -> Lock | None:
         """Returns None instead of waiting."""
         try:
             return await self.lock(
-                names, timeout=0, shared=shared, lock_delay=lock_delay, label=label, min_hold=min_hold
+                names,
+                timeout=0,
+                shared=shared,
+                lock_delay=lock_delay,
+                label=label,
+                min_hold=min_hold,
+                wait_for_release=wait_for_release,
             )
         except LockTimeoutError:
             return None
 
     async def try_lock_any(
-        self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = ""
+        self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = "", wait_for_release: bool = True
     ) -> list[Lock]:
         """Locks the first `count` names that are free now. After an exception or a cancellation, none is held."""
         claims = await self._core.hold_any(any_request(names, count, lock_delay, label)).wait()
         # The loop may have been blocked since the grant.
-        return [Lock(claim) for claim in claims if not claim.has_ended]
+        return [Lock(claim, wait_for_release) for claim in claims if not claim.has_ended]
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
         return Semaphore(self._core, checked_name(name), capacity)
@@ -214,8 +230,10 @@ class Semaphore:
     def __init__(self, core: Core, name: str, capacity: int) -> None:
         self._core, self.name, self.capacity = core, name, capacity
 
-    def acquire(self, permits: int = 1, *, timeout: Duration | None = None) -> Entering[Lock]:
-        return _hold(self._core, permits_request(self.name, self.capacity, permits, timeout))
+    def acquire(
+        self, permits: int = 1, *, timeout: Duration | None = None, wait_for_release: bool = True
+    ) -> Entering[Lock]:
+        return _hold(self._core, permits_request(self.name, self.capacity, permits, timeout), wait_for_release)
 
 
 class Election:

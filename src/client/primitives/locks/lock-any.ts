@@ -4,7 +4,7 @@ import { toCount } from '../claim-options.js'
 import { type LockOptions, toLockRequest } from './lock.js'
 
 export interface LockAnyOptions
-  extends Pick<LockOptions, 'label' | 'owner' | 'lockDelayMs' | 'minHoldMs' | 'signal'> {
+  extends Pick<LockOptions, 'label' | 'owner' | 'lockDelayMs' | 'minHoldMs' | 'signal' | 'waitForRelease'> {
   /** The most locks to take, up to 128; 1 by default. */
   readonly count?: number
 }
@@ -21,6 +21,7 @@ export function toAnyRequest(
     lockDelayMs: true,
     minHoldMs: true,
     signal: true,
+    waitForRelease: true,
   })
   const { count = 1, ...others } = options
   return { ...toLockRequest(names, { ...others, ifAvailable: true }), count: toCount('count', count) }

@@ -6,12 +6,12 @@ import { UNNUMBERED } from '../../session/requests.js'
 import { runInLockContext } from '../../work/lock-context.js'
 import { thrownByWork, withOutcome } from '../../work/outcome.js'
 import { acquire, heldOf } from '../acquire.js'
-import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { CLAIM_OPTIONS, type ClaimOptions, type ScopeOptions, toAcquireRequest } from '../claim-options.js'
 import { type Held, HeldClaim, releaseQuietly } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
 import type { ExportedLock, ExportOptions } from './exported-lock.js'
 
-export interface LockOptions extends ClaimOptions {
+export interface LockOptions extends ClaimOptions, ScopeOptions {
   /** `shared` locks are held together, as readers do. `exclusive` by default. */
   readonly mode?: 'exclusive' | 'shared'
   /** If the owner holds the names already, that claim is held once more, with the same token. Needs an `owner`. */
@@ -35,6 +35,7 @@ export const LOCK_OPTIONS = {
   steal: true,
   lockDelayMs: true,
   minHoldMs: true,
+  waitForRelease: true,
 } as const
 
 /** A lock that was granted to this program. */
@@ -76,9 +77,9 @@ export class HeldLock extends HeldClaim implements Lock {
   async upgrade(options: UpgradeOptions = {}): Promise<Lock> {
     assertKnown(options, { waitMs: true, signal: true, label: true })
     this.assertHeld()
-    const { data, owner, priority, lockDelayMs, minHoldMs } = this.request
+    const { data, owner, priority, lockDelayMs, minHoldMs, waitForRelease = true } = this.request
     const kind = { upgradeToken: this.token, lockDelayMs, minHoldMs }
-    const request = toAcquireRequest(this.names, { ...options, data, owner, priority }, kind)
+    const request = toAcquireRequest(this.names, { ...options, data, owner, priority, waitForRelease }, kind)
     const onCancelled = (): void => void this.release()
     return heldOf(await acquire(this.session, HeldLock, request, options, onCancelled))!
   }
@@ -147,8 +148,10 @@ export async function runAndRelease<T>(
   }
   // The work may have released the lock itself. Closing the keeper releases it, too, but aborts the signal.
   const wasTaken = lock.state === 'released' && lock.signal.aborted
+  const isQueued = lock instanceof HeldClaim && lock.queueRelease()
   const releasing = lock.release()
   onReleasing?.()
+  if (isQueued) return result
   const release = await releasing.catch((error: unknown) => {
     throw withOutcome(error, 'done', result)
   })

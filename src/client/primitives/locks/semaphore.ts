@@ -7,7 +7,7 @@ import { DEPRECATED_PERMITS, type DeprecatedPermits } from '../../deprecated/fie
 import { assertKnown } from '../../known-options.js'
 import type { ClientContext } from '../../session/context.js'
 import { heldOf } from '../acquire.js'
-import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { CLAIM_OPTIONS, type ClaimOptions, type ScopeOptions, toAcquireRequest } from '../claim-options.js'
 import { type HandleSession, type Held, HeldClaim } from '../held.js'
 
 export interface SemaphoreOptions {
@@ -15,12 +15,12 @@ export interface SemaphoreOptions {
   readonly capacity: number
 }
 
-export interface PermitOptions extends ClaimOptions {
+export interface PermitOptions extends ClaimOptions, ScopeOptions {
   /** How many to take, all or none; 1 by default. */
   readonly permits?: number
 }
 
-const PERMIT_OPTIONS = { ...CLAIM_OPTIONS, data: true, permits: true } as const
+const PERMIT_OPTIONS = { ...CLAIM_OPTIONS, data: true, permits: true, waitForRelease: true } as const
 
 /** Permits that were granted to this program. */
 export interface Permits extends Held, DeprecatedPermits {

@@ -1,0 +1,71 @@
+package lockkeeper
+
+import (
+	"context"
+	"slices"
+
+	"lockkeeper/internal/wire"
+)
+
+// queuedMax keeps a loop over many locks from using up the slots of the session.
+const queuedMax = 1024
+
+// ReleaseNoWait is like [Lock.Release], but returns when the release is queued. The keeper repeats it until it is
+// answered, and [Keeper.Close] finishes it. While 1,024 releases are queued, it waits as Release does.
+//
+// It reports only a loss that is known by now. If the reply shows that the lock was taken by force, the state
+// becomes [Lost] later. Defer it first in the work of [Keeper.WithLock], and that does not wait either.
+func (l *Lock) ReleaseNoWait() error {
+	s := l.session
+	s.mu.Lock()
+	if !s.isOver() && l.final == "" && len(s.queued) < queuedMax {
+		l.release(&wire.ReleaseRequest{}).queued = l
+		s.queued[l] = make(chan struct{})
+	}
+	s.mu.Unlock()
+	return l.Release()
+}
+
+// dequeue handles the result of a queued release.
+func (s *session) dequeue(l *Lock, err error) {
+	l.correctIfLost(err)
+	close(s.queued[l])
+	delete(s.queued, l)
+}
+
+// awaitQueued waits for the queued releases that message must not pass, or until ctx ends. It unlocks mu meanwhile.
+func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest) error {
+	var ahead []chan struct{}
+	for lock, answered := range s.queued {
+		if mustFollow(message, lock) {
+			ahead = append(ahead, answered)
+		}
+	}
+	for _, answered := range ahead {
+		s.mu.Unlock()
+		select {
+		case <-answered:
+		case <-ctx.Done():
+		case <-s.keeper.ctx.Done():
+		}
+		s.mu.Lock()
+		if ctx.Err() != nil {
+			return s.gaveUp(ctx)
+		}
+	}
+	return nil
+}
+
+// mustFollow is needed because a request passes a release that has to be repeated, after BUSY or a failover.
+// Most acquires then just wait in the queue of the name, so they are sent at once.
+func mustFollow(message *wire.NumberedRequest, released *Lock) bool {
+	names := message.GetAcquireAny().GetNames()
+	if wanted := message.GetAcquire(); wanted != nil {
+		isAlike := wanted.Mode == released.claim.GetMode() && wanted.Capacity == released.claim.GetCapacity()
+		if isAlike && !wanted.IfAvailable && wanted.Mode != wire.ClaimMode_CLAIM_MODE_MEMBER {
+			return false
+		}
+		names = wanted.Names
+	}
+	return message.GetResize() != nil || slices.ContainsFunc(released.names, func(name string) bool { return slices.Contains(names, name) })
+}
