@@ -19,6 +19,7 @@ import { eventually } from '../harness/eventually.js'
 import { assertHeld, hold } from '../harness/held-locks.js'
 import { assertNothingLost, Load } from '../harness/load.js'
 import { churn, MIB_BEYOND, SMALL } from '../harness/log-growth.js'
+import { assertLogged } from '../harness/logged.js'
 import { areVoters } from '../harness/voters.js'
 
 const TTL_MS = 120_000
@@ -108,7 +109,7 @@ soakTest(
     const found = await Promise.all(cluster.nodes.map(({ id }) => verifyExit(cluster.dataDirectory(id))))
     assert.deepEqual(found, [EXIT.damaged, EXIT.damaged, EXIT.damaged])
     await startDamaged(cluster)
-    assert.ok(cluster.nodes.some((node) => RESTORED.test(node.output())))
+    await assertLogged(cluster.nodes, RESTORED)
     await assertHeld(keeper, held)
     await Promise.all(held.map((lock) => lock.release()))
     await assertNothingLost(t, load)
@@ -132,7 +133,7 @@ test('a single node continues if its checkpoint has what its log has lost (fault
   await flipByteOf('early', directory)
   assert.equal(await verifyExit(directory), EXIT.damaged)
   await node.start()
-  assert.match(node.output(), RESTORED)
+  await assertLogged(node, RESTORED)
   const { holders } = await keeper.get('early')
   assert.equal(holders[0]?.token, early.token)
   await early.release()

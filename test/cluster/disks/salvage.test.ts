@@ -6,6 +6,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { runCli } from '../harness/cli.js'
 import { flipByteOf, segmentsIn } from '../harness/damage.js'
+import { assertLogged } from '../harness/logged.js'
 
 const configOf = ({ directory }: LocalCluster, id: number) => join(directory, `node-${id}.yaml`)
 
@@ -46,12 +47,12 @@ test('a single node logs a torn write, and is salvaged after damage, with greate
   assert.match(await onNode(cluster, 1, ['salvage'], 66), /is not damaged/)
   await node.start()
   const before = await work(cluster)
-  assert.match(node.output(), /dropped a torn write/)
+  await assertLogged(node, /dropped a torn write/)
   await node.kill()
 
   await flipByteOf('the-payout', directory)
   await assert.rejects(node.start())
-  assert.match(node.output(), /lockkeeper salvage/)
+  await assertLogged(node, /lockkeeper salvage/)
   assert.match(await onNode(cluster, 1, ['salvage']), /Kept: 1 stored result/)
   await node.start()
   const after = await work(cluster)

@@ -14,6 +14,7 @@ import { runCli } from '../harness/cli.js'
 import { flipByteOf, flipByteOfLog, writesAreCounted, zeroTailOfLog } from '../harness/damage.js'
 import { eventually } from '../harness/eventually.js'
 import { assertNothingLost, Load } from '../harness/load.js'
+import { assertLogged } from '../harness/logged.js'
 import { areVoters } from '../harness/voters.js'
 
 const REPAIR_MS = 60_000
@@ -61,7 +62,7 @@ test('a node that has lost acknowledged data is rebuilt while the cluster serves
     const member = 3 + 1_000 * (k + 1)
     await areVoters(cluster, [member])
     t.diagnostic(`${what}: rejoined after ${Math.round(performance.now() - beganMs)} ms, as member ${member}`)
-    assert.match(node.output(from), says)
+    await assertLogged(node, says, from)
     assert.ok((await readdir(directory)).includes('quarantine'))
     await load.progress()
   }
@@ -111,9 +112,10 @@ soakTest(
       const found = new RegExp(
         `node ${memberName(member)} had entry (\\d+) on disk, and its log now ends with entry (\\d+)`,
       )
+      await assertLogged(node, found, from)
       const [, had = 0, has = 0] = found.exec(node.output(from)) ?? []
       assert.ok(Number(had) > Number(has), node.output(from))
-      assert.match(node.output(from), /this node has lost data and cannot continue as the same member/)
+      await assertLogged(node, /this node has lost data and cannot continue as the same member/, from)
       await load.progress()
     }
     await assertNothingLost(t, load)
@@ -147,7 +149,7 @@ soakTest(
       await node.start()
       await areVoters(cluster, [member])
     }
-    assert.match(node.output(), /node 3 has rejoined as 3#2, and this disk is a copy from before that/)
+    await assertLogged(node, /node 3 has rejoined as 3#2, and this disk is a copy from before that/)
   },
 )
 

@@ -7,6 +7,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { ask, valuesIn } from '../../gateway/admin/operator.js'
 import { eventually } from '../harness/eventually.js'
+import { assertLogged } from '../harness/logged.js'
 
 const WITHIN_MS = 30_000
 const LEAK_ON_SIGNAL = "process.on('SIGUSR2',()=>globalThis.leak=Buffer.alloc(2e8,1))"
@@ -52,7 +53,7 @@ describe('the two processes of a node', { timeout: 180_000 }, () => {
       assert.equal(lock.signal.aborted, false)
       await lock.release()
       assert.ok((await waiting).token > lock.token)
-      assert.match(cluster.node(1).output(), logged)
+      await assertLogged(cluster.node(1), logged)
     })
 
   it('closes a connection with many incomplete gRPC messages, and keeps the gateway', async (t) => {
@@ -87,7 +88,7 @@ describe('the two processes of a node', { timeout: 180_000 }, () => {
     const pid = gateway()
     process.kill(pid, 'SIGUSR2')
     await untilEnded(pid)
-    assert.match(cluster.node(1).output(), /it takes more than 201326592 bytes of memory/)
+    await assertLogged(cluster.node(1), /it takes more than 201326592 bytes of memory/)
     await untilStatus('/readyz', 200)
   })
 

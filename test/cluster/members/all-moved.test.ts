@@ -5,6 +5,7 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { Operator } from '../../../src/client/reading/operator.js'
 import { configure } from '../harness/configure.js'
+import { assertLogged } from '../harness/logged.js'
 
 const IDS = [1, 2, 3]
 
@@ -30,7 +31,7 @@ test('nodes that have all moved find each other by their configuration, and keep
   for (const id of IDS) await configure(cluster, id, { peer: peers[id - 1]!, client: clients[id - 1]! })
   await Promise.all(cluster.nodes.map((node) => node.start()))
   await operator.members(30_000)
-  assert.match(cluster.nodes.map((node) => node.output()).join(), /if it has moved, run .*members update/)
+  await assertLogged(cluster.nodes, /if it has moved, run .*members update/)
   for (const id of IDS) await update(id, peers, clients)
   const { members } = await operator.members()
   assert.deepEqual(

@@ -7,6 +7,7 @@ import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { encodeCommands } from '../../../src/replica/payload.js'
 import { IdentityFile, openNodeDisk } from '../../../src/storage/node-disk/index.js'
 import { rawPeer } from '../../transport/raw-peer.js'
+import { assertLogged } from '../harness/logged.js'
 
 const FIRST = 1_000_000_000
 const AHEAD = 100
@@ -40,7 +41,7 @@ test('a command that only the leader may send is reported to the operator, and e
   } finally {
     socket.destroy()
   }
-  assert.match(leader.output(), /ignored a command that this sender may not propose/)
+  await assertLogged(leader, /ignored a command that this sender may not propose/)
   assert.equal((await cluster.status(leader.id))?.featureLevel, level)
   // The real node can connect again.
   await cluster.node(from).start()

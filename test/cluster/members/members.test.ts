@@ -8,6 +8,7 @@ import { connect } from '../../../src/client/index.js'
 import { soakTest } from '../../soak.js'
 import { ChangingCluster } from '../harness/changing-cluster.js'
 import { assertNothingLost, Load } from '../harness/load.js'
+import { assertLogged } from '../harness/logged.js'
 
 const TIMEOUT = { timeout: 120_000 }
 const TTL_MS = 30_000
@@ -140,7 +141,7 @@ test('an invalid change is refused, and the error says what to do', TIMEOUT, asy
   await refused(EXIT.tempFail, /node 4 does not respond/, 'members', 'promote', '4')
   const again = ['members', 'add', '4', foreign.peer, foreign.client, '--timeout', '1s']
   await refused(EXIT.tempFail, /node 4 does not respond.*stays a learner/, ...again)
-  assert.match(foreign.node.output(), /you are of cluster 'local', and node 4 is of cluster 'green'/)
+  await assertLogged(foreign.node, /you are of cluster 'local', and node 4 is of cluster 'green'/)
   await cluster.operate('members', 'remove', '4')
 
   const connector = createConnector()
@@ -198,7 +199,7 @@ soakTest(
     const { code, stderr } = await cluster.attempt('members', 'promote', '4')
     assert.match(stderr, /node 4 does not respond; check that it was started with --join/)
     assert.equal(code, EXIT.tempFail)
-    assert.match(node.output(), /node \d belongs to another cluster with the name/)
+    await assertLogged(node, /node \d belongs to another cluster with the name/)
     assert.ok(node.isRunning)
     await cluster.operate('members', 'remove', '4')
   },

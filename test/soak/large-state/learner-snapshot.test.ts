@@ -6,7 +6,8 @@ import type { GetStatusResponse } from '../../../src/protocol/lockkeeper/v1/lock
 import { ChangingCluster } from '../../cluster/harness/changing-cluster.js'
 import { eventually, within } from '../../cluster/harness/eventually.js'
 import { assertHeld, hold } from '../../cluster/harness/held-locks.js'
-import { churn, MIB_BEYOND, SMALL, snapshots } from '../../cluster/harness/log-growth.js'
+import { churn, MIB_BEYOND, SMALL } from '../../cluster/harness/log-growth.js'
+import { assertLogged } from '../../cluster/harness/logged.js'
 
 const TTL_MS = 60_000
 const HELD = 300
@@ -28,7 +29,7 @@ test('nodes that join after the log was compacted get a snapshot and a vote, and
   // Entries are added while the snapshot is in progress.
   const [fourth] = await Promise.all([cluster.join(4), churn(keeper, 1)])
   cluster.addresses += `,${fourth.client}`
-  assert.ok(snapshots(fourth.node) > 0, 'the log that it would have needed is gone')
+  await assertLogged(fourth.node, /caught up by a snapshot/)
   const { leaderId: leader } = await cluster.voters(1, 2, 3, 4)
 
   // Three of four voters are left: nothing can be committed without the new node's disk, and nobody elected without its vote.
@@ -42,7 +43,7 @@ test('nodes that join after the log was compacted get a snapshot and a vote, and
   await churn(keeper, MIB_BEYOND)
   const fifth = await cluster.join(5)
   cluster.addresses += `,${fifth.client}`
-  assert.ok(snapshots(fifth.node) > 0, 'it has a snapshot, too')
+  await assertLogged(fifth.node, /caught up by a snapshot/)
   const rest = [1, 2, 3].filter((id) => id !== leader)
   await cluster.voters(...rest, 4, 5)
   assert.match(await cluster.operate('transfer', '5'), /Node 5 is the leader now/)
