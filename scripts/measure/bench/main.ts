@@ -16,6 +16,7 @@ interface BenchOptions {
   readonly peers?: readonly string[]
   readonly workloads?: readonly string[]
   readonly sessions: readonly number[]
+  readonly rates: readonly number[]
   readonly stalls?: boolean
   readonly rounds: number
   readonly chart?: string
@@ -33,6 +34,7 @@ const WARM_UP_MS = 3_000
 /** For two builds: V8 takes this long to optimize new processes. */
 const LONG_WARM_UP_MS = 15_000
 const SESSION_STEPS = [2_000, 10_000, 20_000, 35_000, 100_000]
+const RATE_STEPS = [10, 100, 300, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 128_000]
 
 const program = new Command('npm run bench --')
   .description(
@@ -63,10 +65,10 @@ const program = new Command('npm run bench --')
   .addOption(
     new Option(
       '--against <checkout>',
-      'show the speed relative to the build in this directory, from slices of load that the two take in turn',
+      'show the speed relative to the build in this directory, from slices of load that the two take in turn. With --workloads, its nodes enter the comparison',
     )
       .argParser(parseCheckout)
-      .conflicts(['connections', 'nodes', 'held', 'stalls', 'peers']),
+      .conflicts(['connections', 'nodes', 'held', 'stalls']),
   )
   .addOption(
     listOption('--peers <names>', 'compare with other lock services', SERVICES).conflicts([
@@ -83,15 +85,8 @@ const program = new Command('npm run bench --')
       peers: [],
     }),
   )
-  .addOption(
-    new Option(
-      '--sessions <counts>',
-      'steps of the workload "sessions"; a service stops at the first that overloads it',
-    )
-      .default(SESSION_STEPS)
-      .argParser((text) => text.split(',').map(parseCount))
-      .implies({ peers: [], workloads: ['sessions'] }),
-  )
+  .addOption(stepsOption('--sessions <counts>', 'sessions', SESSION_STEPS))
+  .addOption(stepsOption('--rates <cycles/s>', 'sweep', RATE_STEPS))
   .addOption(
     countOption(
       '--warm-up <cycles>',
@@ -100,7 +95,15 @@ const program = new Command('npm run bench --')
     ).implies({ peers: [] }),
   )
   .addOption(countOption('--rounds <n>', 'of the comparison', 3).implies({ peers: [] }))
-  .addOption(new Option('--chart <file>', 'draw the comparison, as SVG').implies({ peers: [] }))
+  .addOption(
+    new Option(
+      '--chart <file>',
+      'run the workload "sweep", by default with etcd and ZooKeeper, and draw it as SVG',
+    ).implies({
+      peers: ['etcd', 'zookeeper'],
+      workloads: [],
+    }),
+  )
   .option('--json <file>', 'also write the figures to this file, as JSON')
   .action(bench)
 
@@ -113,6 +116,16 @@ function listOption(flags: string, description: string, choices: object): Option
     if (names.every((name) => known.includes(name))) return names
     throw new InvalidArgumentError(`Choose from ${known.join(',')}.`)
   })
+}
+
+function stepsOption(flags: string, workload: string, steps: readonly number[]): Option {
+  return new Option(
+    flags,
+    `steps of the workload "${workload}"; a service stops at the first that overloads it`,
+  )
+    .default(steps)
+    .argParser((text) => text.split(',').map(parseCount))
+    .implies({ peers: [], workloads: [workload] })
 }
 
 function parseCheckout(directory: string): string {
@@ -134,15 +147,15 @@ async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly st
   const rows = await compare({
     ...options,
     services,
-    workloads,
+    workloads: chart === undefined ? workloads : [...new Set([...workloads, 'sweep'])],
     warmUpCycles: options.warmUp,
     onProgress: console.error,
   })
   // The library for charts is large, and in other benchmarks this process is the client.
-  const { comparisonChart } = await import('./peers/chart.js')
+  const { sweepChart } = await import('./peers/chart.js')
   console.log(comparisonReport(rows))
-  if (chart !== undefined) await writeFile(chart, comparisonChart(rows))
   if (rows.some(({ failure }) => failure !== undefined)) process.exitCode = 1
+  else if (chart !== undefined) await writeFile(chart, sweepChart(rows))
   return rows
 }
 

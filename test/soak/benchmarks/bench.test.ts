@@ -1,22 +1,36 @@
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
 import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
-import { comparisonChart } from '../../../scripts/measure/bench/peers/chart.js'
+import { sweepChart } from '../../../scripts/measure/bench/peers/chart.js'
 import { compare } from '../../../scripts/measure/bench/peers/compare.js'
 import { type CycleTimes, isSustained, summarize } from '../../../scripts/measure/bench/peers/figures.js'
 import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
 import { comparisonReport } from '../../../scripts/measure/bench/peers/report.js'
+import { PINNED_PEERS } from '../../../scripts/measure/bench/peers/systems/pinned.js'
 import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { shell } from '../../clients/tools.js'
 import { NO_REDIS } from '../../guards/database-server.js'
 
+const NO_PEERS =
+  !['etcd', 'zookeeper'].every((peer) => existsSync(join(PINNED_PEERS, peer, 'installed'))) &&
+  'needs Go, a JDK and Maven'
 const TIMES = { warmUpMs: 0, measuredMs: 3_000 }
 /** A slow machine may finish no cycle in this time. */
 const BRIEFLY = { warmUpMs: 0, measuredMs: 500 }
-const ONE_ROUND = { ...BRIEFLY, sessions: [100], rounds: 1, warmUpCycles: 0, onProgress: () => undefined }
+const ONE_ROUND = {
+  ...BRIEFLY,
+  sessions: [100],
+  rates: [],
+  rounds: 1,
+  warmUpCycles: 0,
+  onProgress: () => undefined,
+}
 
 test('the comparison runs each workload on the services that can run it', { skip: NO_REDIS }, async () => {
   const chosen = { services: ['lockkeeper', 'redis'], workloads: ['16', 'semaphore'] }
@@ -31,7 +45,41 @@ test('the comparison runs each workload on the services that can run it', { skip
   )
   assert.ok(rows[0]!.rounds[0]!.followerCpu > 0)
   assert.match(comparisonReport(rows), /\| redis +\| [\d,.]+ +\| \S+ +\| \d+\.\d\d /)
-  assert.match(comparisonChart(rows), /^<svg.*16 workers: cycles\/s/s)
+  assert.throws(() => sweepChart(rows), /no service has run the sweep/)
+})
+
+test('the sweep takes the pinned services to the first rate that overloads them', {
+  skip: NO_PEERS,
+}, async () => {
+  const services = ['lockkeeper', 'etcd', 'zookeeper']
+  const rates = [50, 1_000_000, 2_000_000]
+  const rows = await compare({ ...ONE_ROUND, services, workloads: ['sweep'], rates })
+  assert.deepEqual(
+    rows.map(({ service, failure, rounds }) => [service, failure, Number.isFinite(rounds[0]?.p99Ms)]),
+    [true, false].flatMap((isSustained) => services.map((service) => [service, undefined, isSustained])),
+  )
+  assert.match(comparisonReport(rows), /Capacity of zookeeper.*: 50 cycles\/s/)
+  assert.match(sweepChart(rows), /^<svg.*Lockkeeper \d.*etcd 3\.7\..*ZooKeeper 3\.9\./s)
+})
+
+test('the driver for etcd passes the linters of Go', { skip: NO_PEERS }, async () => {
+  await shell('cd ../scripts/measure/bench/peers/drivers/etcd; go vet .; staticcheck .', {
+    GOMODCACHE: join(PINNED_PEERS, 'go-modules'),
+    GOCACHE: join(PINNED_PEERS, 'go-build'),
+    CGO_ENABLED: '0',
+  })
+})
+
+test('new nodes are compared with those of another build, and with queued releases', async () => {
+  const chosen = { services: ['lockkeeper-queued'], against: '.', workloads: ['1-new'] }
+  const rows = await compare({ ...ONE_ROUND, ...TIMES, ...chosen })
+  assert.deepEqual(
+    rows.map(({ service, rounds }) => [service, rounds[0]?.failed, rounds[0]!.firstP50Ms > 0]),
+    [
+      ['lockkeeper-queued', 0, true],
+      ['.', 0, true],
+    ],
+  )
 })
 
 test('the comparison reports handovers, churn, unary calls, sessions and a failover', async () => {
@@ -48,13 +96,11 @@ test('a driver is warmed up until it has had its cycles and has stopped getting 
   const script =
     'for n in 2 2 4 8 8 7; do read l || exit; echo begin; echo end 0; read l; yes 1 2 3 | head -$n; echo done; done'
   const servers = [{ address: '', pid: process.pid }]
-  await using driver = new RunningDriver(['sh', '-c', script], servers, WORKLOADS['1']!, {
-    warmUpMs: 0,
-    measuredMs: 1_000,
-  })
+  await using driver = new RunningDriver(['sh', '-c', script], servers, WORKLOADS['1']!)
+  const measure = () => driver.measure(driver.workload, { warmUpMs: 0, measuredMs: 1_000 })
   await driver.warmUp(5)
-  assert.equal((await driver.measure()).cyclesPerSecond, 7)
-  await assert.rejects(driver.measure(), /the driver ended/)
+  assert.equal((await measure()).cyclesPerSecond, 7)
+  await assert.rejects(measure(), /the driver ended/)
 })
 
 test('cycles that fail, are slow or never run count against a fixed rate', () => {
@@ -66,11 +112,17 @@ test('cycles that fail, are slow or never run count against a fixed rate', () =>
     [2_000, 2_001, 2_002],
   ]
   const workload = { ...WORKLOADS.hot!, rate: 1, idleSessions: 1 }
-  const figures = summarize({ cycles, liveSessions: 1, before: usage, after: usage }, workload, 4_000)
+  const figures = summarize(
+    { cycles, liveSessions: 1, before: usage, after: usage, writtenBytes: 4e6 },
+    workload,
+    4_000,
+  )
   assert.deepEqual(figures.windows, [
-    { failed: 1, late: 1 },
-    { failed: 0, late: 1 },
+    { failed: 1, late: 1, p99Ms: Number.POSITIVE_INFINITY },
+    { failed: 0, late: 1, p99Ms: Number.POSITIVE_INFINITY },
   ])
+  assert.deepEqual([figures.p50Ms, figures.p99Ms], [200, Number.POSITIVE_INFINITY])
+  assert.equal(figures.gigabytesPerDay, 86.4)
   assert.equal(figures.lossPercent, 50)
   assert.equal(figures.handoverP50Ms, 901)
   assert.equal(figures.outageMs, 1_999)

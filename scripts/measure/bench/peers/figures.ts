@@ -7,6 +7,9 @@ export const WINDOW_MS = 2_000
 export const LATE_MS = 100
 export const LOST_MS = 1_000
 export const LOSS_PERCENT_MAX = 1
+/** A count, because a fast machine would be warm long before the end of a round. */
+export const FIRST_CYCLES = 1_000
+const DAY_MS = 86_400_000
 
 /** A line of a driver. In ms since measuring began; `grantedMs` is NaN if the cycle failed. */
 export type CycleTimes = readonly [dueMs: number, grantedMs: number, endedMs: number]
@@ -17,14 +20,17 @@ export interface DriverRun {
   /** Of the driver, the leader, and the followers. */
   readonly before: readonly ProcessUsage[]
   readonly after: readonly ProcessUsage[]
+  readonly writtenBytes: number
 }
 
 /** One run of one workload. A figure is NaN if it does not apply, or if no cycle succeeded. */
 export interface Measurement {
   readonly cyclesPerSecond: number
-  /** Of a cycle. */
+  /** Of a cycle, from when it was due. At a fixed rate, one that failed or never ran has taken infinitely long. */
   readonly p50Ms: number
   readonly p99Ms: number
+  /** Of the `FIRST_CYCLES` of a single worker. */
+  readonly firstP50Ms: number
   /** Failed cycles count, too. */
   readonly maxMs: number
   readonly failed: number
@@ -36,30 +42,34 @@ export interface Measurement {
   /** At a fixed rate: of the cycles that were due. */
   readonly lossPercent: number
   /** At a fixed rate: of the cycles that were due in each window. Those that never ran are late. */
-  readonly windows: readonly { readonly failed: number; readonly late: number }[]
+  readonly windows: readonly { readonly failed: number; readonly late: number; readonly p99Ms: number }[]
   readonly liveSessions: number
   /** In percent of a core. */
   readonly leaderCpu: number
   readonly followerCpu: number
   readonly clientCpu: number
   readonly leaderMiB: number
+  readonly leaderResidentMiB: number
+  /** Written to the disk, for each node. */
+  readonly gigabytesPerDay: number
 }
 
 export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs: number): Measurement {
   const cycles = run.cycles.filter(([dueMs, , endedMs]) => isIn(rate ? dueMs : endedMs, 0, measuredMs))
   const done = cycles.filter(hasSucceeded)
-  const [p50Ms, p99Ms] = p50AndP99(done.map(tookMs))
+  const due = ((rate ?? Number.NaN) * measuredMs) / 1_000
+  const [p50Ms, p99Ms] = p50AndP99(timesOf(done, due))
   // A worker releases as soon as it has its grant.
   const grants = cycle === 'hot' ? done.map(([, grantedMs]) => grantedMs).sort((a, b) => a - b) : []
   const [handoverP50Ms, handoverP99Ms] = p50AndP99(grants.slice(1).map((atMs, k) => atMs - grants[k]!))
   const [clientCpu = 0, leaderCpu = 0, ...followers] = run.after.map(
     ({ cpuMs }, k) => (Math.max(0, cpuMs - run.before[k]!.cpuMs) / measuredMs) * 100,
   )
-  const due = ((rate ?? Number.NaN) * measuredMs) / 1_000
   return {
     cyclesPerSecond: (done.length / measuredMs) * 1_000,
     p50Ms,
     p99Ms,
+    firstP50Ms: p50AndP99(done.slice(0, FIRST_CYCLES).map(tookMs))[0],
     maxMs: cycles.reduce((max, each) => Math.max(max, tookMs(each)), 0),
     failed: cycles.length - done.length,
     outageMs: outageOf(run.cycles, measuredMs),
@@ -72,11 +82,16 @@ export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs:
     followerCpu: Math.max(0, ...followers),
     clientCpu,
     leaderMiB: run.after[1]!.memoryMiB,
+    leaderResidentMiB: run.after[1]!.residentMiB,
+    gigabytesPerDay: ((run.writtenBytes / (1 + followers.length) / measuredMs) * DAY_MS) / 1e9,
   }
 }
 
 /** Whether the service kept all idle sessions, and served the workers, too. */
-export function isSustained({ idleSessions }: Workload, { liveSessions, lossPercent }: Measurement): boolean {
+export function isSustained(
+  { idleSessions = 0 }: Workload,
+  { liveSessions, lossPercent }: Measurement,
+): boolean {
   return liveSessions === idleSessions && lossPercent <= LOSS_PERCENT_MAX
 }
 
@@ -86,8 +101,20 @@ function windowsOf(cycles: readonly CycleTimes[], rate: number, measuredMs: numb
     const ran = cycles.filter(([dueMs]) => isIn(dueMs, fromMs, toMs))
     const done = ran.filter(hasSucceeded)
     const failed = ran.length - done.length
-    return { failed, late: (rate * (toMs - fromMs)) / 1_000 - failed - countWithin(LATE_MS, done) }
+    const due = (rate * (toMs - fromMs)) / 1_000
+    return {
+      failed,
+      late: due - failed - countWithin(LATE_MS, done),
+      p99Ms: p50AndP99(timesOf(done, due))[1],
+    }
   })
+}
+
+/** `due`: how many should have been done, or NaN without a fixed rate. */
+function timesOf(done: readonly CycleTimes[], due: number): number[] {
+  const times = done.map(tookMs)
+  while (times.length < Math.floor(due)) times.push(Number.POSITIVE_INFINITY)
+  return times
 }
 
 function outageOf(cycles: readonly CycleTimes[], measuredMs: number): number {

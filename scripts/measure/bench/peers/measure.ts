@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { reaper } from '../../../../src/cli/local-cluster/reaper.js'
 import type { LoadOptions } from '../load.js'
+import { writtenBytes } from './disk-writes.js'
 import { type CycleTimes, type Measurement, summarize } from './figures.js'
 import { usageOf } from './process-usage.js'
 import type { BenchServer, Deployment } from './system.js'
@@ -16,7 +17,10 @@ export type BenchTimes = Omit<LoadOptions, 'workers'>
 
 /** A warm-up continues while a round beats all earlier ones by this factor. */
 const STILL_RISING = 1.05
-const EMPTY_ROUNDS_MAX = 10
+const EMPTY_ROUNDS_MAX = 50
+const WARM_UP_ROUND_MS = 1_000
+/** Short, so that hardly more cycles run than were asked for. */
+const COUNTED_ROUND_MS = 200
 
 /** The process of a driver. It runs any number of rounds, so that its client stays warm. */
 export class RunningDriver implements AsyncDisposable {
@@ -25,25 +29,17 @@ export class RunningDriver implements AsyncDisposable {
   readonly #ended: Promise<[unknown[], string]>
   #hasLostSessions = false
 
-  /** Clients get the address of the leader, or all addresses for a workload at a fixed rate. */
+  /** Clients get the address of the leader, or all addresses if they have idle sessions or lose the leader. */
   constructor(
     [program, ...args]: Deployment['driver'],
     readonly servers: readonly BenchServer[],
     readonly workload: Workload,
-    readonly times: BenchTimes,
   ) {
-    const { cycle, workers, clients, idleSessions = 0, rate } = workload
-    const addresses = (rate === undefined ? servers.slice(0, 1) : servers).map(({ address }) => address)
-    const load = [
-      addresses,
-      cycle,
-      workers,
-      clients,
-      idleSessions,
-      rate ?? 0,
-      times.warmUpMs,
-      times.measuredMs,
-    ]
+    const { cycle, workers, clients, idleSessions = 0, killsLeader } = workload
+    const addresses = (idleSessions || killsLeader ? servers : servers.slice(0, 1)).map(
+      ({ address }) => address,
+    )
+    const load = [addresses, cycle, workers, clients, idleSessions]
     this.#child = spawn(program, [...args, ...load.map(String)], { detached: true })
     reaper.watch(this.#child)
     // A driver that has ended is reported when its output is read.
@@ -55,35 +51,38 @@ export class RunningDriver implements AsyncDisposable {
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]()
   }
 
-  /** Runs rounds until they have had this many cycles, and have stopped getting faster. */
+  /** Runs at full speed until it has had this many cycles, and has stopped getting faster. */
   async warmUp(cyclesMin: number): Promise<void> {
-    for (let [cycles, best, emptyRounds, isRising] = [0, 0, 0, false]; cycles < cyclesMin || isRising; ) {
-      const { cyclesPerSecond } = await this.measure()
-      emptyRounds = cyclesPerSecond > 0 ? 0 : emptyRounds + 1
-      if (emptyRounds === EMPTY_ROUNDS_MAX) throw new Error('no cycle succeeds in the warm-up')
-      isRising = cyclesPerSecond > STILL_RISING * best
-      cycles += (cyclesPerSecond * this.times.measuredMs) / 1_000
-      best = Math.max(best, cyclesPerSecond)
+    for (let [cycles, best, isRising] = [0, 0, false]; cycles < cyclesMin || isRising; ) {
+      const ofRound = await this.#countCycles(WARM_UP_ROUND_MS)
+      isRising = ofRound > STILL_RISING * best
+      cycles += ofRound
+      best = Math.max(best, ofRound)
     }
   }
 
-  /** Runs one round. Rejects if the driver fails. */
-  async measure(): Promise<Measurement> {
-    const { servers, workload, times } = this
+  /** Runs at full speed until it has had this many cycles. */
+  async runCycles(count: number): Promise<void> {
+    for (let cycles = 0; cycles < count; ) cycles += await this.#countCycles(COUNTED_ROUND_MS)
+  }
+
+  /** Runs one round of a workload that has the workers and clients of this driver. Rejects if the driver fails. */
+  async measure(workload: Workload, times: BenchTimes): Promise<Measurement> {
+    const { servers } = this
     const pids = [this.#child.pid!, ...servers.map(({ pid }) => pid)]
     using _deadline = this.#killAfter(times.warmUpMs + times.measuredMs + SPARE_MS)
-    this.#child.stdin.write('\n')
+    this.#child.stdin.write(`${workload.rate ?? 0} ${times.warmUpMs} ${times.measuredMs}\n`)
     await this.#nextLine()
-    const before = usageOf(pids)
     if (workload.killsLeader) process.kill(servers[0]!.pid, 'SIGKILL')
+    const [before, writtenBefore] = [usageOf(pids), writtenBytes()]
     const liveSessions = Number((await this.#nextLine())[1])
-    const after = usageOf(pids)
+    const usage = { before, after: usageOf(pids), writtenBytes: writtenBytes() - writtenBefore }
     this.#hasLostSessions = liveSessions < (workload.idleSessions ?? 0)
     this.#child.stdin.write('\n')
     const cycles: CycleTimes[] = []
     for (let words = await this.#nextLine(); words[0] !== 'done'; words = await this.#nextLine())
       cycles.push([Number(words[0]), Number(words[1]), Number(words[2])])
-    return summarize({ cycles, liveSessions, before, after }, workload, times.measuredMs)
+    return summarize({ cycles, liveSessions, ...usage }, workload, times.measuredMs)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -91,6 +90,15 @@ export class RunningDriver implements AsyncDisposable {
     this.#child.stdin.end()
     const [, errors] = await this.#ended
     if (this.#hasLostSessions) process.stderr.write(errors.split('\n').slice(-4).join('\n'))
+  }
+
+  async #countCycles(measuredMs: number): Promise<number> {
+    const { rate: _, ...atFullSpeed } = this.workload
+    for (let round = 0; round < EMPTY_ROUNDS_MAX; round++) {
+      const { cyclesPerSecond } = await this.measure(atFullSpeed, { warmUpMs: 0, measuredMs })
+      if (cyclesPerSecond > 0) return (cyclesPerSecond * measuredMs) / 1_000
+    }
+    throw new Error('no cycle succeeds in the warm-up')
   }
 
   #killAfter(ms: number): Disposable {

@@ -7,7 +7,10 @@ const FIELD = { parent: 1, userTicks: 11, systemTicks: 12 } as const
 
 export interface ProcessUsage {
   readonly cpuMs: number
+  /** `RssAnon`, which leaves out the code of the program and other mapped files. */
   readonly memoryMiB: number
+  /** `VmRSS`, which counts a mapped file once for each process. */
+  readonly residentMiB: number
 }
 
 /** What each process has used so far, together with its children: PostgreSQL has one for each connection. Linux only. */
@@ -23,14 +26,19 @@ export function usageOf(pids: readonly number[]): ProcessUsage[] {
         .map(Number),
     }))
   return pids.map((root) => {
-    let [cpuMs, memoryMiB] = [0, 0]
+    let [cpuMs, memoryMiB, residentMiB] = [0, 0, 0]
     for (const { pid, stat } of all) {
       if (pid !== root && stat[FIELD.parent] !== root) continue
       cpuMs += MS_PER_TICK * ((stat[FIELD.userTicks] ?? 0) + (stat[FIELD.systemTicks] ?? 0))
-      memoryMiB += Number(/RssAnon:\s+(\d+) kB/.exec(read(pid, 'status'))?.[1] ?? 0) / 1024
+      memoryMiB += statusMiB(pid, 'RssAnon')
+      residentMiB += statusMiB(pid, 'VmRSS')
     }
-    return { cpuMs, memoryMiB }
+    return { cpuMs, memoryMiB, residentMiB }
   })
+}
+
+function statusMiB(pid: number, field: string): number {
+  return Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(read(pid, 'status'))?.[1] ?? 0) / 1024
 }
 
 /** Empty if the process has ended. */

@@ -1,10 +1,12 @@
 import { quantile } from '../quantile.js'
 import { type ComparisonRow, isWithinCapacity } from './compare.js'
-import { LATE_MS, LOSS_PERCENT_MAX, LOST_MS, type Measurement, WINDOW_MS } from './figures.js'
+import { FIRST_CYCLES, LATE_MS, LOSS_PERCENT_MAX, LOST_MS, type Measurement, WINDOW_MS } from './figures.js'
 import type { Workload } from './workloads.js'
 
 const THREE_DIGITS = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 })
 const CPUS = ['leaderCpu', 'followerCpu', 'clientCpu'] as const
+
+type RoundFigure = Exclude<keyof Measurement, 'windows'>
 
 /** `first`: the row of Lockkeeper for the same workload. */
 type ReportCell = (row: ComparisonRow, first: ComparisonRow) => string
@@ -17,21 +19,34 @@ interface ReportTable {
 
 const TIMES = { p50: medianOf('p50Ms'), p99: medianOf('p99Ms'), max: medianOf('maxMs') }
 
+const USAGE = { 'CPU %': mediansOf(...CPUS), MiB: mediansOf('leaderMiB', 'leaderResidentMiB') }
+const USAGE_LEGEND = 'CPU: percent of a core of leader / follower / client.'
+const LOSS_LEGEND = `loss: cycles that had not succeeded ${format(LOST_MS)} ms after they were due.`
+
 const TABLES: readonly ReportTable[] = [
   {
     shows: ({ rate, cycle }) => rate === undefined && cycle !== 'handover',
     columns: {
       'cycles/s': medianOf('cyclesPerSecond'),
-      range,
-      ratio,
+      range: rangeOf('cyclesPerSecond'),
+      ratio: ratioOf('cyclesPerSecond'),
       ...TIMES,
+      'p50 ratio': ratioOf('p50Ms'),
       failed: medianOf('failed'),
       CPU: cpuPerCycles,
-      MiB: medianOf('leaderMiB'),
+      MiB: USAGE.MiB,
     },
-    legend:
-      'Medians of the rounds. ratio: cycles/s of Lockkeeper divided by those of the service, in the same round. ' +
-      'Times are those of a cycle, in ms.\nCPU: ms per 1,000 cycles of leader / follower / client. MiB: memory of the leader.',
+    legend: 'CPU: ms per 1,000 cycles of leader / follower / client.',
+  },
+  {
+    shows: ({ newNodesAfter, workers }) => newNodesAfter !== undefined && workers === 1,
+    columns: { p50: medianOf('firstP50Ms'), range: rangeOf('firstP50Ms'), ratio: ratioOf('firstP50Ms') },
+    legend: `Of the first ${format(FIRST_CYCLES)} cycles of a round.`,
+  },
+  {
+    shows: ({ steps }) => steps === 'rates',
+    columns: { 'loss %': medianOf('lossPercent'), ...TIMES, 'p99 range': rangeOf('p99Ms'), ...USAGE },
+    legend: `${LOSS_LEGEND} ${USAGE_LEGEND}`,
   },
   {
     shows: ({ cycle }) => cycle === 'hot',
@@ -44,18 +59,20 @@ const TABLES: readonly ReportTable[] = [
     legend: 'From the call of a release until the waiter has its grant, in ms.',
   },
   {
-    shows: ({ idleSessions }) => idleSessions !== undefined,
+    shows: ({ workers }) => workers === 0,
+    columns: { live, ...USAGE, 'CPU ratio': ratioOf('leaderCpu'), 'GB/day': medianOf('gigabytesPerDay') },
+    legend: `live: sessions at the end. ${USAGE_LEGEND} GB/day: written to the disk, for each node.`,
+  },
+  {
+    shows: ({ steps }) => steps === 'sessions',
     columns: {
-      live: ({ rounds }) => median(rounds.map(({ liveSessions }) => liveSessions)).toLocaleString('en-US'),
+      live,
       'cycles/s': medianOf('cyclesPerSecond'),
       'loss %': medianOf('lossPercent'),
       ...TIMES,
-      'CPU %': (row, first) => CPUS.map((cpu) => medianOf(cpu)(row, first)).join(' / '),
-      MiB: medianOf('leaderMiB'),
+      ...USAGE,
     },
-    legend:
-      `live: sessions at the end. loss: cycles at a fixed rate that had not succeeded ${format(LOST_MS)} ms after they were due.\n` +
-      'CPU: percent of a core of leader / follower / client.',
+    legend: `live: sessions at the end. ${LOSS_LEGEND} ${USAGE_LEGEND}`,
   },
   {
     shows: ({ killsLeader = false }) => killsLeader,
@@ -65,12 +82,17 @@ const TABLES: readonly ReportTable[] = [
       ...TIMES,
       failed: byWindow('failed'),
       late: byWindow('late'),
+      'p99 by window': byWindow('p99Ms'),
     },
     legend:
       `Cycles at a fixed rate, in each window of ${WINDOW_MS / 1_000} s after the kill. ` +
       `late: not finished ${LATE_MS} ms after they were due.\noutage: from the kill to the next grant, in ms.`,
   },
 ]
+
+const LEGEND = `Figures are the medians of the rounds. A ratio is the first service's figure divided by this one's, in the same round.
+Times are in ms, from when a cycle was due. At a fixed rate, one that failed or never ran counts as ∞.
+MiB: RssAnon / VmRSS, summed over the processes of the leader.`
 
 /** In Markdown. */
 export function comparisonReport(rows: readonly ComparisonRow[]): string {
@@ -89,21 +111,29 @@ export function comparisonReport(rows: readonly ComparisonRow[]): string {
       ({ service, workload, rounds }) =>
         `Failed in round ${rounds.length + 1}: ${service}, ${workload.title}.`,
     )
-  return [...tables, ...capacities(rows), ...failures].join('\n\n')
+  const releases = [...new Set(rows.flatMap(({ release }) => release ?? []))].join(', ')
+  return [
+    releases,
+    LEGEND,
+    ...tables,
+    ...capacities(rows, 'rates'),
+    ...capacities(rows, 'sessions'),
+    ...failures,
+  ].join('\n\n')
 }
 
 export function format(value: number): string {
-  return Number.isFinite(value) ? THREE_DIGITS.format(value) : '–'
+  return Number.isNaN(value) ? '–' : THREE_DIGITS.format(value)
 }
 
 /** Of the values that were measured. */
 export function median(values: readonly number[]): number {
-  const ascending = values.filter(Number.isFinite).sort((a, b) => a - b)
+  const ascending = values.filter((value) => !Number.isNaN(value)).sort((a, b) => a - b)
   return ascending.length > 0 ? quantile(ascending, 0.5) : Number.NaN
 }
 
-function capacities(rows: readonly ComparisonRow[]): string[] {
-  const steps = rows.filter(({ workload }) => workload.hasSteps)
+function capacities(rows: readonly ComparisonRow[], kind: Workload['steps']): string[] {
+  const steps = rows.filter(({ workload }) => workload.steps === kind)
   return [...new Set(steps.map(({ service }) => service))].map((service) => {
     const own = steps.filter((row) => row.service === service)
     const over = own.findIndex((row) => !isWithinCapacity(row))
@@ -122,25 +152,39 @@ function markdown(head: readonly string[], lines: readonly string[][]): string {
     .join('\n')
 }
 
-function medianOf(figure: Exclude<keyof Measurement, 'windows'>): ReportCell {
+function medianOf(figure: RoundFigure): ReportCell {
   return ({ rounds }) => format(median(rounds.map((round) => round[figure])))
 }
 
-function byWindow(figure: 'failed' | 'late'): ReportCell {
+function mediansOf(...figures: readonly RoundFigure[]): ReportCell {
+  return (row, first) => figures.map((figure) => medianOf(figure)(row, first)).join(' / ')
+}
+
+function live({ rounds }: ComparisonRow): string {
+  return median(rounds.map(({ liveSessions }) => liveSessions)).toLocaleString('en-US')
+}
+
+function byWindow(figure: 'failed' | 'late' | 'p99Ms'): ReportCell {
   return ({ rounds }) =>
-    rounds[0]!.windows.map((_, k) => median(rounds.map(({ windows }) => windows[k]![figure]))).join(', ')
+    rounds[0]!.windows
+      .map((_, k) => format(median(rounds.map(({ windows }) => windows[k]![figure]))))
+      .join(' / ')
 }
 
-function range({ rounds }: ComparisonRow): string {
-  const rates = rounds.map(({ cyclesPerSecond }) => cyclesPerSecond)
-  return `${format(Math.min(...rates))}–${format(Math.max(...rates))}`
+function rangeOf(figure: RoundFigure): ReportCell {
+  return ({ rounds }) => {
+    const values = rounds.map((round) => round[figure])
+    return `${format(Math.min(...values))}–${format(Math.max(...values))}`
+  }
 }
 
-function ratio(row: ComparisonRow, first: ComparisonRow): string {
-  const ratios = row.rounds
-    .slice(0, first.rounds.length)
-    .map(({ cyclesPerSecond }, k) => first.rounds[k]!.cyclesPerSecond / cyclesPerSecond)
-  return row === first || ratios.length === 0 ? '' : median(ratios).toFixed(2)
+function ratioOf(figure: RoundFigure): ReportCell {
+  return (row, first) => {
+    const ratios = row.rounds
+      .slice(0, first.rounds.length)
+      .map((round, k) => first.rounds[k]![figure] / round[figure])
+    return row === first || ratios.length === 0 ? '' : median(ratios).toFixed(2)
+  }
 }
 
 function cpuPerCycles({ rounds }: ComparisonRow): string {

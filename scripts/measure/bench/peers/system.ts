@@ -2,7 +2,7 @@ import type { CycleKind } from './workloads.js'
 
 /** A lock service that takes part in the comparison. */
 export interface LockService {
-  /** The Debian packages with its server and its client. */
+  /** What must be installed on this machine. */
   readonly packages: readonly string[]
   /** What its driver can do. Other workloads are left out. */
   readonly cycles: readonly CycleKind[]
@@ -10,12 +10,14 @@ export interface LockService {
   readonly isReplicated: boolean
   /** The most that its driver can hold. Greater steps are left out. */
   readonly idleSessionsMax?: number
+  /** Called before anything is measured. Throws if a tool is missing. */
+  install?(): unknown
   /** Starts the servers on this machine, with fsync on. A replicated service connects its nodes through `route`. */
   start(route: PeerRoute): Promise<Deployment>
 }
 
 /** Gives the address at which the other nodes reach the one that listens for peers at `address`. */
-type PeerRoute = (address: string) => string
+export type PeerRoute = (address: string) => string
 
 export interface BenchServer {
   /** 'host:port' for clients. */
@@ -24,18 +26,21 @@ export interface BenchServer {
 }
 
 export interface Deployment extends AsyncDisposable {
+  /** Such as `etcd 3.7.5`. */
+  readonly release?: string
   /** Waits for a leader, which comes first. */
   servers(): Promise<readonly BenchServer[]>
   /**
-   * A program in any language that makes the load. It gets eight more arguments:
+   * A program in any language that makes the load. It gets five more arguments:
    *
-   *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS RATE WARM_UP_MS MEASURED_MS
+   *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS
    *
    * 1. It connects the clients, and opens as many of the idle sessions as it can in three minutes. It need not close those.
-   * 2. When it reads a line, it runs the workers.
+   * 2. When it reads the line `RATE WARM_UP_MS MEASURED_MS`, it runs the workers.
    *    If RATE is 0, a cycle is due when the one before has ended. Otherwise, the workers take turns:
    *    cycle k is due k / RATE seconds into the warm-up, and is skipped if it can't begin by a second after the measured time.
-   *    A worker whose cycle has failed continues with another name.
+   *    A worker whose cycle has failed continues with another name. If its client does not retry by itself, it first repeats the
+   *    cycle until a second after the measured time.
    * 3. It prints `begin` after the warm-up, and `end LIVE_IDLE_SESSIONS` after the measured time.
    * 4. When it reads another line, it prints `DUE GRANTED ENDED` for each cycle that ended after the warm-up, in ms since
    *    then. GRANTED is `NaN` if the cycle failed.

@@ -19,8 +19,12 @@ export interface Workload {
   readonly clients: number
   /** Cycles per second of all workers together. Without it, they run as fast as they can. */
   readonly rate?: number
-  /** It runs once for each number of idle sessions that the comparison has. */
-  readonly hasSteps?: boolean
+  /** It runs once for each of these that the comparison has. A service stops at the first step that it does not sustain. */
+  readonly steps?: keyof WorkloadSteps
+  /** Each round has new servers and a new client, which get no warm-up but this many cycles of the workload. */
+  readonly newNodesAfter?: number
+  /** A round lasts at least this long. */
+  readonly measuredMsMin?: number
   /** Sessions with a TTL of 10 s and one lock each, which are only renewed. */
   readonly idleSessions?: number
   /** Added to each round trip between two nodes. Clients stay next to the leader. */
@@ -29,42 +33,61 @@ export interface Workload {
   readonly killsLeader?: boolean
 }
 
+export interface WorkloadSteps {
+  /** Numbers of idle sessions. */
+  readonly sessions: readonly number[]
+  /** Cycles per second. */
+  readonly rates: readonly number[]
+}
+
+/** With fewer, a round has no 99th percentile. */
+const CYCLES_PER_ROUND_MIN = 100
+const ONE_WORKER = { cycle: 'own', workers: 1, clients: 1 } as const
+/** Linux counts CPU time in steps of 10 ms, and an idle node needs about one of them in a second. */
+const IDLE = {
+  cycle: 'own',
+  workers: 0,
+  clients: 0,
+  rate: 0,
+  newNodesAfter: 0,
+  measuredMsMin: 15_000,
+} as const
 /** All services reach this rate. It has enough workers that a slow cycle does not delay the next. */
 const FIXED_RATE = { cycle: 'own', workers: 256, clients: 1, rate: 500 } as const
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
-  '1': { title: '1 worker', cycle: 'own', workers: 1, clients: 1 },
+  '1': { title: '1 worker', ...ONE_WORKER },
+  '1-new': { title: '1 worker, new nodes', ...ONE_WORKER, newNodesAfter: 0 },
+  '1-after-5000': { title: '1 worker, after 5,000 cycles', ...ONE_WORKER, newNodesAfter: 5_000 },
   '16': { title: '16 workers', cycle: 'own', workers: 16, clients: 1 },
   '256': { title: '256 workers', cycle: 'own', workers: 256, clients: 1 },
   '1024': { title: '1,024 workers', cycle: 'own', workers: 1_024, clients: 1 },
   '256x64': { title: '256 workers, 64 clients', cycle: 'own', workers: 256, clients: 64 },
   '256x256': { title: '256 workers, 256 clients', cycle: 'own', workers: 256, clients: 256 },
   hot: { title: 'one lock, 16 clients', cycle: 'hot', workers: 16, clients: 16 },
-  '1-distant': {
-    title: '1 worker, 1 ms between nodes',
-    cycle: 'own',
-    workers: 1,
-    clients: 1,
-    roundTripMs: 1,
-  },
+  '1-distant': { title: '1 worker, 1 ms between nodes', ...ONE_WORKER, roundTripMs: 1 },
   handover: { title: 'handover to one waiter', cycle: 'handover', workers: 2, clients: 2 },
   'read-write': { title: '14 readers, 2 writers', cycle: 'read-write', workers: 16, clients: 16 },
   semaphore: { title: '4 permits, 16 clients', cycle: 'semaphore', workers: 16, clients: 16 },
   churn: { title: 'a session per cycle, 64 workers', cycle: 'churn', workers: 64, clients: 1 },
   'unary-1': { title: 'unary calls, 1 caller', cycle: 'unary', workers: 1, clients: 1 },
   'unary-64': { title: 'unary calls, 64 callers', cycle: 'unary', workers: 64, clients: 1 },
-  idle: { title: 'idle, 50 sessions', cycle: 'own', workers: 0, clients: 0, rate: 0, idleSessions: 50 },
-  sessions: { title: 'sessions', ...FIXED_RATE, hasSteps: true },
-  failover: { title: 'leader killed', ...FIXED_RATE, killsLeader: true },
+  sweep: { title: 'cycles/s', cycle: 'own', workers: 1_024, clients: 64, steps: 'rates' },
+  'idle-1': { title: 'idle, 1 session', ...IDLE, idleSessions: 1 },
+  idle: { title: 'idle, 50 sessions', ...IDLE, idleSessions: 50 },
+  sessions: { title: 'sessions', ...FIXED_RATE, steps: 'sessions' },
+  failover: { title: 'leader killed', ...FIXED_RATE, clients: 64, killsLeader: true, measuredMsMin: 10_000 },
 }
 
-export function stepsOf(workload: Workload, sessions: readonly number[]): Workload[] {
-  if (!workload.hasSteps) return [workload]
-  return [...sessions]
+export function stepsOf(workload: Workload, steps: WorkloadSteps): Workload[] {
+  if (workload.steps === undefined) return [workload]
+  return [...steps[workload.steps]]
     .sort((a, b) => a - b)
-    .map((idleSessions) => ({
+    .map((step) => ({
       ...workload,
-      title: `${idleSessions.toLocaleString('en-US')} ${workload.title}`,
-      idleSessions,
+      title: `${step.toLocaleString('en-US')} ${workload.title}`,
+      ...(workload.steps === 'sessions'
+        ? { idleSessions: step }
+        : { rate: step, measuredMsMin: 1_000 * Math.ceil(CYCLES_PER_ROUND_MIN / step) }),
     }))
 }

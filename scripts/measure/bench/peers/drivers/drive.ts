@@ -5,8 +5,7 @@ import type { CycleKind } from '../workloads.js'
 
 /** What the drivers in TypeScript share. `Deployment.driver` has the contract. */
 const [addresses = '', cycle = '', ...numbers] = process.argv.slice(2)
-const [workers = 0, clients = 0, idleSessions = 0, rate = 0, warmUpMs = 0, measuredMs = 0] =
-  numbers.map(Number)
+const [workers = 0, clients = 0, idleSessions = 0] = numbers.map(Number)
 
 export const ARGUMENTS = { addresses, cycle: cycle as CycleKind }
 export const TTL_MS = 10_000
@@ -29,20 +28,21 @@ export function isReader(worker: number): boolean {
 
 /** Ends the process when it is done. */
 export async function drive<Client>(driven: DrivenClient<Client>): Promise<void> {
-  const connected = await Promise.all(Array.from({ length: clients }, driven.connect))
   const countLive = await driven.openIdleSessions?.(idleSessions)
   const input = createInterface(process.stdin)[Symbol.asyncIterator]()
-  while (!(await input.next()).done) {
-    const { working, times } = await runRound(driven, connected)
+  for (let round = await input.next(); !round.done; round = await input.next()) {
+    const connected = await Promise.all(Array.from({ length: clients }, driven.connect))
+    const { working, times } = await runRound(driven, connected, round.value.split(' ').map(Number))
     console.log(`end ${countLive?.() ?? 0}`)
     await input.next()
     await finish(working)
+    // Open sessions make Lockkeeper write to the disk, which would disturb the round of the next service.
+    await finish(connected.map(driven.close))
     const lines = []
     for (let k = 0; k < times.length; k += 3)
       if (times[k + 2]! >= 0) lines.push(times.slice(k, k + 3).join(' '))
     console.log([...lines, 'done'].join('\n'))
   }
-  await finish(connected.map(driven.close))
   process.exit()
 }
 
@@ -50,6 +50,7 @@ export async function drive<Client>(driven: DrivenClient<Client>): Promise<void>
 async function runRound<Client>(
   driven: DrivenClient<Client>,
   connected: readonly Client[],
+  [rate = 0, warmUpMs = 0, measuredMs = 0]: readonly number[],
 ): Promise<{ working: Promise<void>[]; times: number[] }> {
   const beginMs = performance.now() + warmUpMs
   const nowMs = (): number => performance.now() - beginMs

@@ -47,8 +47,10 @@ func main() {
 }
 
 func runRound(input *bufio.Scanner, keepers []*lockkeeper.Keeper, workers int) {
-	begin := time.Now().Add(time.Duration(argument(7)) * time.Millisecond)
-	end := begin.Add(time.Duration(argument(8)) * time.Millisecond)
+	var rate, warmUpMs, measuredMs int
+	must(fmt.Sscan(input.Text(), &rate, &warmUpMs, &measuredMs))
+	begin := time.Now().Add(time.Duration(warmUpMs) * time.Millisecond)
+	end := begin.Add(time.Duration(measuredMs) * time.Millisecond)
 	cycles := make(chan [][3]float64)
 	for k := range workers {
 		name := fmt.Sprint(os.Getpid(), "/", k)

@@ -16,7 +16,7 @@ import redis
 
 import lockkeeper
 
-library, address, *_, warm_up_ms, measured_ms = sys.argv[1:]
+library, address, *_ = sys.argv[1:]
 name = f"{os.getpid()}/handover"
 
 
@@ -41,18 +41,19 @@ def wait() -> float:
         return now_ms()
 
 
-def mark_time() -> None:
-    for line, at_ms in [("begin", 0), ("end 0", int(measured_ms))]:
+def mark_time(measured_ms: int) -> None:
+    for line, at_ms in [("begin", 0), ("end 0", measured_ms)]:
         time.sleep(max(0, at_ms - now_ms()) / 1000)
         print(line, flush=True)
 
 
-while sys.stdin.readline():
-    begin = time.monotonic() + int(warm_up_ms) / 1000
-    threading.Thread(target=mark_time).start()
+while request := sys.stdin.readline():
+    warm_up_ms, measured_ms = map(int, request.split()[1:])
+    begin = time.monotonic() + warm_up_ms / 1000
+    threading.Thread(target=mark_time, args=[measured_ms]).start()
     cycles = []
     with ThreadPoolExecutor(1) as pool:
-        while now_ms() < int(measured_ms):
+        while now_ms() < measured_ms:
             with holder():
                 granted = pool.submit(wait)
                 # The release falls anywhere between two polls.

@@ -1,6 +1,8 @@
 import { LocalCluster } from '../../../../../src/cli/local-cluster/local-cluster.js'
+import { version } from '../../../../../src/platform/version.js'
+import { localClusterOf } from '../../other-build.js'
 import { nodeDriver } from '../server-processes.js'
-import type { Deployment, LockService } from '../system.js'
+import type { Deployment, LockService, PeerRoute } from '../system.js'
 
 /** The workload "sessions" looks for the limit of the machine, as it does for the other services. */
 const renewalsPerSecondMax = 3_000_000
@@ -9,14 +11,26 @@ export const lockkeeper: LockService = {
   packages: [],
   cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn', 'unary'],
   isReplicated: true,
-  start: async (route) =>
-    deploymentOf(
-      await LocalCluster.start({
-        renewalsPerSecondMax,
-        peerAddressSeenBy: (_, __, address) => route(address),
-      }),
-      nodeDriver('lockkeeper'),
-    ),
+  start: async (route) => ({
+    ...(await startNodes(LocalCluster, route)),
+    release: `Lockkeeper ${version} on Node.js ${process.versions.node}`,
+  }),
+}
+
+/** The nodes of another checkout, with the client of this one. */
+export function lockkeeperOf(checkout: string): LockService {
+  return { ...lockkeeper, start: async (route) => startNodes(await localClusterOf(checkout), route) }
+}
+
+/** A cycle ends when its release is queued, which is less work than the other services do. */
+export const lockkeeperQueued: LockService = {
+  ...lockkeeper,
+  cycles: ['own'],
+  idleSessionsMax: 0,
+  start: async (route) => ({
+    ...(await startNodes(LocalCluster, route)),
+    driver: nodeDriver('queued-release'),
+  }),
 }
 
 /** With TLS and certificates of clients, also between the nodes. The other services run without. */
@@ -42,6 +56,14 @@ export const lockkeeperRedis: LockService = {
     const cluster = await LocalCluster.start({ hasRedis: true })
     return deploymentOf(cluster, nodeDriver('redis'), cluster.redisAddresses)
   },
+}
+
+async function startNodes(clusters: typeof LocalCluster, route: PeerRoute): Promise<Deployment> {
+  const cluster = await clusters.start({
+    renewalsPerSecondMax,
+    peerAddressSeenBy: (_, __, address) => route(address),
+  })
+  return deploymentOf(cluster, nodeDriver('lockkeeper'))
 }
 
 export function deploymentOf(

@@ -3,23 +3,21 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { freeAddresses } from '../../../../../src/cli/local-cluster/free-ports.js'
-import { driverSource, portOf, ServerProcesses } from '../server-processes.js'
+import { portOf, ServerProcesses } from '../server-processes.js'
 import type { LockService } from '../system.js'
-
-const JARS = ['zookeeper', 'slf4j-nop', 'netty-codec', 'netty-resolver', 'netty-transport-native-unix-common']
-  .map((name) => `/usr/share/java/${name}.jar`)
-  .join(':')
+import { installPinned } from './pinned.js'
 
 export const zookeeper: LockService = {
-  packages: ['libzookeeper-java', 'default-jdk-headless'],
+  packages: ['a JDK', 'Maven'],
   cycles: ['own', 'hot', 'read-write', 'semaphore', 'churn'],
   isReplicated: true,
   // Each session takes two threads and three descriptors in the client.
   idleSessionsMax: 2_000,
+  install: () => installPinned('zookeeper'),
   async start(route) {
+    const { directory, version } = installPinned('zookeeper')
     const servers = new ServerProcesses()
-    const java = ['-cp', `${JARS}:${servers.directory}`]
-    servers.prepare('javac', [...java, '-d', '.', driverSource('ZooKeeperDriver.java')])
+    const java = ['-cp', `${directory}/*:${directory}`]
     const clients = await freeAddresses(9)
     const [elections, peers] = [clients.splice(6), clients.splice(3)]
     const membersFor = (self: number): string[] =>
@@ -41,17 +39,20 @@ export const zookeeper: LockService = {
       writeFileSync(join(data, 'myid'), String(k + 1))
       writeFileSync(`${data}.cfg`, [`dataDir=${data}`, ...settings, ...membersFor(k)].join('\n'))
       await servers.start(address, 'java', [
+        // As in zkServer.sh.
+        '-Xmx1000m',
         ...java,
         'org.apache.zookeeper.server.quorum.QuorumPeerMain',
         `${data}.cfg`,
       ])
     }
-    // A driver ends before the optimizing compiler pays off: without it, a cycle takes a third less of its CPU.
-    const driver = ['java', '-XX:TieredStopAtLevel=1', ...java, 'ZooKeeperDriver'] as const
-    return servers.deployment(driver, async (address) => {
-      const socket = connect(Number(portOf(address)), '127.0.0.1')
-      socket.write('srvr')
-      return (await text(socket)).includes('Mode: leader')
-    })
+    const driver = ['java', ...java, 'ZooKeeperDriver'] as const
+    return { ...servers.deployment(driver, leads), release: `ZooKeeper ${version}` }
   },
+}
+
+async function leads(address: string): Promise<boolean> {
+  const socket = connect(Number(portOf(address)), '127.0.0.1')
+  socket.write('srvr')
+  return (await text(socket)).includes('Mode: leader')
 }

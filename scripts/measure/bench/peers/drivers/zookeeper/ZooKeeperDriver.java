@@ -4,10 +4,12 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Queue;
+import java.util.Scanner;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.zookeeper.CreateMode;
@@ -18,9 +20,13 @@ import org.apache.zookeeper.ZooKeeper;
 /** The driver for ZooKeeper, with ephemeral sequential nodes. Deployment.driver in system.ts has the contract. */
 public class ZooKeeperDriver {
   static final int PERMITS = 4;
+  static final int RETRY_PAUSE_MS = 10;
   static final String PREFIX = "/" + ProcessHandle.current().pid() + "-";
   static final Queue<double[]> cycles = new ConcurrentLinkedQueue<>();
   static final ExecutorService closing = Executors.newCachedThreadPool();
+  static final Scanner input = new Scanner(System.in);
+  /** Its threads outlive a round, so that none starts or ends in the measured time. */
+  static ExecutorService working;
   static String addresses, cycle;
   static int workers, rate, warmUpMs, measuredMs;
   static long startedNs;
@@ -114,11 +120,16 @@ public class ZooKeeperDriver {
       if (dueMs >= measuredMs || nowMs() > measuredMs + 1000) return;
       sleepUntil(dueMs);
       double grantedMs = Double.NaN;
-      try {
-        grantedMs = runCycle(client, name, cycle.equals("read-write") && worker % 8 != 0);
-      } catch (Exception failure) {
-        name += "+";
-      }
+      do {
+        try {
+          grantedMs = runCycle(client, name, cycle.equals("read-write") && worker % 8 != 0);
+        } catch (InterruptedException roundIsOver) {
+          return;
+        } catch (Exception failure) {
+          name += "+";
+          sleepUntil(nowMs() + RETRY_PAUSE_MS);
+        }
+      } while (Double.isNaN(grantedMs) && nowMs() < measuredMs + 1000);
       cycles.add(new double[] {dueMs, grantedMs, nowMs()});
     }
   }
@@ -132,33 +143,40 @@ public class ZooKeeperDriver {
     if (cycle.equals("churn"))
       System.setProperty("zookeeper.clientCnxnSocket", "org.apache.zookeeper.ClientCnxnSocketNetty");
     workers = Integer.parseInt(args[2]);
-    rate = Integer.parseInt(args[5]);
-    warmUpMs = Integer.parseInt(args[6]);
-    measuredMs = Integer.parseInt(args[7]);
+    working = Executors.newFixedThreadPool(Math.max(1, workers));
     int count = Integer.parseInt(args[3]);
     List<ZooKeeper> clients = openSessions("client", count);
     if (clients.size() < count) throw new IllegalStateException("only " + clients.size() + " clients could connect");
     List<ZooKeeper> idle = openSessions("idle", Integer.parseInt(args[4]));
-    while (System.in.read() >= 0) runRound(clients, idle);
+    while (input.hasNextLine()) runRound(clients, idle);
     clients.forEach(ZooKeeperDriver::close);
     finish(closing, 5);
     System.exit(0);
   }
 
   static void runRound(List<ZooKeeper> clients, List<ZooKeeper> idle) throws Exception {
+    Scanner round = new Scanner(input.nextLine());
+    rate = round.nextInt();
+    warmUpMs = round.nextInt();
+    measuredMs = round.nextInt();
     cycles.clear();
-    ExecutorService working = Executors.newCachedThreadPool();
     startedNs = System.nanoTime();
+    List<Future<?>> tasks = new ArrayList<>();
+    CountDownLatch finished = new CountDownLatch(workers);
     for (int k = 0; k < workers; k++) {
       int worker = k;
-      working.execute(() -> work(worker, clients.get(worker % clients.size())));
+      tasks.add(working.submit(() -> {
+        work(worker, clients.get(worker % clients.size()));
+        finished.countDown();
+      }));
     }
     sleepUntil(0);
     System.out.println("begin");
     sleepUntil(measuredMs);
     System.out.println("end " + idle.stream().filter(client -> client.getState().isConnected()).count());
-    System.in.read();
-    finish(working, 5);
+    input.nextLine();
+    finished.await(5, TimeUnit.SECONDS);
+    tasks.forEach(task -> task.cancel(true));
     StringBuilder lines = new StringBuilder();
     for (double[] times : cycles) if (times[2] >= 0) lines.append(times[0] + " " + times[1] + " " + times[2] + "\n");
     System.out.println(lines + "done");

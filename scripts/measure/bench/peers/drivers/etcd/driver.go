@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/clientv3/concurrency"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 )
 
 func must[T any](value T, err error) T {
@@ -28,12 +28,14 @@ func argument(index int) int {
 	return must(strconv.Atoi(os.Args[index]))
 }
 
+const retryPause = 10 * time.Millisecond
+
 var (
-	config                 = clientv3.Config{Endpoints: strings.Split(os.Args[1], ",")}
-	cycle                  = os.Args[2]
-	workers, clients, rate = argument(3), argument(4), argument(6)
-	warmUpMs, measuredMs   = float64(argument(7)), float64(argument(8))
-	started                time.Time
+	config                     = clientv3.Config{Endpoints: strings.Split(os.Args[1], ",")}
+	cycle                      = os.Args[2]
+	workers, clients           = argument(3), argument(4)
+	rate, warmUpMs, measuredMs float64
+	started                    time.Time
 )
 
 func nowMs() float64 {
@@ -114,13 +116,18 @@ func work(worker int, session *concurrency.Session) (cycles [][3]float64) {
 	for turn := worker; ; turn += workers {
 		dueMs := nowMs()
 		if rate > 0 {
-			dueMs = float64(turn)*1000/float64(rate) - warmUpMs
+			dueMs = float64(turn)*1000/rate - warmUpMs
 		}
 		if dueMs >= measuredMs || nowMs() > measuredMs+1000 {
 			return cycles
 		}
 		sleepUntil(dueMs)
 		grantedMs, err := runCycle(session, name)
+		for err != nil && nowMs() < measuredMs+1000 {
+			time.Sleep(retryPause)
+			name += "+"
+			grantedMs, err = runCycle(session, name)
+		}
 		if err != nil {
 			name, grantedMs = name+"+", math.NaN()
 		}
@@ -141,6 +148,7 @@ func main() {
 }
 
 func runRound(input *bufio.Scanner, sessions []*concurrency.Session, live *atomic.Int64) {
+	must(fmt.Sscan(input.Text(), &rate, &warmUpMs, &measuredMs))
 	cycles := make([][][3]float64, workers)
 	started = time.Now()
 	working := inParallel(workers, func(k int) { cycles[k] = work(k, sessions[k%clients]) })
