@@ -1,10 +1,10 @@
 import { type FileHandle, open, rename } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { CHECKSUM_BYTES, damageOf, formatOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
 import { readStored } from '../leveldb/read-file.js'
+import { DelayedWrite } from './delayed-write.js'
 import { damaged } from './format.js'
 import { SyncedFile } from './synced-file.js'
 
@@ -40,10 +40,8 @@ export class WriteCounter {
   #newest: number
   #syncs: number
   #lastSync: Promise<void> = Promise.resolve()
-  /** The loops that keep the slots up to date, by their intervals. */
-  readonly #updates = new Map<number, Promise<void>>()
-  #failure: unknown
-  readonly #closing = new AbortController()
+  readonly #caching = new DelayedWrite(NOTE_EVERY_MS, () => this.#cache())
+  readonly #syncing = new DelayedWrite(SYNC_EVERY_MS, () => this.sync())
   /** As found when it was opened. */
   readonly acknowledged: number
   /** The part of `acknowledged` that would have survived a power cut. */
@@ -102,10 +100,9 @@ export class WriteCounter {
 
   /** Soon stores this number, or a later one. Throws if an earlier one could not be stored. */
   note(writes: number): void {
-    if (this.#failure !== undefined) throw this.#failure
     this.#newest = writes
-    this.#updateEvery(NOTE_EVERY_MS, () => this.#cache())
-    this.#updateEvery(SYNC_EVERY_MS, () => this.sync())
+    this.#caching.request()
+    this.#syncing.request()
   }
 
   /** Resolves when the newest number is durable. Only one slot is written at a time. */
@@ -119,39 +116,23 @@ export class WriteCounter {
 
   /** Stores the newest number at once. */
   async close(): Promise<void> {
-    this.#closing.abort()
-    await Promise.allSettled([...this.#updates.values(), this.#lastSync])
+    await Promise.allSettled([this.#caching.finish(), this.#syncing.finish(), this.#lastSync])
     await Promise.all([this.#file.close(), this.#cached.close()])
   }
 
-  async #cache(): Promise<void> {
-    await this.#cached.write(slot(CACHED_SLOT, this.#newest), 0, SLOT_BYTES, CACHED_SLOT * SLOT_BYTES)
-  }
-
-  #updateEvery(intervalMs: number, write: () => Promise<void>): void {
-    if (!this.#updates.has(intervalMs)) this.#updates.set(intervalMs, this.#update(intervalMs, write))
-  }
-
-  /** One write at a time, so that a disk that stalls gets no more of them. */
-  async #update(intervalMs: number, write: () => Promise<void>): Promise<void> {
-    try {
-      for (let noted: number | undefined; noted !== this.#newest; ) {
-        await pause(intervalMs, undefined, { signal: this.#closing.signal }).catch(() => undefined)
-        noted = this.#newest
-        await write()
-      }
-    } catch (error) {
-      this.#failure ??= error
-    } finally {
-      this.#updates.delete(intervalMs)
-    }
+  #cache(): Promise<unknown> {
+    return this.#cached.write(slotValue(CACHED_SLOT, this.#newest), 0, VALUE_BYTES, CACHED_SLOT * SLOT_BYTES)
   }
 }
 
 function slot(k: number, writes: number): Buffer {
-  const value = Buffer.alloc(VALUE_BYTES)
+  return Buffer.concat([slotValue(k, writes)], SLOT_BYTES)
+}
+
+function slotValue(k: number, writes: number): Buffer {
+  const value = Buffer.allocUnsafe(VALUE_BYTES)
   value.writeUIntBE(writes, CHECKSUM_BYTES, NUMBER_BYTES)
-  return Buffer.concat([withChecksum(WRITE_COUNTER, value, FIRST_BYTES[k])], SLOT_BYTES)
+  return withChecksum(WRITE_COUNTER, value, FIRST_BYTES[k])
 }
 
 /** The number in each slot, or -1 if it can't be read. */
