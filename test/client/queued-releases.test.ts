@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { LockOptions } from '../../src/client/index.js'
+import { type LockOptions, runLocked } from '../../src/client/index.js'
 import { TTL_MS, World } from './peer.js'
 
 const QUEUED = { waitForRelease: false }
@@ -68,6 +68,25 @@ describe('with waitForRelease: false', () => {
       await world.clock.turn()
       assert.equal(ended, queued)
     })
+
+  it('a later acquire does not pass one that is held back', async () => {
+    const { world, keeper, lock, sent } = await holding({ mode: 'shared' })
+    await lock[Symbol.asyncDispose]()
+    void keeper.lock('a', { label: 'writer' })
+    void keeper.lock('a', { label: 'reader', mode: 'shared' })
+    assert.deepEqual(await sent(), ['release'])
+    world.link.answer(world.link.last('release'), RELEASED)
+    await world.clock.turn()
+    assert.deepEqual(await sent(), ['acquire', 'acquire'])
+    assert.match(JSON.stringify(world.link.frames.at(-1)), /writer.*reader/)
+  })
+
+  it('runLocked() is refused, because it closes its keeper', async () => {
+    await assert.rejects(
+      runLocked('127.0.0.1:1', 'a', QUEUED as never, () => 1),
+      { code: 'INVALID' },
+    )
+  })
 
   it('a loss that only the reply reveals is an event', async () => {
     const { world, keeper, lock } = await holding()

@@ -3,12 +3,19 @@ import type { AcquireRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 /** Further releases are awaited, so that a loop over many locks can't use up the slots of the session. */
 const QUEUED_MAX = 1_024
 
+interface QueuedRelease {
+  readonly claim: AcquireRequest
+  readonly answered: Promise<unknown>
+  /** Of the acquires that wait for it, which later ones must not pass. */
+  readonly heldBackNames: Set<string>
+}
+
 /**
  * The unanswered releases whose callers have gone on. A later request passes one that has to be repeated, after `BUSY` or a failover. Most
  * acquires then just wait in the queue of the name, so they are sent at once. The others are held back until the release is answered.
  */
 export class QueuedReleases {
-  readonly #all = new Set<{ readonly claim: AcquireRequest; readonly answered: Promise<unknown> }>()
+  readonly #all = new Set<QueuedRelease>()
 
   get isFull(): boolean {
     return this.#all.size >= QUEUED_MAX
@@ -16,7 +23,7 @@ export class QueuedReleases {
 
   add(claim: AcquireRequest, outcome: Promise<unknown>): void {
     const remove = (): boolean => this.#all.delete(release)
-    const release = { claim, answered: outcome.then(remove, remove) }
+    const release = { claim, answered: outcome.then(remove, remove), heldBackNames: new Set<string>() }
     this.#all.add(release)
   }
 
@@ -24,8 +31,12 @@ export class QueuedReleases {
   aheadOf(wanted?: AcquireRequest): Promise<unknown> | undefined {
     if (this.#all.size === 0) return undefined
     const ahead: Promise<unknown>[] = []
-    for (const { claim, answered } of this.#all)
-      if (wanted === undefined || mustFollow(wanted, claim)) ahead.push(answered)
+    for (const { claim, answered, heldBackNames } of this.#all) {
+      if (wanted && !mustFollow(wanted, claim) && !wanted.names.some((name) => heldBackNames.has(name)))
+        continue
+      ahead.push(answered)
+      for (const name of wanted?.names ?? []) heldBackNames.add(name)
+    }
     return ahead.length === 0 ? undefined : Promise.all(ahead)
   }
 }

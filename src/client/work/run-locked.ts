@@ -9,7 +9,10 @@ import {
   type WaitingLockOptions,
 } from '../primitives/locks/lock.js'
 
-export interface RunLockedOptions extends WaitingLockOptions {
+/** To skip the wait would save nothing before the session is closed, and would hide a loss. */
+const { waitForRelease: _, ...KNOWN_OPTIONS } = { ...LOCK_OPTIONS, connect: true } as const
+
+export interface RunLockedOptions extends Omit<WaitingLockOptions, 'waitForRelease'> {
   readonly connect?: ConnectOptions
 }
 
@@ -23,7 +26,7 @@ export async function runLocked<T>(
   options: RunLockedOptions,
   work: (lock: Lock) => T | Promise<T>,
 ): Promise<T> {
-  assertKnown(options, { ...LOCK_OPTIONS, connect: true })
+  assertKnown(options, KNOWN_OPTIONS)
   assertWaits(options)
   const { connect: connectOptions, ...lockOptions } = options
   await using keeper = await connect(addresses, {

@@ -21,30 +21,34 @@ class QueuedReleases:
     """
 
     def __init__(self) -> None:
-        self._claims: set[Claim] = set()
+        # Each with the names of the requests that wait for it, which later ones must not pass.
+        self._claims: dict[Claim, set[str]] = {}
 
     def add(self, claim: Claim) -> bool:
         """Any thread may call this. Returns False if too many are queued."""
         if len(self._claims) >= _QUEUED_MAX:
             return False
-        self._claims.add(claim)
+        self._claims.setdefault(claim, set())
         call_soon(lambda: self._send(claim))
         return True
 
     def ahead_of(self, message: wire.NumberedRequest) -> list[asyncio.Future[Any]]:
         """Returns the outcomes of the releases that `message` must not pass."""
-        return [each.release.outcome for each in self._claims.copy() if each.release and _must_follow(message, each)]
+        if not self._claims:
+            return []
+        wanted = message.acquire
+        names = set(wanted.names or message.acquire_any.names or [message.resize.name])
+        ahead = []
+        for claim, held_back in self._claims.copy().items():
+            would_wait = not wanted.if_available and (wanted.mode, wanted.capacity) == claim.kind
+            is_in_the_way = not would_wait and not names.isdisjoint(claim.names)
+            if claim.release and (is_in_the_way or names & held_back):
+                held_back.update(names)
+                ahead.append(claim.release.outcome)
+        return ahead
 
     def _send(self, claim: Claim) -> None:
         if release := claim.release_soon():
-            release.outcome.add_done_callback(lambda _: self._claims.discard(claim))
+            release.outcome.add_done_callback(lambda _: self._claims.pop(claim, None))
         else:
-            self._claims.discard(claim)
-
-
-def _must_follow(message: wire.NumberedRequest, released: Claim) -> bool:
-    wanted = message.acquire
-    if not wanted.if_available and (wanted.mode, wanted.capacity) == released.kind:
-        return False
-    names = wanted.names or message.acquire_any.names or [message.resize.name]
-    return any(name in names for name in released.names)
+            self._claims.pop(claim, None)
