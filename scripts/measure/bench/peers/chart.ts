@@ -25,7 +25,7 @@ export function sweepChart(all: readonly ComparisonRow[]): string {
       text: 'Time to acquire and release a lock (lower is better)',
       subtext: `${workers.toLocaleString('en-US')} names on ${clients} connections. Three warm nodes and their clients share ${availableParallelism()} cores.`,
     },
-    legend: { bottom: 8 },
+    legend: { bottom: 8, itemGap: 48 },
     grid: { left: 90, right: 40, top: 72, bottom: 88 },
     xAxis: { ...AXIS, name: 'cycles per second', nameGap: 28, max: 'dataMax' },
     yAxis: {
