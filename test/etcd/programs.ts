@@ -8,7 +8,7 @@ import { needs } from '../needs.js'
 export const PYTHON = '/usr/bin/python3'
 /** `test/etcd/install` fills this folder. */
 const TOOLS = resolve('node_modules/.cache/etcd-clients')
-const GO_ENVIRONMENT = {
+export const GO_ENVIRONMENT = {
   GOMODCACHE: `${TOOLS}/modules`,
   GOCACHE: `${TOOLS}/build`,
   CGO_ENABLED: '0',

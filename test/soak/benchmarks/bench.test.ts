@@ -14,7 +14,6 @@ import { PINNED_PEERS } from '../../../scripts/measure/bench/peers/systems/pinne
 import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { shell } from '../../clients/tools.js'
 import { NO_REDIS } from '../../guards/database-server.js'
 
 const NO_PEERS =
@@ -60,14 +59,6 @@ test('the sweep takes the pinned services to the first rate that overloads them'
   )
   assert.match(comparisonReport(rows), /Capacity of zookeeper.*: 50 cycles\/s/)
   assert.match(sweepChart(rows), /^<svg.*Lockkeeper \d.*etcd 3\.7\..*ZooKeeper 3\.9\./s)
-})
-
-test('the driver for etcd passes the linters of Go', { skip: NO_PEERS }, async () => {
-  await shell('cd ../scripts/measure/bench/peers/drivers/etcd; go vet .; staticcheck .', {
-    GOMODCACHE: join(PINNED_PEERS, 'go-modules'),
-    GOCACHE: join(PINNED_PEERS, 'go-build'),
-    CGO_ENABLED: '0',
-  })
 })
 
 test('new nodes are compared with those of another build, and with queued releases', async () => {
