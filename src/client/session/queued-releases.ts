@@ -6,7 +6,7 @@ const QUEUED_MAX = 1_024
 interface QueuedRelease {
   readonly claim: AcquireRequest
   readonly answered: Promise<unknown>
-  /** Of the acquires that wait for it, which later ones must not pass. */
+  /** Acquires of these names wait for this release, and later ones must not pass them. */
   readonly heldBackNames: Set<string>
 }
 
