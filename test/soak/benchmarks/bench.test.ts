@@ -6,7 +6,7 @@ import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
 import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
 import { sweepChart } from '../../../scripts/measure/bench/peers/chart.js'
-import { compare } from '../../../scripts/measure/bench/peers/compare.js'
+import { compare, isWithinCapacity } from '../../../scripts/measure/bench/peers/compare.js'
 import { type CycleTimes, isSustained, summarize } from '../../../scripts/measure/bench/peers/figures.js'
 import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
 import { comparisonReport } from '../../../scripts/measure/bench/peers/report.js'
@@ -118,6 +118,17 @@ test('cycles that fail, are slow or never run count against a fixed rate', () =>
   assert.equal(figures.handoverP50Ms, 901)
   assert.equal(figures.outageMs, 1_999)
   assert.equal(isSustained(workload, figures), false)
+})
+
+test('a capacity allows one slow round of three, but no lost session', () => {
+  const good = { liveSessions: 50, lossPercent: 0 }
+  const passesWith = (third: object) =>
+    isWithinCapacity({
+      workload: WORKLOADS.idle!,
+      service: '',
+      rounds: [good, good, { ...good, ...third }] as never,
+    })
+  assert.deepEqual([{ lossPercent: 9 }, { liveSessions: 49 }].map(passesWith), [true, false])
 })
 
 test('each client of the benchmark has its own TCP connection', async () => {

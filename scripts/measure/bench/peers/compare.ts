@@ -76,11 +76,11 @@ export async function compare(options: ComparisonOptions): Promise<ComparisonRow
   }
 }
 
-/** Whether the service has sustained this step in most rounds. */
+/** Whether the service has kept its sessions in every round of this step, and its rate in most: the machine can stall in one. */
 export function isWithinCapacity({ workload, rounds, failure }: ComparisonRow): boolean {
-  return (
-    failure === undefined && rounds.filter((round) => isSustained(workload, round)).length > rounds.length / 2
-  )
+  const hasLostSessions = rounds.some(({ liveSessions }) => liveSessions < (workload.idleSessions ?? 0))
+  const sustained = rounds.filter((round) => isSustained(workload, round))
+  return failure === undefined && !hasLostSessions && sustained.length > rounds.length / 2
 }
 
 /** The services take turns within each round, so that a slow minute of the machine affects all of them. */
