@@ -224,7 +224,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: node
-          image: lockkeeper:0.4.0
+          image: lockkeeper:0.5.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -345,7 +345,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: sync
-          image: lockkeeper:0.4.0
+          image: lockkeeper:0.5.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
@@ -405,7 +405,7 @@ spec:
       serviceAccountName: lockkeeper-join
       containers:
         - name: join
-          image: lockkeeper:0.4.0
+          image: lockkeeper:0.5.0
           imagePullPolicy: IfNotPresent
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
