@@ -1,7 +1,8 @@
 /** Runs the tiers that are its arguments, after scripts/test has installed and built what they need. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { availableParallelism, tmpdir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { mkdirSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
+import { isolateEnvironment } from './environment.js'
 import { type JobResult, runJob } from './job.js'
 import { jobsOf } from './plan.js'
 import { runAll } from './pool.js'
@@ -13,19 +14,8 @@ const LOGS = 'dist/test-logs'
 const tiers = process.argv.slice(2) as Tier[]
 const results: JobResult[] = []
 
-// Tools keep caches in the home directory, and the user's own settings must not reach a test.
-const home = mkdtempSync(join(tmpdir(), 'lockkeeper-home-'))
-process.on('exit', () => rmSync(home, { recursive: true, force: true }))
-process.on('SIGINT', () => process.exit(130))
-for (const name of Object.keys(process.env))
-  if (/^(XDG_|LOCKKEEPER_|FORCE_COLOR$|SOAK$)/.test(name)) delete process.env[name]
-// Node.js would parse the extra certificates at the start of every process, and tests connect only to this machine.
-Object.assign(process.env, { HOME: home, NODE_EXTRA_CA_CERTS: '' })
-// The shims of version managers need the real home directory to find Node.js. A directory that is already on the PATH
-// keeps its place: /usr/bin would hide the Go and the Python that the user has chosen.
-const path = (process.env.PATH ?? '').split(delimiter)
-if (!path.includes(dirname(process.execPath)))
-  process.env.PATH = [dirname(process.execPath), ...path].join(delimiter)
+isolateEnvironment()
+delete process.env.SOAK
 mkdirSync(LOGS, { recursive: true })
 
 for (const tier of tiers) await runTier(tier)

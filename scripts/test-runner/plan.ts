@@ -1,6 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { hasShippedNode, nodeEnvironmentOf, shippedNodeEnvironment } from './environment.js'
 import { countSeeds, countTests, type Job } from './job.js'
 import {
   doesMoreInSoak,
@@ -14,8 +13,6 @@ import {
   testFiles,
 } from './tiers.js'
 
-/** scripts/tools installs it. */
-const NEWEST_NODE = resolve('node_modules/.cache/newest-node/bin')
 /** `--test` would start a second process for each file, and `--enable-source-maps` would parse the map of each module. */
 const NODE = ['node', '--test-reporter=spec'] as const
 /** A change to Raft or the machine needs thousands: npm run simulate. Only `soak` draws new ones. */
@@ -23,6 +20,13 @@ const SEEDS = { default: 2, cluster: 24, soak: 200 } as const
 
 /** The jobs of a tier, in the order in which they start. */
 export function jobsOf(tier: Tier): Job[] {
+  const env = nodeEnvironmentOf(tier)
+  const jobs = jobsForAnyNode(tier)
+  if (env === undefined) return jobs
+  return hasShippedNode() ? jobs.map((job) => ({ ...job, env })) : [...jobs, missingNode()]
+}
+
+function jobsForAnyNode(tier: Tier): Job[] {
   const files = testFiles()
   const parts = partsOf(files).filter((part) => part.tier === tier)
   const tests = parts.flatMap(jobsOfPart)
@@ -38,7 +42,7 @@ export function jobsOf(tier: Tier): Job[] {
       return [check('scripts', 'tsc', '-p', 'scripts'), ...tests]
     case 'soak':
       return [
-        ...[...tests, ...atFullLength(files)].map((job) => ({ ...job, env: { SOAK: '1' } })),
+        ...[...tests, ...atFullLength(files)].map((job) => ({ ...job, env: { ...job.env, SOAK: '1' } })),
         explore('--soak'),
         ...withNewestNode(files),
         seeds(randomInt(1, 2 ** 30), SEEDS.soak),
@@ -107,8 +111,10 @@ function seeds(from: number, count: number): Job {
 
 function atFullLength(files: readonly string[]): Job[] {
   return partsOf(files.filter(doesMoreInSoak))
-    .flatMap(({ tier, files }) => (tier === 'soak' ? [] : files))
-    .map((file) => repeatedJob('full length', file))
+    .filter(({ tier }) => tier !== 'soak')
+    .flatMap(({ tier, files }) =>
+      files.map((file) => ({ ...repeatedJob('full length', file), env: { ...nodeEnvironmentOf(tier) } })),
+    )
 }
 
 /** Its name differs from that of the file's usual job, so that it has its own log. */
@@ -118,11 +124,13 @@ function repeatedJob(part: string, file: string): Job {
 }
 
 function withNewestNode(files: readonly string[]): Job[] {
+  if (!hasShippedNode()) return [missingNode()]
+  const env = shippedNodeEnvironment()
+  return files.filter(runsWithNewestNode).map((file) => ({ ...repeatedJob('newest node', file), env }))
+}
+
+function missingNode(): Job {
   const part = 'newest node'
-  if (!existsSync(`${NEWEST_NODE}/node`)) {
-    const skipped = ['the tests with the newest Node.js # need micromamba and --install']
-    return [{ name: part, part, command: ['true'], count: () => ({ passed: 0, failed: 0, skipped }) }]
-  }
-  const env = { PATH: `${NEWEST_NODE}:${process.env.PATH}` }
-  return files.filter(runsWithNewestNode).map((file) => ({ ...repeatedJob(part, file), env }))
+  const skipped = ['the run with the Node.js that we ship # needs micromamba and --install']
+  return { name: part, part, command: ['true'], count: () => ({ passed: 0, failed: 0, skipped }) }
 }

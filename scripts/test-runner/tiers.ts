@@ -83,7 +83,6 @@ const TOGETHER = `
 /** These depend on HTTP/2 and TLS of Node.js, its heap or its signals, and run again with the newest one. */
 const NEWEST_NODE = `
   gateway/admin/ gateway/native service/stop service/unique-strings platform/listener platform/heap transport/transport
-  cluster/overload/identity cluster/failures/gateway cluster/failures/orderly-stop cluster/protocols/tls cluster/cli/debug
   soak/large-state/small-heap`
 
 /** Lists the sources, so that leftovers in dist/ don't run. */
@@ -128,7 +127,7 @@ export function doesMoreInSoak(file: string): boolean {
   return declares(file, 'soak')
 }
 
-function declares(file: string, declaration: Declaration): boolean {
+export function declares(file: string, declaration: Declaration): boolean {
   const path = `test/${file}.test.ts`
   return declarationsIn(path, readFileSync(path, 'utf8')).includes(declaration)
 }

@@ -1,0 +1,37 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, dirname, join, resolve } from 'node:path'
+import type { Tier } from './tiers.js'
+
+/** The Node.js of the image and the archive. scripts/tools installs it. */
+const SHIPPED_NODE = resolve('node_modules/.cache/newest-node/bin')
+
+/** Tools keep caches in the home directory, and the user's own settings must not reach a test. */
+export function isolateEnvironment(): void {
+  const home = mkdtempSync(join(tmpdir(), 'lockkeeper-home-'))
+  process.on('exit', () => rmSync(home, { recursive: true, force: true }))
+  process.on('SIGINT', () => process.exit(130))
+  for (const name of Object.keys(process.env))
+    if (/^(XDG_|LOCKKEEPER_|FORCE_COLOR$)/.test(name)) delete process.env[name]
+  // Node.js would parse the extra certificates at the start of every process, and tests connect only to this machine.
+  Object.assign(process.env, { HOME: home, NODE_EXTRA_CA_CERTS: '' })
+  // The shims of version managers need the real home directory to find Node.js. A directory that is already on the PATH
+  // keeps its place: /usr/bin would hide the Go and the Python that the user has chosen.
+  const path = (process.env.PATH ?? '').split(delimiter)
+  if (!path.includes(dirname(process.execPath)))
+    process.env.PATH = [dirname(process.execPath), ...path].join(delimiter)
+}
+
+export function hasShippedNode(): boolean {
+  return existsSync(`${SHIPPED_NODE}/node`)
+}
+
+/** With these variables, `node` is the one that we ship, if it is installed. */
+export function shippedNodeEnvironment(): NodeJS.ProcessEnv {
+  return { PATH: `${SHIPPED_NODE}${delimiter}${process.env.PATH}` }
+}
+
+/** Real clusters run on the Node.js that we ship. The other tiers use that of the machine. */
+export function nodeEnvironmentOf(tier: Tier): NodeJS.ProcessEnv | undefined {
+  return tier === 'cluster' || tier === 'faults' ? shippedNodeEnvironment() : undefined
+}
