@@ -3,8 +3,9 @@
  *
  * - `own-process`: it measures or changes its process, so it shares that with no other file.
  * - `soak`: the tier `soak` runs it again, with the variable SOAK set.
+ * - `full-build`: it needs the bundles or the page, although its imports do not show that.
  */
-const DECLARATIONS = ['own-process', 'soak'] as const
+const DECLARATIONS = ['own-process', 'soak', 'full-build'] as const
 export type Declaration = (typeof DECLARATIONS)[number]
 
 /** Throws if the file declares something unknown. */

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { filesAt, sourcesSufficientFor } from '../../scripts/test-runner/choice.js'
 import { declarationsIn } from '../../scripts/test-runner/declarations.js'
 import { countTests, type Job, runJob } from '../../scripts/test-runner/job.js'
 import { jobsOf } from '../../scripts/test-runner/plan.js'
@@ -78,6 +79,19 @@ describe('the test runner', () => {
       '2 passed, 0 failed',
     )
     assert.equal(await runBoth(`import 'missing'`), '1 passed, 1 failed')
+  })
+
+  it('finds test files by their source path or their folder', () => {
+    assert.deepEqual(filesAt('./test/machine/claims.test.ts'), ['machine/claims'])
+    assert.deepEqual(filesAt('test/scripts/'), ['scripts/test-runner'])
+    assert.deepEqual(filesAt('test/script'), [])
+  })
+
+  it('builds everything only for files that can run more than they import', async () => {
+    const sources = await sourcesSufficientFor(['client/lease'])
+    assert.ok(sources.includes('test/client/lease.test.ts') && !sources.includes('src/cli/main.ts'))
+    for (const file of ['processes/failover', 'releases/bundles', 'cli/start'])
+      assert.equal(await sourcesSufficientFor(['machine/claims', file]), undefined, file)
   })
 
   it('runs each file of the default tier once', () => {

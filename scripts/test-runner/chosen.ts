@@ -1,0 +1,42 @@
+/** Builds what the test files and folders in its arguments need, and runs them. */
+import { spawnSync } from 'node:child_process'
+import { build } from 'esbuild'
+import { filesAt, sourcesSufficientFor } from './choice.js'
+import { isolateEnvironment, nodeEnvironmentOf } from './environment.js'
+import { partsOf, runsAlone } from './tiers.js'
+
+/** scripts/test empties it. It is next to `dist`, because modules find files relative to themselves. */
+const MODULES = 'dist-modules'
+const USAGE_ERROR = 64
+
+const files = [...new Set(process.argv.slice(2).flatMap(existingFilesAt))]
+const parts = partsOf(files).filter((part) => part.files.length > 0)
+// esbuild has printed the error.
+const sources = await sourcesSufficientFor(files).catch(() => process.exit(1))
+const folder = sources === undefined ? 'dist' : MODULES
+if (parts.some(({ tier }) => ['integrations', 'clients', 'soak'].includes(tier)))
+  prepare('scripts/install', 'benchmarks', 'integrations')
+if (sources === undefined) prepare('npm', 'run', '--silent', 'build:tests')
+else await build({ entryPoints: sources, outbase: '.', outdir: MODULES, target: 'es2022', sourcemap: true })
+
+isolateEnvironment()
+for (const { tier, files } of parts) {
+  const options = ['--enable-source-maps', '--test', '--test-reporter=spec']
+  if (files.some(runsAlone)) options.push('--test-concurrency=1')
+  const paths = files.map((file) => `${folder}/test/${file}.test.js`)
+  const env = { ...process.env, ...nodeEnvironmentOf(tier), ...(tier === 'soak' && { SOAK: '1' }) }
+  if (spawnSync('node', [...options, ...paths], { stdio: 'inherit', env }).status !== 0) process.exitCode = 1
+}
+
+function existingFilesAt(path: string): string[] {
+  const found = filesAt(path)
+  if (found.length > 0) return found
+  console.error(`test: ${path} is not a tier, a file test/….test.ts, or a folder with such files`)
+  process.exit(USAGE_ERROR)
+}
+
+function prepare(program: string, ...args: readonly string[]): void {
+  // An empty value keeps the build out of a coverage report.
+  const env = { ...process.env, NODE_V8_COVERAGE: '' }
+  if (spawnSync(program, args, { stdio: 'inherit', env }).status !== 0) process.exit(1)
+}
