@@ -5,13 +5,16 @@ import { DatabaseServer } from '../guards/database-server.js'
 /** A real PostgreSQL for the tests of one suite, with the table that drivers increment. */
 export class CounterDatabase {
   url = ''
+  /** The same database behind PgBouncer, if the suite has asked for that. */
+  poolerUrl = ''
   pool!: pg.Pool
   #server: DatabaseServer | undefined
 
-  constructor() {
+  constructor({ hasPooler = false } = {}) {
     before(async () => {
-      this.#server = await DatabaseServer.postgres()
-      this.url = `${this.#server.url}?sslmode=disable`
+      this.#server = await (hasPooler ? DatabaseServer.pgbouncer() : DatabaseServer.postgres())
+      this.url = `${this.#server.directUrl || this.#server.url}?sslmode=disable`
+      if (hasPooler) this.poolerUrl = `${this.#server.url}?sslmode=disable`
       this.pool = new pg.Pool({ connectionString: this.url }).on('error', () => undefined)
       await this.pool.query('create table counters (name text primary key, n int not null default 0)')
     })

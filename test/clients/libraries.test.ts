@@ -1,6 +1,6 @@
 // runner: soak
 import { describe, it } from 'node:test'
-import { NO_POSTGRES } from '../guards/database-server.js'
+import { NO_PGBOUNCER } from '../guards/database-server.js'
 import { soakTest } from '../soak.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
@@ -8,14 +8,15 @@ import { NO_TOOLS, OTHER_PYTHONS, pathWithCommand, shell } from './tools.js'
 
 const PYTEST = 'pytest --quiet --tb=short -p no:cacheprovider python/tests'
 
-describe('the tests of what is special to one language', { skip: NO_TOOLS || NO_POSTGRES }, () => {
+describe('the tests of what is special to one language', { skip: NO_TOOLS || NO_PGBOUNCER }, () => {
   const node = new ProxiedNode()
-  const counters = new CounterDatabase()
+  const counters = new CounterDatabase({ hasPooler: true })
   const run = async (script: string) =>
     console.log(
       await shell(script, {
         LOCKKEEPER_ADDRESSES: node.address,
         DATABASE_URL: counters.url,
+        POOLER_URL: counters.poolerUrl,
         PATH: pathWithCommand(),
       }),
     )

@@ -27,6 +27,8 @@ export const NO_S3 = missing('weed', 'version')
 /** A real server with an empty database, in a directory of its own. */
 export class DatabaseServer implements AsyncDisposable {
   readonly url: string
+  /** Bypasses PgBouncer. */
+  directUrl = ''
   readonly #directory = mkdtempSync(join(tmpdir(), 'lockkeeper-database-'))
   readonly #processes: { child: ChildProcess; signal: NodeJS.Signals; ended: Promise<unknown> }[] = []
   #output = ''
@@ -48,6 +50,7 @@ export class DatabaseServer implements AsyncDisposable {
     const [port, backendPort] = await freePorts(2)
     const server = new DatabaseServer(() => `postgres://postgres@${HOST}:${port}/postgres`)
     await server.#startPostgres(backendPort!)
+    server.directUrl = `postgres://postgres@${HOST}:${backendPort}/postgres`
     const lines = [
       ...['[databases]', `* = host=${HOST} port=${backendPort} user=postgres`, '[pgbouncer]'],
       ...[`listen_addr = ${HOST}`, `listen_port = ${port}`, 'unix_socket_dir =', 'auth_type = any'],

@@ -1,4 +1,4 @@
-"""These tests need LOCKKEEPER_ADDRESSES and DATABASE_URL. test/clients/libraries.test.ts starts both servers."""
+"""These tests need LOCKKEEPER_ADDRESSES, DATABASE_URL and POOLER_URL, which test/clients/libraries.test.ts sets."""
 
 import os
 import subprocess

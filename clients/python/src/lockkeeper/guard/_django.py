@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from importlib import import_module
 from typing import Any
 
@@ -21,6 +21,7 @@ class Django(Adapter):
         if connection != import_module("django.db").connections[connection.alias]:
             raise InvalidError("the ORM does not use this connection in this thread; give django.db.connection")
         check_usable(is_in_transaction=not connection.get_autocommit(), database=connection.vendor)
+        self._driver = driver_of(connection.connection)
 
     def begin(self) -> Any:
         return self._transaction.atomic(using=self._connection.alias)
@@ -29,10 +30,10 @@ class Django(Adapter):
     def begin_work(self, attempt: Attempt) -> Iterator[None]:
         def before_other_hooks() -> None:
             attempt.is_committed = True
-            settings.close()
+            self.clean_up(attempt)
 
-        with ExitStack() as settings, self.begin():
-            settings.enter_context(driver_of(self._connection.connection).read_only())
+        with self.begin():
+            self._driver.make_read_only()
             self._transaction.on_commit(before_other_hooks, using=self._connection.alias)
             self.execute(READ_WRITE)
             yield
@@ -43,7 +44,7 @@ class Django(Adapter):
             gate.admit(sql if isinstance(sql, str) else "")
             return execute(sql, *rest)
 
-        with self._connection.execute_wrapper(check), driver_of(self._connection.connection).gated(gate):
+        with self._connection.execute_wrapper(check), self._driver.gated(gate):
             yield
 
     def execute(self, statement: str) -> Rows:
@@ -51,10 +52,9 @@ class Django(Adapter):
             cursor.execute(statement)
             return list(cursor) if cursor.description else []
 
-    def backend_pid(self) -> int:
-        return driver_of(self._connection.connection).backend_pid()
+    def has_connection(self) -> bool:
+        return self._connection.connection is self._driver.connection
 
     def discard(self) -> None:
-        if self._connection.connection:
-            self._connection.connection.close()  # Django would return it to its pool.
+        super().discard()
         self._connection.close()

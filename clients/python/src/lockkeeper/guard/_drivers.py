@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import closing, contextmanager
 from functools import partial
 from importlib import import_module
 from typing import Any
@@ -20,15 +20,33 @@ class Driver:
     """Works with any driver whose methods can be replaced, such as pg8000."""
 
     def __init__(self, connection: Any) -> None:
-        self.connection = connection
+        self.connection = self._dbapi = connection
 
     def backend_pid(self) -> int:
         """Returns the process id that the server or a pooler has announced, or 0."""
         return 0
 
-    def read_only(self) -> AbstractContextManager[None]:
+    def is_in_transaction(self) -> bool:
+        return False
+
+    def make_read_only(self) -> None:
         """Makes the driver begin read-only transactions. Unlike a setting of the session, this suits a pooler."""
-        return nullcontext()
+
+    def execute(self, statement: str) -> None:
+        with closing(self._dbapi.cursor()) as cursor:
+            cursor.execute(statement)
+
+    def restore(self, statement: str | None) -> bool:
+        """Returns True if the connection is as the guard has found it. `statement` restores its session."""
+        self._dbapi.rollback()
+        if statement and not self.is_in_transaction():
+            self.execute(statement)
+            self._dbapi.commit()
+        return not self.is_in_transaction()
+
+    def disconnect(self) -> None:
+        """Does not wait, so it can't be cancelled."""
+        self.connection.close()
 
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:
@@ -44,6 +62,16 @@ class Driver:
 
 
 class AsyncpgDriver(Driver):
+    def __init__(self, adapted: Any) -> None:
+        super().__init__(adapted.driver_connection)
+        self._dbapi = adapted
+
+    def is_in_transaction(self) -> bool:
+        return bool(self.connection.is_in_transaction())
+
+    def disconnect(self) -> None:
+        self.connection.terminate()
+
     def backend_pid(self) -> int:
         return int(self.connection.get_server_pid())
 
@@ -57,26 +85,31 @@ class Psycopg3Driver(Driver):
     _CURSOR = "psycopg", "Cursor"
     _METHODS: tuple[str, ...] = ("execute", "executemany", "stream", "copy")
 
+    def __init__(self, connection: Any) -> None:
+        super().__init__(connection)
+        # The order matters: in autocommit mode, psycopg2 sends a change of the first to the server.
+        self._settings = {name: getattr(connection, name) for name in (self._READ_ONLY, "autocommit")}
+
     def backend_pid(self) -> int:
         return int(self.connection.info.backend_pid)
 
     def is_in_transaction(self) -> bool:
         return self.connection.info.transaction_status not in (_IDLE, _BROKEN)
 
-    def read_only(self) -> AbstractContextManager[None]:
-        return self.setting(self._READ_ONLY, True)
+    def make_read_only(self) -> None:
+        self._set(self._READ_ONLY, True)
 
-    @contextmanager
-    def setting(self, name: str, value: bool) -> Iterator[None]:
-        before = getattr(self.connection, name)
-        self._set(name, value)
-        try:
-            yield
-        finally:
-            if self.is_in_transaction():  # The block has ended our transaction, and begun another.
-                self._roll_back()
-            if not self.connection.closed:
-                self._set(name, before)
+    def settings_to_restore(self) -> dict[str, object]:
+        return {name: value for name, value in self._settings.items() if getattr(self.connection, name) != value}
+
+    def restore(self, statement: str | None) -> bool:
+        is_idle = super().restore(statement)
+        for name, value in self.settings_to_restore().items():
+            self._set(name, value)
+        return is_idle
+
+    def disconnect(self) -> None:
+        self.connection.pgconn.finish()  # With `close_returns`, `close` would return it to its pool.
 
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:
@@ -93,17 +126,15 @@ class Psycopg3Driver(Driver):
             return call
 
         methods = {name: checked(getattr(base, name)) for name in self._METHODS}
-        gated = connection.cursor_factory = type(base.__name__, (base,), methods)
+        gated = type(base.__name__, (base,), methods)
         try:
+            connection.cursor_factory = gated
             yield
         finally:
             connection.cursor_factory = usual
 
     def _set(self, name: str, value: object) -> None:
         setattr(self.connection, name, value)
-
-    def _roll_back(self) -> None:
-        self.connection.rollback()
 
     def _encoding(self) -> str:
         return str(self.connection.info.encoding)
@@ -121,6 +152,9 @@ class Psycopg2Driver(Psycopg3Driver):
     _CURSOR = "psycopg2.extensions", "cursor"
     _METHODS = ("execute", "executemany", "copy_expert")
 
+    def disconnect(self) -> None:
+        self.connection.close()
+
     def _encoding(self) -> str:
         return str(import_module("psycopg2.extensions").encodings[self.connection.encoding])
 
@@ -130,13 +164,10 @@ class AdaptedPsycopgDriver(Psycopg3Driver):
 
     def __init__(self, adapted: Any) -> None:
         super().__init__(adapted.driver_connection)
-        self._adapted = adapted
+        self._dbapi = adapted
 
     def _set(self, name: str, value: object) -> None:
-        self._adapted.run_async(lambda connection: getattr(connection, f"set_{name}")(value))
-
-    def _roll_back(self) -> None:
-        self._adapted.rollback()
+        self._dbapi.run_async(lambda connection: getattr(connection, f"set_{name}")(value))
 
 
 def driver_of(connection: Any) -> Driver:
@@ -148,5 +179,5 @@ def driver_of(connection: Any) -> Driver:
         if is_a(connection.driver_connection, "psycopg.AsyncConnection"):
             return AdaptedPsycopgDriver(connection)
         if is_a(connection.driver_connection, "asyncpg.Connection"):
-            return AsyncpgDriver(connection.driver_connection)
+            return AsyncpgDriver(connection)
     return Driver(connection)

@@ -63,7 +63,8 @@ class Fences:
         ]
         self._keys = {key for fence in self._fences for key in fence}
         self._token = token
-        self.has_changed_session = False
+        self.restoring: str | None = None
+        """The statement that undoes what `prepare` has done to the session."""
         idle_ms = to_ms("idle_timeout", idle_timeout, 0.001, DAY)
         self._limit_idle = f"set local idle_in_transaction_session_timeout = {idle_ms}"
 
@@ -78,11 +79,8 @@ class Fences:
         # A block that ends our transaction past the gate then finds the session read-only. A pooler would pass the
         # setting on to other clients, so it is left out if the process id that the driver knows is not the server's.
         is_direct = f"pg_backend_pid() = {backend_pid} and current_setting('{_READ_ONLY}') = 'off'"
-        self.has_changed_session = bool((yield f"select set_config('{_READ_ONLY}', 'on', false) where {is_direct}"))
-
-    def restore_session(self) -> Script:
-        if self.has_changed_session:
-            yield f"set {_READ_ONLY} = off"
+        if (yield f"select set_config('{_READ_ONLY}', 'on', false) where {is_direct}"):
+            self.restoring = f"set {_READ_ONLY} = off"
 
     def _raise_token(self) -> Script:
         """Stores the token unless a greater one is stored, and checks it."""
@@ -105,7 +103,8 @@ class Fences:
 
     def after_work(self) -> Script:
         yield "close lockkeeper_guard"
-        yield from self.restore_session()
+        if self.restoring:
+            yield self.restoring
         yield from self._check()
 
     def _check(self) -> Script:

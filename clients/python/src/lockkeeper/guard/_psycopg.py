@@ -6,9 +6,9 @@ from importlib import import_module
 from typing import Any
 
 from ._drivers import Psycopg2Driver, Psycopg3Driver
-from ._fences import Fences, Rows, Script, create_table
+from ._fences import Rows, Script, create_table
 from ._gate import Gate
-from ._transaction import READ_WRITE, Adapter, Attempt, check_usable
+from ._transaction import READ_WRITE, Adapter, Attempt, check_usable, quietly
 
 
 class _Psycopg(Adapter):
@@ -16,23 +16,15 @@ class _Psycopg(Adapter):
         check_usable(is_in_transaction=driver.is_in_transaction())
         self._driver, self._connection = driver, driver.connection
 
-    def connected(self) -> AbstractContextManager[None]:
-        return self._driver.setting("autocommit", False)
-
     @contextmanager
     def begin_work(self, attempt: Attempt) -> Iterator[None]:
-        with self._driver.read_only(), self.begin():
+        self._driver.make_read_only()
+        with self.begin():
             self.execute(READ_WRITE)
             yield
 
     def gated(self, gate: Gate) -> AbstractContextManager[None]:
         return self._driver.gated(gate)
-
-    def backend_pid(self) -> int:
-        return self._driver.backend_pid()
-
-    def discard(self) -> None:
-        self._connection.close()
 
 
 class Psycopg3(_Psycopg):
@@ -40,6 +32,7 @@ class Psycopg3(_Psycopg):
         super().__init__(Psycopg3Driver(connection))
 
     def begin(self) -> Any:
+        self._connection.autocommit = False
         return self._connection.transaction()
 
     def execute(self, statement: str) -> Rows:
@@ -54,14 +47,10 @@ class Psycopg2(_Psycopg):
 
     @contextmanager
     def begin(self) -> Iterator[None]:
-        """The caller may be inside `with connection`, which can't be nested."""
-        try:
-            yield
-            self._connection.commit()
-        except BaseException:
-            with suppress(self._connection.Error):
-                self._connection.rollback()
-            raise
+        """The caller may be inside `with connection`, which can't be nested. The clean-up rolls back."""
+        self._connection.autocommit = False
+        yield
+        self._connection.commit()
 
     def execute(self, statement: str) -> Rows:
         with self._connection.cursor(cursor_factory=import_module("psycopg2.extensions").cursor) as cursor:
@@ -77,16 +66,18 @@ class AsyncPsycopg:
         check_usable(is_in_transaction=self._driver.is_in_transaction())
 
     async def install(self) -> None:
-        async with self._connection.transaction():
+        async with self._borrowed(None), self._connection.transaction():
             await self._run(create_table())
 
     @asynccontextmanager
     async def transaction(self, attempt: Attempt) -> AsyncIterator[None]:
-        connection, fences, is_restored = self._connection, attempt.fences, False
-        try:
+        connection, fences = self._connection, attempt.fences
+        async with self._borrowed(attempt):
             async with connection.transaction():
                 await self._run(fences.prepare(self._driver.backend_pid()))
-            async with self._read_only(), connection.transaction():
+            await connection.set_autocommit(False)
+            await connection.set_read_only(True)
+            async with connection.transaction():
                 await connection.execute(READ_WRITE, prepare=False)
                 await self._run(fences.before_work())
                 with self._driver.gated(attempt.gate):
@@ -94,26 +85,21 @@ class AsyncPsycopg:
                 attempt.gate.check()
                 await self._run(fences.after_work())
                 attempt.is_committing = True
-            is_restored = attempt.is_committing
-        finally:
-            if fences.has_changed_session and not is_restored:
-                with suppress(Exception):
-                    await self._restore(fences)
+            attempt.is_committed = attempt.is_committing
 
     @asynccontextmanager
-    async def _read_only(self) -> AsyncIterator[None]:
-        connection = self._connection
-        was_autocommit, was_read_only = connection.autocommit, connection.read_only
+    async def _borrowed(self, attempt: Attempt | None) -> AsyncIterator[None]:
+        is_clean = False
         try:
-            await connection.set_autocommit(False)
-            await connection.set_read_only(True)
-            yield
+            try:
+                yield
+            finally:
+                with quietly():
+                    await self._restore(attempt.restoring if attempt else None)
+                    is_clean = not self._driver.is_in_transaction()
         finally:
-            if connection.closed or self._driver.is_in_transaction():
-                await connection.close()  # The settings can't be restored.
-            else:
-                await connection.set_autocommit(was_autocommit)
-                await connection.set_read_only(was_read_only)
+            if not is_clean:
+                self._driver.disconnect()
 
     async def _run(self, script: Script) -> None:
         async with self._connection.cursor(row_factory=lambda _: tuple) as cursor:
@@ -123,10 +109,10 @@ class AsyncPsycopg:
                     await cursor.execute(statement, prepare=False)
                     statement = script.send(await cursor.fetchall() if statement.startswith("select") else [])
 
-    async def _restore(self, fences: Fences) -> None:
-        try:
-            async with self._connection.transaction():
-                await self._run(fences.restore_session())
-        except BaseException:
-            await self._connection.close()
-            raise
+    async def _restore(self, statement: str | None) -> None:
+        await self._connection.rollback()
+        if statement:
+            await self._connection.execute(statement, prepare=False)
+            await self._connection.commit()
+        for name, value in self._driver.settings_to_restore().items():
+            await getattr(self._connection, f"set_{name}")(value)

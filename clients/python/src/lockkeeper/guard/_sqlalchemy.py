@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager, nullcontext, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, nullcontext, suppress
 from importlib import import_module
 from typing import Any
 
@@ -28,12 +28,15 @@ class SqlAlchemyConnection(Adapter):
 
     @contextmanager
     def begin_work(self, attempt: Attempt) -> Iterator[None]:
-        with self._driver.read_only():
+        self._driver.make_read_only()
+        try:
             # This must come before the queries of the application's listeners for the beginning of a transaction.
-            with closing(self._dbapi.cursor()) as cursor:
-                cursor.execute(READ_WRITE)
-            with self.begin():
-                yield
+            self._driver.execute(READ_WRITE)
+        except BaseException:
+            self.discard()  # SQLAlchemy does the same when one of its own statements is interrupted.
+            raise
+        with self.begin():
+            yield
 
     @contextmanager
     def gated(self, gate: Gate) -> Iterator[None]:
@@ -47,13 +50,15 @@ class SqlAlchemyConnection(Adapter):
         result = self._connection.exec_driver_sql(statement)
         return list(result) if result.returns_rows else []
 
-    def backend_pid(self) -> int:
-        return self._driver.backend_pid()
+    def has_connection(self) -> bool:
+        connection = self._connection
+        return (
+            not (connection.closed or connection.invalidated) and connection.connection.dbapi_connection is self._dbapi
+        )
 
     def discard(self) -> None:
-        if self._connection.closed:
-            self._dbapi.close()
-        else:
+        super().discard()
+        if self.has_connection():
             self._connection.invalidate()
 
 

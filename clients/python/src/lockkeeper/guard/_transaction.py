@@ -6,12 +6,17 @@ import sys
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from typing import TYPE_CHECKING
 
+from .._caller import is_from_signal_handler
 from .._errors import InvalidError, LockkeeperError
 from .._failures import Failures
 from .._input import Duration
 from ._fences import Fenced, Fences, Rows, Script, create_table
 from ._gate import Gate
+
+if TYPE_CHECKING:
+    from ._drivers import Driver
 
 READ_WRITE = "set transaction read write"
 # The database refuses a commit with these states: after a conflict, or for a deferred constraint or trigger.
@@ -41,6 +46,11 @@ class Attempt:
         self.is_committing = self.is_committed = False
         self._lock = lock
         self._failures = Failures()
+
+    @property
+    def restoring(self) -> str | None:
+        """The statement that the session still needs. The transaction of the work ends with it."""
+        return None if self.is_committed else self.fences.restoring
 
     def __enter__(self) -> Attempt:
         return self
@@ -73,36 +83,60 @@ def _sql_state(error: BaseException) -> str:
     return str(getattr(original, "sqlstate", None) or getattr(original, "pgcode", None) or "")
 
 
+@contextmanager
+def quietly() -> Iterator[None]:
+    """A failed clean-up must not hide the outcome of the transaction, but an interruption must reach the caller."""
+    try:
+        yield
+    except Exception as error:
+        if is_from_signal_handler(error):
+            raise
+
+
 class Adapter(ABC):
-    """Runs the guard on the connection of one blocking library."""
+    """Runs the guard on the connection of one blocking library.
+
+    The connection stays open only if `clean_up` has finished, so no pool gets it with a transaction or a setting.
+    """
+
+    _driver: Driver
+    _is_clean = False
 
     def install(self) -> None:
-        with self.connected(), self.begin():
+        with self._borrowed(None), self.begin():
             self._run(create_table())
 
     @contextmanager
     def transaction(self, attempt: Attempt) -> Iterator[None]:
-        fences, is_restored = attempt.fences, False
-        with self.connected():
-            try:
-                with self.begin():
-                    self._run(fences.prepare(self.backend_pid()))
-                with self.begin_work(attempt):
-                    self._run(fences.before_work())
-                    with self.gated(attempt.gate):
-                        yield
-                    attempt.gate.check()
-                    self._run(fences.after_work())
-                    attempt.is_committing = True
-                is_restored = attempt.is_committing  # psycopg swallows its Rollback.
-            finally:
-                if fences.has_changed_session and not is_restored:
-                    with suppress(Exception):
-                        self._restore(fences)
+        fences = attempt.fences
+        with self._borrowed(attempt):
+            with self.begin():
+                self._run(fences.prepare(self._driver.backend_pid()))
+            with self.begin_work(attempt):
+                self._run(fences.before_work())
+                with self.gated(attempt.gate):
+                    yield
+                attempt.gate.check()
+                self._run(fences.after_work())
+                attempt.is_committing = True
+            attempt.is_committed = attempt.is_committing  # psycopg swallows its Rollback.
+
+    def clean_up(self, attempt: Attempt | None) -> None:
+        if not self._is_clean and self.has_connection():
+            with quietly():
+                self._is_clean = self._driver.restore(attempt.restoring if attempt else None)
 
     def connected(self) -> AbstractContextManager[object]:
-        """Keeps one connection for several transactions."""
+        """Keeps one connection for several transactions. From then on, `_driver` has it."""
         return nullcontext()
+
+    def has_connection(self) -> bool:
+        """False if the library has given up the connection of `_driver`."""
+        return True
+
+    def discard(self) -> None:
+        with quietly():
+            self._driver.disconnect()
 
     @abstractmethod
     def begin(self) -> AbstractContextManager[object]:
@@ -119,23 +153,20 @@ class Adapter(ABC):
     @abstractmethod
     def execute(self, statement: str) -> Rows: ...
 
-    @abstractmethod
-    def backend_pid(self) -> int: ...
-
-    @abstractmethod
-    def discard(self) -> None:
-        """Closes a connection whose settings can't be restored."""
+    @contextmanager
+    def _borrowed(self, attempt: Attempt | None) -> Iterator[None]:
+        with self.connected():
+            try:
+                try:
+                    yield
+                finally:
+                    self.clean_up(attempt)
+            finally:
+                if not self._is_clean:
+                    self.discard()
 
     def _run(self, script: Script) -> None:
         with suppress(StopIteration):
             statement = next(script)
             while True:
                 statement = script.send(self.execute(statement))
-
-    def _restore(self, fences: Fences) -> None:
-        try:
-            with self.begin():
-                self._run(fences.restore_session())
-        except BaseException:
-            self.discard()
-            raise
