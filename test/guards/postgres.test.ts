@@ -111,6 +111,6 @@ describe('a guard', { concurrency: true }, () => {
   })
 
   describe('for PgBouncer in transaction mode', { skip: NO_PGBOUNCER }, () => {
-    sqlGuardContract(DatabaseServer.pgbouncer, ['pg'])
+    sqlGuardContract(DatabaseServer.pgbouncer, ['pg'], ['pg', 'Knex', 'Drizzle', 'Prisma', 'TypeORM'])
   })
 })

@@ -14,7 +14,7 @@ const compiled: Record<string, Promise<unknown>> = {}
  * The real client for a schema without models, configured as `prisma generate` does. That command is not used, because its package downloads
  * an engine from outside the registry.
  */
-export function prismaClient(url: string, useTextProtocol = false): PrismaClient {
+export function prismaClient(url: string, useTextProtocol = false, poolSize = 10): PrismaClient {
   const provider = url.startsWith('mysql') ? 'mysql' : 'postgresql'
   const compiler = `@prisma/client/runtime/query_compiler_fast_bg.${provider}`
   const Client = getPrismaClient({
@@ -38,7 +38,9 @@ export function prismaClient(url: string, useTextProtocol = false): PrismaClient
   })
   const adapter =
     provider === 'mysql'
-      ? new PrismaMariaDb(`${url}?connectTimeout=60000&acquireTimeout=60000`, { useTextProtocol })
-      : new PrismaPg({ connectionString: url })
+      ? new PrismaMariaDb(`${url}?connectTimeout=60000&acquireTimeout=60000&connectionLimit=${poolSize}`, {
+          useTextProtocol,
+        })
+      : new PrismaPg({ connectionString: url, max: poolSize })
   return new Client({ adapter, transactionOptions: { maxWait: 60_000, timeout: 120_000 } })
 }

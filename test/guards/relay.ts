@@ -1,10 +1,11 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 
-/** Forwards connections to a database server, and can lose the reply to a statement. */
+/** Forwards connections to a local server, and can lose or delay a chosen message. */
 export class Relay implements Disposable {
   url = ''
   #losesReplyTo: RegExp | undefined
+  #interrupt: { left: number; readonly action: (() => Promise<unknown>) | undefined } | undefined
   readonly #sockets = new Set<Socket>()
   readonly #server = createServer({ noDelay: true })
 
@@ -23,9 +24,32 @@ export class Relay implements Disposable {
     this.#losesReplyTo = statement
   }
 
+  /** Lets so many requests and replies pass. The next one waits for `action`, or without one is lost with its connection. */
+  interruptAt(step: number, action?: () => Promise<unknown>): void {
+    this.#interrupt = { left: step, action }
+  }
+
+  /** Returns true if the step of `interruptAt` was reached. */
+  disarm(): boolean {
+    const wasReached = (this.#interrupt?.left ?? 0) < 0
+    this.#interrupt = undefined
+    return wasReached
+  }
+
   [Symbol.dispose](): void {
     for (const socket of this.#sockets) socket.destroy()
     this.#server.close()
+  }
+
+  async #pass(data: Buffer | string, from: Socket, to: Socket): Promise<void> {
+    if (this.#interrupt !== undefined && this.#interrupt.left-- === 0) {
+      const { action } = this.#interrupt
+      if (action === undefined) return void from.destroy()
+      from.pause()
+      await action()
+      from.resume()
+    }
+    to.write(data)
   }
 
   #forward(client: Socket, port: number): void {
@@ -34,9 +58,9 @@ export class Relay implements Disposable {
     client.on('data', (data) => {
       losesReply ||= this.#losesReplyTo?.test(data.toString('latin1')) ?? false
       if (losesReply) this.#losesReplyTo = undefined
-      server.write(data)
+      void this.#pass(data, client, server)
     })
-    server.on('data', (data) => (losesReply ? server.destroy() : client.write(data)))
+    server.on('data', (data) => (losesReply ? server.destroy() : this.#pass(data, server, client)))
     for (const [one, other] of [
       [client, server],
       [server, client],

@@ -24,6 +24,11 @@ export interface SqlLibrary extends AsyncDisposable {
   readonly run: RunSql
 }
 
+interface PoolOptions {
+  readonly poolSize?: number
+  readonly useTextProtocol?: boolean
+}
+
 function library<Pool, Transaction>(
   pool: Pool,
   guardOf: (options: SqlGuardOptions) => SqlGuard<Transaction>,
@@ -48,16 +53,16 @@ function library<Pool, Transaction>(
 
 const dialectOf = (url: string) => (url.startsWith('mysql') ? 'mysql' : 'postgres')
 
-async function postgresPool(connectionString: string) {
+async function postgresPool(connectionString: string, max: number) {
   const { Pool } = await import('pg')
   // end() resolves before the connections are closed, so they may still notice that the server stops.
-  return new Pool({ connectionString }).on('error', () => undefined)
+  return new Pool({ connectionString, max }).on('error', () => undefined)
 }
 
 /** Each is imported when it is used, so that a holder starts quickly. No guard has a type argument: they must be inferred. */
 export const SQL_LIBRARIES = {
-  async pg(url) {
-    const pool = await postgresPool(url)
+  async pg(url, { poolSize = 10 }: PoolOptions = {}) {
+    const pool = await postgresPool(url, poolSize)
     return library(
       pool,
       (options) => postgresGuard(pool, options),
@@ -66,8 +71,8 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async mysql2(url) {
-    const pool = (await import('mysql2/promise')).createPool(url)
+  async mysql2(url, { poolSize = 10 }: PoolOptions = {}) {
+    const pool = (await import('mysql2/promise')).createPool({ uri: url, connectionLimit: poolSize })
     return library(
       pool,
       (options) => mysqlGuard(pool, options),
@@ -88,11 +93,12 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async Knex(url) {
+  async Knex(url, { poolSize = 10 }: PoolOptions = {}) {
     const dialect = dialectOf(url)
     const knex = (await import('knex')).default({
       client: dialect === 'mysql' ? 'mysql2' : 'pg',
       connection: url,
+      pool: { min: 0, max: poolSize },
       log: { warn: () => undefined },
     })
     return library(
@@ -103,10 +109,10 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async Drizzle(url) {
+  async Drizzle(url, { poolSize = 10 }: PoolOptions = {}) {
     const dialect = dialectOf(url)
     if (dialect === 'mysql') {
-      const pool = (await import('mysql2/promise')).createPool(url)
+      const pool = (await import('mysql2/promise')).createPool({ uri: url, connectionLimit: poolSize })
       const db = (await import('drizzle-orm/mysql2')).drizzle(pool)
       return library(
         db,
@@ -115,7 +121,7 @@ export const SQL_LIBRARIES = {
         () => pool.end(),
       )
     }
-    const db = (await import('drizzle-orm/node-postgres')).drizzle(await postgresPool(url))
+    const db = (await import('drizzle-orm/node-postgres')).drizzle(await postgresPool(url, poolSize))
     return library(
       db,
       (options) => drizzleGuard(db, { ...options, dialect }),
@@ -124,8 +130,8 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async Prisma(url, useTextProtocol = false) {
-    const prisma = (await import('./prisma-client.js')).prismaClient(url, useTextProtocol)
+  async Prisma(url, { poolSize = 10, useTextProtocol = false }: PoolOptions = {}) {
+    const prisma = (await import('./prisma-client.js')).prismaClient(url, useTextProtocol, poolSize)
     return library(
       prisma,
       (options) => prismaGuard(prisma, { ...options, dialect: dialectOf(url) }),
@@ -134,10 +140,10 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async TypeORM(url) {
+  async TypeORM(url, { poolSize = 10 }: PoolOptions = {}) {
     const { DataSource } = await import('typeorm')
     const dialect = dialectOf(url)
-    const source = await new DataSource({ type: dialect, url }).initialize()
+    const source = await new DataSource({ type: dialect, url, poolSize }).initialize()
     return library(
       source.manager,
       (options) => typeormGuard(source, { ...options, dialect }),
@@ -145,6 +151,6 @@ export const SQL_LIBRARIES = {
       () => source.destroy(),
     )
   },
-} satisfies Record<string, (url: string, useTextProtocol?: boolean) => Promise<SqlLibrary>>
+} satisfies Record<string, (url: string, options?: PoolOptions) => Promise<SqlLibrary>>
 
 export type SqlLibraryName = keyof typeof SQL_LIBRARIES

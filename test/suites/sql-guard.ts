@@ -17,6 +17,7 @@ import {
 } from '../guards/sql-libraries.js'
 import { assertKeepsPermitsApart } from './permit-fences.js'
 import { confinementContract } from './sql-confinement.js'
+import { assertSurvivesInterrupts } from './sql-interrupts.js'
 
 const LEVELS = ['read committed', 'repeatable read', 'serializable'] as const
 
@@ -27,6 +28,7 @@ const LEVELS = ['read committed', 'repeatable read', 'serializable'] as const
 export function sqlGuardContract(
   start: () => Promise<DatabaseServer>,
   names: readonly SqlLibraryName[],
+  interrupted = names.filter((name) => name !== 'libsql'),
 ): () => Promise<string> {
   const served = new Served()
   let server: DatabaseServer
@@ -46,6 +48,9 @@ export function sqlGuardContract(
     describe(name, { timeout: 180_000, concurrency: 1 }, () =>
       contract(name, served, newDatabase, name === names[0]),
     )
+  for (const name of interrupted)
+    it(`with ${name} reports the truth and leaves its pool clean, wherever it is interrupted`, async () =>
+      assertSurvivesInterrupts(name, await newDatabase()))
   return newDatabase
 }
 
@@ -71,7 +76,7 @@ function contract(
     relay = isSqlite ? undefined : await Relay.to(url)
     library = await SQL_LIBRARIES[name](url)
     other = await (name === 'Prisma'
-      ? SQL_LIBRARIES.Prisma(relay!.url, true)
+      ? SQL_LIBRARIES.Prisma(relay!.url, { useTextProtocol: true })
       : SQL_LIBRARIES[name](relay?.url ?? url))
     guard = library.guard()
     await library.run('create table if not exists accounts (id int primary key, balance int)')

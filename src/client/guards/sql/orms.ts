@@ -83,13 +83,15 @@ export function drizzleGuard<Transaction extends { execute(sql: string): Promise
       const begun = (transaction: Transaction): Promise<unknown> => {
         // Each transaction has a session of its own, through which all of its builders send.
         const { session } = transaction as { session?: { client?: PooledConnection } }
-        connection = session?.client === (pool as unknown) ? undefined : session?.client
+        connection ??= session?.client === (pool as unknown) ? undefined : session?.client
         if (session && connection) session.client = behindGate(connection, gate)
         return work(transaction)
       }
+      const noting =
+        'totalCount' in pool ? notingClient(database, (client) => (connection = client)) : database
       return thenRelease(
         gate,
-        () => database.transaction(begun, isolationLevel && { isolationLevel }),
+        () => noting.transaction(begun, isolationLevel && { isolationLevel }),
         async (isReusable) => {
           if (connection && !isReusable) await close(connection)
           connection?.release()
@@ -98,6 +100,28 @@ export function drizzleGuard<Transaction extends { execute(sql: string): Promise
     },
     query: async (transaction, sql) => rowsOf(await transaction.execute(sql), options),
   })
+}
+
+/** If its `begin` fails, Drizzle never returns the client to the pool of `pg`. This view of the database lets the guard do that. */
+function notingClient<Database extends object>(
+  database: Database,
+  note: (client: PooledConnection) => void,
+): Database {
+  const { session } = Object(database)
+  if (session?.client?.connect === undefined) return database
+  const connect = async (): Promise<PooledConnection> => {
+    const client = await session.client.connect()
+    note(client)
+    // Only the guard releases it, even if a later version of Drizzle tries to.
+    return behindGate(client, { admit: () => undefined })
+  }
+  const replacing = (target: object, key: string, value: unknown) =>
+    Object.create(target, { [key]: { value } })
+  return replacing(
+    database,
+    'session',
+    replacing(session, 'client', replacing(session.client, 'connect', connect)),
+  )
 }
 
 /** A guard for a `PrismaClient`. The work gets an interactive transaction, to which the client's `transactionOptions` apply. */
