@@ -29,10 +29,13 @@ type OnceOptions struct {
 	// LockDelay is how long nobody takes over if the caller that runs the work is lost. That gives it time
 	// to reconnect and store its result. The default is the TTL of the session.
 	LockDelay time.Duration
-	// AtMostOnce lets nobody take over from work that dies, panics, is cancelled or times out, or that fails after
-	// its context has ended. Others get [ErrNoResult] with the outcome [Unknown] instead.
+	// AtMostOnce is like Strict, but failed work runs again unless its context has ended, or its error shows a
+	// cancellation, a timeout or a lost reply.
+	//
+	// Deprecated: Use Strict, because no list of such errors is complete.
 	AtMostOnce bool
-	// Strict is AtMostOnce, and no failed work runs again unless it has returned [DidNothing].
+	// Strict lets work that has begun run again only if it has returned [DidNothing]. If it fails otherwise, panics
+	// or dies, others get [ErrNoResult] with the outcome [Unknown].
 	Strict bool
 }
 
@@ -68,7 +71,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	value, err := work(working, t.lock)
 	hasReturned = true
 	if err != nil {
-		isInterrupted := working.Err() != nil || t.lock.Err() != nil || isInterruption(err)
+		isInterrupted := working.Err() != nil || t.lock.Err() != nil || mayHaveLostReply(err)
 		return none, t.failWith(ctx, workFailure(ctx, err), isInterrupted)
 	}
 
@@ -136,5 +139,5 @@ func isRounded(literal string) bool {
 }
 
 func unknownResult(key string) error {
-	return failure(Unknown, "%w: the work for %q was started; check whether it took effect before you use a new key", ErrNoResult, key)
+	return failure(Unknown, "%w: the work for %q was started; check whether it took effect, and then run \"lockkeeper settle\"", ErrNoResult, key)
 }

@@ -20,6 +20,8 @@ type turn struct {
 	key     string
 	lock    *Lock
 	running *Lock // with AtMostOnce
+	// rerunOf is the token of the key's marker, if an operator has let the work run again.
+	rerunOf uint64
 }
 
 // take waits until the key is granted, or has a stored result.
@@ -31,6 +33,33 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 	); err != nil {
 		return nil, err
 	}
+	got := t.reserve(ctx)
+	if got.stored.GetData() == markerUnknown {
+		if !t.mayRerun(ctx, got.stored) {
+			return t.settled(ctx), nil
+		}
+		t.rerunOf = got.stored.Token
+		got = t.reserve(ctx)
+	}
+	if t.lock = got.lock; t.lock == nil {
+		return got.stored, got.err
+	}
+	if t.AtMostOnce || t.rerunOf != 0 {
+		got.err = t.markRunning(ctx)
+	}
+	// If the marker has expired meanwhile, another caller may have run the work.
+	if errors.Is(got.err, ErrLocked) || (t.rerunOf != 0 && t.lookUp(ctx, t.key, t.Fingerprint).GetToken() != t.rerunOf) {
+		t.fail(ctx, false)
+		return t.settled(ctx), nil
+	}
+	err := cmp.Or(got.err, t.lock.checkStart(ctx))
+	if err != nil {
+		t.fail(ctx, false)
+	}
+	return nil, err
+}
+
+func (t *turn) reserve(ctx context.Context) result {
 	// At feature level 1, only this data reserves the room for a marker.
 	got := t.acquire(ctx, &wire.AcquireRequest{Data: "(running)", LockDelayMs: milliseconds(t.LockDelay)})
 	if errors.Is(got.err, ErrLimit) { // A result that is already stored needs no room.
@@ -40,21 +69,14 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 			got = plain
 		}
 	}
-	if t.lock = got.lock; t.lock == nil {
-		return got.stored, got.err
-	}
-	if t.AtMostOnce {
-		got.err = t.markRunning(ctx)
-	}
-	err := cmp.Or(got.err, t.lock.checkStart(ctx))
-	if err != nil {
-		t.fail(ctx, false)
-	}
-	return nil, err
+	return got
 }
 
 func (t *turn) acquire(ctx context.Context, claim *wire.AcquireRequest) result {
 	claim.Names, claim.Mode, claim.Fingerprint = []string{t.key}, wire.ClaimMode_CLAIM_MODE_ONCE, t.Fingerprint
+	if t.rerunOf != 0 {
+		claim.Names, claim.Fingerprint = []string{t.key + "#settled"}, settlement
+	}
 	for failures := 0; ; failures++ {
 		// The request is stale if its reply, a stored result, was lost and has expired since.
 		if got := t.keeper.acquire(ctx, claim); codeOf(got.err) != "STALE_REQUEST" {
@@ -70,9 +92,6 @@ func (t *turn) acquire(ctx context.Context, claim *wire.AcquireRequest) result {
 // one that the work was started. The key itself stays free, so the lost holder can still store its result.
 func (t *turn) markRunning(ctx context.Context) (err error) {
 	t.running, err = t.keeper.TryLock(ctx, t.key+"#running", LockDelay(t.TTL))
-	if errors.Is(err, ErrLocked) {
-		return unknownResult(t.key)
-	}
 	if err == nil {
 		t.keeper.mu.Lock()
 		defer t.keeper.mu.Unlock()
@@ -81,9 +100,10 @@ func (t *turn) markRunning(ctx context.Context) (err error) {
 	return err
 }
 
+// unmark waits for the reply, because the process may exit or be frozen next.
 func (t *turn) unmark() {
 	if t.running != nil {
-		t.running.releaseIfHeld()
+		t.running.Release()
 	}
 }
 
@@ -111,6 +131,11 @@ func (t *turn) fail(ctx context.Context, isUnknown bool) {
 
 // finish reports whether data was stored in time. The context ends the wait only once the session is lost.
 func (t *turn) finish(ctx context.Context, data string) bool {
+	if t.rerunOf != 0 {
+		if t.leaveMark(); data == markerUnknown {
+			return t.lock.Release() == nil
+		}
+	}
 	k, stored := t.keeper, make(chan bool, 1)
 	k.mu.Lock()
 	if k.ctx.Err() != nil {

@@ -77,17 +77,3 @@ func declaresNothingDone(err error) bool {
 	}
 	return false
 }
-
-// isInterruption reports whether work was cancelled or timed out, so that it may have missed a reply.
-func isInterruption(err error) bool {
-	if timeout, ok := err.(interface{ Timeout() bool }); err == context.Canceled || (ok && timeout.Timeout()) {
-		return true
-	}
-	switch err := err.(type) {
-	case interface{ Unwrap() error }:
-		return isInterruption(err.Unwrap())
-	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(err.Unwrap(), isInterruption)
-	}
-	return false
-}

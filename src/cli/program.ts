@@ -30,6 +30,7 @@ import { addSale } from './commands/sale.js'
 import { addSalvage } from './commands/salvage.js'
 import { addServe } from './commands/serve.js'
 import { addSessions } from './commands/sessions.js'
+import { addSettle } from './commands/settle.js'
 import { addShow } from './commands/show.js'
 import { addStatus } from './commands/status.js'
 import { addSuspend } from './commands/suspend.js'
@@ -59,6 +60,7 @@ const COMMANDS: Readonly<Record<string, readonly ((program: Command) => void)[]>
     addEndSession,
     addSuspend,
     addResume,
+    addSettle,
     addResize,
   ],
   'Administer the cluster:': [

@@ -100,6 +100,30 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
     )
   })
 
+  it('is recorded as done when the quota of results is full, and new work does not begin', async () => {
+    const { quotaBytes } = (await node.other.status()).results!
+    for (const [k, client] of clients.entries()) {
+      const [stored, running, refused] = [`full/${k}/stored`, `full/${k}/running`, `full/${k}/refused`]
+      await client.call('once', { name: stored, result: 7 })
+      client.events.length = 0
+      const result = 'x'.repeat(10_000)
+      const working = client.call('once', { name: running, strict: true, pauses: true, result })
+      await client.event(/working/)
+      await node.other.setResultQuota(1)
+      await using _ = { [Symbol.asyncDispose]: () => node.other.setResultQuota(quotaBytes) }
+      await assert.rejects(client.call('once', { name: refused, strict: true }), {
+        kind: 'LIMIT',
+        outcome: 'not done',
+      })
+      assert.equal(await client.call('once', { name: stored }), 7)
+      await client.call('proceed', {})
+      assert.equal(await working, result)
+      await assert.rejects(client.call('once', { name: running }), { kind: 'no result', outcome: 'done' })
+      assert.deepEqual(client.events, ['working'])
+      for (const name of [refused, `${refused}#running`, `${running}#running`]) await node.has(name, 0, 0)
+    }
+  })
+
   it('never has a 64-bit integer in its result rounded', async () => {
     const [typescript, python, go] = clients
     const work = { name: 'large id', json: '[9007199254740993]' }

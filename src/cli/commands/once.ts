@@ -79,7 +79,7 @@ export function addOnce(program: Command): void {
       'refuse the key for work with another fingerprint (default: the command)',
       validLabel,
     )
-    .option('--at-most-once', 'do not run the command again after a loss, a signal or exit code 124')
+    .option('--at-most-once', 'deprecated: as --strict, but only after a loss, a signal or exit code 124')
     .option('--strict', 'do not run the command again after any failure')
     .addOption(
       new Option(

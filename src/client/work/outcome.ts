@@ -58,20 +58,6 @@ export function mayHaveTakenEffect(error: unknown): boolean {
   return causesOf(error).some((each) => isReport(each) && (each.innerOutcome ?? each.outcome) !== 'notDone')
 }
 
-/** Libraries share no class for these, so this matches the names and codes of their errors. */
-const INTERRUPTION = /timed?_?out|deadline_?exceeded|AbortError$|^(ABORT_ERR|ECONNABORTED|ERR_CANCELED)$/i
-
-/** True if work was cancelled or timed out, so that it may have missed the reply to a request. A rollback does not undo that request. */
-export function isInterruption(error: unknown): boolean {
-  return causesOf(error).some((each) => {
-    const { name, code, constructor: kind } = Object(each)
-    return (
-      !isOurs(each) &&
-      [name, code, kind?.name].some((text) => typeof text === 'string' && INTERRUPTION.test(text))
-    )
-  })
-}
-
 /** Returns what a wait rejects with: the reason of its signal, unless that reports the effect of another call. */
 export function abortErrorOf({ reason }: AbortSignal): unknown {
   if (!mayHaveTakenEffect(reason)) return reason
@@ -80,7 +66,7 @@ export function abortErrorOf({ reason }: AbortSignal): unknown {
 }
 
 /** Returns the error, and all that it wraps. */
-function causesOf(error: unknown): unknown[] {
+export function causesOf(error: unknown): unknown[] {
   const found = new Set([error])
   for (const each of found) {
     const { cause, errors } = Object(each)
@@ -94,7 +80,7 @@ function isReport(error: unknown): error is OutcomeReport {
 }
 
 /** False for an error of a database or of the user, even if it has been given an outcome. */
-function isOurs(error: unknown): boolean {
+export function isOurs(error: unknown): boolean {
   return isReport(error) && isReport(Object.getPrototypeOf(error))
 }
 

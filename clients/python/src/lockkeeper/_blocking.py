@@ -219,9 +219,10 @@ class Keeper:
             fingerprint: Identifies the work. While the key is in use with another one, the call is refused.
             timeout: How long to wait for another caller that runs the work.
             lock_delay: How long nobody takes over if this caller is lost. The default is the TTL of the session.
-            at_most_once: Nobody takes over if this caller is lost or closed, or if the work is cancelled,
-                interrupted or timed out. Others get `NoResultError`.
-            strict: Is `at_most_once`, and no failed work runs again unless it has raised `NotDoneError`.
+            at_most_once: Deprecated in favour of `strict`. Failed work runs again unless its exception shows an
+                interruption, a timeout or a lost reply, and no list of those is complete.
+            strict: Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or
+                this caller is lost or closed, others get `NoResultError`.
             codec: Converts a result that JSON does not have, such as a `Decimal`.
         """
         if inspect.iscoroutinefunction(work):

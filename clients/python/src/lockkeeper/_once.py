@@ -4,6 +4,7 @@ import asyncio
 import copy
 import itertools
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -23,11 +24,13 @@ from ._errors import (
 from ._failures import Failures, declares_not_done, raised_by_work
 from ._input import KEPT_MAX, Duration, checked_text, claim_request, to_ms
 from ._lease import now
-from ._results import DONE, UNKNOWN, Codec, decode, encode, unknown
+from ._results import DONE, UNKNOWN, Codec, decode, encode
 from ._waiting import backoff, spawn
 
 # A caller waits this long for its result to be stored. The keeper goes on trying after that.
 _STORE_TIMEOUT = 60
+# This is the fingerprint of the names under which "lockkeeper settle" stores what an operator has found out.
+_SETTLEMENT = "(settlement)"
 
 
 class Turn:
@@ -56,8 +59,10 @@ class Turn:
         self._failures = Failures()
         delay = core.settings.ttl if lock_delay is None else lock_delay
         self._request = claim_request([key], wire.CLAIM_MODE_ONCE, timeout, delay)
-        self._request.fingerprint = checked_text("the fingerprint", fingerprint, 256)
+        self._request.fingerprint = self._fingerprint = checked_text("the fingerprint", fingerprint, 256)
         self._running: Claim | None = None
+        self._rerun_of = 0
+        """The token of the key's marker, if an operator has let the work run again."""
 
     def take(self) -> Job[Claim | wire.StoredResult]:
         return Job(self._take, self._give_up)
@@ -107,8 +112,8 @@ class Turn:
                 # After a loss, this can take as long as the outage. The running mark keeps others out meanwhile.
                 timeout = 0 if self._running and claim.state == "lost" else _STORE_TIMEOUT
                 return asyncio.wait([spawn(self._store(claim, UNKNOWN))], timeout=timeout)
-            self._unmark()
-            return claim.confirm(claim.release_soon())
+            self._give_up(claim)
+            return self._released(claim)
 
         return Job(start, fallback=ignore)
 
@@ -123,6 +128,48 @@ class Turn:
         return self._strict or claim.has_ended or self._failures.is_interruption(error)
 
     async def _take(self) -> Claim | wire.StoredResult:
+        got = await self._reserve()
+        if not isinstance(got, Claim) and got.data == UNKNOWN:
+            if not await self._look_up(f"{self._key}#not-done-{got.token}"):
+                return await self._settled()
+            self._rerun_of = got.token
+            self._request.names[0], self._request.fingerprint = f"{self._key}#settled", _SETTLEMENT
+            got = await self._reserve()
+        if not isinstance(got, Claim) or not (self._at_most_once or self._rerun_of):
+            return got
+        try:
+            if await self._mark_running() and not await self._has_marker_expired():
+                got.assert_held()
+                return got
+        except (LockkeeperError, asyncio.CancelledError):
+            self._give_up(got)
+            raise
+        self._give_up(got)
+        return await self._settled()
+
+    async def _has_marker_expired(self) -> bool:
+        """If it has, another caller may have run the work."""
+        if not self._rerun_of:
+            return False
+        marker = await self._look_up(self._key, self._fingerprint)
+        return marker is None or marker.token != self._rerun_of
+
+    async def _settled(self) -> wire.StoredResult:
+        return await self._look_up(f"{self._key}#settled") or wire.StoredResult(data=UNKNOWN)
+
+    async def _look_up(self, name: str, fingerprint: str = _SETTLEMENT) -> wire.StoredResult | None:
+        """Needs no permission to read. After a failure it finds nothing, so the outcome stays unknown."""
+        request = wire.AcquireRequest(
+            names=[name], mode=wire.CLAIM_MODE_ONCE, fingerprint=fingerprint, if_available=True
+        )
+        with suppress(LockkeeperError):
+            got = await self._core.session().acquire(request)
+            if not isinstance(got, Claim):
+                return got
+            await got.confirm(got.release_soon())
+        return None
+
+    async def _reserve(self) -> Claim | wire.StoredResult:
         try:
             got = await self._acquire(data="(running)")  # At feature level 1, this reserves the room for a marker.
         except RefusedError as error:
@@ -131,13 +178,6 @@ class Turn:
             got = await self._acquire(lock_delay_ms=0)  # A result that is already stored needs no room.
             if isinstance(got, Claim):
                 got.release_soon()
-                raise
-        if isinstance(got, Claim) and self._at_most_once:
-            try:
-                await self._mark_running()
-                got.assert_held()
-            except (LockkeeperError, asyncio.CancelledError):
-                self._give_up(got)
                 raise
         return got
 
@@ -155,7 +195,7 @@ class Turn:
                     raise
             await asyncio.sleep(backoff(next(failures)))
 
-    async def _mark_running(self) -> None:
+    async def _mark_running(self) -> bool:
         """Holds a second lock during the work.
 
         A lost holder leaves it in cooldown, which shows the next one that the work was started. The key itself
@@ -165,8 +205,9 @@ class Turn:
         try:
             self._running = await self._core.acquire(request)
         except LockTimeoutError:
-            raise unknown(self._key) from None
+            return False
         self._running.cooldown_on_close_ms = self._ttl_ms  # A session that is closed leaves no lock delay.
+        return True
 
     def _unmark(self) -> None:
         if self._running:
@@ -177,12 +218,24 @@ class Turn:
         if isinstance(got, Claim):
             got.release_soon()
 
+    async def _released(self, claim: Claim) -> None:
+        """Waits for the release of the mark too, because the process may exit or be frozen next."""
+        for each in filter(None, (self._running, claim)):
+            await each.confirm(each.release)
+
     async def _store(self, claim: Claim, data: str) -> bool:
         if claim.is_inherited:
             return False
+        if self._rerun_of and self._running:
+            # The cooldown outlasts the key's marker, and unlike a second marker it can be settled again.
+            self._running.release_with(wire.ReleaseRequest(cooldown_ms=self._ttl_ms))
+            if data == UNKNOWN:
+                await claim.confirm(claim.release_soon())
+                return True
         is_stored = await self._keep_storing(claim, data)
         if is_stored or not self._core.is_closed:  # Otherwise the closing leaves the mark in cooldown.
             self._unmark()
+            await self._released(claim)
         return is_stored
 
     async def _keep_storing(self, claim: Claim | None, data: str) -> bool:

@@ -52,5 +52,5 @@ def decode(key: str, data: str, codec: Codec | None) -> Any:
 
 
 def unknown(key: str) -> NoResultError:
-    message = f"the work for {key!r} was started; check whether it took effect before you use a new key"
-    return NoResultError(message, outcome="unknown")
+    remedy = 'check whether it took effect, and then run "lockkeeper settle"'
+    return NoResultError(f"the work for {key!r} was started; {remedy}", outcome="unknown")

@@ -5,15 +5,15 @@ import { assertFunction, toKeptMs } from '../../options.js'
 import type { ClientContext } from '../../session/context.js'
 import type { Duration } from '../../time/durations.js'
 import { runInLockContext } from '../../work/lock-context.js'
-import { isInterruption, mayHaveTakenEffect, thrownByWork, withOutcome } from '../../work/outcome.js'
-import { heldOf } from '../acquire.js'
+import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../../work/outcome.js'
 import { toAcquireRequest } from '../claim-options.js'
-import { type Held, HeldClaim, releaseQuietly } from '../held.js'
+import type { Held } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
 import type { Jsonified } from './jsonified.js'
+import { mayHaveLostReply } from './lost-reply.js'
 import { acceptDeclaration } from './not-done.js'
-import { storeResult, takeTurn } from './once-claim.js'
-import { decodeResult, encodeResult, MARKERS, NoResultError } from './stored-result.js'
+import { decodeResult, encodeResult, MARKERS } from './stored-result.js'
+import { OnceTurn } from './turn.js'
 
 export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
   /** How long the result is stored for later callers; up to 31 days. */
@@ -31,11 +31,15 @@ export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
    */
   readonly lockDelayMs?: number
   /**
-   * If the caller that runs the work is lost or closed, or the work is aborted or times out, nobody takes over at all. Until it reports
-   * its result or `ttl` has passed, others get a `NoResultError` whose outcome is `unknown`. This takes one more round trip.
+   * Is like `strict`, but failed work runs again unless its error shows an abort, a timeout or a lost reply.
+   *
+   * @deprecated Use `strict`, because no list of such errors is complete.
    */
   readonly atMostOnce?: boolean
-  /** Implies `atMostOnce`, and no failed work runs again unless it has thrown a `NotDoneError`. */
+  /**
+   * Work that has begun runs again only if it has thrown a `NotDoneError`. If it fails otherwise, or its caller is lost or closed, others get a
+   * `NoResultError` whose outcome is `unknown`, until the key has a result, is settled or expires. This takes two more round trips.
+   */
   readonly strict?: boolean
 }
 
@@ -59,7 +63,7 @@ const STORE_WAIT_MS = 60_000
  *
  * Work that returns is done. If its result cannot be stored, a marker is, and later callers get a `NoResultError`. Work that throws is
  * run again by the next caller, unless the error says that a step may have taken effect. If the caller that runs it is lost, the next takes
- * over with a greater token: see `lockDelayMs` and `atMostOnce`.
+ * over with a greater token: see `lockDelayMs` and `strict`.
  *
  * Rejects with an error whose `outcome` is
  * - `notDone`: as `keeper.lock()` does, and with a `RefusedError` `LIMIT` if the cluster has no room to record the work;
@@ -78,14 +82,13 @@ export async function once<T>(
   // The cluster would refuse it only when the work has been done.
   const ttlMs = toKeptMs('ttl', options.ttl)
   const { fingerprint = '', lockDelayMs = context.ttlMs, signal, strict } = options
-  const atMostOnce = options.atMostOnce || strict
+  const atMostOnce = Boolean(options.atMostOnce || strict)
   const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
-  const turn = await takeTurn(context, request, options)
-  if (turn.stored !== undefined) return decodeResult<T>(key, turn.stored.data)
-  const { held } = turn
-  const unmark = atMostOnce ? await markRunning(context, held, ttlMs) : undefined
+  const turn = new OnceTurn(context, request, ttlMs)
+  const held = await turn.take(atMostOnce, options)
+  if (typeof held === 'string') return decodeResult<T>(key, held)
   const store = (data: string): Promise<boolean> =>
-    waitForStore(context, storeResult(context, request, held, data, ttlMs).finally(unmark), held, signal)
+    waitForStore(context, turn.store(held, data), held, signal)
 
   let result: T
   try {
@@ -94,15 +97,12 @@ export async function once<T>(
     const hasEffect = mayHaveTakenEffect(error)
     const isDeclared = acceptDeclaration(error) && !hasEffect
     const isInterrupted =
-      held.state === 'lost' || held.signal.aborted || signal?.aborted || isInterruption(error)
+      held.state === 'lost' || held.signal.aborted || signal?.aborted || mayHaveLostReply(error)
     if (hasEffect || (!isDeclared && (strict || (atMostOnce && isInterrupted)))) {
       const storing = store(MARKERS.unknown)
       // After a loss, this can take as long as the outage or the lock delay. The running mark keeps others out meanwhile.
       if (!atMostOnce || held.state !== 'lost') await storing
-    } else {
-      unmark?.()
-      await releaseQuietly(held)
-    }
+    } else await turn.giveUp(held)
     throw isDeclared ? Object.assign(error, { outcome: 'notDone' }) : thrownByWork(error)
   }
 
@@ -121,33 +121,6 @@ export async function once<T>(
     ? 'before the work had ended'
     : 'before the result was stored, though the work had ended'
   throw LockLostError.afterWork(held, reason, value)
-}
-
-/**
- * Holds the lock `KEY#running` during the work. A holder that is lost leaves it in cooldown for `ttlMs`, which tells the next holder of the
- * key that the work was started. The key itself stays free, so the lost holder can still store its result.
- *
- * Resolves with a function that releases the lock. If it rejects, the key is released.
- */
-async function markRunning(context: ClientContext, held: HeldClaim, ttlMs: number): Promise<() => void> {
-  const options = { ifAvailable: true }
-  let running: HeldClaim | null = null
-  try {
-    const request = toAcquireRequest(`${held.name}#running`, options, { lockDelayMs: ttlMs })
-    running = heldOf(await context.acquire(HeldClaim, request, options))
-    if (running === null) throw new NoResultError(held.name, 'unknown')
-    held.assertHeld()
-  } catch (error) {
-    await Promise.all([releaseQuietly(running), releaseQuietly(held)])
-    throw error
-  }
-  // A session that is closed leaves no lock delay.
-  const onClosing = (): void => void running.releaseWith({ cooldownMs: ttlMs })
-  context.closing.addEventListener('abort', onClosing)
-  return () => {
-    context.closing.removeEventListener('abort', onClosing)
-    void releaseQuietly(running)
-  }
 }
 
 /** Resolves as `storing` does, or with false when the caller has waited long enough. `signal` ends the wait only once the claim is lost. */

@@ -7,7 +7,7 @@ import type { Jsonified } from './jsonified.js'
 /** Markers are not JSON, so that no client mistakes one for a result. The cluster stores `done` itself if a result exceeds its quota. */
 export const MARKERS = { done: '(done)', unknown: '(unknown)' } as const
 
-const RESULT_BYTES_MAX = 16 * 1024
+export const RESULT_BYTES_MAX = 16 * 1024
 
 /** An earlier call has run the work for this key, and there is no result to return. `outcome` is `done` or `unknown`. */
 export class NoResultError extends LockkeeperError {
@@ -18,7 +18,7 @@ export class NoResultError extends LockkeeperError {
     const what =
       outcome === 'done'
         ? `is done, but its result ${problem}; do not repeat it`
-        : 'was started, but its outcome is unknown; check whether it took effect before you use a new key'
+        : 'was started, but its outcome is unknown; check whether it took effect, and then run "lockkeeper settle"'
     super('NO_RESULT', `the work for ${quote([key])} ${what}`)
     this.outcome = outcome
   }

@@ -1,0 +1,100 @@
+import type { AcquireRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
+import type { ClientContext } from '../../session/context.js'
+import { abortErrorOf } from '../../work/outcome.js'
+import { heldOf } from '../acquire.js'
+import { toAcquireRequest } from '../claim-options.js'
+import { HeldClaim, releaseQuietly } from '../held.js'
+import type { WaitOptions } from '../wait-options.js'
+import { storeResult, takeTurn } from './once-claim.js'
+import { lookUp, notDoneName, settledName } from './settlement.js'
+import { MARKERS } from './stored-result.js'
+
+/**
+ * This lock is held during work that runs at most once. A holder that is lost leaves it in cooldown, which tells the next holder of the key
+ * that the work was started. The key itself stays free, so the lost holder can still store its result.
+ */
+export function runningName(key: string): string {
+  return `${key}#running`
+}
+
+/** One caller's claims for a key of `once()`: `take` them, and then `store` or `giveUp`. */
+export class OnceTurn {
+  readonly #context: ClientContext
+  readonly #key: string
+  readonly #ttlMs: number
+  #request: AcquireRequest
+  #running: HeldClaim | null = null
+  /** True if the key has the marker `(unknown)`, and an operator has let the work run again. */
+  #isRerun = false
+
+  constructor(context: ClientContext, request: AcquireRequest, ttlMs: number) {
+    this.#context = context
+    this.#key = request.names[0]!
+    this.#request = request
+    this.#ttlMs = ttlMs
+  }
+
+  /** Resolves with the claim for the work, or with a stored result or marker. Rejects as `keeper.lock()` does. */
+  async take(atMostOnce: boolean, waiting: Pick<WaitOptions, 'signal'>): Promise<HeldClaim | string> {
+    const [context, key, first] = [this.#context, this.#key, this.#request]
+    const settled = async () => (await lookUp(context, settledName(key), waiting))?.data ?? MARKERS.unknown
+    let turn = await takeTurn(context, first, waiting)
+    const marker = turn.stored?.data === MARKERS.unknown ? turn.stored : undefined
+    if (marker !== undefined) {
+      if (!(await lookUp(context, notDoneName(key, marker.token), waiting))) return await settled()
+      this.#isRerun = true
+      this.#request = { ...first, ...settledName(key) }
+      turn = await takeTurn(context, this.#request, waiting)
+    }
+    if (turn.stored !== undefined) return turn.stored.data
+    const { held } = turn
+    if (!atMostOnce && !this.#isRerun) return held
+    try {
+      const isMarked = await this.#markRunning()
+      // If the marker has expired meanwhile, another caller may have run the work.
+      if (isMarked && (!marker || (await lookUp(context, first, waiting))?.token === marker.token)) {
+        held.assertHeld()
+        if (waiting.signal?.aborted) throw abortErrorOf(waiting.signal)
+        return held
+      }
+    } catch (error) {
+      await this.giveUp(held)
+      throw error
+    }
+    await this.giveUp(held)
+    return await settled()
+  }
+
+  /** Lets the next caller run the work. */
+  async giveUp(held: HeldClaim): Promise<void> {
+    await Promise.all([this.#unmark(), releaseQuietly(held)])
+  }
+
+  /** Resolves as `storeResult` does, when the mark is released too: the process may exit or be frozen next. */
+  async store(held: HeldClaim, data: string): Promise<boolean> {
+    const storing = () => storeResult(this.#context, this.#request, held, data, this.#ttlMs)
+    if (!this.#isRerun) return await storing().finally(() => this.#unmark())
+    // The cooldown outlasts the key's marker, and unlike a second marker it can be settled again.
+    this.#leaveMark()
+    return await (data === MARKERS.unknown ? releaseQuietly(held).then(() => true) : storing())
+  }
+
+  async #markRunning(): Promise<boolean> {
+    const options = { ifAvailable: true }
+    const request = toAcquireRequest(runningName(this.#key), options, { lockDelayMs: this.#ttlMs })
+    this.#running = heldOf(await this.#context.acquire(HeldClaim, request, options))
+    // A session that is closed leaves no lock delay.
+    this.#context.closing.addEventListener('abort', this.#leaveMark)
+    return this.#running !== null
+  }
+
+  readonly #leaveMark = (): void => {
+    this.#context.closing.removeEventListener('abort', this.#leaveMark)
+    void this.#running?.releaseWith({ cooldownMs: this.#ttlMs })
+  }
+
+  #unmark(): Promise<void> {
+    this.#context.closing.removeEventListener('abort', this.#leaveMark)
+    return releaseQuietly(this.#running)
+  }
+}
