@@ -1,6 +1,7 @@
 import { Worker } from 'node:worker_threads'
 import type { ConnectOptions } from '../options.js'
 import type { BackgroundRenewerOwner, BackgroundRenewerThread } from '../ports.js'
+import { bootTimeMs } from '../time/boot-time.js'
 import { RENEWER_SCRIPT } from './background-renewer-script.js'
 import type { Heartbeat, RenewalConfig } from './renewal-config.js'
 
@@ -14,7 +15,7 @@ export interface RenewerThreadData {
 }
 
 /** Sent to the thread. */
-export type RenewerMessage = Heartbeat | { readonly token: string }
+export type RenewerMessage = Heartbeat | Pick<Heartbeat, 'sentMs'> | { readonly token: string }
 
 /** How old the token of the thread may be, in ms. Nodes accept a token for ten seconds beyond its expiry. */
 const TOKEN_AGE_MS_MAX = 5_000
@@ -67,7 +68,10 @@ export function startBackgroundRenewer(
   }
   // Its only message says that it is ready.
   worker.on('message', () => {
-    if (!isOver) owner.renewerReady()
+    if (isOver) return
+    // Earlier times have waited for the thread to start: see `OwnerClock`.
+    worker.postMessage({ sentMs: bootTimeMs() } satisfies RenewerMessage)
+    owner.renewerReady()
   })
   worker.on('error', (error) => ended(String(error)))
   worker.on('exit', (code) => ended(`exit code ${code}`))

@@ -14,12 +14,15 @@ const TICK_MS = 10
 const READINGS_MAX = 10
 const SHARED_KEY = 'lockkeeper.uptimeLeadMs'
 
+/** In Bun and Deno, the monotonic clock of each thread has its own origin. */
+export const THREADS_SHARE_CLOCK = !('bun' in process.versions || 'deno' in process.versions)
+
 /** How far the uptime is ahead of the monotonic clock. Threads share it, because they share leases. */
 const sharedLeadMs = (getEnvironmentData(SHARED_KEY) as BigInt64Array | undefined) ?? shareLead()
 let uptimeLeadMs = 0
 let wallLeadMs = Number.NEGATIVE_INFINITY
 
-/** The same in all threads. Never goes back, and does not move when the wall clock is set. */
+/** It is the same in all threads if `THREADS_SHARE_CLOCK`. It never goes back, and does not move when the wall clock is set. */
 export function bootTimeMs(): number {
   const nowMs = monotonicMs()
   const leadMs = Date.now() - nowMs
@@ -30,7 +33,7 @@ export function bootTimeMs(): number {
   return nowMs + uptimeLeadMs
 }
 
-/** One origin for the whole process. That of `performance.now()` is, by its standard, each thread's own. */
+/** In Node.js, this has one origin for the whole process. That of `performance.now()` is, by its standard, each thread's own. */
 function monotonicMs(): number {
   const time = process.hrtime()
   return time[0] * 1e3 + time[1] / 1e6
@@ -39,7 +42,7 @@ function monotonicMs(): number {
 function shareLead(): BigInt64Array {
   const shared = new BigInt64Array(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT))
   shared[0] = measureLead()
-  setEnvironmentData(SHARED_KEY, shared)
+  if (THREADS_SHARE_CLOCK) setEnvironmentData(SHARED_KEY, shared)
   return shared
 }
 

@@ -8,6 +8,7 @@ const BLOCK = /-----BEGIN ([A-Z\d ]+)-----([\w+/=\s\\]+)-----END \1-----/g
 const BEGIN = '-----BEGIN '
 const BEGIN_IN_BASE64 = 'LS0tLS1CRUdJTi'
 const DER_SEQUENCE = 0x30
+const PRIVATE_KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]+-----/s
 const ENCRYPTED = /-----BEGIN ENCRYPTED |Proc-Type: 4,ENCRYPTED/
 
 const DER_READERS: readonly ((key: Buffer) => string | Buffer)[] = [
@@ -61,7 +62,8 @@ export function foundInstead(pem: string): string {
 /** Throws an `InputError` whose message names `file`. */
 export function privateKeyIn(pem: string, file: string): KeyObject {
   try {
-    return createPrivateKey(pem)
+    // Deno refuses whatever surrounds the block, even an empty line.
+    return createPrivateKey(PRIVATE_KEY.exec(pem)?.[0] ?? pem)
   } catch (cause) {
     throw new InputError(`${file} ${keyProblem(pem)}`, { cause })
   }

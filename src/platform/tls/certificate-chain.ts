@@ -80,8 +80,9 @@ export function usageProblem(
   { certificates }: CertificateChain,
   usage: keyof typeof USAGES,
 ): string | undefined {
+  // In Deno, `keyUsage` has the plain key usages instead.
   const limited = certificates.find(
-    ({ keyUsage }) => keyUsage !== undefined && !keyUsage.includes(USAGES[usage]),
+    (each) => each.toLegacyObject().ext_key_usage?.includes(USAGES[usage]) === false,
   )
   if (limited === undefined) return undefined
   return `"${oneLine(limited.subject)}" is not valid for a ${usage}; issue it with the extended key usage ${usage}Auth`
