@@ -35,6 +35,7 @@ export {
 export type { KeeperEvent, KeeperLogger } from './events.js'
 export type { AcquireEvent, Keeper, SessionInfo } from './keeper.js'
 export { type Liveness, liveness } from './lifecycle/liveness.js'
+export type { CloseOptions } from './lifecycle/running-work.js'
 export { releaseOnShutdown } from './lifecycle/shutdown.js'
 export type { ConnectOptions } from './options.js'
 export type {

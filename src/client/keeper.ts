@@ -3,6 +3,7 @@ import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
 import { CloseSignals } from './lifecycle/close-signals.js'
+import { type CloseOptions, waitForWork } from './lifecycle/running-work.js'
 import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { type AcquireOutcome, acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
@@ -362,10 +363,16 @@ export class Keeper implements AsyncDisposable {
 
   /**
    * Releases all locks and ends the session. Waits two seconds at most for the cluster to confirm it; otherwise the session expires after
-   * its TTL. Repeated calls wait for the same confirmation. Never rejects.
+   * its TTL. Repeated calls wait for the same confirmation. Never rejects. It waits for running work only with `waitMs`.
    */
-  close(): Promise<void> {
-    this.#closing ??= this.#close()
+  close(options?: CloseOptions): Promise<void> {
+    if (this.#closing !== undefined) return this.#closing
+    let settle!: (closing: Promise<void>) => void
+    // It is set first, because the listeners of the aborted signals may use this keeper.
+    this.#closing = new Promise((resolve) => {
+      settle = resolve
+    })
+    settle(this.#close(options))
     return this.#closing
   }
 
@@ -373,10 +380,15 @@ export class Keeper implements AsyncDisposable {
     return this.close()
   }
 
-  async #close(): Promise<void> {
+  async #close(options: CloseOptions | undefined): Promise<void> {
     this.#reader.close()
     this.#context.onClosing()
     const closed = new KeeperClosedError()
+    if (options?.waitMs) {
+      const handles = this.#session.abortAll(closed)
+      this.#context.onClosed(closed)
+      await waitForWork(this.#ports.clock, handles, options)
+    }
     const closing = this.#session.close(closed)
     // Afterwards, so that waits end with the session instead of being cancelled one by one.
     this.#context.onClosed(closed)

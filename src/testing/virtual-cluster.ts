@@ -70,7 +70,9 @@ class VirtualCluster implements TestCluster {
     // A test that fails in the middle of a fault must not hang while it cleans up.
     const close = keeper.close.bind(keeper)
     let closing: Promise<void> | undefined
-    keeper.close = () => {
+    keeper.close = (closeOptions) => {
+      // Virtual time would race against the work, so the test advances it.
+      if (closeOptions?.waitMs) return close(closeOptions)
       host.thaw()
       host.reconnect()
       closing ??= this.#time.untilSettled('a client to close', LIMIT_MS, close())

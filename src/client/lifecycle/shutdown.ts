@@ -1,18 +1,33 @@
 import { constants } from 'node:os'
+import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
+import { assertKnown } from '../known-options.js'
+import { toWholeMs } from '../options.js'
+import type { CloseOptions } from './running-work.js'
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
-const keepers = new Set<Keeper>()
+/** With the closing itself, this stays below the ten seconds after which Docker kills a process. */
+const WAIT_MS = 5_000
+const keepers = new Map<Keeper, CloseOptions>()
 
 /**
  * Closes the keeper at SIGINT or SIGTERM, so that others get its locks at once and not after the TTL. The signal of each lock is
- * aborted first. The process then ends as it would have, unless the program listens to that signal, too.
+ * aborted first, and running work has 5 s to end unless `waitMs` is given.
+ * The process then ends as it would have, unless the program listens to that signal, too.
  */
-export function releaseOnShutdown(keeper: Keeper): void {
-  if (keepers.has(keeper)) return
+export function releaseOnShutdown(keeper: Keeper, options: CloseOptions): void
+export function releaseOnShutdown(keeper: Keeper): void
+export function releaseOnShutdown(keeper: Keeper, given?: CloseOptions): void {
+  // `keepers.forEach(releaseOnShutdown)` passes an index or the keeper.
+  const options: CloseOptions = typeof given === 'object' && given !== keeper ? given : {}
+  assertKnown(options, { waitMs: true, waitFor: true })
+  const { waitFor = 'work' } = options
+  if (waitFor !== 'work' && waitFor !== 'release')
+    throw new RefusedError('INVALID', `waitFor is '${waitFor}'; give 'work' or 'release'`)
+  const waitMs = toWholeMs('waitMs', options.waitMs ?? WAIT_MS)
   // Before the program's listeners: one that was added with `once` can't be counted after it has run.
   if (keepers.size === 0) for (const signal of SIGNALS) process.prependListener(signal, shutDown)
-  keepers.add(keeper)
+  keepers.set(keeper, { waitMs, waitFor })
   keeper.onEvent(({ kind }) => {
     if (kind === 'closed') forget(keeper)
   })
@@ -26,9 +41,9 @@ function forget(keeper: Keeper): void {
 async function shutDown(signal: NodeJS.Signals): Promise<void> {
   const isHandled = process.listenerCount(signal) > 1
   const open = [...keepers]
-  // A second signal does not wait for the cluster.
-  for (const keeper of open) forget(keeper)
-  await Promise.all(open.map((keeper) => keeper.close()))
+  // A second signal does not wait for the work or the cluster.
+  for (const [keeper] of open) forget(keeper)
+  await Promise.all(open.map(([keeper, options]) => keeper.close(options)))
   if (isHandled) return
   process.kill(process.pid, signal)
   // The first process of a container ignores signals that it does not handle.

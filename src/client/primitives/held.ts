@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events'
 import type { Linked } from '../../collections/linked-list.js'
 import type { Clock } from '../../platform/clock.js'
 import type {
@@ -31,7 +32,7 @@ export type LockState = LeaseState | 'released'
 export type ReleaseOutcome = 'released' | 'lost'
 
 /**
- * A claim that was granted to this program. It is released at the end of an `await using` block, which does not report a loss, and
+ * A claim that was granted to this program. It is released at the end of an `await using` block, which only warns of a loss, and
  * waits for the cluster for `connectTimeoutMs` at most. `waitForRelease: false` skips that wait.
  */
 export interface Held extends AsyncDisposable, DeprecatedExpiry {
@@ -149,6 +150,11 @@ export class HeldClaim implements Held {
   #aborter: AbortController | undefined
   #stateListeners: Set<(state: LockState) => void> | undefined
   #requestListeners: Set<(note: string) => void> | undefined
+  /** The functions and `await using` blocks that run under this handle. */
+  #works = 0
+  #onUnused: (() => void) | undefined
+  /** The program has asked for the state after the loss, or had a listener for it. */
+  #isLossKnown = false
 
   constructor(session: HandleSession, request: AcquireRequest, { token }: AcquireResponse) {
     this.session = session
@@ -165,6 +171,12 @@ export class HeldClaim implements Held {
   }
 
   get state(): LockState {
+    const state = this.#state
+    if (state === 'lost') this.#isLossKnown = true
+    return state
+  }
+
+  get #state(): LockState {
     if (this.#end !== undefined) return this.#end.state
     // The session may find out only now that it is lost; it then ends this handle before it returns.
     const leaseState = this.session.leaseState()
@@ -184,6 +196,7 @@ export class HeldClaim implements Held {
       this.#aborter = new AbortController()
       if (!this.isHeld && this.#end?.error !== undefined) this.#aborter.abort(this.#end.error)
     }
+    if (this.#aborter.signal.aborted) this.#isLossKnown = true
     return this.#aborter.signal
   }
 
@@ -230,11 +243,60 @@ export class HeldClaim implements Held {
     )
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    if (this.queueRelease()) return Promise.resolve()
+  /** `await using` reads this when its block begins, and calls the result when it ends. */
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    this.beginWork()
+    return async () => {
+      const isUnreleased = this.#releasing === undefined
+      const isLost = this.#state === 'lost'
+      const isUnknown = !this.#isLossKnown
+      const outcome = await this.endScope()
+      // A session that is lost during the release has outlasted the block.
+      const wasTaken = outcome === 'lost' && this.session.leaseState() !== 'lost'
+      if (isUnreleased && isUnknown && (isLost || wasTaken)) this.#warnOfLoss()
+    }
+  }
+
+  /** Releases it at the end of a scope. Resolves with undefined if it has not waited for the outcome. */
+  endScope(): Promise<ReleaseOutcome | undefined> {
+    if (this.queueRelease()) return Promise.resolve(undefined)
     return new Promise((resolve, reject) => {
-      const done = (): void => resolve()
-      this.releaseWith(undefined, done).then(done, reject)
+      this.releaseWith(undefined, () => resolve(undefined)).then(resolve, reject)
+    })
+  }
+
+  #warnOfLoss(): void {
+    const { message } = this.#end?.error ?? LockLostError.of(this, 'it was taken by force')
+    process.emitWarning(message, {
+      code: 'LOCKKEEPER_UNSEEN_LOSS',
+      detail:
+        'Its "await using" block went on, perhaps next to another holder. Use withLock(), which rejects, or call assertHeld().',
+    })
+  }
+
+  /** The work lasts until `endWork()` or the release. */
+  beginWork(): void {
+    this.#works++
+  }
+
+  endWork(): void {
+    if (--this.#works === 0) this.#onUnused?.()
+  }
+
+  /** True if its keeper is closing and has aborted it, but keeps the claim for its work. It can still be released with effects. */
+  get isKeptForWork(): boolean {
+    return this.#onUnused !== undefined && this.#releasing === undefined
+  }
+
+  stopKeeping(): void {
+    this.#onUnused = undefined
+  }
+
+  /** Resolves when no work runs under this handle. It counts as kept until `stopKeeping()`. */
+  async keepForWork(): Promise<void> {
+    if (this.#works === 0 || this.#releasing !== undefined) return
+    await new Promise<void>((resolve) => {
+      this.#onUnused = resolve
     })
   }
 
@@ -247,6 +309,7 @@ export class HeldClaim implements Held {
 
   /** The cluster may refuse the effects: the claim is then held as before. */
   releaseWith(effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
+    this.#onUnused?.()
     if (this.#releasing !== undefined) return this.#releasing
     if (this.state === 'lost') return Promise.resolve('lost')
     const outcome = this.session.release(this, effects, onOverdue)
@@ -287,6 +350,11 @@ export class HeldClaim implements Held {
   end(state: 'lost' | 'released', error: LockkeeperError | undefined): void {
     if (this.#end !== undefined) return
     this.#end = { state, error }
+    if (state === 'lost')
+      this.#isLossKnown ||= Boolean(
+        this.#stateListeners?.size ||
+          (this.#aborter && getEventListeners(this.#aborter.signal, 'abort').length),
+      )
     if (error !== undefined) this.#aborter?.abort(error)
     this.stateChanged(state)
   }
@@ -299,7 +367,10 @@ export class HeldClaim implements Held {
 
 /** After an error, which is the one to report. Never rejects: if the release fails as well, the claim ends with the session. */
 export async function releaseQuietly(held: Held | null | undefined): Promise<void> {
-  await held?.[Symbol.asyncDispose]().then(undefined, () => undefined)
+  await (held instanceof HeldClaim ? held.endScope() : held?.[Symbol.asyncDispose]())?.then(
+    undefined,
+    () => undefined,
+  )
 }
 
 /** A listener that throws must not stop the others. Its error surfaces as an uncaught exception, as with events. */

@@ -51,11 +51,12 @@ export class Handles {
     }
   }
 
-  /** The session is over. */
-  endAll(state: 'lost' | 'released', error: (held: HeldClaim) => LockkeeperError): void {
+  /** The session is over. Returns the handles. */
+  endAll(state: 'lost' | 'released', error: (held: HeldClaim) => LockkeeperError): HeldClaim[] {
     const all = [...this.#stillLive()]
     for (const held of all) this.delete(held)
     for (const held of all) held.end(state, error(held))
+    return all
   }
 
   /** The live handles, or only those with `token`. Skips a handle that a listener has released meanwhile. */

@@ -218,6 +218,17 @@ export class SessionRequests {
     }
   }
 
+  /** Takes the claims that wait out of their queues, and fails their callers. */
+  cancelClaims(error: LockkeeperError): void {
+    for (const pending of [...this.#pending]) {
+      const { handlers, operation } = pending
+      if (operation.$case !== 'acquire' && operation.$case !== 'acquireAny') continue
+      if (handlers === undefined) continue
+      this.cancel(pending)
+      handlers.onFailed(error)
+    }
+  }
+
   #send(pending: Pending): void {
     if (pending.isHeldBack) return
     const { slot, seq, operation } = pending

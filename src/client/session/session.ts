@@ -243,6 +243,12 @@ export class ClientSession implements HandleSession {
     })
   }
 
+  /** Ends all waits and handles, and returns the handles. The cluster keeps their claims until they are released, or until `close`. */
+  abortAll(closed: KeeperClosedError): HeldClaim[] {
+    this.#requests.cancelClaims(closed)
+    return this.#handles.endAll('released', () => closed)
+  }
+
   /**
    * Ends the session and everything it holds. Resolves when the cluster has confirmed that, or after two seconds: the session then
    * expires after its TTL. Never rejects.

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { shareValue } from '../copies.js'
 import { LockkeeperError, quote } from '../errors.js'
-import type { Held } from '../primitives/held.js'
+import { type Held, HeldClaim } from '../primitives/held.js'
 
 /** What work needs of the lock that protects it. Every handle has this. */
 export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
@@ -31,11 +31,18 @@ export async function runInLockContext<L extends CurrentLock, T>(
   const scope = { lock, isOver: false }
   // Work that starts its next round with a timer would otherwise inherit the locks of all earlier rounds.
   const outer = storage.getStore()?.filter(({ isOver }) => !isOver) ?? []
+  if (lock instanceof HeldClaim) lock.beginWork()
   try {
     return await storage.run([scope, ...outer], work, lock)
   } finally {
     scope.isOver = true
+    if (lock instanceof HeldClaim) lock.endWork()
   }
+}
+
+/** The locks from whose work the running code stems, the innermost first. That work need not be waiting for it. */
+export function enclosingLocks(): CurrentLock[] {
+  return storage.getStore()?.map(({ lock }) => lock) ?? []
 }
 
 /** The innermost lock that the caller runs under, or the innermost with this name. It may have been lost or released. */

@@ -31,6 +31,24 @@ describe('a program that ends', () => {
     await (await served.connect()).lock('term', { waitMs: 30_000 })
   })
 
+  it('lets running work end before it releases', async () => {
+    const work = `({ signal }) => new Promise((end) => {
+      signal.onabort = () => setTimeout(() => end(console.log('ended')), 500)
+      console.log('working')
+    })`
+    await using program = await holding(
+      'idle',
+      `releaseOnShutdown(keeper); keeper.withLock('busy', ${work}).catch(String)`,
+    )
+    await program.line(/working/)
+    program.signal('SIGTERM')
+    assert.deepEqual(await program.ended(), {
+      code: null,
+      stdout: 'holding\nworking\naborted\nended\n',
+      stderr: '',
+    })
+  })
+
   it('keeps its exit code if it listens to the signal itself', async () => {
     await using program = await holding(
       'own',

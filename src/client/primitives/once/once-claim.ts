@@ -58,7 +58,7 @@ export async function storeResult(
   do {
     const beganMs = clock.nowMs()
     try {
-      if (held.signal.aborted || held.state === 'released') {
+      if ((held.signal.aborted || held.state === 'released') && !held.isKeptForWork) {
         const turn = await acquireKey(context, again, {})
         // The token is one of ours if only the reply to the release was lost.
         if (turn.stored !== undefined) return tokens.has(turn.stored.token)

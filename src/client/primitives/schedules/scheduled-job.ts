@@ -74,6 +74,7 @@ export class ScheduledJob {
     cooldownMs: () => number,
   ): Promise<{ readonly end: RunEnd; readonly isCutShort: boolean }> {
     const overrun = new AbortController()
+    held.beginWork()
     const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]))
     this.working = working
     const end = await this.#atMost(working, overrun)

@@ -1,0 +1,36 @@
+import type { Clock } from '../../platform/clock.js'
+import type { HeldClaim } from '../primitives/held.js'
+import { pause } from '../time/pause.js'
+
+export interface CloseOptions {
+  /** How long the locks are kept for work that still runs after its signal was aborted, in ms. */
+  readonly waitMs?: number
+  /**
+   * `work`, the default, waits for the functions of `withLock()`, `once()`, `lead()` and `schedule()`, and for `await using` blocks. `release`
+   * waits until the program has released every handle, as it does with `try` and `finally`.
+   */
+  readonly waitFor?: 'work' | 'release'
+}
+
+/** Resolves when the work under these handles has ended, or after `waitMs`. */
+export async function waitForWork(
+  clock: Clock,
+  handles: readonly HeldClaim[],
+  { waitMs = 0, waitFor }: CloseOptions,
+): Promise<void> {
+  if (waitFor === 'release') for (const held of handles) held.beginWork()
+  const ended = new AbortController()
+  void Promise.all(handles.map((held) => held.keepForWork())).then(() => ended.abort())
+  await pause(clock, waitMs, ended.signal)
+  // The work's last step, such as storing the result of `once`, is sent before the session ends.
+  if (ended.signal.aborted) await pause(clock, 0)
+  else
+    process.emitWarning(
+      `work still runs ${waitMs} ms after its signal was aborted, and its locks are released now`,
+      {
+        code: 'LOCKKEEPER_WORK_STILL_RUNS',
+        detail: 'Stop the work at lock.signal, or raise waitMs.',
+      },
+    )
+  for (const held of handles) held.stopKeeping()
+}
