@@ -17,6 +17,7 @@ from typing import Any, Generic, NoReturn, TypeVar
 
 from ._errors import UnavailableError
 from ._gil import RenewalPriority
+from ._lease import now
 from ._selector import Selector
 from ._threads import AsyncWakeup, Wakeup, start_native_thread, thread_id
 from ._waiting import spawn
@@ -35,6 +36,12 @@ class StalledError(UnavailableError):
     """The background thread does not run now, but it may later."""
 
 
+class _Loop(asyncio.SelectorEventLoop):
+    def time(self) -> float:
+        """Does not use `time.monotonic`, which freezegun replaces for all threads."""
+        return now()
+
+
 class Worker:
     def __init__(self) -> None:
         self.priority = RenewalPriority()
@@ -42,7 +49,7 @@ class Worker:
         self.turns = 0
         self._pid = os.getpid()
         self._waiting: deque[Callable[[], object]] = deque()
-        self._loop = asyncio.SelectorEventLoop(Selector(self.priority.report))
+        self._loop = _Loop(Selector(self.priority.report))
         self._loop.set_exception_handler(self._log)
         start_native_thread(self._run)
 

@@ -45,6 +45,7 @@ def connect(
     tls: str | os.PathLike[str] | None = None,
     token: Token | None = None,
     label: str | None = None,
+    pause_for_renewals: bool = True,
 ) -> Keeper:
     """Opens a session with a cluster. All durations are seconds or a `timedelta`.
 
@@ -57,8 +58,10 @@ def connect(
         token: A bearer token, or a function that another thread calls for each connection. The default reads the
             file LOCKKEEPER_AUTH_TOKEN_FILE, or takes LOCKKEEPER_AUTH_TOKEN.
         label: Shows operators which client this is. The default has the program, the host and the process id.
+        pause_for_renewals: After a long C call has delayed a renewal, the client pauses the main thread, and a
+            thread that checks a lock, for up to half a second. With False, a series of such calls can lose the locks.
     """
-    core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label))
+    core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label, pause_for_renewals))
     if _is_uwsgi_master():
         return Keeper(core)
     try:

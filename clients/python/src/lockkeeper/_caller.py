@@ -19,6 +19,12 @@ def caller() -> object:
     return threading.get_ident()
 
 
+def is_task_of_release() -> bool:
+    """True in a task that consists of `lock.release()` alone, as `wait_for` and `shield` make one."""
+    task = caller()
+    return isinstance(task, asyncio.Task) and getattr(task.get_coro(), "__qualname__", "") == "Lock.release"
+
+
 def is_in_signal_handler() -> bool:
     return _has_signal_handler(reversed(list(traceback.walk_stack(inspect.currentframe()))))
 

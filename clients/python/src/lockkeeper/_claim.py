@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import math
 import os
 from collections.abc import Callable, Iterable
@@ -8,10 +9,11 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, NamedTuple
 
 from . import _wire_pb2 as wire
-from ._caller import caller, is_in_signal_handler
+from ._caller import caller, is_in_signal_handler, is_task_of_release
 from ._errors import LockkeeperError, LockLostError, Outcome
 from ._lease import State
 from ._requests import Request
+from ._waiting import log_soon
 
 if TYPE_CHECKING:
     from ._session import Session
@@ -49,6 +51,7 @@ class Claim:
         self.wakeups: set[Callable[[], None]] = set()
         """These are called after each change, in any thread. They must not block."""
         self._ends: list[_End] = []  # The first one counts, which needs no mutex.
+        self._block_owner: object = None
         self._pid = os.getpid()
 
     @property
@@ -90,6 +93,7 @@ class Claim:
     def enter_block(self) -> None:
         _blocks.set((*(each for each in _blocks.get() if each.is_in_block), self))
         self.is_in_block = True
+        self._block_owner = caller()
 
     def is_called_by_block(self) -> bool:
         return self in _blocks.get() and not is_in_signal_handler()
@@ -104,6 +108,13 @@ class Claim:
             is_too_late = state == "released" and self.session.lease.state() == "lost"
             self._ends.append(_EXPIRED if is_too_late else _End(state, reason, is_unexpected))
             self._notify()
+
+    def warn_of_release_by_other_task(self) -> None:
+        """A task inherits the context of a block, and asyncio does not show whether that block awaits it."""
+        task = caller()
+        if isinstance(task, asyncio.Task) and task is not self._block_owner and not is_task_of_release():
+            message = "the block of %r goes on without its lock, which a task of that block has released"
+            log_soon(logging.WARNING, message, self.names[0])
 
     def handle(self, notice: wire.ClaimNotice) -> None:
         if notice.kind == wire.NOTICE_KIND_LOST:

@@ -11,7 +11,7 @@ import time
 from contextlib import suppress
 
 from ._lease import Lease, now
-from ._threads import thread_id, unpatched
+from ._threads import is_under_eventlet, thread_id, unpatched
 
 _LATE = 0.05
 _PAUSE_MAX = 0.5
@@ -35,7 +35,7 @@ class RenewalPriority:
 
     def report(self, lateness: float) -> None:
         """The background thread calls this whenever it may have waited for the GIL."""
-        if lateness < _LATE or not self.leases:
+        if lateness < _LATE or not self.leases or is_under_eventlet():
             return
         self._late_thread, self._pause = thread_id(), min(lateness, _PAUSE_MAX)
         if _python and not self._is_pending:

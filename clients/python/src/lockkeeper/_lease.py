@@ -6,11 +6,14 @@ from typing import Literal
 
 State = Literal["held", "unsure", "lost", "released"]
 
+# freezegun replaces the function in every module that has it as an attribute.
+_MONOTONIC = (time.monotonic,)
+
 
 def now() -> float:
     """Reads a monotonic clock that continues while the machine is suspended, as the TTL does."""
     if sys.platform == "win32":
-        return time.monotonic()
+        return _MONOTONIC[0]()
     return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
 

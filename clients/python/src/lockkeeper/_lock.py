@@ -92,6 +92,8 @@ class BaseLock(ABC):
         if claim.is_in_block and not claim.is_called_by_block():
             claim.end("released", "it was released from outside its block", is_unexpected=True)
         else:
+            if claim.is_in_block:
+                claim.warn_of_release_by_other_task()
             claim.end("released", "it was released")
         return Job(lambda: claim.confirm(claim.release_soon()), fallback=ignore)
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from selectors import EVENT_READ, EVENT_WRITE, SelectorKey, SelectSelector
 
 from ._lease import now
-from ._threads import unpatched
+from ._threads import is_under_eventlet, unpatched
 
 
 class Selector(SelectSelector):
@@ -22,7 +22,8 @@ class Selector(SelectSelector):
 
     def select(self, timeout: float | None = None) -> list[tuple[SelectorKey, int]]:
         self._expect_in(math.inf if timeout is None else timeout)
-        ready = self._poll(timeout) if hasattr(select, "POLLIN") else super().select(timeout)
+        has_poll = hasattr(select, "POLLIN") and not is_under_eventlet()
+        ready = self._poll(timeout) if has_poll else self._select_ready(timeout)
         self._expect_in(0)
         return ready
 
@@ -30,6 +31,14 @@ class Selector(SelectSelector):
         at = now()
         self._report(at - self._due_at)
         self._due_at = at + seconds
+
+    def _select_ready(self, timeout: float | None) -> list[tuple[SelectorKey, int]]:
+        """The base class keeps the `select` of the time of its import, which eventlet may have replaced since."""
+        keys = self.get_map()
+        readers, writers = ([fd for fd in keys if keys[fd].events & event] for event in (EVENT_READ, EVENT_WRITE))
+        # Windows reports a connection that has failed in the third list.
+        readable, writable, failed = select.select(readers, writers, writers, timeout)
+        return [(keys[fd], EVENT_READ) for fd in readable] + [(keys[fd], EVENT_WRITE) for fd in {*writable, *failed}]
 
     def _poll(self, timeout: float | None) -> list[tuple[SelectorKey, int]]:
         poll, keys = unpatched("select", "poll")(), self.get_map()

@@ -155,7 +155,8 @@ class Session:
         if self.lease.state() != "held":
             raise UnavailableError(f"the node took too long to open a session with a TTL of {self.settings.ttl:g} s")
         self._credentials.id, self._cluster_id = welcome.session.id, welcome.cluster_id
-        self.priority.leases.add(self.lease)
+        if self.settings.pause_for_renewals:
+            self.priority.leases.add(self.lease)
 
     def needs_node(self) -> bool:
         """Stays with a refusing node for a while, because constant moves would burden a busy cluster."""

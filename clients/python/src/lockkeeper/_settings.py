@@ -27,6 +27,7 @@ class Settings:
         tls: str | os.PathLike[str] | None,
         token: Token | None,
         label: str | None,
+        pause_for_renewals: bool = True,
     ) -> None:
         if addresses is None:
             addresses = os.environ.get("LOCKKEEPER_ADDRESSES") or _DEV_ADDRESSES
@@ -37,6 +38,7 @@ class Settings:
         self.seeds = parse_addresses(addresses)
         self.ttl = to_ms("ttl", ttl, 0.1, DAY) / 1000
         self.connect_timeout = to_ms("connect_timeout", connect_timeout, 0.001, DAY) / 1000
+        self.pause_for_renewals = pause_for_renewals
         self._tls = expand_path(tls) if tls else None
         self._token = _environment_token() if token is None else token
         self._label = label and checked_text("the label", label, 256)

@@ -18,6 +18,12 @@ def _gevent() -> Any:
     return sys.modules["gevent"] if monkey and monkey.is_module_patched("threading") else None
 
 
+def is_under_eventlet() -> bool:
+    """The background thread is then a greenlet, which must wait in eventlet's hub."""
+    patcher = sys.modules.get("eventlet.patcher")
+    return bool(patcher and patcher.is_monkey_patched("select"))
+
+
 def unpatched(module: str, name: str) -> Any:
     monkey = sys.modules.get("gevent.monkey")
     return monkey.get_original(module, name) if monkey else getattr(sys.modules[module], name)

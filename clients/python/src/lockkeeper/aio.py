@@ -52,11 +52,12 @@ def connect(
     tls: str | os.PathLike[str] | None = None,
     token: Token | None = None,
     label: str | None = None,
+    pause_for_renewals: bool = True,
 ) -> Entering[Keeper]:
     """Opens a session, with `await` or `async with`. See `lockkeeper.connect`."""
 
     async def connected() -> Keeper:
-        core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label))
+        core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label, pause_for_renewals))
         try:
             await core.connect().wait()
         except BaseException as error:
