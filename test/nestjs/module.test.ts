@@ -289,7 +289,7 @@ for (const [kind, Job] of Object.entries(JOBS))
       assert.match((await outcome(Override))[1].join(), /Override.run\(\) does not run/)
     })
 
-    it('shares its lock with the @Lock methods that it calls, one at a time and until they have ended', async () => {
+    it('shares its lock with the @Lock methods that have the option borrow, one at a time and until they have ended', async () => {
       await using t = await testCluster({ nodes: 1 })
       const ends = []
       class Jobs {
@@ -299,7 +299,7 @@ for (const [kind, Job] of Object.entries(JOBS))
           void this.write()
         }
 
-        @Lock('job')
+        @Lock('job', { borrow: true })
         async write() {
           await new Promise((end) => ends.push(end))
         }

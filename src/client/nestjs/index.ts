@@ -1,7 +1,7 @@
 /** Locks, leaders and schedules as decorators for NestJS. */
 export { Elected, type ElectedOptions, Scheduled, type ScheduledOptions } from './jobs.js'
 export { InjectKeeper, KEEPER, withKeeper } from './keeper-token.js'
-export { Lock } from './lock.js'
+export { Lock, type LockDecoratorOptions } from './lock.js'
 export {
   LockkeeperModule,
   type LockkeeperModuleAsyncOptions,

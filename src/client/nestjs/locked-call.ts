@@ -1,0 +1,91 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Logger } from '@nestjs/common'
+import { DeadlockError, quote } from '../errors.js'
+import type { Keeper } from '../keeper.js'
+import { AnySignal } from '../lifecycle/any-signal.js'
+import { assertWaits, type Lock, runAndRelease, type WaitingLockOptions } from '../primitives/locks/lock.js'
+import { toCurrentLock } from '../work/lock-context.js'
+import { thrownByWork } from '../work/outcome.js'
+import { awaitingNames } from './awaiting.js'
+import { LentLock } from './lent-lock.js'
+
+const CHECK_MS_MAX = 250
+const LONG_WAIT_MS = 3_000
+
+/** One call of a `@Lock` method. */
+export interface LockedCall {
+  /** Names the method in a warning. */
+  readonly where: string
+  readonly keeper: Keeper
+  readonly names: readonly string[]
+  readonly options: WaitingLockOptions
+  /** It borrows without proof that it is awaited. */
+  readonly borrow: boolean
+  readonly work: () => Promise<unknown>
+}
+
+/**
+ * Borrows the names whose holder awaits this call, acquires the others, and runs the work. Every promise on the way to the work must have
+ * one `await` as its only consumer: see `awaitingNames`.
+ */
+export async function borrowOrLock(call: LockedCall): Promise<unknown> {
+  const { keeper, names, options, borrow, work } = call
+  const isShared = options.mode === 'shared'
+  const lend = (lock: Lock): Promise<unknown> => new LentLock(keeper, lock, isShared).lendDuring(work)
+  for (;;) {
+    const [origin] = LentLock.originsOf(keeper, names)
+    if (origin === undefined) return await keeper.withLock(names, options, lend)
+    const lender = borrow ? origin : await awaitingOrigin(call)
+    if (lender === undefined) {
+      const lock = await queueUntilAwaited(call)
+      if (lock === undefined) continue
+      return await runAndRelease(lock, lend)
+    }
+    if (lender.isShared && !isShared)
+      throw new DeadlockError(
+        `an exclusive @Lock would wait for its caller, which shares ${quote(lender.lock.names)}; make the lock of the caller exclusive`,
+      )
+    using _turn = await lender.takeTurn()
+    // The lender may have stopped waiting during an earlier turn.
+    if (borrow || lender === (await awaitingOrigin(call))) return await runBorrowed(lender, call)
+  }
+}
+
+async function awaitingOrigin({ keeper, names }: LockedCall): Promise<LentLock | undefined> {
+  const awaiting = await awaitingNames()
+  return LentLock.originsOf(keeper, names).find(({ frame }) => awaiting.has(frame.name))
+}
+
+async function runBorrowed({ keeper, lock, isShared }: LentLock, call: LockedCall): Promise<unknown> {
+  lock.assertHeld()
+  const names = call.names.filter((name) => !lock.names.includes(name))
+  const work = names.length === 0 ? call.work : () => borrowOrLock({ ...call, names })
+  try {
+    return await new LentLock(keeper, toCurrentLock(lock), isShared).lendDuring(work)
+  } catch (error) {
+    throw thrownByWork(error)
+  }
+}
+
+/** Resolves with the lock. A caller may start a call and await it later: the call then leaves the queue, and this resolves with undefined. */
+async function queueUntilAwaited(call: LockedCall): Promise<Lock | undefined> {
+  const { where, keeper, names, options } = call
+  assertWaits(options)
+  const [awaited, decided] = [new AbortController(), new AbortController()]
+  using leaving = new AnySignal(options.signal, awaited.signal)
+  const locking = keeper.lock(names, { ...options, signal: leaving.signal })
+  void Promise.allSettled([locking]).then(() => decided.abort())
+  for (let waitedMs = 0; ; ) {
+    const pauseMs = Math.min(1 + waitedMs, CHECK_MS_MAX)
+    await sleep(pauseMs, undefined, { signal: decided.signal }).catch(() => undefined)
+    if (decided.signal.aborted || LentLock.originsOf(keeper, names).length === 0) return await locking
+    if ((await awaitingOrigin(call)) !== undefined) break
+    if (waitedMs < LONG_WAIT_MS && waitedMs + pauseMs >= LONG_WAIT_MS)
+      new Logger('Lockkeeper').warn(
+        `${where} waits for ${quote(names)}, which the method that started it still holds. If that method waits for it through a callback, or it should run under that lock, give its @Lock the option { borrow: true }`,
+      )
+    waitedMs += pauseMs
+  }
+  awaited.abort()
+  return await locking.catch(() => undefined)
+}
