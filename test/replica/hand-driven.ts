@@ -434,7 +434,8 @@ export class HandDrivenNode {
         else network.send(this.id, to, item)
       },
       closeInbound: (peer, reason) => this.closed.push({ peer, reason }),
-      connected: () => network?.reachable(this.id) ?? this.reached,
+      connected: () =>
+        network?.reachable(this.id) ?? new Set([...this.reached].filter((id) => !this.refused.has(id))),
       roundTripsMs: () => new Map(),
       levels: () =>
         new Map(

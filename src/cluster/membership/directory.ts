@@ -108,6 +108,7 @@ export class Directory {
     return {
       addresses: this.peers(),
       configIndex: status.configIndex,
+      commitIndex: status.commitIndex,
       isLed: status.leader !== NOBODY,
       leader: status.leader,
       level: machine.level,

@@ -10,6 +10,7 @@ import {
 import type { Command, CommandReply } from '../../machine/commands/command.js'
 import { memberName, otherIncarnation } from '../../platform/member-id.js'
 import type { MemberList } from '../../replica/ports/member-requests.js'
+import type { Transport } from '../../replica/ports/transport.js'
 import type { Proposals, ReplyListener } from '../../replica/proposals/proposals.js'
 import type { Replica } from '../../replica/replica.js'
 import { ChangeRefused } from './change-refused.js'
@@ -21,8 +22,7 @@ export interface MembershipParts {
   readonly replica: Replica
   readonly proposals: Proposals
   readonly directory: Directory
-  /** `connected` has the peers that have accepted this node, and `levels` those that this node has accepted. */
-  readonly transport: { connected(): ReadonlySet<NodeId>; levels(): ReadonlyMap<NodeId, number> }
+  readonly transport: Pick<Transport, 'connected'>
 }
 
 /** A learner this close to the end of the leader's log can get a vote without delaying commits. */
@@ -76,7 +76,7 @@ export class MembershipService {
   #list(): MemberList {
     const { self, replica, directory } = this.#parts
     const matches = new Map(replica.progress().map(({ id, match }) => [id, match]))
-    const streams = this.#connected()
+    const streams = this.#parts.transport.connected()
     const { lastIndex } = replica.status
     const members = directory.members().map((member) => ({
       ...member,
@@ -138,7 +138,7 @@ export class MembershipService {
   }
 
   /**
-   * Transfers leadership to this voter, or, with `NOBODY`, to the one with the longest log. Resolves with the new leader, which
+   * Transfers leadership to this voter, or, with `NOBODY`, to the connected one with the longest log. Resolves with the new leader, which
    * may be another voter that has won the election.
    */
   async transfer(to: NodeId): Promise<NodeId> {
@@ -151,7 +151,14 @@ export class MembershipService {
   }
 
   #transferTo(transferee: NodeId): Promise<NodeId> {
-    const { self, replica } = this.#parts
+    const { self, replica, transport } = this.#parts
+    // The attempt would hold back all writes for an election timeout.
+    if (!transport.connected().has(transferee)) {
+      throw new ChangeRefused(
+        'NOT_READY',
+        `node ${memberName(transferee)} is not connected, so it did not take over leadership, and node ${memberName(self)} continues; see "lockkeeper status"`,
+      )
+    }
     const { term: before } = this.#status
     return this.#request(
       (onIgnored) => replica.transferTo(transferee, onIgnored),
@@ -330,7 +337,7 @@ export class MembershipService {
     const { replica } = this.#parts
     const match = replica.progress().find((follower) => follower.id === id)?.match ?? 0
     const behind = lastIndex - match
-    const isReached = this.#connected().has(id)
+    const isReached = this.#parts.transport.connected().has(id)
     if (match > 0 && behind <= BEHIND_MAX && isReached) return
     const remedy = 'check that it was started with --join and an empty directory, and that it can be reached'
     if (match === 0 || !isReached)
@@ -345,17 +352,10 @@ export class MembershipService {
     if (!serving) throw this.#ignored('not_serving')
   }
 
-  /** Both directions count. A node that has lost its disk still accepts this one, but is refused, and can never vote again. */
-  #connected(): ReadonlySet<NodeId> {
-    const { transport } = this.#parts
-    const accepted = transport.levels()
-    return new Set([...transport.connected()].filter((id) => accepted.has(id)))
-  }
-
   /** Otherwise the change would begin, never end, and block all others. */
   #mustReachMajority(voters: readonly NodeId[]): void {
     const { self } = this.#parts
-    const streams = this.#connected()
+    const streams = this.#parts.transport.connected()
     const reached = voters.filter((id) => id === self || streams.has(id)).length
     if (reached > voters.length / 2) return
     throw new ChangeRefused(
@@ -386,8 +386,10 @@ export class MembershipService {
   }
 
   #mostUpToDate(): NodeId {
-    const { self, replica } = this.#parts
-    const transferees = replica.progress().filter(({ id }) => this.#status.config.voters.includes(id))
+    const { self, replica, transport } = this.#parts
+    const voters = replica.progress().filter(({ id }) => this.#status.config.voters.includes(id))
+    const connected = voters.filter(({ id }) => transport.connected().has(id))
+    const transferees = connected.length > 0 ? connected : voters
     return transferees.reduce((best, each) => (each.match > best.match ? each : best), {
       id: self,
       match: -1,

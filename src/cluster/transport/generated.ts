@@ -36,6 +36,8 @@ export interface Hello {
   readonly knownDisk: number
   /** The sender's leader; 0 if it has none. */
   readonly leader: number
+  /** A peer has refused the disk of the sender, which therefore sends and accepts no items. */
+  readonly isFencedOff: boolean
 }
 
 /** The last frame of a connection. */
@@ -193,7 +195,7 @@ export function writeNodeItem(value: NodeItem): unknown[] {
 }
 
 export function writeHello(value: Hello): unknown[] {
-  if (value.client === '' && value.knownDisk === 0 && value.leader === 0)
+  if (value.client === '' && value.knownDisk === 0 && value.leader === 0 && !value.isFencedOff)
     return [
       value.version,
       value.clusterId,
@@ -222,6 +224,7 @@ export function writeHello(value: Hello): unknown[] {
     value.client,
     value.knownDisk,
     value.leader,
+    value.isFencedOff,
   ]
 }
 
@@ -831,15 +834,18 @@ export function readHello(tuple: unknown): Hello | undefined {
       client: '',
       knownDisk: 0,
       leader: 0,
+      isFencedOff: false,
     }
   const client = tuple[11]
   const knownDisk = tuple[12]
   const leader = tuple[13]
+  const isFencedOff = tuple[14]
   if (
-    tuple.length < 14 ||
+    tuple.length < 15 ||
     typeof client !== 'string' ||
     !isInteger(knownDisk, 0, Number.MAX_SAFE_INTEGER) ||
-    !isInteger(leader, 0, Number.MAX_SAFE_INTEGER)
+    !isInteger(leader, 0, Number.MAX_SAFE_INTEGER) ||
+    typeof isFencedOff !== 'boolean'
   )
     return undefined
   return {
@@ -857,6 +863,7 @@ export function readHello(tuple: unknown): Hello | undefined {
     client,
     knownDisk,
     leader,
+    isFencedOff,
   }
 }
 

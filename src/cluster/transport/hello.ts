@@ -13,7 +13,7 @@ export type { Hello }
 const PROTOCOL_VERSION = 1
 
 /** The fields that a hello may lack. */
-const UNSAID = { client: '', knownDisk: 0, leader: 0 }
+const UNSAID = { client: '', knownDisk: 0, leader: 0, isFencedOff: false }
 
 export function encodeHello(
   hello: Omit<Hello, 'version' | 'purpose' | keyof typeof UNSAID> & Partial<typeof UNSAID>,
@@ -42,6 +42,8 @@ export interface PeerDirectory {
   readonly addresses: ReadonlyMap<NodeId, string>
   /** The log entry with this configuration: the greater, the newer. */
   readonly configIndex: LogIndex
+  /** The commit index. A configuration beyond it may have been replaced by one with a lower index. */
+  readonly commitIndex?: LogIndex
   /** This node leads or has a leader, from which it learns of new members. */
   readonly isLed: boolean
   /** That leader. */
@@ -97,15 +99,13 @@ export interface HelloRefusal {
  * or restored again has the same name and another founding id. Its terms and indexes are not comparable, and what its
  * nodes know of disks is not used.
  */
-export function refusal(
-  hello: Hello,
-  { clusterId, self, peerDirectory }: Receiver,
-): HelloRefusal | undefined {
+export function refusal(hello: Hello, receiver: Receiver): HelloRefusal | undefined {
+  const { clusterId, self, peerDirectory } = receiver
   const mismatch = identityMismatch(hello, clusterId, self)
   if (mismatch !== undefined) return refused(mismatch)
   const [from, to, own] = [hello.from, hello.to, self].map(memberName)
   if (hello.from === self) return refused(sameNode(self))
-  const { addresses, configIndex, isLed, level, foundingId } = peerDirectory
+  const { addresses, level, foundingId } = peerDirectory
   if (hello.foundingId !== 0 && foundingId !== 0 && hello.foundingId !== foundingId) {
     return refused(
       `node ${from} belongs to another cluster with the name '${clusterId}': its founding id is ${hello.foundingId}, and that of node ${own} is ${foundingId}. One of the two was created or restored without the other. Keep the nodes with the state that you need, and start the others with an empty data directory`,
@@ -121,11 +121,17 @@ export function refusal(
       `the cluster is on feature level ${level}, and the version of node ${from} knows level ${hello.level}: upgrade it`,
     )
   }
-  if (addresses.has(hello.from) || !addresses.has(self)) return undefined
-  if (!isLed && hello.configIndex > configIndex) return undefined
+  if (addresses.has(hello.from) || !addresses.has(self) || mayBeAhead(hello, receiver)) return undefined
   return refused(
     `node ${from} is not a member as far as node ${own} knows: stop it if it was removed; if it is new, start it with --join and add it with "lockkeeper members add"; otherwise use the same list of nodes everywhere`,
   )
+}
+
+/** True if the sender may know a newer configuration than this node, which has no other leader to learn it from. */
+export function mayBeAhead(hello: Hello, { self, peerDirectory }: Receiver): boolean {
+  const { addresses, configIndex, commitIndex = configIndex, isLed, leader } = peerDirectory
+  const hasOtherLeader = isLed && leader !== hello.from && addresses.has(self)
+  return !hasOtherLeader && hello.configIndex > Math.min(configIndex, commitIndex)
 }
 
 /**

@@ -2,26 +2,21 @@ import type { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, Socket } from 'node:net'
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
-import type { NodeId } from '../../../raft/index.js'
+import { NOBODY, type NodeId } from '../../../raft/index.js'
 import { connectTo } from '../../platform/dns/socket-target.js'
-import { numberOf } from '../../platform/member-id.js'
 import type { AcceptedConnection } from '../../platform/net/accepted-connection.js'
 import { parseAddress } from '../../platform/net/address.js'
-import {
-  certificateIn,
-  keySelectorOf,
-  nodeSelector,
-  otherNodeProblem,
-} from '../../platform/tls/certificate-names.js'
+import { certificateIn, keySelectorOf } from '../../platform/tls/certificate-names.js'
 import type { CredentialFiles, Credentials } from '../../platform/tls/credential-files.js'
 import { tlsOptionsOf } from '../../platform/tls/tls-options.js'
+import { EMPTY_PEER_DIRECTORY, type Hello, type Receiver } from './hello.js'
+import { certificateProblem, KEY_REVOKED, type PeerCertificate, senderProblem } from './peer-certificate.js'
 
 /** Any valid host name: peers are recognized by the node in their certificates, not by their addresses. */
 const SERVER_NAME = 'node.lockkeeper'
 /** For ALPN. */
 export const PEER_PROTOCOL = 'lockkeeper-peer'
 const PROBE_MS = 1_000
-const KEY_REVOKED = 'the key in its peer certificate is revoked: give that node a new certificate'
 
 /**
  * How peers prove who they are: each certificate names a node and its cluster. Without files of this node's own, peers
@@ -29,15 +24,14 @@ const KEY_REVOKED = 'the key in its peer certificate is revoked: give that node 
  */
 export class PeerIdentity {
   readonly files: CredentialFiles | undefined
-  readonly #clusterId: string
   /** The selector of the key at the other end of each open connection. */
   readonly #keys = new Map<Socket, string>()
-  #revoked: ReadonlySet<string> = new Set()
+  #receiver: Receiver
   #used: { readonly credentials: Credentials; readonly context: SecureContext } | undefined
 
   constructor(files: CredentialFiles | undefined, clusterId: string) {
     this.files = files
-    this.#clusterId = clusterId
+    this.#receiver = { clusterId, self: NOBODY, peerDirectory: EMPTY_PEER_DIRECTORY }
   }
 
   /** With TLS, the socket fails unless the node at 'host:port' proves that it is `peer`. */
@@ -54,10 +48,9 @@ export class PeerIdentity {
       ALPNProtocols: [PEER_PROTOCOL],
       // The default depends on an environment variable.
       rejectUnauthorized: true,
-      checkServerIdentity: (_, { subjectaltname, raw }) => {
-        const problem =
-          otherNodeProblem(subjectaltname, this.#clusterId, numberOf(peer)) ??
-          this.#admitKey(secure, certificateIn(raw))
+      checkServerIdentity: (_, { raw }) => {
+        const shown = summaryOf(certificateIn(raw))
+        const problem = certificateProblem(shown, peer, this.#receiver) ?? this.#track(secure, shown)
         return problem === undefined ? undefined : new Error(problem)
       },
     })
@@ -72,22 +65,19 @@ export class PeerIdentity {
     return this.#used.context
   }
 
-  /** Why the other end of this connection is not accepted as `peer`. If it is, the connection lasts until its key is revoked. */
-  admit({ certificate, selectors, socket }: AcceptedConnection, peer: NodeId): string | undefined {
+  /** Why the other end of this connection is not accepted as the sender of `hello`. If it is, the connection lasts until its key is revoked. */
+  admit({ certificate, socket }: AcceptedConnection, hello: Hello): string | undefined {
     if (this.files === undefined) return undefined
-    const node = numberOf(peer)
-    if (this.#revoked.has(nodeSelector(node)) && selectors?.includes(nodeSelector(node)))
-      return `node ${node} is not a member, and its certificates are revoked: stop it, or add it with "lockkeeper members add"`
-    return (
-      otherNodeProblem(certificate?.subjectAltName, this.#clusterId, node) ??
-      this.#admitKey(socket, certificate!)
-    )
+    if (certificate === undefined) return 'it has shown no certificate'
+    const shown = summaryOf(certificate)
+    return senderProblem(shown, hello, this.#receiver) ?? this.#track(socket, shown)
   }
 
-  /** Closes the connections whose keys are among these selectors. `PeerTable` disconnects a node that was removed. */
-  setRevoked(revoked: ReadonlySet<string>): void {
-    this.#revoked = revoked
-    for (const [socket, key] of this.#keys) if (revoked.has(key)) socket.destroy(new Error(KEY_REVOKED))
+  /** Closes the connections whose keys are revoked now. `PeerTable` disconnects a node that was removed. */
+  update(receiver: Receiver): void {
+    this.#receiver = receiver
+    const { revoked } = receiver.peerDirectory
+    for (const [socket, key] of this.#keys) if (revoked?.has(key)) socket.destroy(new Error(KEY_REVOKED))
   }
 
   /** The selector of the key that `peer` shows to a new connection; undefined without TLS, or if it does not reply in time. */
@@ -100,11 +90,12 @@ export class PeerIdentity {
     return key
   }
 
-  #admitKey(socket: Socket, certificate: X509Certificate): string | undefined {
-    const key = keySelectorOf(certificate)
-    if (this.#revoked.has(key)) return KEY_REVOKED
+  #track(socket: Socket, { key }: PeerCertificate): undefined {
     this.#keys.set(socket, key)
     socket.once('close', () => this.#keys.delete(socket))
-    return undefined
   }
+}
+
+function summaryOf(certificate: X509Certificate): PeerCertificate {
+  return { names: certificate.subjectAltName, key: keySelectorOf(certificate) }
 }

@@ -78,7 +78,7 @@ export class PeerPort {
   }
 
   #greet(connection: AcceptedConnection, socket: FrameSocket, hello: Hello): void {
-    const problem = this.#options.identity.admit(connection, hello.from)
+    const problem = this.#options.identity.admit(connection, hello)
     if (problem !== undefined) return socket.close(problem)
     socket.handlers = BEFORE_WELCOME
     this.#options.onHello(socket, hello)

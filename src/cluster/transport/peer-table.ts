@@ -9,6 +9,7 @@ import {
   refusal,
 } from './hello.js'
 import { CLOSE_NOTICE_MS, INBOUND_PEERS_MAX } from './limits.js'
+import { removalProblem } from './peer-certificate.js'
 
 /** The connection that a node opens to one peer, and reopens until it is stopped. */
 export interface OutboundLink {
@@ -64,10 +65,11 @@ export class PeerTable<L extends OutboundLink> {
     return { clusterId, self, peerDirectory: this.#directory }
   }
 
-  /** The peers whose links are connected. */
+  /** Both directions count. A node that has lost its disk still accepts this one, but can never vote again. */
   connected(): ReadonlySet<NodeId> {
     const connected = new Set<NodeId>()
-    for (const [peer, link] of this.#links) if (link.connected) connected.add(peer)
+    for (const [peer, link] of this.#links)
+      if (link.connected && this.#inbound.get(peer)?.isFencedOff === false) connected.add(peer)
     return connected
   }
 
@@ -159,9 +161,13 @@ export class PeerTable<L extends OutboundLink> {
     this.#links.delete(peer)
   }
 
-  /** Why an accepted peer would be refused now. One that was accepted because it may become the leader may stay. */
+  /** Why an accepted peer would be refused now. One that was accepted because it may become the leader may stay, unless it was removed. */
   #refusalOf(peer: NodeId): HelloRefusal | undefined {
     const hello = this.#inbound.get(peer)
-    return hello && refusal(hello, { ...this.receiver, peerDirectory: { ...this.#directory, isLed: false } })
+    if (hello === undefined) return undefined
+    const isMember = this.#directory.addresses.has(this.#options.self)
+    const reason = isMember ? removalProblem(hello, this.receiver) : undefined
+    if (reason !== undefined) return { reason, fenceReason: undefined }
+    return refusal(hello, { ...this.receiver, peerDirectory: { ...this.#directory, isLed: false } })
   }
 }

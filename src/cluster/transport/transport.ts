@@ -126,8 +126,8 @@ export class PeerTransport implements Transport {
 
   /** To be called when the members, their addresses or their disks have changed. */
   update(peerDirectory: PeerDirectory): void {
-    if (peerDirectory.revoked !== undefined) this.#identity.setRevoked(peerDirectory.revoked)
     this.#peers.update(peerDirectory)
+    this.#identity.update(this.#peers.receiver)
     // Peers that were accepted before this node knew that they are members.
     if (this.#handlers !== undefined)
       for (const hello of this.#peers.inbound.values()) void this.#remember(hello, this.#handlers)
@@ -224,6 +224,7 @@ export class PeerTransport implements Transport {
         level,
         disk,
         lastIndex: handlers.lastIndex(),
+        isFencedOff: this.#isFenced,
         ...knownTo(this.#peers.directory, peer),
       })
     const dial = (at: string) => ({ hello: hello(), socket: this.#identity.connect(at, peer) })

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { fingerprintOf } from './fingerprint.js'
 
 const URI = 'URI:'
-const NODE_NAME = /^lockkeeper:\/\/[^/]+\/node\/(\d+)$/
+const NODE_NAME = /^lockkeeper:\/\/([^/]+)\/node\/(\d+)$/
 /** Characters: RFC 5280, appendix A.1. */
 export const COMMON_NAME_MAX = 64
 
@@ -50,8 +50,8 @@ export function keySelectorOf({ publicKey }: X509Certificate): string {
 
 /** The selectors that revoke this certificate of a client. One that several nodes share outlasts the removal of each. */
 export function selectorsOf(certificate: X509Certificate, { name }: CertificateOwner): string[] {
-  const nodes = urisIn(certificate.subjectAltName).flatMap((uri) => NODE_NAME.exec(uri)?.[1] ?? [])
-  const ofNode = nodes.length === 1 ? [nodeSelector(Number(nodes[0]))] : []
+  const nodes = nodesIn(certificate.subjectAltName)
+  const ofNode = nodes.length === 1 ? [nodeSelector(nodes[0]!.node)] : []
   return [keySelectorOf(certificate), `name:${name}`, ...ofNode]
 }
 
@@ -68,6 +68,14 @@ export function otherNodeProblem(
   const expected = nodeName(clusterId, node)
   if (uris.includes(expected)) return undefined
   return `its certificate is for ${uris.join(' and ') || 'no node'}, and not for ${expected}`
+}
+
+/** The nodes among the alternative names of a subject. */
+export function nodesIn(names: string | undefined): { readonly clusterId: string; readonly node: number }[] {
+  return urisIn(names).flatMap((uri) => {
+    const [, clusterId, node] = NODE_NAME.exec(uri) ?? []
+    return clusterId === undefined ? [] : [{ clusterId, node: Number(node) }]
+  })
 }
 
 function urisIn(names: string | undefined): string[] {

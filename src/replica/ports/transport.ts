@@ -69,6 +69,6 @@ export interface Transport {
   send(to: NodeId, item: PeerItem): void
   /** Ends the stream of a peer that has sent something wrong. The peer may open another. */
   closeInbound(peer: NodeId, reason: string): void
-  /** The peers to which there is a connection at this moment. */
+  /** The peers with which items can be exchanged at this moment, in both directions. */
   connected(): ReadonlySet<NodeId>
 }

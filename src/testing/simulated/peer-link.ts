@@ -2,6 +2,7 @@ import type { NodeId } from '../../../raft/index.js'
 import { encodeItems } from '../../cluster/transport/codec.js'
 import type { HelloRefusal } from '../../cluster/transport/hello.js'
 import type { PeerHandlers } from '../../cluster/transport/index.js'
+import type { PeerCertificate } from '../../cluster/transport/peer-certificate.js'
 import type { OutboundLink } from '../../cluster/transport/peer-table.js'
 import type { Timer } from '../../platform/clock.js'
 import { numberOf } from '../../platform/member-id.js'
@@ -23,6 +24,8 @@ export interface PeerNetworkOptions {
   readonly wild: WildNetwork | undefined
   /** For tests that inject a defect: changes an item on its way. */
   readonly tamper: (item: PeerItem) => PeerItem
+  /** The certificate that a node shows to a new connection. Without this, peers use no TLS. */
+  readonly certificateOf?: (node: NodeId) => PeerCertificate
   /** Whether every transfer of leadership fails now: the transferee is not notified. */
   readonly losesTransfers: () => boolean
 }
@@ -40,7 +43,7 @@ export interface PeerEndpoint {
   readonly self: NodeId
   readonly process: Process
   /** A node connects. Returns why it is refused. If it is accepted, `left` follows when its stream ends. */
-  connecting(hello: Uint8Array): HelloRefusal | undefined
+  connecting(hello: Uint8Array, certificate: PeerCertificate | undefined): HelloRefusal | undefined
   /** With the hello of that stream: the peer may have connected again before. */
   left(peer: NodeId, hello: Uint8Array): void
   receive(from: NodeId, items: Uint8Array): void
@@ -56,6 +59,8 @@ export interface PeerLinkParts {
   readonly handlers: PeerHandlers
   /** Called for each attempt. */
   readonly hello: () => Uint8Array
+  /** Whether the sender accepts this certificate from the other end. */
+  readonly trusts: (certificate: PeerCertificate) => boolean
   /** The process that listens at the address now. */
   readonly endpointAt: (address: string) => PeerEndpoint | undefined
 }
@@ -73,6 +78,8 @@ export class SimulatedPeerLink implements OutboundLink {
   #channel: Channel | undefined
   /** The hello that opened the channel. */
   #hello: Uint8Array | undefined
+  /** What the other end showed then. */
+  #certificate: PeerCertificate | undefined
   #ended = false
   #retry: Timer | undefined
   #pings: Timer | undefined
@@ -86,6 +93,10 @@ export class SimulatedPeerLink implements OutboundLink {
 
   get connected(): boolean {
     return this.#channel !== undefined
+  }
+
+  get isTrusted(): boolean {
+    return this.#certificate === undefined || this.#parts.trusts(this.#certificate)
   }
 
   adopt(address: string): boolean {
@@ -155,7 +166,7 @@ export class SimulatedPeerLink implements OutboundLink {
 
   /** A stopped process sends no hello, and does not reply to any. */
   #dial(): void {
-    const { network, process, handlers, to, address, hello, endpointAt } = this.#parts
+    const { network, process, handlers, from, to, address, hello, endpointAt } = this.#parts
     const { world, weather, random, paths } = network
     const sentHello = hello()
     this.#retry = undefined
@@ -164,7 +175,9 @@ export class SimulatedPeerLink implements OutboundLink {
       const endpoint = endpointAt(address)
       const isReached = endpoint?.process.awake && process.awake && this.#isClear()
       if (!isReached) return this.#redial()
-      const refused = endpoint.connecting(sentHello)
+      this.#certificate = network.certificateOf?.(endpoint.self)
+      if (!this.isTrusted) return this.#redial()
+      const refused = endpoint.connecting(sentHello, network.certificateOf?.(from))
       if (refused !== undefined) {
         this.#redial()
         if (refused.fenceReason !== undefined) handlers.onFencedOff(to, refused.reason, refused.fenceReason)

@@ -58,6 +58,7 @@ export class Serving {
       key: `${client}:${++this.#accepted}`,
       address: client,
       owner,
+      selectors: owner.selectors ?? [],
       heldBytes: 0,
       retain: ignore,
       release: ignore,

@@ -12,6 +12,11 @@ import {
   rollback,
 } from '../../cluster/transport/hello.js'
 import type { PeerHandlers } from '../../cluster/transport/index.js'
+import {
+  certificateProblem,
+  type PeerCertificate,
+  senderProblem,
+} from '../../cluster/transport/peer-certificate.js'
 import { PeerTable } from '../../cluster/transport/peer-table.js'
 import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
 import type { PeerItem } from '../../replica/ports/transport.js'
@@ -46,6 +51,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
   readonly #parts: SimulatedTransportParts
   readonly #peers: PeerTable<SimulatedPeerLink>
   readonly #hellos = new Map<NodeId, Uint8Array>()
+  readonly #certificates = new Map<NodeId, PeerCertificate>()
   #handlers: PeerHandlers | undefined
   #isFenced = false
 
@@ -86,8 +92,12 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
 
   update(peerDirectory: PeerDirectory): void {
     this.#peers.update(peerDirectory)
-    for (const { from, disk } of this.#peers.inbound.values())
-      if (peerDirectory.addresses.has(from)) void this.#handlers?.remember(from, disk)
+    for (const link of this.#peers.links.values()) if (!link.isTrusted) link.broken()
+    for (const { from, disk } of this.#peers.inbound.values()) {
+      const certificate = this.#certificates.get(from)
+      if (certificate !== undefined && !this.#trusts(certificate, from)) this.#parts.disconnect(from)
+      else if (peerDirectory.addresses.has(from)) void this.#handlers?.remember(from, disk)
+    }
   }
 
   fence(): void {
@@ -120,8 +130,10 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     return this.#peers.levels()
   }
 
-  connecting(frame: Uint8Array): HelloRefusal | undefined {
+  connecting(frame: Uint8Array, certificate: PeerCertificate | undefined): HelloRefusal | undefined {
     const hello = decodeHello(frame)
+    const reason = certificate && senderProblem(certificate, hello, this.#peers.receiver)
+    if (reason !== undefined) return { reason, fenceReason: undefined }
     const refused = refusal(hello, this.#peers.receiver) ?? rollback(hello, this.#peers.directory)
     if (isMeantFor(hello, this.#peers.receiver)) this.#handlers?.onHello(hello, refused === undefined)
     if (refused !== undefined) return refused
@@ -130,6 +142,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     if (isMember && this.#handlers?.remember(hello.from, hello.disk) !== undefined) return SAVING_DISK
     this.#parts.onAccepted(hello)
     this.#hellos.set(hello.from, frame)
+    if (certificate !== undefined) this.#certificates.set(hello.from, certificate)
     if (this.#peers.onGreeted(hello)) this.#handlers?.onGreeted()
     return undefined
   }
@@ -143,10 +156,25 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
     for (const item of decodeItemsFrom(from, items)) this.#handlers?.onItem(from, item)
   }
 
+  #trusts(certificate: PeerCertificate, peer: NodeId): boolean {
+    return certificateProblem(certificate, peer, this.#peers.receiver) === undefined
+  }
+
   #dial(to: NodeId, address: string, handlers: PeerHandlers): SimulatedPeerLink {
     const { network, self, process, endpointAt } = this.#parts
     const hello = (): Uint8Array => this.#hello(to, handlers.lastIndex())
-    return new SimulatedPeerLink({ network, from: self, to, address, process, handlers, hello, endpointAt })
+    const trusts = (certificate: PeerCertificate): boolean => this.#trusts(certificate, to)
+    return new SimulatedPeerLink({
+      network,
+      from: self,
+      to,
+      address,
+      process,
+      handlers,
+      hello,
+      trusts,
+      endpointAt,
+    })
   }
 
   #hello(to: NodeId, lastIndex: LogIndex): Uint8Array {
@@ -159,6 +187,7 @@ export class SimulatedTransport implements NodeTransport, PeerEndpoint {
       level: FEATURE_LEVEL,
       disk,
       lastIndex,
+      isFencedOff: this.#isFenced,
       ...knownTo(this.#peers.directory, to),
     })
   }
