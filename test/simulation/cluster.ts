@@ -20,6 +20,7 @@ import { DRIFT_MAX, Process } from '../../src/testing/simulated/process.js'
 import type { Random } from '../../src/testing/simulated/random.js'
 import { peerAddressOf, type SimulatedTransport } from '../../src/testing/simulated/simulated-transport.js'
 import type { SimulatedWorld } from '../../src/testing/simulated/world.js'
+import type { Certificates } from './certificates.js'
 import {
   copyOf,
   type DiskCopy,
@@ -44,6 +45,7 @@ export interface ClusterParts {
   readonly history: History
   readonly peers: PeerNetwork
   readonly clients: ClientNetwork
+  readonly certificates: Certificates
   readonly tuning: NodeTuning
   /** Each start of a node draws another priority. */
   readonly hasPriorities: boolean
@@ -404,9 +406,11 @@ export class Cluster {
   /** A node that was rolled back, but received all that it is known to have had before it connects, has lost nothing that matters. */
   #accepted(host: NodeId, hello: Hello): void {
     const { from } = hello
+    const node = this.node(host)
+    if (node !== undefined) this.#parts.certificates.checkAccepted(node, from, this.#parts.history)
     const { loss } = this.#sites.get(from)!
     if (loss?.knownBy.has(host) !== true) return
-    if (isWronglyAccepted(loss, hello, host, this.node(host)?.view().config))
+    if (isWronglyAccepted(loss, hello, host, node?.view().config))
       this.#parts.history.broken('P8 durability: a node that has lost its disk is accepted', { host, hello })
     this.#parts.world.plan(0, () => this.scrap(from))
   }

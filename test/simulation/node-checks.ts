@@ -1,4 +1,5 @@
 import {
+  type Configuration,
   checkLog,
   type Entry,
   isVoter,
@@ -88,6 +89,23 @@ export class NodeChecks implements NodeObserver {
   stampOf(index: number): Stamp | undefined {
     const stamp = this.#stamps.get(index)
     return stamp?.term === this.#raft.committed[index - 1]?.term ? stamp : undefined
+  }
+
+  /** The newest committed configuration, and then those that may still be committed. */
+  get configurations(): Configuration[] {
+    const { founders, sites } = this.#parts
+    const { committed } = this.#raft
+    const newest = committed.findLast(({ config }) => config !== undefined)?.config
+    const isOpen = ({ index, term }: Entry): boolean =>
+      index > committed.length && term >= (committed.at(-1)?.term ?? 0)
+    const open = [...sites.values()].flatMap(({ node, disk }) => {
+      const view = node?.view()
+      const unsaved = node && view?.entryAt(node.replica.status.configIndex)
+      return [...disk.entries, ...(unsaved ? [unsaved] : [])]
+        .filter(isOpen)
+        .flatMap(({ config }) => config ?? [])
+    })
+    return [newest ?? { voters: founders, outgoing: [], learners: [] }, ...open]
   }
 
   /** The committed entry that registers the disk of a node. */

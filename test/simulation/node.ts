@@ -48,6 +48,7 @@ export interface SimulatedNodeParts extends Omit<NodeEnvironment, 'wallMs' | 'lo
   readonly upgrade: Upgrade
 }
 
+const UNUSED_NUMBER = 999
 /** The wall clock when a simulation begins. */
 const WALL_MS = Date.UTC(2026, 0, 1)
 
@@ -88,6 +89,13 @@ export class SimulatedNode {
   /** To be called when the node is fenced off and the others have a leader. */
   othersLead(): void {
     this.#node.parts.fencing.othersLead()
+  }
+
+  /** Proposes a command that changes nothing, and calls back if it is applied. */
+  writeIfLeading(onReply: () => void): void {
+    const { replica, proposals } = this.#node.parts
+    if (replica.status.serving && this.process.awake)
+      proposals.proposeAsLeader({ op: 'forgetMember', node: UNUSED_NUMBER }, { onReply, isGone: false })
   }
 
   ignorePriorities(): void {

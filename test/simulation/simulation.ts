@@ -1,4 +1,3 @@
-import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { EntryCommands } from '../../src/machine/commands/command.js'
 import type { EntryResult } from '../../src/machine/machine.js'
 import { ANONYMOUS } from '../../src/service/access/client-identity.js'
@@ -12,9 +11,11 @@ import { wholeMachine } from '../suites/whole-machine.js'
 import { AccessChecks } from './access-checks.js'
 import { Administrator } from './administrator.js'
 import { UnaryCaller } from './caller.js'
+import { Certificates, withCertificate } from './certificates.js'
 import { Client, drawOptions } from './client.js'
 import { ClientChecks } from './client-checks.js'
 import { Cluster } from './cluster.js'
+import { isAnnounced, isLed, isSettled } from './convergence.js'
 import { ETCD_NAMES, EtcdClient } from './etcd-client.js'
 import { Faults } from './faults.js'
 import { History } from './history.js'
@@ -30,6 +31,7 @@ import {
 } from './log-checks.js'
 import { describeApplied, LogModel } from './log-model.js'
 import { describeMachine, MachineChecks } from './machine-checks.js'
+import { Maintenance } from './maintenance.js'
 import { NameReader } from './name-reader.js'
 import type { SimulatedNode } from './node.js'
 import { observeCalls } from './observed-calls.js'
@@ -40,6 +42,18 @@ import { Participant } from './participant.js'
 import { RedisClient } from './redis-client.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { PARTICIPANTS_NAMES, story } from './stories.js'
+import {
+  CLIENTS_DONE_WITHIN_MS,
+  CLOSED_WITHIN_MS,
+  EXPIRED_WITHIN_MS,
+  LEADER_WITHIN_MS,
+  OPERATORS_DONE_WITHIN_MS,
+  REPAIRED_WITHIN_MS,
+  SETTLING_MS,
+  TIDIED_UP_WITHIN_MS,
+  TIDY_WITHIN_MS,
+  VISIT_WITHIN_MS,
+} from './time-limits.js'
 import { Upgrade } from './upgrade.js'
 
 const PARTICIPANT_HOLD_MS = 30
@@ -48,20 +62,6 @@ const WITH_ACCESS_CONTROL = 0.3
 const FAIR: Weather = { latencyMs: 1, slowShare: 0 }
 /** How often everything on every node is checked. */
 const INVARIANTS_EVERY_MS = 500
-/** After the end of all faults. */
-const LEADER_WITHIN_MS = 10_000
-/** For changes in progress: they are completed or given up. */
-const OPERATORS_DONE_WITHIN_MS = 30_000
-const REPAIRED_WITHIN_MS = 20_000
-const TIDIED_UP_WITHIN_MS = 20_000
-/** Connections are restored, and the consequences of the faults end. */
-const SETTLING_MS = 3_000
-const CLIENTS_DONE_WITHIN_MS = 180_000
-const VISIT_WITHIN_MS = 10_000
-const TIDY_WITHIN_MS = 5_000
-const CLOSED_WITHIN_MS = 5_000
-/** A wild network may deliver a late renewal. How late a session expires after its last one is checked when it ends. */
-const EXPIRED_WITHIN_MS = 30_000
 
 /** One cluster with its clients, from one seed: first faults, then a time without them, in which all promises are checked. */
 export class Simulation {
@@ -88,6 +88,7 @@ export class Simulation {
   readonly #clientWeather: Weather
   readonly #scenario: Scenario
   readonly #upgrade: Upgrade
+  readonly #maintenance: Maintenance
   /** Clients that have been replaced. */
   readonly #past: Client[] = []
   #calm: Calm = { sinceMs: Number.POSITIVE_INFINITY, pausedMs: 0 }
@@ -107,7 +108,7 @@ export class Simulation {
     this.#log = new LogModel(scenario.tuning.workMax, this.#history.broken.bind(this.#history))
     this.#checks = new ClientChecks(this.#world, this.#log, this.#history)
     this.#access = new AccessChecks(this.#log, this.#history)
-    const [world, paths] = [this.#world, this.#paths]
+    const [world, paths, certificates] = [this.#world, this.#paths, new Certificates()]
     this.#peerWeather = { ...scenario.weather }
     this.#clientWeather = { ...scenario.weather }
     this.#clientNetwork = new ClientNetwork({
@@ -117,7 +118,7 @@ export class Simulation {
       weather: this.#clientWeather,
       fullSocketShare: 0.1,
       observe: observeCalls(world, this.#checks, this.#access),
-      identityOf: (name) => this.#administrator?.identityOf(name) ?? { ...ANONYMOUS, name },
+      identityOf: (name) => withCertificate(this.#administrator?.identityOf(name) ?? { ...ANONYMOUS, name }),
     })
     this.#peers = new PeerNetwork({
       world,
@@ -126,6 +127,7 @@ export class Simulation {
       weather: this.#peerWeather,
       wild: scenario.wild,
       tamper: this.#seams.tamper,
+      certificateOf: certificates.of,
     })
     this.#cluster = new Cluster(scenario.nodes, {
       world,
@@ -133,6 +135,7 @@ export class Simulation {
       history: this.#history,
       peers: this.#peers,
       clients: this.#clientNetwork,
+      certificates,
       tuning: scenario.tuning,
       hasPriorities: scenario.hasPriorities,
       upgrade: this.#upgrade,
@@ -144,9 +147,7 @@ export class Simulation {
     })
     this.#history.note('seed', `${options.seed}: ${JSON.stringify(scenario)}`)
     this.#administrator = this.#startAdministrator(new Random(options.seed, 2))
-    for (const id of this.#cluster.ids) this.#cluster.start(id)
-    for (let k = 0; k < scenario.clients; k++) this.#startClient()
-    for (let k = 0; k < scenario.callers; k++) this.#startCaller()
+    this.#startNodesAndClients()
     const surroundings = { world, history: this.#history, cluster: this.#cluster }
     this.#operators = startOperators(scenario, surroundings, random)
     this.#participants = Array.from({ length: scenario.participants }, (_, k) =>
@@ -155,10 +156,12 @@ export class Simulation {
     this.#observers = Array.from({ length: scenario.observers }, (_, k) => this.#startObserver(k, company))
     if (scenario.floodWorkers > 0) this.#startClient(scenario.floodWorkers)
     this.#startKeyClients(new Random(options.seed, 4))
-    this.#lookRegularly()
+    const operator = this.#partsOf('maintainer', 0, new Random(options.seed, 5))
+    this.#maintenance = new Maintenance({ ...operator, ...surroundings, paths, certificates })
   }
 
   async run(): Promise<SimulationResult> {
+    this.#lookRegularly()
     const faults = this.#trouble()
     await this.#until(this.#options.troubleMs, () => false)
     if (this.#history.breach === undefined) {
@@ -167,9 +170,19 @@ export class Simulation {
       for (const weather of [this.#peerWeather, this.#clientWeather]) Object.assign(weather, FAIR)
       Object.assign(this.#scenario.wild ?? {}, { lost: 0, doubled: 0, belated: 0 })
       this.#history.note('all', 'faults are over')
+      for (const operator of this.#operators) operator.finish()
+      await this.#maintenance.demandBareMajority()
       await this.#peace(faults)
+      this.#calm = { sinceMs: Number.POSITIVE_INFINITY, pausedMs: 0 }
+      if (this.#operators.length > 0) await this.#maintenance.run()
     }
     return this.#result(faults)
+  }
+
+  #startNodesAndClients(): void {
+    for (const id of this.#cluster.ids) this.#cluster.start(id)
+    for (let k = 0; k < this.#scenario.clients; k++) this.#startClient()
+    for (let k = 0; k < this.#scenario.callers; k++) this.#startCaller()
   }
 
   #trouble(): Faults {
@@ -193,12 +206,12 @@ export class Simulation {
 
   /** Without faults: everything must work again. */
   async #peace(faults: Faults): Promise<void> {
-    await this.#demand('P10 availability: a leader', LEADER_WITHIN_MS, () => this.#isLed())
+    await this.#demand('P10 availability: a leader', LEADER_WITHIN_MS, () => isLed(this.#cluster))
     await this.#tidyUp()
     // A probation may end at any time, and the checks that follow allow no election.
     for (const node of this.#members) node.ignorePriorities()
     await this.#until(SETTLING_MS, () => false)
-    await this.#demand('P10 availability: a leader, still', LEADER_WITHIN_MS, () => this.#isLed())
+    await this.#demand('P10 availability: a leader, still', LEADER_WITHIN_MS, () => isLed(this.#cluster))
     this.#calm = { sinceMs: this.#world.nowMs, pausedMs: 0 }
     const { elections } = this.#cluster.checks.counts
     const programs = [...this.#callers, ...this.#participants, ...this.#observers, ...this.#readers]
@@ -231,7 +244,7 @@ export class Simulation {
     await this.#demand(
       'all members have the newest feature level, and registered disks',
       LEADER_WITHIN_MS,
-      () => this.#isAnnounced(),
+      () => isAnnounced(this.#cluster),
     )
     await this.#demand(
       'cooldowns, suspensions and stored results end in time',
@@ -241,7 +254,7 @@ export class Simulation {
     await this.#demand(
       'P8 durability: all nodes apply the whole log, and no work is left',
       LEADER_WITHIN_MS,
-      () => this.#members.every(({ replica }) => this.#isSettled() && !replica.machine.hasWorkLeft),
+      () => this.#members.every(({ replica }) => isSettled(this.#cluster) && !replica.machine.hasWorkLeft),
     )
     await this.#demand('P10 availability: new requests are accepted again', LEADER_WITHIN_MS, () =>
       this.#members.every(({ shortage }) => shortage === undefined),
@@ -272,7 +285,6 @@ export class Simulation {
   async #tidyUp(): Promise<void> {
     const [operator] = this.#operators
     if (operator === undefined) return
-    for (const operator of this.#operators) operator.finish()
     await this.#demand('P10 availability: operators get replies', OPERATORS_DONE_WITHIN_MS, () =>
       this.#operators.every((each) => each.idle),
     )
@@ -296,7 +308,7 @@ export class Simulation {
     await this.#demand('P8 durability: the state is the same after a restart', LEADER_WITHIN_MS, () => {
       const isSame = (): boolean =>
         this.#members.every(({ replica }) => describeMachine(wholeMachine(replica.machine)) === before)
-      return this.#isLed() && this.#isSettled() && isSame()
+      return isLed(this.#cluster) && isSettled(this.#cluster) && isSame()
     })
   }
 
@@ -323,26 +335,8 @@ export class Simulation {
     return this.#cluster.members ?? []
   }
 
-  #isLed(): boolean {
-    const { leader, members } = this.#cluster
-    if (leader === undefined || members === undefined) return false
-    return members.every(({ replica }) => replica.status.leader === leader.id)
-  }
-
   #leftBehind() {
     return this.#checks.leftBehind([...this.#past, ...this.#clients].flatMap(({ ended }) => ended))
-  }
-
-  #isSettled(): boolean {
-    const newest = Math.max(...this.#members.map(({ replica }) => replica.status.lastIndex))
-    return this.#members.every(({ replica }) => replica.appliedIndex === newest)
-  }
-
-  #isAnnounced(): boolean {
-    const { level, disks } = this.#cluster.leader?.replica.machine ?? { level: 0, disks: { all: new Map() } }
-    const isKnown = ({ id }: { readonly id: number }): boolean =>
-      disks.all.get(id) === this.#cluster.diskOf(id)
-    return level === FEATURE_LEVEL && disks.all.size === this.#members.length && this.#members.every(isKnown)
   }
 
   #checkEqual(): void {
@@ -473,6 +467,7 @@ export class Simulation {
       faults: faults.count,
       ...this.#checks.counts,
       ...this.#cluster.counts,
+      ...this.#maintenance.counts,
       ...this.#cluster.checks.counts,
       ...this.#administrator?.counts,
       ...Object.fromEntries(this.#log.tally),
