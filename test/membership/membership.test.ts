@@ -118,6 +118,7 @@ describe('the leader', () => {
     await promoted
     node.refused.add(4)
     await assert.rejects(after(node, node.membership.remove(1)), /only 0 of the 1 voters/)
+    for (const id of [0, 4]) await assert.rejects(node.membership.transfer(id), /node 4 is not connected/)
   })
 
   it('keeps leadership if there is no other voter', async () => {

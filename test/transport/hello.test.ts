@@ -7,6 +7,8 @@ import {
   refusal,
   rollback,
 } from '../../src/cluster/transport/hello.js'
+import { senderProblem } from '../../src/cluster/transport/peer-certificate.js'
+import { PeerTable } from '../../src/cluster/transport/peer-table.js'
 
 const HELLO: Hello = {
   purpose: 'replication',
@@ -23,6 +25,7 @@ const HELLO: Hello = {
   client: '',
   knownDisk: 0,
   leader: 0,
+  isFencedOff: false,
 }
 const DIRECTORY: PeerDirectory = {
   addresses: members(1, 2, 3),
@@ -189,3 +192,58 @@ describe('a recovery hello', () => {
     assertRefused(recoveryRefusalOf({ from: 1_001 }), /both ends are node 1/)
   })
 })
+
+describe('a peer whose number was removed', () => {
+  const AHEAD = { ...HELLO, from: 4, configIndex: 9 }
+  const REMOVED = { ...DIRECTORY, revoked: new Set(['node:4']), leader: 2 }
+  function problemOf(hello: Partial<Hello>, known: Partial<PeerDirectory>): string {
+    const certificate = { names: 'URI:lockkeeper://blue/node/4', key: 'key:four' }
+    const receiver = { clusterId: 'blue', self: 1, peerDirectory: { ...REMOVED, ...known } }
+    const sent = { ...AHEAD, ...hello }
+    return senderProblem(certificate, sent, receiver) ?? refusal(sent, receiver)?.reason ?? 'accepted'
+  }
+
+  it('is accepted by a node that may have missed its return', () => {
+    const withReplacedChange = { isLed: false, configIndex: 20, commitIndex: 6 }
+    for (const known of [{ isLed: false }, { leader: 4 }, { addresses: members(2, 3) }, withReplacedChange])
+      assert.equal(problemOf({}, known), 'accepted')
+  })
+
+  it('is refused by a current node, for a recovery, and if its key is revoked', () => {
+    assert.match(problemOf({}, {}), /revoked/)
+    assert.match(problemOf({ configIndex: 5 }, { isLed: false }), /revoked/)
+    assert.match(problemOf({ purpose: 'recovery' }, { isLed: false }), /revoked/)
+    assert.match(problemOf({}, { isLed: false, revoked: new Set(['key:four']) }), /revoked/)
+  })
+
+  it('is disconnected when the node follows another leader, whatever it has claimed', () => {
+    const { table, disconnected, timers } = tableWith({ ...REMOVED, isLed: false })
+    table.onGreeted(AHEAD)
+    table.update(REMOVED)
+    for (const fire of timers) fire()
+    assert.deepEqual(disconnected, [4])
+  })
+})
+
+it('a peer counts as connected only while it is accepted and not fenced off', () => {
+  const { table } = tableWith(DIRECTORY)
+  table.onGreeted(HELLO)
+  assert.deepEqual([...table.connected()], [2])
+  table.onGreeted({ ...HELLO, isFencedOff: true })
+  assert.deepEqual([...table.connected()], [])
+})
+
+/** Every peer accepts this node. */
+function tableWith(directory: PeerDirectory) {
+  const [disconnected, timers] = [[], []]
+  const clock = { after: (_, fire) => timers.push(fire) }
+  const table = new PeerTable({
+    self: 1,
+    clusterId: 'blue',
+    clock,
+    disconnect: (id) => disconnected.push(id),
+  })
+  table.update(directory)
+  table.start(() => ({ connected: true, adopt: () => true, dialNow: () => undefined, stop: () => undefined }))
+  return { table, disconnected, timers }
+}

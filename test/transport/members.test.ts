@@ -141,7 +141,8 @@ describe('a transport whose peers change', { timeout: 20_000 }, () => {
     await emptied.until(() =>
       emptied.events.some((event) => /^fenced off, other_disk: node \d was on another disk/.test(event)),
     )
-    await one.connectedTo(2)
+    await one.acceptedBy(2)
+    assert.deepEqual([...one.transport.connected()], [])
     emptied.transport.send(1, commit(1))
     assert.deepEqual(one.items, [])
   })
@@ -164,7 +165,7 @@ describe('a transport whose peers change', { timeout: 20_000 }, () => {
     await rolledBack.until(() =>
       rolledBack.events.some((event) => /^fenced off, earlier_copy: .*had entry 5 on disk/.test(event)),
     )
-    await one.connectedTo(2)
+    await one.acceptedBy(2)
     rolledBack.transport.send(1, commit(1))
     assert.deepEqual(one.items, [])
     // The log is looked at again for each hello.
@@ -250,7 +251,7 @@ describe('a transport whose peers change', { timeout: 20_000 }, () => {
       })
     }
     await Promise.all([one.start(), two.start()])
-    await one.until(() => one.transport.connected().has(2))
+    await one.acceptedBy(2)
     assert.deepEqual([met, [...two.transport.connected()], [...one.transport.levels()]], [[2], [], []])
     written()
     await two.connectedTo(1)
@@ -294,7 +295,7 @@ describe('a transport whose peers change', { timeout: 20_000 }, () => {
     const one = new Station(1, addresses, 'blue', systemClock, { ...LEVELS, durable_index: 2, commit: 2 })
     const two = new Station(2, addresses)
     await Promise.all([one.start(), two.start()])
-    await one.connectedTo(2)
+    await one.acceptedBy(2)
     const peerDirectory = {
       addresses,
       configIndex: 0,

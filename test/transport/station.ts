@@ -70,6 +70,11 @@ export class Station {
     return this.until(() => this.transport.connected().has(peer))
   }
 
+  /** The other direction may be missing. */
+  acceptedBy(peer: NodeId): Promise<void> {
+    return this.until(() => this.events.includes(`connected ${peer}`))
+  }
+
   #note(change: () => void): void {
     change()
     this.#changes.emit('change')

@@ -148,7 +148,7 @@ describe('a connection', TIMEOUT, () => {
     ['of another cluster', hello('green', 2, 1), /check cluster.id and the peer addresses/],
     [
       'of another version',
-      pack([7, 'blue', 2, 1, '', 0, 1, 2, 0, 0, 'replication', '', 0, 0, 'more']),
+      pack([7, 'blue', 2, 1, '', 0, 1, 2, 0, 0, 'replication', '', 0, 0, false, 'more']),
       /run versions that are compatible/,
     ],
     ['of an unknown node', hello('blue', 9, 1), /not a member as far as node 1 knows/],
@@ -237,7 +237,7 @@ describe('a peer', TIMEOUT, () => {
     await station.start()
     await station.until(() => station.logged.length === 1)
     await new Station(2, addresses).start()
-    await station.connectedTo(2)
+    await station.acceptedBy(2)
   })
 
   it('that sends a malformed frame is disconnected, and nothing of the frame is delivered', async () => {
@@ -286,7 +286,7 @@ describe('a peer', TIMEOUT, () => {
     const station = new Station(1, addresses)
     await station.start()
     let other = peerProcess(addresses)
-    await station.connectedTo(2)
+    await station.acceptedBy(2)
     const killedAt = performance.now()
     other.kill('SIGKILL')
     await station.until(() => station.events.length === 2)
@@ -305,7 +305,7 @@ describe('a peer', TIMEOUT, () => {
     const deaf = await deafServer(addresses.get(2)!)
     const station = new Station(1, addresses)
     await station.start()
-    await station.connectedTo(2)
+    await station.acceptedBy(2)
     for (let turn = 0; turn < 400; turn++) {
       station.transport.send(2, forward(256 * 1024))
       await new Promise(setImmediate)
@@ -354,7 +354,7 @@ describe('a peer', TIMEOUT, () => {
     await deafServer(addresses.get(2)!)
     const station = new Station(1, addresses, 'blue', clock)
     await station.start()
-    await station.connectedTo(2)
+    await station.acceptedBy(2)
     for (let k = 0; k < 4; k++) station.transport.send(2, forward(1024 * 1024))
     for (let k = 0; k < SILENT_PINGS_MAX; k++) fire(PING_MS)
     assert.deepEqual(station.events, ['connected 2'])
