@@ -1,17 +1,10 @@
-import { statSync } from 'node:fs'
-import { basename, dirname } from 'node:path'
 import type { Command } from 'commander'
-import { isSelector } from '../../machine/commands/policy.js'
-import { keySelectorOf, ownerOf } from '../../platform/tls/certificate-names.js'
-import { CREDENTIAL_FILES } from '../../platform/tls/credential-files.js'
-import type { Revocation } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { readCertificates } from '../certificates/credential-directory.js'
+import { checkAbsentMembers, doubtsAbout, type RevocationFacts } from '../certificates/revocation-checks.js'
+import { type RevocationTarget, targetsIn } from '../certificates/revocation-targets.js'
 import { ClusterCalls } from '../cluster-calls.js'
-import { CliError, EXIT } from '../exit-codes.js'
 import { addressesOf, connectOption } from '../options.js'
-import { path } from '../parsers.js'
 import { exitCodesOfConnecting } from '../printing/help.js'
-import { printEscaped } from '../printing/print.js'
+import { printError, printEscaped } from '../printing/print.js'
 
 const HELP = `
 Examples:
@@ -20,16 +13,18 @@ Examples:
   lockkeeper certs revoke node:4           those of a node that is not a member
   lockkeeper certs revoke name:billing --undo
 
-A directory or a file stands for the key in its certificate. All nodes refuse
-that key from now on, and close its connections. Its sessions end with their
-TTL. You can't revoke the certificate with which you connect, or the key that a
-member shows to its peers. It needs the permission "admin".
+A directory or a file stands for the keys in all its certificates, except those
+of authorities. All nodes refuse these keys from now on, and close their
+connections. Their sessions end with their TTL. You can't revoke the certificate
+with which you connect, or one that a member uses. It needs the permission
+"admin".
 
 ${exitCodesOfConnecting({ 0: 'done', 66: 'a certificate is missing' })}`
 
 interface RevokeFlags {
   readonly note?: string
   readonly undo?: boolean
+  readonly literal?: boolean
 }
 
 export function addCertsRevoke(certs: Command): void {
@@ -40,33 +35,45 @@ export function addCertsRevoke(certs: Command): void {
     .argument('<certificates...>', 'each a directory, a file, key:SHA256, name:NAME or node:NUMBER')
     .option('--note <text>', 'why, for the list and the audit log (default: the owner)')
     .option('--undo', 'accept them again')
+    .option('--literal', 'take a name that looks like a mistake as it is')
     .addOption(connectOption())
     .addHelpText('after', HELP)
-    .action(async (certificates: string[], { note, undo = false }: RevokeFlags, self: Command) => {
-      const revocations = certificates.map(revocationFor)
-      using cluster = new ClusterCalls(addressesOf(self))
-      for (const { selector, note: owner } of revocations) {
-        await cluster.call('revokeCertificates', { selector, note: note ?? owner, undo })
-        printEscaped(`${selector}${owner && ` of "${owner}"`} is ${undo ? 'not revoked' : 'revoked'} now.`)
-      }
-    })
+    .action(revoke)
 }
 
-function revocationFor(text: string): Revocation {
-  if (isSelector(text)) return { selector: text, note: '' }
-  if (/^(key|name|node):/.test(text))
-    throw new CliError(
-      EXIT.usage,
-      `"${text}" is invalid: a key has 64 lowercase hex digits, a name is not empty, and a node is a number`,
-    )
-  const file = path(text)
-  const [certificate] = statSync(file, { throwIfNoEntry: false })?.isDirectory()
-    ? readCertificates(file, CREDENTIAL_FILES.cert)
-    : readCertificates(dirname(file), basename(file))
-  if (certificate!.ca)
-    throw new CliError(
-      EXIT.usage,
-      `${text} is an authority; replace it with "lockkeeper certs rotate", or revoke only its own key as ${keySelectorOf(certificate!)}`,
-    )
-  return { selector: keySelectorOf(certificate!), note: ownerOf(certificate!).name }
+async function revoke(
+  certificates: string[],
+  { note, undo = false, literal = false }: RevokeFlags,
+  self: Command,
+): Promise<void> {
+  const targets = certificates.flatMap((text) => targetsIn(text, literal || undo))
+  using cluster = new ClusterCalls(addressesOf(self))
+  const facts = await factsOf(cluster)
+  if (!undo) for (const target of targets) checkAbsentMembers(target, facts)
+  for (const [k, target] of targets.entries()) {
+    const { selector, owner } = target
+    await cluster
+      .call('revokeCertificates', { selector, note: note ?? owner, undo })
+      .catch((error: unknown) => {
+        for (const left of targets.slice(k + 1))
+          printError(`warning: ${labelOf(left)} was not changed, because of the error below`)
+        throw error
+      })
+    printEscaped(`${labelOf(target)} is ${undo ? 'not revoked' : 'revoked'} now.`)
+    if (!undo) for (const doubt of doubtsAbout(target, facts)) printError(`warning: ${doubt}`)
+    else if (!facts.revoked.has(selector))
+      printError('warning: it was not revoked before either: see "lockkeeper certs revoked"')
+  }
+}
+
+function labelOf({ selector, owner }: RevocationTarget): string {
+  return `${selector}${owner && ` of "${owner}"`}`
+}
+
+async function factsOf(cluster: ClusterCalls): Promise<RevocationFacts> {
+  const { revocations } = await cluster.call('listRevocations', {})
+  const { policy } = await cluster.call('getAccessPolicy', {})
+  const { clusterId, topology } = await cluster.call('getStatus', {})
+  const absent = (topology?.members ?? []).filter(({ connected }) => !connected).map(({ id }) => id)
+  return { clusterId, absent, policy, revoked: new Set(revocations.map(({ selector }) => selector)) }
 }
