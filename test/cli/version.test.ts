@@ -13,7 +13,7 @@ describe('the version', () => {
     assert.deepEqual(await runCli(['--version']), {
       code: 0,
       stdout: `${version}\n`,
-      stderr: `format 1, feature level ${FEATURE_LEVEL}\n`,
+      stderr: `format 1, feature level ${FEATURE_LEVEL}\nFormats: records 1, data directory 2\n`,
     })
   })
 

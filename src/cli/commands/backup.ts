@@ -88,6 +88,7 @@ function lossWarning({ header: { index, term } }: SavedBackup): string {
   - Changes after log entry ${index} (term ${term}) are lost, even if they were
     acknowledged, and the last ones before it may never have been committed.
     Revoked roles, users and tokens may be valid again: check "lockkeeper auth".
+    So may certificates: check "lockkeeper certs revoked".
   - A restore drops all sessions and locks. Work that "once" has done after
     that entry may run again.
   - Fencing tokens keep increasing, if the old cluster never runs again.

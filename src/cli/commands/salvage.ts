@@ -55,7 +55,8 @@ export function addSalvage(program: Command): void {
       const index = await (backup === undefined ? replaceDisk(config) : saveBackup(config, backup))
       printError(`warning: all locks, and all changes after log entry ${index}, are lost.
   - Work that "once" has done after that entry may run again.
-  - What was revoked after it is valid again: check "lockkeeper auth".
+  - What was revoked after it is valid again: check "lockkeeper auth" and
+    "lockkeeper certs revoked".
   - Holders may work until their TTL has passed: start no node before that.`)
     })
 }

@@ -20,6 +20,11 @@ const DAY_MS = 24 * 60 * 60 * 1_000
 /** Before a certificate expires. */
 const WARNING_DAYS = 30
 
+const ALL_EMPTY = `Every node that replied has an empty disk, and waits to join a cluster.
+  If the data still exists, mount it, or start the nodes that have it.
+  If it is lost, use "lockkeeper restore": see "All is lost" in docs/operate/disasters.md.
+  If this cluster has never run, start its nodes with new data directories and without --join.`
+
 export function statusText(reports: readonly Report[]): string {
   const rows = rowsOf(reports)
   const warnings = [...warningsOf(reports, rows), ...addressWarnings(reports, rows)]
@@ -140,6 +145,8 @@ function fencedText({ id, status }: NodeRow): string {
 
 /** Without a leader. Fenced-off nodes can rejoin only when the others have one. */
 function remedyFor(rows: readonly NodeRow[]): string {
+  if (rows.every(({ status }) => status?.commitIndex === 0 && status.topology?.members.length === 0))
+    return ALL_EMPTY
   const fenced = rows.filter(({ role }) => role === FENCED_OFF).length
   const down = rows
     .filter(({ role }) => role === UNREACHABLE)

@@ -34,4 +34,8 @@ test('a node warns as long as it would create a second cluster on an empty disk'
   await rm(cluster.dataDirectory(1), { recursive: true })
   await node.start()
   assert.deepEqual((await cluster.status(1))?.topology?.members, [])
+  assert.match(
+    (await runCli(['status', '--connect', cluster.addresses])).stdout,
+    /empty disk.*lockkeeper restore/s,
+  )
 })
