@@ -5,6 +5,7 @@
 
 cluster:
   id: five
+  tokensFromClock: true
 
 nodes:
   - id: 1

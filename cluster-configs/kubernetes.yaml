@@ -74,6 +74,7 @@ metadata:
 data:
   lockkeeper.yaml: |
     cluster:
+      tokensFromClock: true
       id: "orders"
     nodes:
       - id: 1

@@ -8,6 +8,7 @@
 
 cluster:
   id: secure
+  tokensFromClock: true
 
 nodes:
   - id: 1

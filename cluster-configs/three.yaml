@@ -13,6 +13,9 @@ cluster:
   # The cluster's name: letters, digits, ".", "_", "-". Nodes and clients of another cluster are refused.
   # Never change it once there is data, and never give it to a second cluster.
   id: three
+  # A new cluster takes its first fencing token from the clock. If it is ever created again, its tokens still rise.
+  # Store them in 64 bits. Without this key, they begin at 1.
+  tokensFromClock: true
 
 nodes:
   # The node's number, from 1 to 999. It belongs to one machine: a machine that replaces it gets a new number.

@@ -38,10 +38,14 @@ tls:
 # Without TLS: only in a network that you trust.
 insecure: false
 
+# A new cluster takes its first fencing token from the clock, so tokens rise even if it is created again. They need 64 bits.
+tokensFromClock: true
+
 # When all pods have been ready, a job notes that the cluster exists. If all volumes are empty, the nodes then wait for you to
-# restore them, and do not create a new cluster, which would issue token 1 again. The job needs a Role, and the API server.
+# restore them, and do not create a new cluster. The job needs a Role, and the API server. It has its own service account,
+# so name the secrets of a private registry in podSpec.imagePullSecrets.
 autoJoin: true
-# Says the same without that job. Set it only after the first start; it restarts nothing.
+# Says the same without that job, and outlasts the namespace. Set it after the first start; it restarts nothing.
 join: false
 
 # An upgrade waits this long for the nodes that its rollout needs as a majority, and is refused then.

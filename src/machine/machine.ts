@@ -34,16 +34,14 @@ import type {
   OpenSession,
   Principal,
   Refused,
-  Request,
   SessionAndKey,
   SessionId,
   SetAccessPolicy,
   SetResultQuota,
 } from './commands/command.js'
-import { checkRequestIdFields } from './commands/generated.js'
 import { LIMITS } from './commands/limits.js'
 import * as refusals from './commands/refusals.js'
-import { validateCommand } from './commands/validate.js'
+import { remembersRefusal, validateCommand } from './commands/validate.js'
 import { checkTtlsAt } from './commands/validate-swap.js'
 import { Deadlines } from './deadlines.js'
 import { Digest } from './digest.js'
@@ -262,8 +260,7 @@ export class Machine {
       restored.nameAttributes.set(attribute)
     restored.claims.nextId = this.claims.nextId
     restored.#lifecycle.startCooldownsOf(this.#lifecycle)
-    const [nextClaim, nextToken] = [restored.claims.nextId, this.claims.nextToken]
-    const counters = [this.sessions.nextId, nextClaim, nextToken, this.revision, this.founding.awaitedAfter]
+    const counters = [this.#newestCounter, restored.claims.nextId, this.founding.awaitedAfter]
     const newest = Math.max(...counters, firstTokenAt(takenAtMs))
     restored.founding.awaitedAfter = newest
     restored.#digest.number(newest)
@@ -388,7 +385,7 @@ export class Machine {
     if (command.op === 'registerDisk') return this.disks.register(command)
     if (command.op === 'setAccessPolicy') return this.#setAccessPolicy(command)
     if (command.op === 'revokeCertificates')
-      return this.level < 5 ? refusals.UNSUPPORTED : this.revocations.change(command, this.access.rules)
+      return this.revocations.change(command, this.access.rules, this.level)
     if (command.op === 'endSession') return this.#endSession(command)
     if (command.op === 'setResultQuota') return this.#setResultQuota(command)
     if (command.op === 'raiseFeatureLevel') {
@@ -470,11 +467,16 @@ export class Machine {
   }
 
   #foundCluster(command: FoundCluster): CommandReply {
-    const first = this.founding.start(command)
+    if (command.tokensFromClock && this.level < 6) return refusals.UNSUPPORTED
+    const first = this.founding.start(command, this.#newestCounter)
     if (typeof first === 'object') return first
     if (first !== undefined) this.#startCountersAt(first)
     this.#digest.number(this.founding.id)
     return ACCEPTED
+  }
+
+  get #newestCounter(): number {
+    return Math.max(this.sessions.nextId, this.claims.nextId, this.claims.nextToken, this.revision)
   }
 
   #startCountersAt(first: number): void {
@@ -491,9 +493,4 @@ export class Machine {
     // Tokens become revisions. A cluster that was migrated from format 0 may have more tokens than revisions.
     if (level >= 3) this.#entryEvents.skipTo(this.claims.nextToken - 1)
   }
-}
-
-/** An invalid request is stored in its slot with its refusal, unless its slot or seq is invalid. */
-function remembersRefusal(command: Command): command is Request {
-  return 'slot' in command && checkRequestIdFields(command) === undefined
 }

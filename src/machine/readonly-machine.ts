@@ -40,7 +40,7 @@ export interface ReadonlyMachine
   readonly revocations: Readonly<Pick<Machine['revocations'], 'all' | 'has' | 'revision'>>
   readonly resultQuota: Pick<Machine['resultQuota'], 'count' | 'quotaBytes' | 'usedBytes'>
   readonly interventions: Pick<Machine['interventions'], 'all' | 'of'>
-  readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id'>>
+  readonly founding: Readonly<Pick<Machine['founding'], 'earliestMs' | 'id' | 'isAwaited'>>
 }
 
 /** For the checkpointer. */

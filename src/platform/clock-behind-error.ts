@@ -1,5 +1,5 @@
 /**
- * A restored cluster takes its first fencing token from the clock. If that is too early, it would issue tokens twice.
+ * A restored cluster, or a new one with `tokensFromClock`, takes its first fencing token from the clock. If that is too early, it would issue tokens twice.
  */
 export class ClockBehindError extends Error {
   override readonly name = 'ClockBehindError'
@@ -7,7 +7,7 @@ export class ClockBehindError extends Error {
   constructor(nowMs: number, earliestMs: number) {
     const [now, earliest] = [nowMs, earliestMs].map((ms) => new Date(ms).toISOString())
     super(
-      `the clock of this machine says ${now}, but a cluster restored from this backup can start at ${earliest} or later, because its first fencing token is taken from the clock; set the clock and try again`,
+      `the clock of this machine says ${now}, but this cluster can start at ${earliest} or later, because its first fencing token is taken from the clock; set the clock and try again`,
     )
   }
 }

@@ -40,8 +40,8 @@ export class GatewayServing {
   readonly #gateway: GatewayProcess
   readonly #logger: Logger
   readonly #auditLog: AuditLog | undefined
-  /** The gateway uses them, and reports invalid ones. The core only shows when they expire. */
-  readonly #credentials: CredentialFiles | undefined
+  /** The gateway uses them, and reports invalid ones. The core shows when they expire, and keeps them from being revoked. */
+  readonly credentials: CredentialFiles | undefined
   #sockets!: CoreSockets
   #node!: NodeParts
   #calls!: CallDispatcher
@@ -52,7 +52,7 @@ export class GatewayServing {
     this.#config = config
     this.#gateway = gateway
     this.#logger = logger
-    this.#credentials = credentialsOf(config, 'client', logger)
+    this.credentials = credentialsOf(config, 'client', logger)
     this.#auditLog =
       audit && new AuditLog({ files: new AuditFiles(audit.directory, audit), clock: systemClock, logger })
   }
@@ -121,7 +121,7 @@ export class GatewayServing {
       // Peers make no calls.
       peerPort: peers && { ...peers, calls: 0, callsMax: 0, callsPerConnectionMax: 0, callsRefused: 0 },
       descriptorsMax: descriptors,
-      certificateExpiresMs: Math.min(expiryOf(credentials), expiryOf(this.#credentials)),
+      certificateExpiresMs: Math.min(expiryOf(credentials), expiryOf(this.credentials)),
     }
   }
 

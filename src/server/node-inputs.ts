@@ -1,5 +1,5 @@
 import type { NodeId, RaftConfig } from '../../raft/index.js'
-import type { Addresses } from '../cluster/membership/directory.js'
+import type { Addresses, ClusterMember } from '../cluster/membership/directory.js'
 import type { LeaderPreference } from '../cluster/membership/preferred-leader.js'
 import type { PeerTransport } from '../cluster/transport/index.js'
 import type { Clock } from '../platform/clock.js'
@@ -23,6 +23,8 @@ export interface NodeSettings {
   readonly joins: boolean
   /** See `NodeConfig`. */
   readonly wouldCreate?: (() => boolean) | undefined
+  /** See `NodeConfig`. */
+  readonly tokensFromClock?: boolean | undefined
   readonly raft: Omit<RaftConfig, 'id'>
   readonly tickMs: number
   readonly preference?: LeaderPreference | undefined
@@ -62,8 +64,9 @@ export interface NodePorts {
   readonly transport: Pick<
     PeerTransport,
     'start' | 'update' | 'send' | 'closeInbound' | 'connected' | 'roundTripsMs' | 'levels' | 'fence' | 'stop'
-  > &
-    Partial<Pick<PeerTransport, 'memberWithKey'>>
+  >
+  /** See `ServiceContext`. */
+  readonly selectorsInUse?: (member: ClusterMember) => Promise<readonly string[]>
   /** Connects the node to its clients. Every request enters through the front end, whatever the protocol. */
   readonly createApi: (servedClients: ServedClients) => ClientServing
   readonly logger: Logger

@@ -296,7 +296,7 @@ interface MemberParts {
 }
 
 function createMembership(
-  { self, nodes, preference }: NodeSettings,
+  { self, nodes, preference, tokensFromClock }: NodeSettings,
   ports: NodePorts,
   { raft, replica, loggedAddresses }: Consensus,
   { proposals, reserves }: Pick<NodeParts, 'proposals' | 'reserves'>,
@@ -307,7 +307,12 @@ function createMembership(
   const onFatal = (error: unknown): void => fail(ports, error)
   const loggedDisks = new LoggedDisks(raft, replica)
   const directory = new Directory(self, [...contacts, ...nodes, ...loggedAddresses], replica)
-  const clusterStart = new ClusterStart({ foundingId: randomKey(ports), wallMs, onClockBehind: onFatal })
+  const clusterStart = new ClusterStart({
+    foundingId: randomKey(ports),
+    wallMs,
+    tokensFromClock,
+    onClockBehind: onFatal,
+  })
   const shared = { self, replica, proposals, directory }
   const membership = new MembershipService({ ...shared, transport })
   const peers = { replica, transport, clock }
@@ -407,7 +412,7 @@ function createMetrics(
 
 function createServedClients(
   { clusterId, self, workBudgetMs, renewalsPerSecondMax, preference, wouldCreate }: NodeSettings,
-  { clock, transport, identity, heap, logger }: NodePorts,
+  { clock, transport, identity, heap, logger, selectorsInUse }: NodePorts,
   served: Pick<NodeParts, 'replica' | 'proposals' | 'attachments' | 'reserves'>,
   { directory, leaderRequests, fencing, featureLevel }: MemberParts,
 ): ServedClients {
@@ -430,7 +435,7 @@ function createServedClients(
     foundingId: () => knownFoundingId(served.replica.machine, identity),
     wouldCreateCluster: () => served.replica.status.lastIndex > 0 && wouldCreate?.() === true,
     levelProblem: () => featureLevel.problem(),
-    memberWithKey: async (selector) => await transport.memberWithKey?.(selector),
+    selectorsInUse: async (member) => (await selectorsInUse?.(member)) ?? [],
     fencedOff: () => fencing.reason,
     logger,
   })

@@ -2,6 +2,7 @@
 import 'msgpackr'
 import { RAFT_DEFAULTS } from '../../raft/index.js'
 import { refuseOldDirectory } from '../cluster/format-0/directory.js'
+import { MemberCertificates } from '../cluster/membership/member-certificates.js'
 import { PeerTransport } from '../cluster/transport/index.js'
 import { FEATURE_LEVEL } from '../machine/cluster/feature-level.js'
 import { systemClock } from '../platform/clock.js'
@@ -130,6 +131,7 @@ function settingsOf(config: NodeConfig, disk: LevelNodeDisk, { heap }: NodePorts
     nodes: config.nodes.map((node) => (node.id === id ? { ...node, id: self } : node)),
     joins,
     wouldCreate: config.wouldCreate,
+    tokensFromClock: config.tokensFromClock,
     raft: { ...RAFT_DEFAULTS, heartbeatTicks, electionTicks },
     tickMs,
     preference: { priority, roundMs: tickMs * electionTicks },
@@ -170,6 +172,7 @@ async function openPorts(
     random,
     logger,
   })
+  const certificates = new MemberCertificates(config, credentials, clients.credentials)
   const identity = await IdentityFile.open(data, disk.identity.disk)
   return {
     logger,
@@ -184,6 +187,7 @@ async function openPorts(
     freeDiskBytes: () => freeBytes(data),
     heap: new Heap(),
     transport,
+    selectorsInUse: (member) => certificates.selectorsInUse(member),
     createApi: (servedClients) => clients.portsFor(servedClients, { transport, credentials, descriptors }),
   }
 }

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino'
-import type { Directory } from '../cluster/membership/directory.js'
+import type { ClusterMember, Directory } from '../cluster/membership/directory.js'
 import type { LeaderRequests } from '../cluster/membership/leader-requests.js'
 import type { Clock } from '../platform/clock.js'
 import type { WorkQueue } from '../platform/work-queue.js'
@@ -38,8 +38,8 @@ export interface ServiceContext {
   readonly foundingId: () => number
   /** Says which members keep the feature level from rising. */
   readonly levelProblem: () => string
-  /** The member that shows this key at its peer port now; undefined if none that replies does. */
-  readonly memberWithKey: (selector: string) => Promise<number | undefined>
+  /** The selectors of the keys and the name that a member needs now. The list is empty without TLS, or if it does not reply. */
+  readonly selectorsInUse: (member: ClusterMember) => Promise<readonly string[]>
   /** Why this node is fenced off; '' if it is not. */
   readonly fencedOff: () => string
   /** True if the cluster has run, and this node would create a second one on an empty disk. */

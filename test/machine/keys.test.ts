@@ -238,7 +238,11 @@ describe('tokens (P2)', () => {
       const restored = original.restoredCluster(wallMs)
       const { replies } = restored.apply({
         at: restored.at,
-        commands: [RAISE, { op: 'foundCluster', foundingId: 1, wallMs: wallMs + 1 }, open(101)],
+        commands: [
+          RAISE,
+          { op: 'foundCluster', foundingId: 1, wallMs: wallMs + 1, tokensFromClock: false },
+          open(101),
+        ],
       })
       const { session } = replies[2] as Extract<CommandReply, { kind: 'opened' }>
       const [reply] = restored.apply({ at: restored.at, commands: [acquire(session, { key: 101 })] }).replies

@@ -18,7 +18,7 @@ function only(machine: Machine, at: number, command: Command): CommandReply {
 }
 
 function begin(machine: Machine, wallMs: number, foundingId = 99): CommandReply {
-  return only(machine, machine.at, { op: 'foundCluster', foundingId, wallMs })
+  return only(machine, machine.at, { op: 'foundCluster', foundingId, wallMs, tokensFromClock: false })
 }
 
 /** A session that opens, takes a lock and gives its numbers. */
@@ -187,5 +187,25 @@ describe('a new cluster', () => {
     begin(machine, BACKUP_MS, 6)
     assert.equal(machine.founding.id, 5)
     assert.equal(enter(machine, 10, 'a').token, 1)
+  })
+})
+
+describe('a new cluster that asks for tokens from the clock', () => {
+  function founded(level: number, wallMs: number): [Machine, CommandReply] {
+    const machine = new Machine()
+    only(machine, 0, { op: 'raiseFeatureLevel', level })
+    return [machine, only(machine, 0, { op: 'foundCluster', foundingId: 1, wallMs, tokensFromClock: true })]
+  }
+
+  it('gets them once', () => {
+    const [machine] = founded(6, BACKUP_MS)
+    only(machine, 0, { op: 'foundCluster', foundingId: 2, wallMs: BACKUP_MS + DAY_MS, tokensFromClock: true })
+    const { token } = enter(machine, 0, 'a')
+    assert.ok(token >= firstTokenAt(BACKUP_MS) && token < firstTokenAt(BACKUP_MS + 1))
+  })
+
+  it('is refused below level 6, and with a clock that was never set', () => {
+    assert.equal(founded(5, BACKUP_MS)[1].code, 'UNSUPPORTED')
+    assert.equal(founded(6, 1_000)[1].code, 'INVALID')
   })
 })

@@ -54,3 +54,11 @@ describe('a revocation', () => {
     ])
   })
 })
+
+it('a revocation names a node of another cluster from level 6 on', () => {
+  const entry = { at: 1_000, commands: [revoke('node:4@orders')] }
+  assert.deepEqual(
+    [5, 6].map((level) => machineWith(0, level).apply(entry).replies[0]!.kind),
+    ['refused', 'accepted'],
+  )
+})

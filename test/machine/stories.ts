@@ -354,7 +354,7 @@ const nodes = fc.oneof(
   ),
   fc.integer({ min: 1, max: 2 }).map(
     (foundingId): Wish =>
-      () => ({ op: 'foundCluster', foundingId, wallMs: 1 }),
+      () => ({ op: 'foundCluster', foundingId, wallMs: 1, tokensFromClock: false }),
   ),
 )
 
@@ -385,7 +385,7 @@ export const step = fc.record({
   wishes: fc.array(wish, { maxLength: 8 }),
 })
 
-const FIRST_LEVELS = [FEATURE_LEVEL, FEATURE_LEVEL, FEATURE_LEVEL, 4, 3, 2, 2, 1, 1]
+const FIRST_LEVELS = [FEATURE_LEVEL, FEATURE_LEVEL, 5, 4, 3, 2, 2, 1, 1]
 
 /**
  * Random logs, with time passing between entries. Some begin at level 1, and may rise. `workMax`: how much one entry

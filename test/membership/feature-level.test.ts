@@ -11,7 +11,10 @@ const ALONE: Configuration = { voters: [1], outgoing: [], learners: [] }
 /** What node 1 proposes if it leads, knows level 3, and these peers have reported their levels. */
 function proposed(config: Configuration, levels: readonly [number, number][], isLeader = true): Command[] {
   const machine = new Machine(undefined, 3)
-  machine.apply({ at: 1, commands: [{ op: 'foundCluster', foundingId: 5, wallMs: 1 }] })
+  machine.apply({
+    at: 1,
+    commands: [{ op: 'foundCluster', foundingId: 5, wallMs: 1, tokensFromClock: false }],
+  })
   const start = { index: 0, term: 0, config }
   const loaded = { hardState: { term: 0, vote: 0 }, start, entries: [], appliedIndex: 0 }
   const status = new RaftNode({ ...RAFT_DEFAULTS, id: 1 }, loaded, () => 0).status()

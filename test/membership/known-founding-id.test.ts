@@ -22,7 +22,10 @@ test('the founding id of the cluster is saved once, and known after a restart be
   const machine = new Machine()
   await saveFoundingId(machine, store)
   assert.equal(store.saved, 0)
-  machine.apply({ at: 2, commands: [{ op: 'foundCluster', foundingId: 77, wallMs: 1_800_000_000_000 }] })
+  machine.apply({
+    at: 2,
+    commands: [{ op: 'foundCluster', foundingId: 77, wallMs: 1_800_000_000_000, tokensFromClock: false }],
+  })
   await saveFoundingId(machine, store)
   await saveFoundingId(machine, store)
   assert.equal(store.saved, 1)

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { NO_MEMBERS } from '../../raft/index.js'
+import { FEATURE_LEVEL } from '../../src/machine/cluster/feature-level.js'
 import type { PeerItem } from '../../src/replica/ports/transport.js'
 import { type DiskChange, MemoryDisk } from '../../src/testing/simulated/memory-disk.js'
 import { soakTest } from '../soak.js'
@@ -39,7 +40,7 @@ const WAYS_TO_COORDINATE = [
   'denied while it waited',
   'acquire: PERMISSION_DENIED',
   'left to the next entry at level 1',
-  'left to the next entry at level 5',
+  `left to the next entry at level ${FEATURE_LEVEL}`,
   'level rose with work left',
   'cleared by who asked',
   'wait limit extended',

@@ -18,7 +18,7 @@ export async function foundOn(disk: MemoryDisk, self: NodeId, voters: readonly N
     at: 0,
     commands: [
       { op: 'raiseFeatureLevel', level: FEATURE_LEVEL },
-      { op: 'foundCluster', foundingId: FOUNDING_ID, wallMs: 1 },
+      { op: 'foundCluster', foundingId: FOUNDING_ID, wallMs: 1, tokensFromClock: false },
       ...voters.map((node) => ({ op: 'registerDisk' as const, node, disk: node })),
     ],
   })

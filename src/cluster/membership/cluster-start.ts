@@ -1,4 +1,5 @@
-import type { FoundCluster } from '../../machine/commands/command.js'
+import { earliestMsAfter } from '../../machine/cluster/founding.js'
+import type { Command } from '../../machine/commands/command.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import { ClockBehindError } from '../../platform/clock-behind-error.js'
 
@@ -6,7 +7,9 @@ export interface ClusterStartParts {
   /** Drawn at random: a whole number from 1 to 2^53 − 1. */
   readonly foundingId: number
   readonly wallMs: () => number
-  /** This node must not lead the restored cluster until its clock is set. */
+  /** See `NodeConfig`. */
+  readonly tokensFromClock?: boolean | undefined
+  /** This node must not lead the cluster until its clock is set. */
   readonly onClockBehind: (error: ClockBehindError) => void
 }
 
@@ -18,14 +21,21 @@ export class ClusterStart {
     this.#parts = parts
   }
 
-  /** The command that the leader adds to the log, if any. */
-  commandsFor({ founding }: ReadonlyMachine): FoundCluster[] {
+  /** The commands that the leader adds to the log, ahead of all requests. */
+  commandsFor({ founding, claims }: ReadonlyMachine): Command[] {
     if (founding.id !== 0) return []
     const { foundingId, wallMs, onClockBehind } = this.#parts
-    const { earliestMs } = founding
+    // A cluster that was migrated from format 0 has no founding id either, and goes on counting.
+    const isNew = !founding.isAwaited && claims.nextToken === 1
+    const tokensFromClock = isNew && this.#parts.tokensFromClock === true
+    const earliestMs = tokensFromClock ? earliestMsAfter(claims.nextToken) : founding.earliestMs
     const nowMs = wallMs()
-    if (nowMs >= earliestMs) return [{ op: 'foundCluster', foundingId, wallMs: nowMs }]
-    onClockBehind(new ClockBehindError(nowMs, earliestMs))
-    return []
+    if (nowMs < earliestMs) {
+      onClockBehind(new ClockBehindError(nowMs, earliestMs))
+      return []
+    }
+    const found: Command = { op: 'foundCluster', foundingId, wallMs: nowMs, tokensFromClock }
+    // The level need not wait for absent members: a version that does not know it refuses this configuration anyway.
+    return tokensFromClock ? [{ op: 'raiseFeatureLevel', level: 6 }, found] : [found]
   }
 }

@@ -1,5 +1,5 @@
 export { type Hello, isMeantFor, type PeerDirectory } from './hello.js'
-export { PeerIdentity } from './peer-identity.js'
+export { PEER_PROTOCOL, PeerIdentity, SERVER_NAME } from './peer-identity.js'
 export { PeerPort } from './peer-port.js'
 export { RecoveryPeer, RecoveryPeerError } from './recovery-peer.js'
 export { RecoveryServer } from './recovery-server.js'

@@ -1,5 +1,4 @@
 import type { X509Certificate } from 'node:crypto'
-import { once } from 'node:events'
 import { connect, Socket } from 'node:net'
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls'
 import { NOBODY, type NodeId } from '../../../raft/index.js'
@@ -13,10 +12,9 @@ import { EMPTY_PEER_DIRECTORY, type Hello, type Receiver } from './hello.js'
 import { certificateProblem, KEY_REVOKED, type PeerCertificate, senderProblem } from './peer-certificate.js'
 
 /** Any valid host name: peers are recognized by the node in their certificates, not by their addresses. */
-const SERVER_NAME = 'node.lockkeeper'
+export const SERVER_NAME = 'node.lockkeeper'
 /** For ALPN. */
 export const PEER_PROTOCOL = 'lockkeeper-peer'
-const PROBE_MS = 1_000
 
 /**
  * How peers prove who they are: each certificate names a node and its cluster. Without files of this node's own, peers
@@ -78,16 +76,6 @@ export class PeerIdentity {
     this.#receiver = receiver
     const { revoked } = receiver.peerDirectory
     for (const [socket, key] of this.#keys) if (revoked?.has(key)) socket.destroy(new Error(KEY_REVOKED))
-  }
-
-  /** The selector of the key that `peer` shows to a new connection; undefined without TLS, or if it does not reply in time. */
-  async keyAt(address: string, peer: NodeId): Promise<string | undefined> {
-    if (this.files === undefined) return undefined
-    const socket = this.connect(address, peer).on('error', () => undefined)
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(PROBE_MS) }).catch(() => undefined)
-    const key = this.#keys.get(socket)
-    socket.destroy()
-    return key
   }
 
   #track(socket: Socket, { key }: PeerCertificate): undefined {

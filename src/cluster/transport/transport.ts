@@ -3,7 +3,6 @@ import { assert, type LogIndex, type NodeId } from '../../../raft/index.js'
 import type { Clock } from '../../platform/clock.js'
 import { numberOf } from '../../platform/member-id.js'
 import type { ConnectionFigures } from '../../platform/net/listener.js'
-import { keySelectorOf } from '../../platform/tls/certificate-names.js'
 import type { CredentialFiles } from '../../platform/tls/credential-files.js'
 import type { FenceReason } from '../../replica/ports/identity-store.js'
 import type { IntactParts } from '../../replica/ports/node-disk.js'
@@ -171,15 +170,6 @@ export class PeerTransport implements Transport {
   /** The highest feature level that each connected peer knows. */
   levels(): ReadonlyMap<NodeId, number> {
     return this.#peers.levels()
-  }
-
-  /** The member that shows this key now. Open connections can't tell, because they outlast a renewal. */
-  async memberWithKey(selector: string): Promise<NodeId | undefined> {
-    const { self, credentials } = this.#options
-    if (credentials && keySelectorOf(credentials.current().chain.certificates[0]!) === selector) return self
-    const others = [...this.#peers.directory.addresses].filter(([id]) => id !== self)
-    const keys = await Promise.all(others.map(([id, address]) => this.#identity.keyAt(address, id)))
-    return others[keys.indexOf(selector)]?.[0]
   }
 
   async stop(): Promise<void> {

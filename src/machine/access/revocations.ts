@@ -1,7 +1,7 @@
 import type { CommandReply, Refused, RevokeCertificates } from '../commands/command.js'
 import { LIMITS } from '../commands/limits.js'
-import { isNodeSelector, isSelector } from '../commands/policy.js'
-import { limitReached, refuse } from '../commands/refusals.js'
+import { isNodeSelector, isSelector, namesCluster } from '../commands/policy.js'
+import { limitReached, refuse, UNSUPPORTED } from '../commands/refusals.js'
 import type { Bookkeeping, ChangeTracker, DirtyLink } from '../records/dirty-records.js'
 import type { RevocationsRecord, RevokedCertificates } from '../records/generated.js'
 import type { AccessRules } from './access-rules.js'
@@ -42,10 +42,11 @@ export class Revocations implements Bookkeeping {
     return this.all.some((each) => each.selector === selector)
   }
 
-  change(command: RevokeCertificates, rules: AccessRules): CommandReply {
+  change(command: RevokeCertificates, rules: AccessRules, level: number): CommandReply {
+    if (level < 5) return UNSUPPORTED
     const { selector, note, undo, ifRevision, by } = command
     const refused =
-      rules.check(by, isNodeSelector(selector) ? 'members' : 'admin', ['']) ?? this.#check(command)
+      rules.check(by, isNodeSelector(selector) ? 'members' : 'admin', ['']) ?? this.#check(command, level)
     if (refused !== undefined) return refused
     if (this.has(selector) === undo) {
       if (ifRevision !== this.revision) return CHANGED
@@ -66,6 +67,15 @@ export class Revocations implements Bookkeeping {
     this.all = all
   }
 
+  /** In a restored cluster, a removed number may be that of a member. So each is also revoked with the name of the old cluster. */
+  addFormerCluster(clusterId: string): void {
+    const added = this.all
+      .filter(({ selector }) => isNodeSelector(selector) && !namesCluster(selector))
+      .map(({ selector, note }) => ({ selector: `${selector}@${clusterId}`, note }))
+      .filter(({ selector }) => !this.has(selector))
+    this.adopt({ revision: this.revision, all: [...this.all, ...added] })
+  }
+
   restore({ revision, all }: RevocationsRecord): void {
     this.revision = revision
     this.all = all
@@ -73,8 +83,8 @@ export class Revocations implements Bookkeeping {
   }
 
   /** If two administrators revoke each other at the same time, one of them stays. */
-  #check({ selector, undo, shown }: RevokeCertificates): Refused | undefined {
-    if (!isSelector(selector)) return NOT_A_SELECTOR
+  #check({ selector, undo, shown }: RevokeCertificates, level: number): Refused | undefined {
+    if (!isSelector(selector) || (level < 6 && namesCluster(selector))) return NOT_A_SELECTOR
     if (shown.some((each) => this.has(each))) return CALLER_REVOKED
     return !undo && shown.includes(selector) ? OWN_CERTIFICATE : undefined
   }

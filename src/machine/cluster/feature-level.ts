@@ -17,8 +17,9 @@
  * 5. Deadlocks are found behind long queues, and only a claim in the cycle is refused. Large replies to `acquireAny` are
  *    forgotten with their claims. Operator sessions exist. Certificates can be revoked.
  *    The writes of adapters have deadlines.
+ * 6. A new cluster can take its first token from the clock. A revocation can name a node of another cluster.
  */
-export const FEATURE_LEVEL = 5
+export const FEATURE_LEVEL = 6
 
 /** The cluster is on a level that this version does not know: this node would apply the log differently. */
 export class FeatureLevelError extends Error {

@@ -1,7 +1,8 @@
 /**
  * The founding id of the cluster: a random number that its first leader writes into the log, once. A cluster that is
  * created or restored again has another one, so nodes can tell the two apart. With it, a restored cluster gets its
- * first token, from the wall clock of its first leader. Both come from the log, so they are the same on all nodes.
+ * first token from the wall clock of its first leader, and so does a new one that asks for that. Both come from the log,
+ * so they are the same on all nodes.
  */
 import type { FoundCluster, Refused } from '../commands/command.js'
 import { refuse } from '../commands/refusals.js'
@@ -19,6 +20,11 @@ export function firstTokenAt(wallMs: number): number {
   return (wallMs - TOKENS_EPOCH_MS) * TOKENS_PER_MS
 }
 
+/** The wall-clock time from which on the first token exceeds this one. */
+export function earliestMsAfter(token: number): number {
+  return Math.floor(token / TOKENS_PER_MS) + 1 + TOKENS_EPOCH_MS
+}
+
 export class Founding {
   /** 0: not set yet. */
   id = 0
@@ -33,18 +39,18 @@ export class Founding {
 
   /** The wall-clock time from which on the cluster can start; 0: at any time. */
   get earliestMs(): number {
-    if (!this.isAwaited) return 0
-    return Math.floor(this.awaitedAfter / TOKENS_PER_MS) + 1 + TOKENS_EPOCH_MS
+    return this.isAwaited ? earliestMsAfter(this.awaitedAfter) : 0
   }
 
-  /** Only the first id counts. Returns the first token of a restored cluster. */
-  start({ foundingId, wallMs }: FoundCluster): number | Refused | undefined {
+  /** Only the first id counts. Returns the first token if it comes from the clock; it exceeds `newest`. */
+  start({ foundingId, wallMs, tokensFromClock }: FoundCluster, newest: number): number | Refused | undefined {
     if (this.id !== 0) return undefined
-    const first = this.isAwaited ? firstTokenAt(wallMs) : undefined
-    if (wallMs < this.earliestMs || first! > Number.MAX_SAFE_INTEGER)
+    const earliestMs = Math.max(this.earliestMs, tokensFromClock ? earliestMsAfter(newest) : 0)
+    const first = earliestMs > 0 ? firstTokenAt(wallMs) : undefined
+    if (wallMs < earliestMs || first! > Number.MAX_SAFE_INTEGER)
       return refuse(
         'INVALID',
-        `the clock of the leader is wrong: it says ${wallMs} ms since 1970, and must be at least ${this.earliestMs}, and before the year 2298; set the clock`,
+        `the clock of the leader is wrong: it says ${wallMs} ms since 1970, and must be at least ${earliestMs}, and before the year 2298; set the clock`,
       )
     this.id = foundingId
     this.awaitedAfter = 0

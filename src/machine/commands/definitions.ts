@@ -241,6 +241,8 @@ export const COMMAND = union('Command', '', 'op', 'What the log tells the machin
     number: 8,
     doc: 'The first command of a cluster: see `founding.ts`.',
     common: { foundingId: [ID, 'Drawn at random.'], wallMs: [ID, 'By the wall clock of the leader.'] },
+    // It follows the rise to level 6 in one entry, which is decoded at the level before. So the machine checks its level.
+    rare: { tokensFromClock: [flag, 'From level 6 on, a new cluster begins as a restored one does.'] },
   },
   setAccessPolicy: {
     number: 9,

@@ -240,6 +240,8 @@ export interface FoundCluster {
   readonly foundingId: number
   /** By the wall clock of the leader. */
   readonly wallMs: number
+  /** From level 6 on, a new cluster begins as a restored one does. */
+  readonly tokensFromClock: boolean
 }
 
 /** Replaces the access policy. Repeated: accepted, and without effect. */
@@ -635,7 +637,7 @@ export function writeCommand(value: Command): unknown[] {
     case 'registerDisk':
       return [7, value.node, value.disk]
     case 'foundCluster':
-      return [8, value.foundingId, value.wallMs]
+      return writeFoundCluster(value)
     case 'setAccessPolicy':
       return writeSetAccessPolicy(value)
     case 'endSession':
@@ -706,6 +708,11 @@ function writeOpenSession(value: OpenSession): unknown[] {
   )
     return [1, value.key, value.ttlMs, value.label]
   return [1, value.key, value.ttlMs, value.label, value.principal.name, value.principal.roles]
+}
+
+function writeFoundCluster(value: FoundCluster): unknown[] {
+  if (!value.tokensFromClock) return [8, value.foundingId, value.wallMs]
+  return [8, value.foundingId, value.wallMs, value.tokensFromClock]
 }
 
 function writeSetAccessPolicy(value: SetAccessPolicy): unknown[] {
@@ -1183,8 +1190,11 @@ function readRegisterDisk(tuple: readonly unknown[]): RegisterDisk | undefined {
 function readFoundCluster(tuple: readonly unknown[]): FoundCluster | undefined {
   const foundingId = tuple[1]
   const wallMs = tuple[2]
-  if (tuple.length !== 3 || typeof foundingId !== 'number' || typeof wallMs !== 'number') return undefined
-  return { op: 'foundCluster', foundingId, wallMs }
+  if (typeof foundingId !== 'number' || typeof wallMs !== 'number') return undefined
+  if (tuple.length === 3) return { op: 'foundCluster', foundingId, wallMs, tokensFromClock: false }
+  const tokensFromClock = tuple[3]
+  if (tuple.length !== 4 || typeof tokensFromClock !== 'boolean') return undefined
+  return { op: 'foundCluster', foundingId, wallMs, tokensFromClock }
 }
 
 function readSetAccessPolicy(tuple: readonly unknown[]): SetAccessPolicy | undefined {
@@ -2092,7 +2102,7 @@ export const COMMAND_SIZES: Readonly<Record<number, readonly number[]>> = {
   5: [2],
   6: [2],
   7: [3],
-  8: [3],
+  8: [4],
   9: [5],
   10: [4],
   11: [0, 4],

@@ -170,7 +170,7 @@ const LEVEL_5 = {
   revocationsMax: 1_000,
 } as const
 
-export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3, 4: LEVEL_4, 5: LEVEL_5 } as const
+export const LIMITS_BY_LEVEL = { 1: LEVEL_1, 2: LEVEL_2, 3: LEVEL_3, 4: LEVEL_4, 5: LEVEL_5, 6: {} } as const
 
 /** Each node makes its own views, so their limits may change at any time. */
 const OF_VIEWS = {

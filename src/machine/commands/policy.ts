@@ -27,9 +27,14 @@ export function tokenId(hash: string): string {
 
 /** A revocation names certificates by a selector: see `Revocation` in the contract. */
 export function isSelector(text: string): boolean {
-  return /^(key:[0-9a-f]{64}|name:.+|node:[1-9]\d{0,2})$/s.test(text)
+  return /^(key:[0-9a-f]{64}|name:.+|node:[1-9]\d{0,2}(@[\w.-]{1,64})?)$/s.test(text)
 }
 
 export function isNodeSelector(selector: string): boolean {
   return selector.startsWith('node:')
+}
+
+/** True for a selector such as `node:4@orders`. */
+export function namesCluster(selector: string): boolean {
+  return isNodeSelector(selector) && selector.includes('@')
 }

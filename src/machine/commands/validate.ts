@@ -3,7 +3,8 @@
  * command in the log may come from another version, and must be refused the same way on every node.
  */
 
-import { type Command, checkCommandFields } from './generated.js'
+import type { Request } from './command.js'
+import { type Command, checkCommandFields, checkRequestIdFields } from './generated.js'
 import { type Refused, refuse, UNSUPPORTED } from './refusals.js'
 import { validateClaim } from './validate-claim.js'
 import { validatePolicy } from './validate-policy.js'
@@ -19,4 +20,9 @@ export function validateCommand(command: Command): Refused | undefined {
     return refuse('INVALID', 'give either a capacity or unset')
   if (command.op === 'swap') return validateSwap(command)
   return command.op === 'setAccessPolicy' ? validatePolicy(command.policy) : undefined
+}
+
+/** An invalid request is stored in its slot with its refusal, unless its slot or seq is invalid. */
+export function remembersRefusal(command: Command): command is Request {
+  return 'slot' in command && checkRequestIdFields(command) === undefined
 }

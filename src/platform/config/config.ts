@@ -24,6 +24,8 @@ export { type ConfiguredNode, DEFAULT_CLIENTS, DEFAULT_STORAGE, DEFAULT_TIMING }
 export interface NodeConfig {
   readonly id: number
   readonly clusterId: string
+  /** If this node is the first leader of a new cluster, the first token comes from its clock, and is not 1. */
+  readonly tokensFromClock?: boolean
   /** 'host:port' at which clients reach this node. */
   readonly client: string
   /** 'host:port' at which the other nodes reach it. */
@@ -77,6 +79,7 @@ export function loadNodeConfig(file: string, id: number, joins = false): NodeCon
     ...jwt,
     ...auditOf(audit, id),
     clusterId: cluster.id,
+    ...(cluster.tokensFromClock && { tokensFromClock: true }),
     nodes,
     joins,
     timing,

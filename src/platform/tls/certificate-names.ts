@@ -39,8 +39,8 @@ export function ownerOf(certificate: X509Certificate): CertificateOwner {
 }
 
 /** A revocation names certificates by a selector: see `Revocation` in the contract. */
-export function nodeSelector(number: number): string {
-  return `node:${number}`
+export function nodeSelector(number: number, clusterId?: string): string {
+  return clusterId === undefined ? `node:${number}` : `node:${number}@${clusterId}`
 }
 
 /** The fingerprint of a whole certificate would not do: its holder can change an ECDSA signature, and keep it valid. */
@@ -51,7 +51,10 @@ export function keySelectorOf({ publicKey }: X509Certificate): string {
 /** The selectors that revoke this certificate of a client. One that several nodes share outlasts the removal of each. */
 export function selectorsOf(certificate: X509Certificate, { name }: CertificateOwner): string[] {
   const nodes = nodesIn(certificate.subjectAltName)
-  const ofNode = nodes.length === 1 ? [nodeSelector(nodes[0]!.node)] : []
+  const ofNode =
+    nodes.length === 1
+      ? nodes.flatMap(({ node, clusterId }) => [nodeSelector(node), nodeSelector(node, clusterId)])
+      : []
   return [keySelectorOf(certificate), `name:${name}`, ...ofNode]
 }
 

@@ -45,13 +45,24 @@ export class RevocationCalls {
       return LockkeeperService.listRevocations.responseSerialize({ revocations })
     })
 
-  /** A cluster that has shut out its majority could not undo that. */
+  /** A cluster that has shut out its majority could not undo that, and a member that can't call the others can't rejoin. */
   async #checkMembers(selector: string): Promise<void> {
-    const { directory, memberWithKey } = this.#servedClients.context
-    const named = directory.members().find(({ id }) => nodeSelector(numberOf(id)) === selector)
-    const member = named?.id ?? (await memberWithKey(selector))
+    const { clusterId, directory, selectorsInUse } = this.#servedClients.context
+    if (directory.revoked.has(selector)) return
+    const isOfNode = isNodeSelector(selector)
+    if (isOfNode && selector.endsWith(`@${clusterId}`))
+      throw new RefusalError(
+        'INVALID',
+        `this is cluster '${clusterId}'; give only the number of its node, as in node:4`,
+      )
+    const members = directory.members()
+    const used = isOfNode
+      ? members.map(({ id }) => [nodeSelector(numberOf(id))])
+      : await Promise.all(members.map(selectorsInUse))
+    const member = members.find((_, k) => used[k]!.includes(selector))?.id
     if (member === undefined) return
-    const remedy = named ? 'remove it instead' : 'give it a new certificate first, or remove it'
+    const replacement = selector.startsWith('name:') ? 'a certificate with another name' : 'a new certificate'
+    const remedy = isOfNode ? 'remove it instead' : `give it ${replacement} first, or remove it`
     throw new RefusalError(
       'INVALID',
       `this would shut out node ${memberName(member)}, which is a member; ${remedy}`,

@@ -8,7 +8,7 @@ import { build } from 'esbuild'
 import { ROOT } from '../../releases/recordings.js'
 
 /** The release from which clusters are upgraded in tests. */
-export const PREVIOUS = { version: '0.3.0', commit: '98fde903', level: 4 }
+export const PREVIOUS = { version: '0.4.0', commit: '1e4c744b', level: 5 }
 
 /** From 0.3.0 on, a release runs from the bundles that this module of its own makes. */
 const BUNDLER = './dist/scripts/build/package/programs.js'

@@ -1,14 +1,19 @@
 import assert from 'node:assert/strict'
+import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { connect as connectHttp2 } from 'node:http2'
 import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { after, before, describe, it } from 'node:test'
 import { connect as connectTls } from 'node:tls'
-import { stringify } from 'yaml'
-import { addClientCertificate, renewCertificate } from '../../../src/cli/certificates/certificates.js'
+import { parse, stringify } from 'yaml'
+import {
+  addClientCertificate,
+  addNodeCertificates,
+  renewCertificate,
+} from '../../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { createConnector } from '../../../src/client/connector.js'
 import { connect } from '../../../src/client/index.js'
@@ -16,6 +21,7 @@ import { encodeHello } from '../../../src/cluster/transport/hello.js'
 import { PeerIdentity } from '../../../src/cluster/transport/index.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { parseAddress } from '../../../src/platform/net/address.js'
+import { ownerOf } from '../../../src/platform/tls/certificate-names.js'
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
 import { AcquireRequest } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
 import { RawRedisClient } from '../../gateway/redis/raw-client.js'
@@ -145,12 +151,29 @@ describe('a revocation', () => {
 
   it('shuts out neither its administrator nor a member', async () => {
     assert.match(await lockkeeper(64, 'certs', 'revoke', cluster.tls), /certificate of this connection/)
-    for (const node of [1, 2])
-      assert.match(await lockkeeper(64, 'certs', 'revoke', certs(`nodes/${node}/peer`)), /which is a member/)
-    for (const selector of ['name:admin', 'node:2'])
+    for (const key of ['1/peer', '2/peer', '1/client', '2/client'])
+      assert.match(await lockkeeper(64, 'certs', 'revoke', certs(`nodes/${key}`)), /which is a member/)
+    const { name } = ownerOf(new X509Certificate(filesOf(certs('nodes/3/client')).cert))
+    for (const selector of ['name:admin', `name:${name}`, 'node:2', 'node:2@local'])
       await assert.rejects(call(cluster.tls, 'revokeCertificates', { selector, note: '', undo: false }), {
         code: 'INVALID',
       })
+  })
+
+  it('takes every client in a file, and no authority', async () => {
+    const clients = [await addClientCertificate('anna', certs()), await addClientCertificate('ben', certs())]
+    writeFileSync(
+      certs('stolen.pem'),
+      clients
+        .map(filesOf)
+        .map(({ ca, cert }) => `${ca}\n${cert}\n`)
+        .join(''),
+    )
+    assert.equal(
+      (await lockkeeper(0, 'certs', 'revoke', certs('stolen.pem'))).match(/is revoked/g)?.length,
+      2,
+    )
+    for (const tls of clients) await assert.rejects(call(tls, 'getStatus'), REVOKED)
   })
 
   it('ends the connections of a peer key that was replaced, and its node comes back with the new one', async () => {
@@ -186,7 +209,8 @@ it('the removal of a signing key ends the streams of its tokens, and no others',
 it('a node that has missed a revocation shows only its health until it has caught up', async () => {
   const tls = await addClientCertificate('monitor', certs())
   await cluster.node(3).stop()
-  await lockkeeper(0, 'certs', 'revoke', 'name:monitor')
+  assert.match(await lockkeeper(64, 'certs', 'revoke', certs('nodes/3/client')), /is not connected/)
+  assert.match(await lockkeeper(0, 'certs', 'revoke', 'name:monitor'), /warning: node 3 is not connected/)
   await Promise.all([1, 2].map((id) => cluster.node(id).kill()))
   await cluster.node(3).start()
   const [metrics] = await Promise.all([
@@ -213,4 +237,18 @@ it('both keys of a removed node lose their rights', async () => {
   assert.match(await lockkeeper(0, 'certs', 'revoked'), /^node:3 +removed/m)
   await assert.rejects(call(certs('nodes/3/client'), 'removeMember', { id: 2 }), REVOKED)
   assert.match(await greet(certs('nodes/3/peer'), 3), /its certificates are revoked/)
+})
+
+it('a removed node stays shut out after a restore in which another node has its number', async () => {
+  const [backup, file] = ['saved', 'node-3.yaml'].map((name) => join(cluster.directory, name))
+  await lockkeeper(0, 'backup', backup)
+  await Promise.all(cluster.nodes.map((node) => node.kill()))
+  const node = { ...parse(readFileSync(file, 'utf8')).nodes[2], data: join(cluster.directory, 'restored') }
+  writeFileSync(file, stringify({ cluster: { id: 'local-2' }, nodes: [node] }))
+  renameSync(certs('nodes/3'), certs('removed'))
+  await addNodeCertificates(file, 3, certs())
+  assert.equal((await runCli(['restore', backup, '--config', file, '--node', '3'])).code, 0)
+  await cluster.node(3).start()
+  await call(certs('nodes/3/client'), 'getStatus', {}, 3)
+  await assert.rejects(call(certs('removed/client'), 'getStatus', {}, 3), REVOKED)
 })

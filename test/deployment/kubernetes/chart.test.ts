@@ -111,6 +111,26 @@ describe('the chart', { skip: needs('helm') }, () => {
     )
   })
 
+  it('takes the first token from the clock wherever a node that knows the key may create the cluster', () => {
+    const isSet = (values: object) => render(values).config().cluster.tokensFromClock === true
+    for (const values of [
+      {},
+      { tokensFromClock: null },
+      { image: { tag: 'latest' } },
+      { image: { tag: '0.10.0' } },
+    ])
+      assert.ok(isSet(values), JSON.stringify(values))
+    for (const values of [{ tokensFromClock: false }, { join: true }, { image: { tag: '0.4.0' } }])
+      assert.ok(!isSet(values), JSON.stringify(values))
+  })
+
+  it('gives the secrets of a registry to every pod', () => {
+    const imagePullSecrets = [{ name: 'registry' }]
+    const withPods = render({ podSpec: { imagePullSecrets } }).all.filter(({ spec }) => spec?.template)
+    assert.ok(withPods.some(({ metadata }) => metadata.name.includes('join')))
+    for (const { spec } of withPods) assert.deepEqual(spec.template.spec.imagePullSecrets, imagePullSecrets)
+  })
+
   it('needs no second rollout after the first start', () => {
     const { all } = render({ autoJoin: false }, '--no-hooks')
     const changed = render({ join: true }, '--no-hooks').all.filter(

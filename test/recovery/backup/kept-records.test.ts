@@ -188,7 +188,7 @@ describe('a restore', () => {
       checkMachine(machine)
       return reply!
     }
-    perform({ op: 'foundCluster', foundingId: 3, wallMs: NOW_MS })
+    perform({ op: 'foundCluster', foundingId: 3, wallMs: NOW_MS, tokensFromClock: false })
     assert.equal(outcome(perform(open(7))), 'PERMISSION_DENIED')
     const { session } = perform(openAsAdmin(8)) as { session: number }
     let seq = 0

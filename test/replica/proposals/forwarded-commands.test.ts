@@ -33,7 +33,7 @@ const FORBIDDEN: readonly Command[] = [
   { op: 'setMemberAddresses', node: 9, peer: 'evil:1', client: 'evil:2' },
   { op: 'forgetMember', node: 1 },
   { op: 'raiseFeatureLevel', level: FEATURE_LEVEL + 1 },
-  { op: 'foundCluster', foundingId: 5, wallMs: 5 },
+  { op: 'foundCluster', foundingId: 5, wallMs: 5, tokensFromClock: false },
   { op: 'registerDisk', node: 1, disk: 66 },
   { op: 'registerDisk', node: 3, disk: 66 },
 ]

@@ -67,6 +67,7 @@ export async function restoreBackup(
     )
   }
   const successor = machine.restoredCluster(Date.parse(takenAt))
+  successor.revocations.addFormerCluster(clusterId)
   successor.founding.awaitedAfter = Math.max(successor.founding.awaitedAfter, tokensAfter)
   return { from: clusterId, takenAt, index, ...(await seedSuccessor(successor, { index, term }, target)) }
 }

@@ -1032,6 +1032,7 @@ export interface Revocation {
    * Which certificates it concerns:
    * `key:` and the SHA-256 of their public key (SubjectPublicKeyInfo in DER), in lowercase hex;
    * `name:` and the name of a client; or `node:` and the number of a node, while that is not a member.
+   * From feature level 6 on, `node:4@orders` is node 4 of the other cluster `orders`, whichever members this one has.
    */
   selector: string;
   /** Shown to operators: whose they are, and why they are revoked. */

@@ -1,0 +1,70 @@
+import type { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import type { NodeConfig } from '../../platform/config/config.js'
+import { connectTo } from '../../platform/dns/socket-target.js'
+import { numberOf } from '../../platform/member-id.js'
+import { clientAddressForNodes, parseAddress } from '../../platform/net/address.js'
+import { certificateIn, keySelectorOf, ownerOf } from '../../platform/tls/certificate-names.js'
+import type { CredentialFiles } from '../../platform/tls/credential-files.js'
+import { tlsOptionsOf } from '../../platform/tls/tls-options.js'
+import { PEER_PROTOCOL, SERVER_NAME } from '../transport/index.js'
+import type { ClusterMember } from './directory.js'
+
+const PROBE_MS = 1_000
+
+/** Finds out which certificates the members use now. Open connections can't tell, because they outlast a renewal. */
+export class MemberCertificates {
+  readonly #config: Pick<NodeConfig, 'id' | 'nodes'>
+  readonly #peer: CredentialFiles | undefined
+  readonly #client: CredentialFiles | undefined
+
+  constructor(config: Pick<NodeConfig, 'id' | 'nodes'>, peer?: CredentialFiles, client?: CredentialFiles) {
+    this.#config = config
+    this.#peer = peer
+    this.#client = client
+  }
+
+  /** A member replicates with its `peer` key. After the loss of its disk, it rejoins with its `client` key and the name in that. */
+  async selectorsInUse(member: ClusterMember): Promise<string[]> {
+    const number = numberOf(member.id)
+    const listen = this.#config.nodes.find(({ id }) => id === number)?.listen
+    const shown = (files: CredentialFiles | undefined, address: string, protocol: string) =>
+      number === this.#config.id
+        ? files?.current().chain.certificates[0]
+        : files && certificateAt(address, files, protocol)
+    const [peer, client] = await Promise.all([
+      shown(this.#peer, member.peer, PEER_PROTOCOL),
+      shown(this.#client, clientAddressForNodes({ ...member, listen }), 'h2'),
+    ])
+    const keys = [peer, client].filter((each) => each !== undefined).map(keySelectorOf)
+    return client === undefined ? keys : [...keys, `name:${ownerOf(client).name}`]
+  }
+}
+
+/** Resolves with undefined unless the server proves a certificate of a trusted authority in time. */
+async function certificateAt(
+  address: string,
+  files: CredentialFiles,
+  protocol: string,
+): Promise<X509Certificate | undefined> {
+  if (parseAddress(address) === undefined) return undefined
+  const socket = connectTls({
+    ...tlsOptionsOf(files.current()),
+    socket: connectTo(address, connect),
+    servername: SERVER_NAME,
+    ALPNProtocols: [protocol],
+    rejectUnauthorized: true,
+    // Nothing is sent, so any name will do.
+    checkServerIdentity: () => undefined,
+  }).on('error', () => undefined)
+  try {
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(PROBE_MS) })
+    return certificateIn(socket.getPeerCertificate().raw)
+  } catch {
+    return undefined
+  } finally {
+    socket.destroy()
+  }
+}
