@@ -237,7 +237,7 @@ describe('a peer', TIMEOUT, () => {
     await station.start()
     await station.until(() => station.logged.length === 1)
     await new Station(2, addresses).start()
-    await station.acceptedBy(2)
+    await station.connectedTo(2)
   })
 
   it('that sends a malformed frame is disconnected, and nothing of the frame is delivered', async () => {
