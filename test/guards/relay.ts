@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 /** Forwards connections to a local server, and can lose or delay a chosen message. */
 export class Relay implements Disposable {
   url = ''
+  accepted = 0
   #losesReplyTo: RegExp | undefined
   #interrupt: { left: number; readonly action: (() => Promise<unknown>) | undefined } | undefined
   readonly #sockets = new Set<Socket>()
@@ -54,6 +55,7 @@ export class Relay implements Disposable {
 
   #forward(client: Socket, port: number): void {
     const server = connect({ host: '127.0.0.1', port, noDelay: true })
+    this.accepted++
     let losesReply = false
     client.on('data', (data) => {
       losesReply ||= this.#losesReplyTo?.test(data.toString('latin1')) ?? false

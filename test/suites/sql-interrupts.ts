@@ -3,7 +3,7 @@ import { outcomeOf } from '../../src/client/index.js'
 import { within } from '../cluster/harness/eventually.js'
 import { claim } from '../guards/frozen-holder.js'
 import { Relay } from '../guards/relay.js'
-import { SQL_LIBRARIES, type SqlLibraryName } from '../guards/sql-libraries.js'
+import { SQL_LIBRARIES, type SqlLibrary, type SqlLibraryName } from '../guards/sql-libraries.js'
 
 const STEP_MS_MAX = 30_000
 const SESSION = {
@@ -15,8 +15,14 @@ const SESSION = {
 /**
  * Breaks the connection at the first message of a guarded transaction, then at the second, and so on. A promise can't be cancelled, so
  * work that is aborted throws, and the second round begins there. The pool has one connection, so the next step shows a leak.
+ *
+ * @param stall holds the message back instead, until the guarded call has ended
  */
-export async function assertSurvivesInterrupts(name: SqlLibraryName, url: string): Promise<void> {
+export async function assertSurvivesInterrupts(
+  name: SqlLibraryName,
+  url: string,
+  stall?: (call: Promise<unknown>) => Promise<void>,
+): Promise<void> {
   const isMysql = url.startsWith('mysql')
   using relay = await Relay.to(url)
   await using observer = await SQL_LIBRARIES[isMysql ? 'mysql2' : 'pg'](url)
@@ -31,15 +37,17 @@ export async function assertSurvivesInterrupts(name: SqlLibraryName, url: string
     (await observer.run(`select 1 from written where id = ${id}`)).length > 0
 
   async function interrupt(id: number, step: number, isAborted: boolean): Promise<boolean> {
-    if (!isAborted) relay.interruptAt(step)
-    const outcome = await guard
+    const arm = () => relay.interruptAt(step, stall && (() => stall(call)))
+    if (!isAborted) arm()
+    const call: Promise<string> = guard
       .transaction(claim(id), async (run) => {
         await run(insert(id))
         if (!isAborted) return
-        relay.interruptAt(step)
+        arm()
         throw new Error('aborted')
       })
       .then(() => 'done', outcomeOf)
+    const outcome = await call
     const wasInterrupted = relay.disarm()
     if (!wasInterrupted || isAborted) assert.equal(outcome, isAborted ? 'notDone' : 'done')
     const isCommitted = await isVisible(id)
@@ -48,7 +56,7 @@ export async function assertSurvivesInterrupts(name: SqlLibraryName, url: string
     await library.run(insert(-id))
     assert.ok(await isVisible(-id))
     // This waits for a transaction that is left open.
-    if (!isCommitted) await observer.run(insert(id))
+    if (outcome === 'notDone') await observer.run(insert(id))
     return wasInterrupted
   }
 
@@ -58,6 +66,16 @@ export async function assertSurvivesInterrupts(name: SqlLibraryName, url: string
     while (await within(`step ${step} ends`, STEP_MS_MAX, interrupt(++id, step, isAborted))) step++
     assert.ok(step >= (isAborted ? 2 : 20))
   }
+  await assertKeepsConnection(library, relay, id + 1)
   // A pool that has leaked its connection never closes, which would hide the failure.
   await library[Symbol.asyncDispose]()
+}
+
+/** To close every connection would pass the sweep too. */
+async function assertKeepsConnection(library: SqlLibrary, relay: Relay, token: number): Promise<void> {
+  const before = relay.accepted
+  await library.guard().transaction(claim(token), (run) => run('select 1'))
+  await assert.rejects(library.guard().transaction(claim(token), (run) => run('select missing')))
+  await library.run('select 1')
+  assert.equal(relay.accepted, before)
 }

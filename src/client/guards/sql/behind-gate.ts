@@ -1,6 +1,6 @@
 import type { StatementGate } from './statement-gate.js'
 
-type Admitting = Pick<StatementGate, 'admit'>
+type Admitting = Pick<StatementGate, 'admit'> & Partial<Pick<StatementGate, 'sentEnding' | 'noteEnd'>>
 type HandleMethod = (...args: unknown[]) => unknown
 
 /** Their first argument is a statement: a string, or an object with `text` (pg) or `sql` (mysql2). */
@@ -28,6 +28,8 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
     } catch (error) {
       return refuse(real, key, args, error)
     }
+    if (gate.sentEnding !== undefined && !SENDS_NOTHING.test(key))
+      return observe(method.bind(self), args, (error) => gate.noteEnd?.(error))
     const wrap = (value: unknown) => behindGate(value, gate, key === 'promise')
     const callback = args.at(-1)
     if (key === 'prepare' && typeof callback === 'function')
@@ -52,6 +54,19 @@ export function behindGate<Handle>(handle: Handle, gate: Admitting, takesSql = t
     apply: (_, self, args) => call('', handle as HandleMethod, self, args),
   })
   return view
+}
+
+/** Calls a method that has a callback or returns a promise, and reports its end before its caller learns of it. */
+function observe(method: HandleMethod, args: unknown[], onEnd: (error?: unknown) => void): unknown {
+  const callback = args.at(-1)
+  if (typeof callback === 'function')
+    return method(...args.slice(0, -1), (error: unknown, ...results: unknown[]) => {
+      onEnd(error)
+      return callback(error, ...results)
+    })
+  const result = method(...args)
+  Promise.resolve(result).then(() => onEnd(), onEnd)
+  return result
 }
 
 /** A tagged template is a statement for any method. */

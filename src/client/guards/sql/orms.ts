@@ -136,6 +136,7 @@ export function prismaGuard<Transaction extends PrismaTransaction>(
 interface QueryRunner {
   connect(): Promise<PooledConnection>
   release(): Promise<void>
+  readonly manager: unknown
   readonly isReleased: boolean
   readonly dataSource?: { readonly subscribers?: readonly unknown[] }
   readonly broadcaster: { broadcast(event: string, ...args: unknown[]): Promise<void> }
@@ -154,6 +155,19 @@ function exemptSubscribers(runner: QueryRunner): void {
       : broadcast(event, ...args)
 }
 
+/** From now on, only the guard releases the runner. */
+async function borrow(
+  runner: QueryRunner,
+): Promise<{ connection: PooledConnection; release(isReusable: boolean): Promise<void> }> {
+  const [connection, releaseReusable] = [await runner.connect(), runner.release.bind(runner)]
+  runner.release = async () => undefined
+  const release = async (isReusable: boolean): Promise<void> => {
+    if (!isReusable) await close(connection)
+    await releaseReusable()
+  }
+  return { connection, release }
+}
+
 /** A guard for a `DataSource` of TypeORM. The work gets the `EntityManager` of the transaction. */
 export function typeormGuard<Manager extends { query(sql: string): Promise<unknown> }>(
   source: {
@@ -169,26 +183,25 @@ export function typeormGuard<Manager extends { query(sql: string): Promise<unkno
     )
   return ormGuard(options, {
     keepsConnection: true,
-    gatedTransaction(gate, work, isolation) {
-      let releaseRunner: ((isReusable: boolean) => Promise<void>) | undefined
+    async gatedTransaction(gate, work, isolation) {
+      // TypeORM would release a runner of its own even if its `begin` is still in progress.
+      const own: QueryRunner | undefined = (Object(source).dataSource ?? source).createQueryRunner?.()
+      let borrowed = own && (await borrow(own))
+      const starter = (own?.manager ?? source) as typeof source
       const begun = async (manager: Manager): Promise<unknown> => {
         const runner: QueryRunner = Object(manager).queryRunner
-        const [connection, releaseReusable] = [await runner.connect(), runner.release.bind(runner)]
+        borrowed ??= await borrow(runner)
+        const { connection } = borrowed
         const view = behindGate(connection, gate)
         runner.connect = async () =>
           notifying.getStore() === runner && !runner.isReleased ? connection : view
-        runner.release = async () => undefined
-        releaseRunner = async (isReusable) => {
-          if (!isReusable) await close(connection)
-          await releaseReusable()
-        }
         return await work(manager).finally(() => exemptSubscribers(runner))
       }
       const level = isolation?.toUpperCase() as Uppercase<IsolationLevel> | undefined
-      return thenRelease(
+      await thenRelease(
         gate,
-        () => (level === undefined ? source.transaction(begun) : source.transaction(level, begun)),
-        (isReusable) => releaseRunner?.(isReusable),
+        () => (level === undefined ? starter.transaction(begun) : starter.transaction(level, begun)),
+        (isReusable) => borrowed?.release(isReusable),
       )
     },
     query: (manager, sql) => manager.query(sql),
@@ -196,7 +209,7 @@ export function typeormGuard<Manager extends { query(sql: string): Promise<unkno
 }
 
 /**
- * Runs the transaction of an ORM, and then releases its connection. It is reusable only if the gate has seen the end of the
+ * Runs the transaction of an ORM, and then releases its connection. It is reusable only if the server has confirmed the end of the
  * transaction: while a nested one is still in progress, TypeORM tries to end that one instead.
  */
 async function thenRelease(
@@ -214,7 +227,7 @@ async function thenRelease(
   } finally {
     gate.allow(undefined)
     gate.isCommitUnsent = gate.sentEnding !== 'commit'
-    await release(gate.sentEnding !== undefined && !gate.isDirty)
+    await release(gate.hasEnded && !gate.isDirty)
   }
 }
 

@@ -1,5 +1,5 @@
 import { RefusedError } from '../../errors.js'
-import type { DialectName } from './dialects.js'
+import { DIALECTS, type DialectName, isRefusedCommit } from './dialects.js'
 import { kindOf, statementsOf } from './statement-kinds.js'
 
 type TransactionEnding = 'commit' | 'rollback'
@@ -25,6 +25,8 @@ export class StatementGate {
   isInUse = false
   /** The end of the transaction that the library has sent. */
   sentEnding: TransactionEnding | undefined
+  /** True if the server has replied to that end. One that has timed out in the queue of the driver was never sent. */
+  hasEnded = false
   /** True if the library has given up before it sent its commit. */
   isCommitUnsent = false
   /** True if the guard could not restore the settings of the connection. */
@@ -51,6 +53,11 @@ export class StatementGate {
     else if (this.#phase === 'open') this.#admitWork(sql)
     else if (this.#phase === 'closed') this.#admitEnding(sql)
     this.#notePause()
+  }
+
+  /** Call this with the error of the statement that is `sentEnding`, if it has one. */
+  noteEnd(error?: unknown): void {
+    this.hasEnded = !error || isRefusedCommit(DIALECTS[this.dialect], error)
   }
 
   isOwn(sql: string | undefined): boolean {
