@@ -5,10 +5,16 @@
  */
 
 import { wordsMax } from './claims/permit-numbers.js'
-import type { CommandReply, Notice, Principal } from './commands/command.js'
-import { DEFAULT_ACQUIRE_OPTIONS } from './commands/generated.js'
+import type { CommandReply, Notice } from './commands/command.js'
+import { DEFAULT_ACQUIRE_OPTIONS, textSizeOfPrincipal } from './commands/generated.js'
 import { LIMITS } from './commands/limits.js'
 import type { Claim, NameAttribute } from './names/queues.js'
+import {
+  textSizeOfClaimRecord,
+  textSizeOfMachineRecord,
+  textSizeOfNotice,
+  textSizeOfSessionRecord,
+} from './records/generated.js'
 
 export const BYTES = {
   /** Without its slot, its places and its texts. */
@@ -55,17 +61,13 @@ export const BYTES = {
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/
 
 export function claimBytes(claim: Claim): number {
-  const { names, label, options, data, mode, token, keyed } = claim
-  const { owner, fingerprint = '', traceParent } = options
-  let bytes = BYTES.claim + textBytes(label) + textBytes(data)
-  for (const name of names) bytes += BYTES.place + textBytes(name)
+  const { names, options, mode, token, keyed } = claim
+  let bytes = BYTES.claim + names.length * BYTES.place + textSizeOfClaimRecord(claim, textBytes)
   if (mode.kind === 'permits') bytes += BYTES.semaphore + (token === undefined ? 0 : permitsBytes(claim))
   if (keyed !== undefined)
-    bytes +=
-      BYTES.key + (keyed.key === '' ? 0 : BYTES.queueKey + textBytes(names[0]!) + 2 * textBytes(keyed.key))
+    bytes += BYTES.key + (keyed.key === '' ? 0 : BYTES.queueKey + textBytes(names[0]!) + textBytes(keyed.key))
   if (options === DEFAULT_ACQUIRE_OPTIONS) return bytes
-  if (owner !== '') bytes += BYTES.owner
-  return bytes + BYTES.options + textBytes(owner) + textBytes(fingerprint) + textBytes(traceParent)
+  return bytes + BYTES.options + (options.owner === '' ? 0 : BYTES.owner)
 }
 
 /** The part of `claimBytes` that a claim has only while it is held. */
@@ -101,42 +103,23 @@ export function slotBytes({ reply }: { readonly reply: CommandReply }): number {
   return hasOwnMessage ? BYTES.slot + textBytes(reply.message) : BYTES.slot
 }
 
-export function sessionBytes({
-  label,
-  losses,
-  principal: { name, roles },
-}: {
-  readonly label: string
-  readonly losses: readonly Notice[]
-  readonly principal: Principal
-}): number {
-  const bytes = BYTES.session + textBytes(label) + lossBytes(losses)
-  if (name === '') return bytes
-  return roles.reduce(
-    (sum, role) => sum + BYTES.role + textBytes(role),
-    bytes + BYTES.principal + textBytes(name),
-  )
+export function sessionBytes(session: Parameters<typeof textSizeOfSessionRecord>[0]): number {
+  const { losses, lease, principal } = session
+  // The id of a lease is short, and has no share of its own.
+  const texts = textSizeOfSessionRecord(session, textBytes) - textBytes(lease)
+  const bytes = BYTES.session + losses.length * BYTES.loss + texts
+  return principal.name === ''
+    ? bytes - textSizeOfPrincipal(principal, textBytes)
+    : bytes + BYTES.principal + principal.roles.length * BYTES.role
 }
 
 export function lossBytes(losses: readonly Notice[]): number {
-  let bytes = 0
-  for (const { note } of losses) bytes += BYTES.loss + textBytes(note)
-  return bytes
+  return losses.reduce((bytes, loss) => bytes + BYTES.loss + textSizeOfNotice(loss, textBytes), 0)
 }
 
 /** With its name, which may have no claim that counts it. */
 export function nameAttributeBytes(attribute: NameAttribute): number {
-  const bytes = BYTES.nameAttribute + textBytes(attribute.name)
-  switch (attribute.kind) {
-    case 'capacity':
-      return bytes
-    case 'cooldown':
-      return bytes + textBytes(attribute.user)
-    case 'suspension':
-      return bytes + textBytes(attribute.note)
-    case 'storedResult':
-      return bytes + textBytes(attribute.user) + textBytes(attribute.fingerprint) + textBytes(attribute.data)
-  }
+  return BYTES.nameAttribute + textSizeOfMachineRecord(attribute, textBytes)
 }
 
 export function textBytes(text: string): number {

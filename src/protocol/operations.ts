@@ -23,18 +23,12 @@ interface OperationTraits<Request, Response> {
   readonly purpose: CallPurpose
   /** The number of names that it claims. */
   readonly nameCount: (request: Request) => number
-  /** The UTF-16 units of all its texts, and some for the tag and the length of each text in a list. */
-  readonly textLength: (request: Request) => number
   /** About how many bytes the lists and texts of its response have. */
   readonly responseBytes: (response: Response) => number
 }
 
-/** An operation without texts, whose response is small. */
-const SMALL = { nameCount: () => 0, textLength: () => 0, responseBytes: () => 0 } as const
-const INTERVENTION = {
-  ...SMALL,
-  textLength: ({ name, note }: { readonly name: string; readonly note: string }) => name.length + note.length,
-} as const
+/** An operation that claims no names, and whose response is small. */
+const SMALL = { nameCount: () => 0, responseBytes: () => 0 } as const
 
 /** What clients and the gateway know about each operation. A new one does not compile without its row. */
 export const OPERATIONS: {
@@ -44,35 +38,26 @@ export const OPERATIONS: {
     field: 3,
     purpose: 'takes',
     nameCount: ({ names }) => names.length,
-    textLength: ({ names, label, data, owner, fingerprint, traceParent }) =>
-      lengthOfList(names) +
-      label.length +
-      data.length +
-      owner.length +
-      fingerprint.length +
-      traceParent.length,
     responseBytes: ({ permitNumbers, storedResult }) =>
       8 * permitNumbers.length + (storedResult?.data.length ?? 0),
   },
-  release: { field: 4, purpose: 'keeps', ...SMALL, textLength: ({ result }) => result.length },
+  release: { field: 4, purpose: 'keeps', ...SMALL },
   cancel: { field: 5, purpose: 'keeps', ...SMALL },
   keepAlive: { field: 6, purpose: 'keeps', ...SMALL },
   closeSession: { field: 7, purpose: 'keeps', ...SMALL },
-  update: { field: 8, purpose: 'takes', ...SMALL, textLength: ({ data }) => data.length },
+  update: { field: 8, purpose: 'takes', ...SMALL },
   downgrade: { field: 9, purpose: 'takes', ...SMALL },
-  forceRelease: { field: 10, purpose: 'takes', ...INTERVENTION },
-  requestRelease: { field: 11, purpose: 'takes', ...INTERVENTION },
-  suspend: { field: 12, purpose: 'takes', ...INTERVENTION },
-  resume: { field: 13, purpose: 'takes', ...INTERVENTION },
+  forceRelease: { field: 10, purpose: 'takes', ...SMALL },
+  requestRelease: { field: 11, purpose: 'takes', ...SMALL },
+  suspend: { field: 12, purpose: 'takes', ...SMALL },
+  resume: { field: 13, purpose: 'takes', ...SMALL },
   acquireAny: {
     field: 14,
     purpose: 'takes',
     nameCount: ({ names }) => names.length,
-    textLength: ({ names, label, owner, traceParent }) =>
-      lengthOfList(names) + label.length + owner.length + traceParent.length,
     responseBytes: ({ grants }) => 16 * grants.length,
   },
-  resize: { field: 15, purpose: 'takes', ...SMALL, textLength: ({ name }) => name.length },
+  resize: { field: 15, purpose: 'takes', ...SMALL },
 }
 
 /** The functions of the result take only the value of this request or response. */
@@ -82,6 +67,11 @@ export function operationTraitsOf({
   return OPERATIONS[$case] as OperationTraits<Operation['value'], OperationResponse['value']>
 }
 
-function lengthOfList(texts: readonly string[]): number {
-  return texts.reduce((length, text) => length + 3 + text.length, 0)
+/** The UTF-16 units of all texts of a request, and some for the tag and the length of each text in a list. */
+export function textLengthOf({ value }: Operation): number {
+  let length = 0
+  for (const field of Object.values(value))
+    if (typeof field === 'string') length += field.length
+    else if (Array.isArray(field)) for (const text of field) length += 3 + String(text).length
+  return length
 }

@@ -19,6 +19,7 @@ import { hashesOf } from './hashing.js'
 import { importsOf } from './imports.js'
 import { levelsOf, refuseNestedAdditions, sizesOf } from './levels.js'
 import { type Elsewhere, isUnion, typesIn } from './model.js'
+import { textSizesOf } from './text-sizes.js'
 
 export interface GeneratedFile {
   /** From the root of the repository. */
@@ -45,6 +46,7 @@ function commands(): string {
     codeOf([COMMAND], 'checked after reading', NOWHERE),
     sizesOf(root),
     hashesOf(root, 'RequestId', types),
+    textSizesOf(types),
   ].join('\n\n')
   const declared = { './refusals.js': ['Refused'] }
   return fileOf(
@@ -63,7 +65,8 @@ function records(): string {
     declared: { '../commands/command.js': ['CommandReply', 'Notice'] },
     generated: { '../commands/generated.js': ['AcquireOptions', 'Mode', 'Policy', 'Principal'] },
   }
-  return fileOf(codeOf([RECORD], 'not checked', elsewhere), elsewhere, {
+  const code = `${codeOf([RECORD], 'not checked', elsewhere)}\n\n${textSizesOf(typesIn([RECORD], elsewhere))}`
+  return fileOf(code, elsewhere, {
     '../../protocol/schema/readers.js': readers,
   })
 }

@@ -16,7 +16,12 @@ export function importsOf(
     importFrom(module, types, 'import type'),
   )
   const withFunctions = Object.entries(generated).map(([module, types]) => {
-    const names = types.flatMap((type) => [defaultName(type), `read${type}`, `write${type}`])
+    const names = types.flatMap((type) => [
+      defaultName(type),
+      `read${type}`,
+      `write${type}`,
+      `textSizeOf${type}`,
+    ])
     return importFrom(module, [...types.map((type) => `type ${type}`), ...used(names)])
   })
   const others = Object.entries(functions).map(([module, all]) => importFrom(module, used(Object.keys(all))))

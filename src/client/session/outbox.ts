@@ -1,6 +1,6 @@
 import type { Clock } from '../../platform/clock.js'
 import { type AttachRequest, NumberedRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
-import { operationTraitsOf } from '../../protocol/operations.js'
+import { operationTraitsOf, textLengthOf } from '../../protocol/operations.js'
 import { REQUEST_LIMITS } from '../../protocol/request-limits.js'
 import { RefusedError } from '../errors.js'
 
@@ -77,5 +77,5 @@ function split(requests: NumberedRequest[]): NumberedRequest[][] {
 
 /** An upper bound: a UTF-16 unit becomes at most 3 bytes, a number with its tag at most 11. */
 function bytesMax(operation: NumberedRequest['operation']): number {
-  return REST_BYTES + (operation ? 3 * operationTraitsOf(operation).textLength(operation.value) : 0)
+  return REST_BYTES + (operation ? 3 * textLengthOf(operation) : 0)
 }

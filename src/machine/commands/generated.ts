@@ -2332,3 +2332,282 @@ function hashKeyStep(hash: number, value: KeyStep): number {
   next = value.ttlMs === undefined ? hashAbsent(next) : hashNumber(next, value.ttlMs)
   return next
 }
+
+export function textSizeOfCommand(value: Command, sizeOf: (text: string) => number): number {
+  switch (value.op) {
+    case 'openSession':
+      return textSizeOfOpenSession(value, sizeOf)
+    case 'setMemberAddresses':
+      return textSizeOfSetMemberAddresses(value, sizeOf)
+    case 'setAccessPolicy':
+      return textSizeOfSetAccessPolicy(value, sizeOf)
+    case 'endSession':
+      return textSizeOfEndSession(value, sizeOf)
+    case 'setResultQuota':
+      return textSizeOfSetResultQuota(value, sizeOf)
+    case 'openAdapter':
+      return textSizeOfOpenAdapter(value, sizeOf)
+    case 'openOperator':
+      return textSizeOfOpenOperator(value, sizeOf)
+    case 'revokeCertificates':
+      return textSizeOfRevokeCertificates(value, sizeOf)
+    case 'acquire':
+      return textSizeOfAcquire(value, sizeOf)
+    case 'release':
+      return textSizeOfRelease(value, sizeOf)
+    case 'update':
+      return textSizeOfUpdate(value, sizeOf)
+    case 'forceRelease':
+      return textSizeOfForceRelease(value, sizeOf)
+    case 'requestRelease':
+      return textSizeOfRequestRelease(value, sizeOf)
+    case 'suspend':
+      return textSizeOfSuspend(value, sizeOf)
+    case 'resume':
+      return textSizeOfResume(value, sizeOf)
+    case 'swap':
+      return textSizeOfSwap(value, sizeOf)
+    case 'grantLease':
+      return textSizeOfGrantLease(value, sizeOf)
+    case 'acquireAny':
+      return textSizeOfAcquireAny(value, sizeOf)
+    case 'resize':
+      return textSizeOfResize(value, sizeOf)
+    default:
+      return 0
+  }
+}
+
+export function textSizeOfPrincipal(
+  value: Pick<Principal, 'name' | 'roles'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + value.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+}
+
+export function textSizeOfPolicyRule(
+  value: Pick<PolicyRule, 'prefix'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.prefix)
+}
+
+export function textSizeOfPolicyRole(
+  value: Pick<PolicyRole, 'name' | 'rules'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + value.rules.reduce((sum, each) => sum + textSizeOfPolicyRule(each, sizeOf), 0)
+}
+
+export function textSizeOfPolicyUser(
+  value: Pick<PolicyUser, 'name' | 'roles'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + value.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+}
+
+export function textSizeOfPolicyToken(
+  value: Pick<PolicyToken, 'hash' | 'user'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.hash) + sizeOf(value.user)
+}
+
+export function textSizeOfPolicy(
+  value: Pick<Policy, 'roles' | 'users' | 'tokens'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    value.roles.reduce((sum, each) => sum + textSizeOfPolicyRole(each, sizeOf), 0) +
+    value.users.reduce((sum, each) => sum + textSizeOfPolicyUser(each, sizeOf), 0) +
+    value.tokens.reduce((sum, each) => sum + textSizeOfPolicyToken(each, sizeOf), 0)
+  )
+}
+
+export function textSizeOfAcquireOptions(
+  value: Pick<AcquireOptions, 'owner' | 'fingerprint' | 'traceParent'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.owner) +
+    (value.fingerprint === undefined ? 0 : sizeOf(value.fingerprint)) +
+    sizeOf(value.traceParent)
+  )
+}
+
+export function textSizeOfWorkResult(
+  value: Pick<WorkResult, 'result'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.result)
+}
+
+export function textSizeOfKeyStep(
+  value: Pick<KeyStep, 'name' | 'key' | 'value' | 'lease'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.name) +
+    sizeOf(value.key) +
+    (value.value === undefined ? 0 : sizeOf(value.value)) +
+    sizeOf(value.lease)
+  )
+}
+
+export function textSizeOfOpenSession(
+  value: Pick<OpenSession, 'label' | 'principal'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.label) +
+    sizeOf(value.principal.name) +
+    value.principal.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+  )
+}
+
+export function textSizeOfSetMemberAddresses(
+  value: Pick<SetMemberAddresses, 'peer' | 'client'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.peer) + sizeOf(value.client)
+}
+
+export function textSizeOfSetAccessPolicy(
+  value: Pick<SetAccessPolicy, 'policy' | 'by'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    textSizeOfPolicy(value.policy, sizeOf) +
+    sizeOf(value.by.name) +
+    value.by.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+  )
+}
+
+export function textSizeOfEndSession(
+  value: Pick<EndSession, 'by'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.by.name) + value.by.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+}
+
+export function textSizeOfSetResultQuota(
+  value: Pick<SetResultQuota, 'by'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.by.name) + value.by.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+}
+
+export function textSizeOfOpenAdapter(
+  value: Pick<OpenAdapter, 'label' | 'principal'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.label) +
+    sizeOf(value.principal.name) +
+    value.principal.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+  )
+}
+
+export function textSizeOfOpenOperator(
+  value: Pick<OpenOperator, 'label' | 'principal'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.label) +
+    sizeOf(value.principal.name) +
+    value.principal.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+  )
+}
+
+export function textSizeOfRevokeCertificates(
+  value: Pick<RevokeCertificates, 'selector' | 'note' | 'shown' | 'by'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.selector) +
+    sizeOf(value.note) +
+    value.shown.reduce((sum, each) => sum + sizeOf(each), 0) +
+    sizeOf(value.by.name) +
+    value.by.roles.reduce((sum, each) => sum + sizeOf(each), 0)
+  )
+}
+
+export function textSizeOfAcquire(
+  value: Pick<Acquire, 'names' | 'label' | 'data' | 'options'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    value.names.reduce((sum, each) => sum + sizeOf(each), 0) +
+    sizeOf(value.label) +
+    sizeOf(value.data) +
+    sizeOf(value.options.owner) +
+    (value.options.fingerprint === undefined ? 0 : sizeOf(value.options.fingerprint)) +
+    sizeOf(value.options.traceParent)
+  )
+}
+
+export function textSizeOfRelease(value: Pick<Release, 'result'>, sizeOf: (text: string) => number): number {
+  return value.result === undefined ? 0 : textSizeOfWorkResult(value.result, sizeOf)
+}
+
+export function textSizeOfUpdate(value: Pick<Update, 'data'>, sizeOf: (text: string) => number): number {
+  return sizeOf(value.data)
+}
+
+export function textSizeOfForceRelease(
+  value: Pick<ForceRelease, 'name' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note)
+}
+
+export function textSizeOfRequestRelease(
+  value: Pick<RequestRelease, 'name' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note)
+}
+
+export function textSizeOfSuspend(
+  value: Pick<Suspend, 'name' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note)
+}
+
+export function textSizeOfResume(
+  value: Pick<Resume, 'name' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note)
+}
+
+export function textSizeOfSwap(
+  value: Pick<Swap, 'steps' | 'label'>,
+  sizeOf: (text: string) => number,
+): number {
+  return value.steps.reduce((sum, each) => sum + textSizeOfKeyStep(each, sizeOf), 0) + sizeOf(value.label)
+}
+
+export function textSizeOfGrantLease(
+  value: Pick<GrantLease, 'lease' | 'label'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.lease) + sizeOf(value.label)
+}
+
+export function textSizeOfAcquireAny(
+  value: Pick<AcquireAny, 'names' | 'label' | 'owner' | 'traceParent'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    value.names.reduce((sum, each) => sum + sizeOf(each), 0) +
+    sizeOf(value.label) +
+    sizeOf(value.owner) +
+    sizeOf(value.traceParent)
+  )
+}
+
+export function textSizeOfResize(value: Pick<Resize, 'name'>, sizeOf: (text: string) => number): number {
+  return sizeOf(value.name)
+}

@@ -12,6 +12,7 @@ import {
   writeMode,
   readPolicy,
   writePolicy,
+  textSizeOfPolicy,
   DEFAULT_PRINCIPAL,
 } from '../commands/generated.js'
 import { isNumbers, isTexts, readList } from '../../protocol/schema/readers.js'
@@ -1413,4 +1414,197 @@ function readRevocationsRecord(tuple: readonly unknown[]): RevocationsRecord | u
   const all = readList(tuple[2], readRevokedCertificates)
   if (tuple.length !== 3 || typeof revision !== 'number' || all === undefined) return undefined
   return { kind: 'revocations', revision, all }
+}
+
+export function textSizeOfCommandReply(value: CommandReply, sizeOf: (text: string) => number): number {
+  switch (value.kind) {
+    case 'storedResult':
+      return textSizeOfStoredResultReply(value, sizeOf)
+    case 'refused':
+      return textSizeOfRefusedReply(value, sizeOf)
+    default:
+      return 0
+  }
+}
+
+export function textSizeOfMachineRecord(value: MachineRecord, sizeOf: (text: string) => number): number {
+  switch (value.kind) {
+    case 'summary':
+      return textSizeOfSummaryRecord(value, sizeOf)
+    case 'session':
+      return textSizeOfSessionRecord(value, sizeOf)
+    case 'slot':
+      return textSizeOfSlotRecord(value, sizeOf)
+    case 'claim':
+      return textSizeOfClaimRecord(value, sizeOf)
+    case 'cooldown':
+      return textSizeOfCooldownRecord(value, sizeOf)
+    case 'suspension':
+      return textSizeOfSuspensionRecord(value, sizeOf)
+    case 'storedResult':
+      return textSizeOfStoredResultRecord(value, sizeOf)
+    case 'members':
+      return textSizeOfMembersRecord(value, sizeOf)
+    case 'interventions':
+      return textSizeOfInterventionsRecord(value, sizeOf)
+    case 'access':
+      return textSizeOfAccessRecord(value, sizeOf)
+    case 'capacity':
+      return textSizeOfCapacityRecord(value, sizeOf)
+    case 'revocations':
+      return textSizeOfRevocationsRecord(value, sizeOf)
+    default:
+      return 0
+  }
+}
+
+export function textSizeOfEviction(
+  value: Pick<Eviction, 'name' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note)
+}
+
+export function textSizeOfNotice(value: Pick<Notice, 'note'>, sizeOf: (text: string) => number): number {
+  return sizeOf(value.note)
+}
+
+export function textSizeOfStoredResultReply(
+  value: Pick<Extract<CommandReply, { kind: 'storedResult' }>, 'data'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.data)
+}
+
+export function textSizeOfRefusedReply(
+  value: Pick<Extract<CommandReply, { kind: 'refused' }>, 'message'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.message)
+}
+
+export function textSizeOfKeyFields(value: Pick<KeyFields, 'key'>, sizeOf: (text: string) => number): number {
+  return sizeOf(value.key)
+}
+
+export function textSizeOfMemberAddresses(
+  value: Pick<MemberAddresses, 'peer' | 'client'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.peer) + sizeOf(value.client)
+}
+
+export function textSizeOfIntervention(
+  value: Pick<Intervention, 'name' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note)
+}
+
+export function textSizeOfRevokedCertificates(
+  value: Pick<RevokedCertificates, 'selector' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.selector) + sizeOf(value.note)
+}
+
+export function textSizeOfSummaryRecord(
+  value: Pick<SummaryRecord, 'evictions' | 'recheckedUpTo'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    value.evictions.reduce((sum, each) => sum + textSizeOfEviction(each, sizeOf), 0) +
+    (value.recheckedUpTo === undefined ? 0 : sizeOf(value.recheckedUpTo))
+  )
+}
+
+export function textSizeOfSessionRecord(
+  value: Pick<SessionRecord, 'label' | 'losses' | 'principal' | 'lease'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    sizeOf(value.label) +
+    value.losses.reduce((sum, each) => sum + textSizeOfNotice(each, sizeOf), 0) +
+    sizeOf(value.principal.name) +
+    value.principal.roles.reduce((sum, each) => sum + sizeOf(each), 0) +
+    sizeOf(value.lease)
+  )
+}
+
+export function textSizeOfSlotRecord(
+  value: Pick<SlotRecord, 'reply'>,
+  sizeOf: (text: string) => number,
+): number {
+  return textSizeOfCommandReply(value.reply, sizeOf)
+}
+
+export function textSizeOfClaimRecord(
+  value: Pick<ClaimRecord, 'names' | 'label' | 'data' | 'options' | 'keyed'>,
+  sizeOf: (text: string) => number,
+): number {
+  return (
+    value.names.reduce((sum, each) => sum + sizeOf(each), 0) +
+    sizeOf(value.label) +
+    sizeOf(value.data) +
+    sizeOf(value.options.owner) +
+    (value.options.fingerprint === undefined ? 0 : sizeOf(value.options.fingerprint)) +
+    sizeOf(value.options.traceParent) +
+    (value.keyed === undefined ? 0 : textSizeOfKeyFields(value.keyed, sizeOf))
+  )
+}
+
+export function textSizeOfCooldownRecord(
+  value: Pick<CooldownRecord, 'name' | 'user'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.user)
+}
+
+export function textSizeOfSuspensionRecord(
+  value: Pick<SuspensionRecord, 'name' | 'note'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.note)
+}
+
+export function textSizeOfStoredResultRecord(
+  value: Pick<StoredResultRecord, 'name' | 'fingerprint' | 'data' | 'user'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name) + sizeOf(value.fingerprint) + sizeOf(value.data) + sizeOf(value.user)
+}
+
+export function textSizeOfMembersRecord(
+  value: Pick<MembersRecord, 'all'>,
+  sizeOf: (text: string) => number,
+): number {
+  return value.all.reduce((sum, each) => sum + textSizeOfMemberAddresses(each, sizeOf), 0)
+}
+
+export function textSizeOfInterventionsRecord(
+  value: Pick<InterventionsRecord, 'all'>,
+  sizeOf: (text: string) => number,
+): number {
+  return value.all.reduce((sum, each) => sum + textSizeOfIntervention(each, sizeOf), 0)
+}
+
+export function textSizeOfAccessRecord(
+  value: Pick<AccessRecord, 'policy'>,
+  sizeOf: (text: string) => number,
+): number {
+  return textSizeOfPolicy(value.policy, sizeOf)
+}
+
+export function textSizeOfCapacityRecord(
+  value: Pick<CapacityRecord, 'name'>,
+  sizeOf: (text: string) => number,
+): number {
+  return sizeOf(value.name)
+}
+
+export function textSizeOfRevocationsRecord(
+  value: Pick<RevocationsRecord, 'all'>,
+  sizeOf: (text: string) => number,
+): number {
+  return value.all.reduce((sum, each) => sum + textSizeOfRevokedCertificates(each, sizeOf), 0)
 }

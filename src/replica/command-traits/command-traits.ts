@@ -1,13 +1,6 @@
 /** What a node knows about a command before it is in the log. A new command does not compile without its row in `TRAITS`. */
-import type {
-  Command,
-  OpenSession,
-  Principal,
-  RequestId,
-  Resume,
-  SessionAndKey,
-  Token,
-} from '../../machine/commands/command.js'
+import type { Command, RequestId, SessionAndKey, Token } from '../../machine/commands/command.js'
+import { textSizeOfCommand, textSizeOfPrincipal } from '../../machine/commands/generated.js'
 import { createsKey } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 import * as growth from './growth.js'
@@ -41,7 +34,8 @@ interface CommandTraits<C> {
     C,
     { readonly use: 'client' | 'lease'; readonly ttlMs: number; readonly user: string } | undefined
   >
-  readonly textBytes: (command: C) => number
+  /** It replaces the size of the texts in its definition. */
+  readonly bytes?: (command: C) => number
   /** The work for the claims that it makes or ends. It must not be asked while `isClaimUnknown`. */
   readonly work: InState<C, number>
   /**
@@ -65,7 +59,7 @@ const always = (): boolean => true
 const never = (): boolean => false
 const NO_SESSIONS: readonly SessionAndKey[] = []
 
-/** A command without texts that adds nothing to the state. */
+/** A command that adds nothing to the state. */
 const SMALL: CommandTraits<unknown> = {
   proposer: 'any node',
   lane: () => SHARED_LANE.administrative,
@@ -73,7 +67,6 @@ const SMALL: CommandTraits<unknown> = {
   isDroppable: never,
   renewedSessions: () => NO_SESSIONS,
   opened: () => undefined,
-  textBytes: () => 0,
   work: () => 0,
   isClaimUnknown: never,
   canSearch: never,
@@ -85,10 +78,6 @@ const SMALL: CommandTraits<unknown> = {
 /** The commands of the cluster itself are rare. */
 const OF_NODE: CommandTraits<unknown> = { ...SMALL, isUrgent: always }
 const OF_LEADER: CommandTraits<unknown> = { ...OF_NODE, proposer: 'leader' }
-const OF_ADMINISTRATOR: CommandTraits<{ readonly by: Principal }> = {
-  ...SMALL,
-  textBytes: ({ by }) => weights.bytesOfPrincipal(by),
-}
 /** A request that adds nothing but its reply. */
 const NUMBERED: CommandTraits<RequestId> = {
   ...SMALL,
@@ -108,7 +97,7 @@ const ON_HELD_CLAIM: CommandTraits<RequestId & { readonly token: Token }> = {
   work: weights.workOfHeld,
   isClaimUnknown: ({ token }, { claims }) => token >= claims.nextToken,
 }
-const INTERVENTION = { textBytes: bytesOfIntervention, relieves: growth.isOfOperator } as const
+const INTERVENTION = { relieves: growth.isOfOperator } as const
 
 const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   unknown: OF_NODE,
@@ -119,54 +108,45 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   forgetMember: OF_LEADER,
   registerDisk: OF_NODE,
   setAccessPolicy: {
-    ...OF_ADMINISTRATOR,
+    ...SMALL,
     isDroppable: always,
-    textBytes: ({ policy, by }) =>
-      POLICY_FACTOR * weights.bytesOf(JSON.stringify(policy)) + weights.bytesOfPrincipal(by),
+    bytes: ({ policy, by }) =>
+      POLICY_FACTOR * weights.bytesOf(JSON.stringify(policy)) + textSizeOfPrincipal(by, weights.bytesOf),
   },
-  revokeCertificates: {
-    ...OF_ADMINISTRATOR,
-    textBytes: ({ selector, note, shown, by }) =>
-      weights.bytesOfAll([selector, note, ...shown]) + weights.bytesOfPrincipal(by),
-  },
-  endSession: OF_ADMINISTRATOR,
-  setResultQuota: OF_ADMINISTRATOR,
+  revokeCertificates: SMALL,
+  endSession: SMALL,
+  setResultQuota: SMALL,
   openSession: {
     ...SMALL,
     lane: () => SHARED_LANE.opening,
     isDroppable: always,
     opened: ({ key, ttlMs, principal }, { sessions }) =>
       sessions.withKey(key) ? undefined : { use: 'client', ttlMs, user: principal.name },
-    textBytes: bytesOfOpening,
     growsState: ({ key }, { sessions }) => sessions.withKey(key) === undefined,
   },
-  openOperator: { ...SMALL, isDroppable: always, textBytes: bytesOfOpening },
-  openAdapter: { ...OF_NODE, textBytes: bytesOfOpening },
+  openOperator: { ...SMALL, isDroppable: always },
+  openAdapter: OF_NODE,
   keepAlive: { ...SMALL, lane: laneOfSession, isUrgent: always, renewedSessions: (command) => [command] },
   keepAliveSessions: {
     ...SMALL,
     lane: laneOfRenewals,
     isUrgent: always,
     renewedSessions: ({ sessions }) => sessions,
-    textBytes: ({ sessions }) => RENEWAL_BYTES * sessions.length,
+    bytes: ({ sessions }) => RENEWAL_BYTES * sessions.length,
   },
   closeSession: { ...SMALL, lane: laneOfSession },
   acquire: {
     ...MAKES_CLAIMS,
-    textBytes: weights.bytesOfAcquire,
     work: weights.workOfAcquire,
     canSearch: weights.canSearch,
     takesMemory: growth.acquireTakesMemory,
   },
   acquireAny: {
     ...MAKES_CLAIMS,
-    textBytes: ({ names, label, owner, traceParent }) =>
-      weights.bytesOfAll([...names, label, owner, traceParent]),
     work: weights.workOfAcquireAny,
   },
   release: {
     ...ON_HELD_CLAIM,
-    textBytes: ({ result }) => weights.bytesOf(result?.result),
     work: (command, machine) => weights.workOfHeld(command, machine) * (command.cooldownMs > 0 ? 2 : 1),
     growsLargeSession: inLargeSession(growth.releaseTakesNeedlessSlot),
     growsState: growth.releaseGrows,
@@ -181,7 +161,6 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   },
   update: {
     ...ON_HELD_CLAIM,
-    textBytes: ({ data }) => weights.bytesOf(data),
     growsState: growth.updateGrows,
   },
   downgrade: ON_HELD_CLAIM,
@@ -196,7 +175,6 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
   resume: { ...NUMBERED, ...INTERVENTION },
   resize: {
     ...NUMBERED,
-    textBytes: ({ name }) => weights.bytesOf(name),
     relieves: growth.isOfOperatorOnUsedName,
     growsState: growth.isNew,
   },
@@ -204,7 +182,6 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
     ...NUMBERED,
     isUrgent: onlyRenewsKeys,
     isDroppable: ({ steps }) => steps.some(createsKey),
-    textBytes: weights.bytesOfSwap,
     work: weights.workOfSwap,
     growsState: ({ steps }, machine) => steps.some((step) => growth.growsKey(step, machine)),
     // A node has no more slots for swaps than it has had calls in progress.
@@ -217,7 +194,6 @@ const TRAITS: { readonly [C in Command as C['op']]: CommandTraits<C> } = {
       sessions.withLease(lease)
         ? undefined
         : { use: 'lease', ttlMs, user: sessions.get(session)?.principal.name ?? '' },
-    textBytes: ({ label }) => weights.bytesOf(label),
     growsState: always,
   },
 }
@@ -234,7 +210,8 @@ export function traitsOf({ op }: Command): CommandTraits<Command> {
 export function weightOf(command: Command, machine: ReadonlyMachine): number {
   const traits = traitsOf(command)
   const work = traits.isClaimUnknown(command, machine) ? UNKNOWN_CLAIM_WORK : traits.work(command, machine)
-  return COMMAND_BYTES + traits.textBytes(command) + NAME_BYTES * Math.max(0, work - 1)
+  const bytes = traits.bytes?.(command) ?? textSizeOfCommand(command, weights.bytesOf)
+  return COMMAND_BYTES + bytes + NAME_BYTES * Math.max(0, work - 1)
 }
 
 /** Whether it must be weighed again when it is sent: by then, this node may know its claim, or its names may be taken. */
@@ -245,12 +222,4 @@ export function mayGainWeight(command: Command, machine: ReadonlyMachine): boole
 
 function inLargeSession<C extends RequestId>(grows: InState<C, boolean>): InState<C, boolean> {
   return (request, machine) => growth.isOfLargeSession(request, machine) && grows(request, machine)
-}
-
-function bytesOfOpening({ label, principal }: Pick<OpenSession, 'label' | 'principal'>): number {
-  return weights.bytesOf(label) + weights.bytesOfPrincipal(principal)
-}
-
-function bytesOfIntervention({ name, note }: Pick<Resume, 'name' | 'note'>): number {
-  return weights.bytesOf(name) + weights.bytesOf(note)
 }

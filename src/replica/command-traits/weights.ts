@@ -1,6 +1,6 @@
 /** The parts of the weight of a command: the bytes of its texts, and its work, which is counted in names as in `workOf`. */
 import { workOf, workOfName, workOfNames } from '../../machine/backlog/budget.js'
-import type { Acquire, AcquireAny, Cancel, Principal, Swap, Token } from '../../machine/commands/command.js'
+import type { Acquire, AcquireAny, Cancel, Swap, Token } from '../../machine/commands/command.js'
 import { createsKey } from '../../machine/keys/steps.js'
 import type { ReadonlyMachine } from '../../machine/readonly-machine.js'
 
@@ -11,37 +11,10 @@ const SEARCH_WORK = 3
  * In memory or when encoded, whichever is more. With one character that is not Latin, all of them take two bytes of
  * memory.
  */
-export function bytesOf(text = ''): number {
+export function bytesOf(text: string): number {
   // Most are empty, and `byteLength` is a call of native code.
   const bytes = text === '' ? 0 : Buffer.byteLength(text)
   return bytes === text.length ? bytes : Math.max(bytes, 2 * text.length)
-}
-
-export function bytesOfAll(texts: readonly string[]): number {
-  return texts.reduce((bytes, text) => bytes + bytesOf(text), 0)
-}
-
-export function bytesOfPrincipal({ name, roles }: Principal): number {
-  return bytesOf(name) + bytesOfAll(roles)
-}
-
-export function bytesOfAcquire({ names, label, data, options }: Acquire): number {
-  const { owner, fingerprint, traceParent } = options
-  return (
-    bytesOfAll(names) +
-    bytesOf(label) +
-    bytesOf(data) +
-    bytesOf(owner) +
-    bytesOf(fingerprint) +
-    bytesOf(traceParent)
-  )
-}
-
-export function bytesOfSwap({ steps, label }: Swap): number {
-  return steps.reduce(
-    (bytes, { name, key, value }) => bytes + bytesOf(name) + bytesOf(key) + bytesOf(value),
-    bytesOf(label),
-  )
 }
 
 export function workOfAcquire(command: Acquire, { claims }: ReadonlyMachine): number {
