@@ -52,7 +52,8 @@ export class ClusterSpace {
       if (this.nodes.states.at(step.state).commands.includes(write)) play(write)
     }
     for (const command of start) {
-      const [verb, to, argument] = command.split(' ')
+      const [verb, to, ...words] = command.split(' ')
+      const argument = words.length === 0 ? undefined : words.join(' ')
       play(links.get(command) ?? this.nodes.moveNumber({ verb: verb!, to: Number(to), argument }))
     }
     return state

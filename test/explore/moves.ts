@@ -36,6 +36,7 @@ export function commandsFor(member: ClusterNode, reads: number, bounds: SearchBo
     if (isPossible) commands.push({ verb, to, ...more })
   }
   offer('tick', bounds.hasClocks || role !== 'follower')
+  // Whether a write has stalled depends on the timers, so only searches with clocks start an election during one.
   offer('time_out', !bounds.hasClocks && pending.length === 0 && (term < bounds.terms || role === 'leader'))
   offer('write', pending.length > 0)
   offer('restart', true)

@@ -44,6 +44,21 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     search: 'joint-consensus',
     breaks: /majorities/,
   },
+  'counts-empty-new-voter': {
+    file: 'replication.js',
+    right: 'id === config.id ? own :',
+    wrong: 'id === config.id || !this.#node.log.start.config.voters.includes(id) ? own :',
+    search: 'third-voter',
+    breaks: /durability/,
+  },
+  'skips-own-vote-during-write': {
+    file: 'node-state.js',
+    right: 'this.#hardStateChanged = true',
+    wrong:
+      'this.#hardStateChanged = vote !== this.config.id || this.log.writes.persistedIndex === this.log.lastIndex',
+    search: 'timers-during-writes',
+    breaks: /later term than the node/,
+  },
   'reads-without-majority': {
     file: 'reads.js',
     right: ' || majorityRound < round.number',

@@ -66,6 +66,13 @@ const BEHIND: SearchBounds = {
   interchangeable: [],
   start: [...elect(1, 2), ...roundTrips(1, 2, 1), 'compact 1'],
 }
+/** Node 1 leads two voters, and has just proposed the empty node 3 as a learner. */
+const GROWING: SearchBounds = {
+  ...NEW,
+  voters: [1, 2],
+  interchangeable: [],
+  start: [...elect(1, 2), ...roundTrips(1, 2, 1), '1>2', 'reconfigure 1 1,2 3'],
+}
 const CHANGING: SearchBounds = { ...LED, interchangeable: [], budgets: { reconfigure: 1 } }
 
 export const DEFAULT_SEARCHES: Readonly<Record<string, SearchBounds>> = {
@@ -79,6 +86,13 @@ export const DEFAULT_SEARCHES: Readonly<Record<string, SearchBounds>> = {
   snapshots: { ...BEHIND, budgets: { compact: 1 } },
   transfer: { ...LED, budgets: { transfer: 1, propose: 1 } },
   'joint-consensus': { ...CHANGING, targets: ['1', '2,3 1'] },
+  'third-voter': { ...GROWING, targets: ['1,2,3'], budgets: { reconfigure: 1 } },
+  'timers-during-writes': {
+    ...LED,
+    hasClocks: true,
+    pendingWrites: 2,
+    budgets: { tick: 3, disconnect: 2, propose: 1, restart: 1 },
+  },
   clocks: { ...LED, hasClocks: true, budgets: { tick: 5, transfer: 1, disconnect: 1 } },
 }
 
