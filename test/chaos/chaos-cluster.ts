@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
 import { execute } from '../../scripts/publishing/release.js'
@@ -7,11 +8,11 @@ import { copyRuntimeModules } from '../../scripts/publishing/runtime-modules.js'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
 import { Operator } from '../../src/client/reading/operator.js'
-import { numberOf } from '../../src/platform/member-id.js'
+import { memberName, numberOf } from '../../src/platform/member-id.js'
 import { emptyFolder } from '../clients/tools.js'
 import { eventually } from '../cluster/harness/eventually.js'
 import { run } from '../deployment/installing.js'
-import { descriptorsOf, socketBetween } from './processes.js'
+import { descriptorsOf, socketsTo } from './processes.js'
 
 const HEALED_MS = 120_000
 
@@ -19,8 +20,8 @@ const HEALED_MS = 120_000
 export interface ChaosHost {
   node: NodeProcess
   readonly data: string
-  readonly client: string
-  readonly redis: string
+  readonly client: TcpProxy
+  readonly redis: TcpProxy
   /** All nodes reach it here. A connection then takes the link of the host whose process has opened it. */
   readonly peer: TcpProxy
   readonly links: Map<ChaosHost, TcpProxy>
@@ -31,12 +32,15 @@ export class ChaosCluster implements AsyncDisposable {
   readonly hosts: ChaosHost[] = []
   readonly main = installPackage()
   #lastId = 0
+  /** It takes the connections that belong to no link, and forwards nothing. */
+  #deadEnd!: TcpProxy
+  readonly #strays: { readonly port: number; readonly socket: string }[] = []
 
   /** `directory` gets the data, the certificates and the logs. */
   constructor(readonly directory: string) {}
 
   get addresses(): string[] {
-    return this.hosts.map(({ client }) => client)
+    return this.hosts.map(({ client }) => client.address)
   }
 
   certificatesOf(user: 'admin' | 'worker'): string {
@@ -45,6 +49,8 @@ export class ChaosCluster implements AsyncDisposable {
 
   /** `main` is the program with which the nodes begin. */
   async found(size: number, main: string): Promise<void> {
+    this.#deadEnd = await TcpProxy.listen()
+    this.#deadEnd.cut()
     while (this.hosts.length < size) await this.#addHost()
     for (const { links, peer } of this.hosts)
       for (const from of this.hosts) links.set(from, await TcpProxy.listen(peer.target))
@@ -68,7 +74,14 @@ export class ChaosCluster implements AsyncDisposable {
     this.#configure()
     await this.operate(`certs node ${host.node.id} --config cluster.yaml`)
     await this.start(host)
-    await this.operate(`members add ${host.node.id} ${host.peer.address} ${host.client}`)
+    const { node, peer, client } = host
+    await this.#changeMember(node.id, (member) =>
+      member?.voter ? undefined : `members add ${node.id} ${peer.address} ${client.address}`,
+    )
+  }
+
+  removeNode({ node }: ChaosHost): Promise<void> {
+    return this.#changeMember(node.id, (member) => member && `members remove ${memberName(member.id)}`)
   }
 
   operate(command: string): Promise<string> {
@@ -91,28 +104,61 @@ export class ChaosCluster implements AsyncDisposable {
     })
   }
 
-  heal(): void {
-    for (const { links } of this.hosts) for (const link of links.values()) link.heal()
+  /** Throws if a connection is open that a partition would not cut. */
+  assertNoBypass(): void {
+    for (const { port, socket } of this.#strays.splice(0))
+      assert.ok(!socketsTo(port).includes(socket), `a connection to port ${port} belongs to no link`)
+    const own = descriptorsOf(process.pid)
+    for (const { target } of this.hosts.flatMap(({ peer, client, redis }) => [peer, client, redis]))
+      for (const socket of socketsTo(Number(target.split(':')[1])))
+        assert.ok(own.includes(socket), `a connection to ${target} bypasses its link`)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.heal()
+    const proxies = this.hosts.flatMap(({ peer, client, redis, links }) => [
+      peer,
+      client,
+      redis,
+      ...links.values(),
+    ])
+    for (const proxy of proxies) proxy.heal()
     await Promise.all(this.hosts.map(({ node }) => node.stop()))
-    for (const { peer, links } of this.hosts)
-      for (const proxy of [peer, ...links.values()]) await proxy[Symbol.asyncDispose]()
+    for (const proxy of [...proxies, this.#deadEnd]) await proxy?.[Symbol.asyncDispose]()
+  }
+
+  /** Another fault can make a command fail. Like an operator, this then looks at the members, and repeats what is left to do. */
+  async #changeMember(
+    id: number,
+    commandFor: (member?: { id: number; voter: boolean }) => string | undefined,
+  ): Promise<void> {
+    for (const endMs = performance.now() + HEALED_MS; ; )
+      try {
+        const { members } = JSON.parse(await this.operate('members --json'))
+        const command = commandFor(members.find((member) => numberOf(member.id) === id))
+        if (command !== undefined) await this.operate(command)
+        return
+      } catch (error) {
+        if (performance.now() > endMs) throw error
+      }
   }
 
   async #addHost(): Promise<void> {
-    const [client, redis, listening] = await freeAddresses(3)
-    const peer = await TcpProxy.listen(listening)
+    const [client, redis, peer] = await Promise.all(
+      (await freeAddresses(3)).map((each) => TcpProxy.listen(each)),
+    )
     const links = new Map<ChaosHost, TcpProxy>()
-    peer.route = ({ remotePort = 0, localPort = 0 }) => {
-      const socket = socketBetween(remotePort, localPort)
-      return [...links].find(([{ node }]) => node.isRunning && descriptorsOf(node.pid!).includes(socket))?.[1]
-        .address
-    }
+    peer.route = (accepted) => this.#linkOf(accepted, links).address
     const data = join(this.directory, `host-${this.hosts.length + 1}`)
     this.hosts.push({ node: this.#newNode(), data, client, redis, peer, links })
+  }
+
+  #linkOf({ remotePort = 0, localPort: port = 0 }: Socket, links: ChaosHost['links']): TcpProxy {
+    const [socket] = socketsTo(port, remotePort)
+    for (const [{ node }, link] of links)
+      if (node.isRunning && descriptorsOf(node.pid!).includes(socket)) return link
+    // That is harmless if its process has just closed it, or has ended.
+    this.#strays.push({ port, socket })
+    return this.#deadEnd
   }
 
   #newNode(): NodeProcess {
@@ -127,9 +173,13 @@ export class ChaosCluster implements AsyncDisposable {
   #configure(): void {
     const nodes = this.hosts.map(({ node: { id }, data, client, redis, peer }) => {
       const tls = join(this.directory, `certs/nodes/${id}`)
-      return { id, data, tls, client, redis, peer: peer.address, listen: { peer: peer.target } }
+      const listen = { peer: peer.target, client: client.target, redis: redis.target }
+      return { id, data, tls, peer: peer.address, client: client.address, redis: redis.address, listen }
     })
-    writeFileSync(join(this.directory, 'cluster.yaml'), JSON.stringify({ cluster: { id: 'chaos' }, nodes }))
+    writeFileSync(
+      join(this.directory, 'cluster.yaml'),
+      JSON.stringify({ cluster: { id: 'chaos' }, nodes, storage: { checkpointMiB: 1 } }),
+    )
   }
 }
 

@@ -6,17 +6,22 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { emptyFolder, NO_TOOLS, shell } from '../clients/tools.js'
 import { needsCommit, PREVIOUS } from '../cluster/harness/released-build.js'
+import { GO_ENVIRONMENT, NO_GO } from '../etcd/programs.js'
 import { needsLinux } from '../needs.js'
-import { effort } from '../soak.js'
+import { effort, soakTest } from '../soak.js'
 import { judge } from './judge.js'
+import { judgeLedger } from './once-ledger.js'
+import { PRODUCT_BUGS, withBug } from './planted-bugs.js'
 import type { RecordedHold } from './workers.js'
 
-describe('Porcupine', { skip: NO_TOOLS || needsLinux('/proc') || needsCommit(PREVIOUS.commit) }, () => {
+describe('Porcupine', {
+  skip: NO_TOOLS || NO_GO || needsLinux('/proc') || needsCommit(PREVIOUS.commit),
+}, () => {
   let holds: RecordedHold[]
 
-  it('accepts what five libraries see of a cluster with every kind of fault', async (t) => {
+  it('accepts what six libraries see of a cluster with every kind of fault', async (t) => {
     const output = await shell(
-      `node dist/test/chaos/main.js ${effort('--seed 1', '--nodes 5 --minutes 2')}`,
+      `scripts/shipped-node dist/test/chaos/main.js ${effort('--seed 1', '--nodes 5 --minutes 2')}`,
       {},
       '.',
     )
@@ -32,19 +37,46 @@ describe('Porcupine', { skip: NO_TOOLS || needsLinux('/proc') || needsCommit(PRE
   }
   for (const [what, plant] of Object.entries(PLANTED))
     it(`rejects that history with ${what}, and saves its picture`, async () => {
-      const [first, next] = holds.filter(({ name, held, granted }) => name === 'chaos/a' && held > granted)
+      const [first, next] = holds.filter(
+        ({ name, held, granted, permits, isRevision }) =>
+          !isRevision && name === 'chaos/a' && permits > 1 && held > granted,
+      )
       const planted = holds.map((hold) => (hold === next ? { ...next, ...plant(first, next) } : hold))
       const folder = emptyFolder()
       await assert.rejects(judge(planted, folder), /holds: Illegal/)
       assert.ok(existsSync(join(folder, 'picture.html')))
     })
 
+  for (const [bug, { finding }] of Object.entries(PRODUCT_BUGS)) {
+    it(`has a place in the bundles for the bug ${bug}`, () =>
+      assert.doesNotThrow(() => withBug('dist/programs', bug)))
+    soakTest(`rejects nodes with the bug ${bug}`, () =>
+      assert.rejects(shell(`scripts/shipped-node dist/test/chaos/main.js --plant ${bug}`, {}, '.'), finding),
+    )
+  }
+
   it('does not pass a history that it has no time to check', async () => {
-    const atOnce = Array.from({ length: 60 }, (_, k) => ({ ...holds[0]!, name: `${k}`, token: 60 - k }))
+    const atOnce = Array.from({ length: 60 }, (_, k) => ({
+      ...holds[0]!,
+      isRevision: false,
+      name: `${k}`,
+      token: 60 - k,
+    }))
     await assert.rejects(judge(atOnce, emptyFolder(), '50ms'), /holds: Unknown/)
   })
 
-  it('has a model that passes the linters of Go', async () => {
+  it('has a model and a driver that pass the linters of Go', async () => {
     assert.equal(await shell('gofmt -d .; go vet .; staticcheck .', {}, 'test/chaos/judge'), '')
+    const driver = 'f=mutex-driver.go; gofmt -d $f; go vet $f'
+    assert.equal(await shell(driver, GO_ENVIRONMENT, 'test/etcd/programs'), '')
   })
+})
+
+it('rejects a ledger with a second effect, a wrong result or a wrong outcome', () => {
+  const first = { id: 1, key: 'k', effects: 1, result: 1 }
+  const replay = { id: 2, key: 'k', effects: 0, result: 1 }
+  assert.match(judgeLedger([replay, first]), /1 effects and 1 replays/)
+  assert.throws(() => judgeLedger([first, { ...replay, effects: 1 }]), /twice/)
+  assert.throws(() => judgeLedger([first, { ...replay, result: 2 }]), /did not return/)
+  assert.throws(() => judgeLedger([{ ...first, outcome: 'not done' }]), /reported as not done/)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { memberName, numberOf } from '../../src/platform/member-id.js'
+import type { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
 import { flipByteOfLog, zeroTailOfLog } from '../cluster/harness/damage.js'
 import type { ChaosCluster, ChaosHost } from './chaos-cluster.js'
 import { TTL_MS } from './libraries.js'
@@ -36,9 +36,15 @@ export const INTERRUPTIONS: Readonly<Record<string, ChaosFault>> = {
     await faultLasts(share)
     for (const pid of pids.reverse()) process.kill(pid, 'SIGCONT')
   },
-  partition: cutting((from, to, victim) => from === victim || to === victim),
-  'one-way partition': cutting((_, to, victim) => to === victim),
-  'partition of all nodes': cutting(() => true),
+  partition: cutting(peerLinksOf),
+  'partition from peers and clients': cutting((victim, hosts) => [
+    ...peerLinksOf(victim, hosts),
+    ...clientLinksOf(victim),
+  ]),
+  'one-way partition': cutting(({ links }) => [...links.values()]),
+  'partition of all nodes': cutting((_, hosts) => hosts.flatMap(({ links }) => [...links.values()])),
+  'partition from clients': cutting(clientLinksOf),
+  'partition of all clients': cutting((_, hosts) => hosts.flatMap(clientLinksOf)),
 }
 
 export const CRASHES: Readonly<Record<string, ChaosFault>> = {
@@ -47,22 +53,28 @@ export const CRASHES: Readonly<Record<string, ChaosFault>> = {
   'zeroed log': whileKilled((data) => zeroTailOfLog(data)),
   'emptied disk': whileKilled((data) => rm(data, { recursive: true })),
   'replaced member': async (cluster, victim) => {
-    const { members } = JSON.parse(await cluster.operate('members --json'))
-    const member = members.find(({ id }) => numberOf(id) === victim.node.id)
-    await cluster.operate(`members remove ${memberName(member.id)}`)
+    await cluster.removeNode(victim)
     await victim.node.kill()
     await rm(victim.data, { recursive: true })
     await cluster.addNode(victim)
   },
 }
 
-function cutting(isCut: (from: ChaosHost, to: ChaosHost, victim: ChaosHost) => boolean): ChaosFault {
-  return async (cluster, victim, share) => {
-    for (const to of cluster.hosts)
-      for (const [from, link] of to.links) if (isCut(from, to, victim)) link.cut()
+function cutting(linksOf: (victim: ChaosHost, hosts: readonly ChaosHost[]) => TcpProxy[]): ChaosFault {
+  return async ({ hosts }, victim, share) => {
+    const links = linksOf(victim, hosts)
+    for (const link of links) link.cut()
     await faultLasts(share)
-    cluster.heal()
+    for (const link of links) link.heal()
   }
+}
+
+function peerLinksOf(victim: ChaosHost, hosts: readonly ChaosHost[]): TcpProxy[] {
+  return [...victim.links.values(), ...hosts.map(({ links }) => links.get(victim)!)]
+}
+
+function clientLinksOf({ client, redis }: ChaosHost): TcpProxy[] {
+  return [client, redis]
 }
 
 function whileKilled(meanwhile: (data: string, share: number) => Promise<void>): ChaosFault {

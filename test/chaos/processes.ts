@@ -24,11 +24,12 @@ export function descriptorsOf(pid: number): string[] {
   )
 }
 
-/** Returns the descriptor of the loopback connection from one port to another, as `descriptorsOf` lists it. */
-export function socketBetween(...ports: [from: number, to: number]): string {
-  const ends = ports.map((port) => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`).join(' ')
-  const line = readFileSync('/proc/net/tcp', 'utf8')
+/** Returns the open loopback sockets that are connected to a port, as `descriptorsOf` lists them. */
+export function socketsTo(port: number, fromPort?: number): string[] {
+  const end = (each: number): string => `0100007F:${each.toString(16).toUpperCase().padStart(4, '0')}`
+  return readFileSync('/proc/net/tcp', 'utf8')
     .split('\n')
-    .find((each) => each.includes(ends))
-  return `socket:[${line?.trim().split(/\s+/)[9]}]`
+    .map((line) => line.trim().split(/\s+/))
+    .filter(([, from, to]) => to === end(port) && (fromPort === undefined || from === end(fromPort)))
+    .flatMap((fields) => (fields[9] === '0' ? [] : `socket:[${fields[9]}]`))
 }

@@ -1,8 +1,18 @@
+import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type ChaosLibrary, TTL_MS } from './libraries.js'
+import { eventually } from '../cluster/harness/eventually.js'
+import { CAPACITY, type ChaosLibrary, type ChaosMode, TTL_MS } from './libraries.js'
+import { OnceLedger } from './once-ledger.js'
 
+export const PROGRESS_MS_MAX = 120_000
 const NAMES = ['chaos/a', 'chaos/b', 'chaos/c']
+const SEMAPHORE = 'chaos/semaphore'
+/** The judge sees a lock as a semaphore with more permits than there are readers. A writer takes them all. */
+const LOCK_CAPACITY = 1_000
+/** Members with this value fill the log. */
+const BALLAST = 'x'.repeat(4_000)
 const STEP_MS = 100
+const LONG_STEPS = (2 * TTL_MS) / STEP_MS
 /** This share of the holds lasts for two TTLs, so that holders have to notice their losses. */
 const LONG_SHARE = 0.02
 
@@ -12,6 +22,9 @@ export interface RecordedHold {
   readonly library: string
   readonly name: string
   readonly token: number
+  readonly isRevision?: boolean
+  readonly permits: number
+  readonly capacity: number
   readonly asked: number
   readonly granted: number
   /** The last moment at which the client was entitled to rely on the lock. */
@@ -27,6 +40,7 @@ export class ChaosWorkers {
   readonly holds: RecordedHold[] = []
   /** The last error of each library, to explain why it makes no progress. */
   readonly errors = new Map<string, string>()
+  readonly ledger: OnceLedger
   readonly #running: Promise<void>[]
   #isStopping = false
 
@@ -34,7 +48,13 @@ export class ChaosWorkers {
     readonly libraries: readonly ChaosLibrary[],
     readonly random: () => number,
   ) {
-    this.#running = libraries.map((library) => this.#work(library))
+    this.ledger = new OnceLedger(random)
+    const ours = libraries.filter(({ isOurs }) => isOurs)
+    this.#running = [
+      ...libraries.map((library) => this.#repeat(library, () => this.#holdAny(library))),
+      ...ours.map((library) => this.#repeat(library, () => this.ledger.call(library.driver!))),
+      ...ours.map((library) => this.#repeat(library, () => this.#fillLog(library))),
+    ]
   }
 
   /** Whether each library has held each name since the history had this length. */
@@ -43,8 +63,23 @@ export class ChaosWorkers {
     const reliedOn = this.holds.slice(length).filter(({ held, granted }) => held > granted)
     return (
       new Set(reliedOn.map(({ library, name }) => library + name)).size ===
-      this.libraries.length * NAMES.length
+      this.libraries.length * NAMES.length + this.libraries.filter(({ isOurs }) => isOurs).length
     )
+  }
+
+  /** Lets each library hold a name of its own for two TTLs, and rejects if one of them loses it. */
+  async holdUndisturbed(): Promise<void> {
+    const holding = this.libraries.map(async ({ name, acquire }) => {
+      const { isHeld, release } = await eventually(`${name} takes a free name`, PROGRESS_MS_MAX, () =>
+        acquire(`chaos/calm/${name}`, 'exclusive').catch(() => undefined),
+      )
+      for (let step = 0; step < LONG_STEPS; step++) {
+        await sleep(STEP_MS)
+        assert.ok(await isHeld(), `${name} has lost its lock without a fault`)
+      }
+      await release()
+    })
+    await Promise.all(holding)
   }
 
   /** The clients stay connected, so a claim that one of them has forgotten stays too. */
@@ -53,30 +88,48 @@ export class ChaosWorkers {
     await Promise.all(this.#running)
   }
 
-  async #work(library: ChaosLibrary): Promise<void> {
+  async #repeat(library: ChaosLibrary, step: () => Promise<void>): Promise<void> {
     while (!this.#isStopping) {
-      const name = NAMES[Math.floor(this.random() * NAMES.length)]!
-      await this.#hold(library, name).catch((error) => this.errors.set(library.name, String(error)))
+      await step().catch((error) => this.errors.set(library.name, String(error)))
       await sleep(this.random() * 3 * STEP_MS)
     }
   }
 
-  async #hold(library: ChaosLibrary, name: string): Promise<void> {
+  async #fillLog({ driver }: ChaosLibrary): Promise<void> {
+    const token = await driver!.call('join', { name: 'chaos/ballast', value: BALLAST })
+    await sleep(STEP_MS)
+    await driver!.call('release', { token })
+  }
+
+  #holdAny(library: ChaosLibrary): Promise<void> {
+    const share = library.isOurs ? this.random() : 1
+    if (share < 0.4) return this.#hold(library, SEMAPHORE, share < 0.1 ? 1 : 2)
+    return this.#hold(
+      library,
+      NAMES[Math.floor(this.random() * NAMES.length)]!,
+      share < 0.7 ? 'shared' : 'exclusive',
+    )
+  }
+
+  async #hold(library: ChaosLibrary, name: string, mode: ChaosMode): Promise<void> {
     const asked = now()
-    const { token, isHeld, release } = await library.acquire(name)
+    const { token, isRevision, isHeld, release } = await library.acquire(name, mode)
     const worker = this.libraries.indexOf(library)
     const hold = {
       worker,
       library: library.name,
       name,
       token,
+      isRevision,
+      permits: { exclusive: LOCK_CAPACITY, shared: 1 }[mode] ?? mode,
+      capacity: typeof mode === 'number' ? CAPACITY : LOCK_CAPACITY,
       asked,
       granted: now(),
       held: asked,
       freed: Number.MAX_SAFE_INTEGER,
     }
     this.holds.push(hold)
-    for (let steps = this.random() < LONG_SHARE ? (2 * TTL_MS) / STEP_MS : 1; steps > 0; steps--) {
+    for (let steps = this.random() < LONG_SHARE ? LONG_STEPS : 1; steps > 0; steps--) {
       await sleep(STEP_MS)
       const beforeQuestion = now()
       if (!(await isHeld())) break

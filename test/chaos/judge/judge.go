@@ -18,8 +18,9 @@ import (
 // hold is described in workers.ts.
 type hold struct {
 	Name, Library                      string
-	Worker                             int
+	Worker, Permits, Capacity          int
 	Token, Asked, Granted, Held, Freed int64
+	IsRevision                         bool
 }
 
 type step struct {
@@ -27,7 +28,10 @@ type step struct {
 	hold
 }
 
-type lock struct{ holder, greatest int64 }
+type lock struct {
+	taken    int
+	greatest int64
+}
 
 // Each name is a partition. One more has the tokens of all names, which come from one counter.
 var fencedLock = porcupine.Model{
@@ -47,9 +51,10 @@ var fencedLock = porcupine.Model{
 		before, s := state.(lock), input.(step)
 		switch s.verb {
 		case "acquires":
-			return before.holder == 0 && s.Token > before.greatest, lock{s.Token, s.Token}
+			return before.taken+s.Permits <= s.Capacity && s.Token > before.greatest, lock{before.taken + s.Permits, s.Token}
 		case "ends":
-			return before.holder == s.Token, lock{0, before.greatest}
+			// Holds begin in the order of their tokens, so this one has begun.
+			return s.Token <= before.greatest, lock{before.taken - s.Permits, before.greatest}
 		default:
 			return s.Token > before.greatest, lock{0, s.Token}
 		}
@@ -67,8 +72,10 @@ func operationsOf(holds []hold) (operations []porcupine.Operation) {
 	for _, h := range holds {
 		add("acquires", h, h.Asked, h.Granted)
 		add("ends", h, h.Held, h.Freed)
-		h.Name = ""
-		add("draws", h, h.Asked, h.Granted)
+		if !h.IsRevision {
+			h.Name = ""
+			add("draws", h, h.Asked, h.Granted)
+		}
 	}
 	return operations
 }
