@@ -23,6 +23,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund --omit=dev
 FROM $BASE AS build
 WORKDIR /app
 COPY package.json tsconfig.base.json tsconfig.json LICENSE ./
+COPY scripts/build/product ./scripts/build/product
 COPY scripts/build/package ./scripts/build/package
 COPY raft ./raft
 COPY src ./src

@@ -18,6 +18,8 @@ export const clientManifest = {
   version: own.version,
   description: 'The client of Lockkeeper, a Raft-replicated lock and coordination cluster.',
   homepage: own.homepage || undefined,
+  repository: own.repository,
+  bugs: own.bugs,
   license: own.license,
   engines: own.engines,
   type: 'module',

@@ -5,8 +5,10 @@ import { own } from './manifest.js'
 
 /** With `node --conditions lockkeeper-modules`, the programs run from their compiled modules instead of the bundles. */
 const MODULES = 'lockkeeper-modules'
-/** Only libraries that load an add-on or a `.proto` file from their own folder are installed. All others are bundled. */
-const NOT_BUNDLED = Object.keys(own.dependencies)
+/** These are bundled to start faster. They are dependencies too, at the same versions, so that `npm audit` sees them. */
+export const BUNDLED_DEPENDENCIES = ['commander', 'level', 'pino']
+/** The other dependencies load an add-on or a `.proto` file from their own folder. */
+const NOT_BUNDLED = Object.keys(own.dependencies).filter((name) => !BUNDLED_DEPENDENCIES.includes(name))
 
 /**
  * Bundles the command line with the node, and the gateway: the `imports` of package.json. Each `import()` stays a file

@@ -27,3 +27,14 @@ export function stampedFiles(): GeneratedFile[] {
     return { path, text }
   })
 }
+
+/** Returns the manifest with the `repository` and `bugs` of its home, or without them if it has none. */
+export function withLinks({ repository: _, bugs: __, ...manifest }: Record<string, unknown>): object {
+  const { name, version, description, homepage } = manifest
+  if (!homepage) return manifest
+  const links = {
+    repository: { type: 'git', url: `git+${homepage}.git` },
+    bugs: { url: `${homepage}/issues` },
+  }
+  return { name, version, description, homepage, ...links, ...manifest }
+}
