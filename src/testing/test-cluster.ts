@@ -10,6 +10,8 @@ export interface TestClusterOptions {
   readonly nodes?: 1 | 3 | 5
   /** The wall clock when the cluster is ready, for schedules with a time of day. 2026-01-01T00:00:00Z by default. */
   readonly now?: Date
+  /** Takes the first token from the real clock, so that a database that outlives one test accepts the tokens of the next. */
+  readonly tokensFromClock?: boolean
 }
 
 /** A client of a test cluster, or anything that was granted to it: a lock, a leadership, permits, a scheduled run. */

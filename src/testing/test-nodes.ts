@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks'
 import { pino } from 'pino'
 import { type NodeId, RAFT_DEFAULTS } from '../../raft/index.js'
 import { APPLY_BUDGET } from '../replica/applier.js'
@@ -30,6 +31,8 @@ const LATENCY_MS = 0.1
 const BACKOFF_MS = 200
 
 const ignore = (): void => undefined
+/** Fake timers replace `Date` and the global `performance`, but not this one. */
+const realWallMs = (): number => Math.floor(performance.timeOrigin + performance.now())
 const logger = pino({ level: 'silent' }, { write: ignore })
 
 /** The nodes of a test cluster, with their disks and networks. */
@@ -46,6 +49,7 @@ export class TestNodes {
     readonly time: VirtualTime,
     readonly random: Random,
     readonly wallMs: () => number,
+    readonly tokensFromClock: boolean,
   ) {
     const { world } = time
     const network = { world, random, paths: this.#paths, weather: { latencyMs: LATENCY_MS, slowShare: 0 } }
@@ -136,7 +140,8 @@ export class TestNodes {
       clients: this.clients,
       random: this.random.fork(),
       tuning: TUNING,
-      wallMs: this.wallMs,
+      tokensFromClock: this.tokensFromClock,
+      wallMs: this.tokensFromClock ? realWallMs : this.wallMs,
       logger,
       // From an event of its own, so that it reaches the test and not a `catch` of the node.
       onFatal: (error) =>

@@ -21,14 +21,23 @@ const RECOVERY_MS = 500
 
 /** Starts a cluster in this process, and resolves when it has a leader. Rejects with a `TestClusterError` for an invalid option. */
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  const { seed = 1, nodes = 3, now = new Date('2026-01-01T00:00:00Z'), ...others } = options
+  const {
+    seed = 1,
+    nodes = 3,
+    now = new Date('2026-01-01T00:00:00Z'),
+    tokensFromClock = false,
+    ...others
+  } = options
   const [unknown] = Object.keys(others)
-  if (unknown !== undefined) throw new TestClusterError(`unknown option ${unknown}; give seed, nodes or now`)
+  if (unknown !== undefined)
+    throw new TestClusterError(`unknown option ${unknown}; give seed, nodes, now or tokensFromClock`)
   if (!Number.isSafeInteger(seed)) throw new TestClusterError(`seed is ${seed}; give a whole number`)
   if (![1, 3, 5].includes(nodes)) throw new TestClusterError(`nodes is ${nodes}; give 1, 3 or 5`)
   if (!isDate(now) || !(now.getTime() >= 0))
     throw new TestClusterError(`now is ${now}; give a Date from 1970 on`)
-  const cluster = new VirtualCluster({ seed, nodes, now })
+  if (typeof tokensFromClock !== 'boolean')
+    throw new TestClusterError(`tokensFromClock is ${tokensFromClock}; give true or false`)
+  const cluster = new VirtualCluster({ seed, nodes, now, tokensFromClock })
   await cluster.start()
   return cluster
 }
@@ -43,11 +52,11 @@ class VirtualCluster implements TestCluster {
   /** The wall clock does not run before this. */
   #readyAtMs = Number.POSITIVE_INFINITY
 
-  constructor({ seed, nodes, now }: Required<TestClusterOptions>) {
+  constructor({ seed, nodes, now, tokensFromClock }: Required<TestClusterOptions>) {
     const { world } = this.#time
     const firstMs = now.getTime()
     const wallMs = (): number => firstMs + Math.floor(Math.max(0, world.nowMs - this.#readyAtMs))
-    this.#nodes = new TestNodes(nodes, this.#time, new Random(seed), wallMs)
+    this.#nodes = new TestNodes(nodes, this.#time, new Random(seed), wallMs, tokensFromClock)
   }
 
   get now(): Date {

@@ -31,9 +31,20 @@ type Node struct {
 // Start starts an empty node on free ports. It is stopped and deleted when the test ends.
 func Start(t testing.TB) *Node {
 	t.Helper()
+	return start(t)
+}
+
+// StartWithClockTokens is like [Start], but the tokens exceed those of earlier tests, whose fences a database may keep.
+func StartWithClockTokens(t testing.TB) *Node {
+	t.Helper()
+	return start(t, "--tokens-from-clock")
+}
+
+func start(t testing.TB, flags ...string) *Node {
+	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	defer time.AfterFunc(timeout, stop).Stop()
-	node := command(ctx, "dev", "--port", "0", "--temporary")
+	node := command(ctx, append([]string{"dev", "--port", "0", "--temporary"}, flags...)...)
 	reader, writer := io.Pipe()
 	node.Stdout, node.Stderr = writer, writer
 	ended := make(chan struct{})

@@ -7,6 +7,7 @@ import textwrap
 import time
 
 from lockkeeper import aio
+from lockkeeper.testing import Node
 
 
 def test_eventlet_may_patch_before_or_after_the_import(name):
@@ -79,3 +80,9 @@ def test_warns_if_a_task_that_a_block_has_started_releases_its_lock(name, caplog
         assert time.monotonic() < end
         time.sleep(0.02)
     assert "/awaited" not in caplog.text
+
+
+def test_clock_tokens_grow_from_node_to_node(lockkeeper_node_with_clock_tokens):
+    earlier = lockkeeper_node_with_clock_tokens.connect().lock("report").token
+    with Node(tokens_from_clock=True) as node:
+        assert node.connect().lock("report").token > earlier > 2**32

@@ -26,6 +26,7 @@ interface DevFlags {
   readonly port: number
   readonly data: string
   readonly temporary?: true
+  readonly tokensFromClock?: true
   readonly logLevel: LogLevel
 }
 
@@ -48,11 +49,15 @@ export function addDev(program: Command): void {
     )
     .option('--data <directory>', 'data directory', './data/dev')
     .addOption(new Option('--temporary', 'use a new data directory, and delete it at exit').conflicts('data'))
+    .option(
+      '--tokens-from-clock',
+      'with new data, take the first token from the clock, so that it exceeds those of earlier runs',
+    )
     .addOption(logLevelOption('warn'))
     .addHelpText('after', HELP)
-    .action(async ({ host, port, data, temporary, logLevel }: DevFlags) => {
+    .action(async ({ host, port, data, temporary, tokensFromClock, logLevel }: DevFlags) => {
       const { runDevNode } = await import('../running/dev-node.js')
-      await runDevNode({ host, port }, temporary ? undefined : data, logLevel)
+      await runDevNode({ host, port }, temporary ? undefined : data, logLevel, tokensFromClock)
     })
 }
 

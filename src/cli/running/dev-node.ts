@@ -20,13 +20,19 @@ const FREE_PORT_ATTEMPTS = 3
 const PORT_MAX = 65_535
 
 /** Runs a cluster of one node, as `runNode` does. Port 0 chooses free ports. Without `data`, the directory is temporary. */
-export function runDevNode(address: Address, data: string | undefined, logLevel: LogLevel): Promise<void> {
+export function runDevNode(
+  address: Address,
+  data: string | undefined,
+  logLevel: LogLevel,
+  tokensFromClock = false,
+): Promise<void> {
   const directory = data ?? temporaryDirectory()
   if (!isLoopback(address))
     printError(
       `warning: this node has no TLS and no access control, so anybody who reaches it at ${address.host} can take and release every lock`,
     )
-  const run = (config: NodeConfig): Promise<void> => runNode(onHost(config, address), logLevel)
+  const run = (config: NodeConfig): Promise<void> =>
+    runNode({ ...onHost(config, address), tokensFromClock }, logLevel)
   return address.port === 0 ? runOnFreePorts(directory, run) : runOnPort(address.port, directory, run)
 }
 

@@ -17,7 +17,7 @@ export interface NodeTuning
 }
 
 export interface NodeEnvironment
-  extends Pick<NodeSettings, 'self' | 'nodes' | 'joins' | 'preference'>,
+  extends Pick<NodeSettings, 'self' | 'nodes' | 'joins' | 'preference' | 'tokensFromClock'>,
     Pick<NodePorts, 'wallMs' | 'logger' | 'onFatal'> {
   readonly process: Process
   readonly disk: MemoryDisk
@@ -29,7 +29,7 @@ export interface NodeEnvironment
 
 /** `createNode` in a simulated process. */
 export function createSimulatedNode(environment: NodeEnvironment): Promise<Node> {
-  const { self, nodes, joins, preference, tuning } = environment
+  const { self, nodes, joins, preference, tokensFromClock, tuning } = environment
   const { heapBytes: _, ...tuned } = tuning
   return createNode(
     {
@@ -39,6 +39,7 @@ export function createSimulatedNode(environment: NodeEnvironment): Promise<Node>
       nodes,
       joins,
       preference,
+      tokensFromClock,
       // The clock does not advance during a simulated turn, so each turn does one step.
       workBudgetMs: 0,
       metricsPrefixes: [],

@@ -17,7 +17,7 @@ import pytest
 from ._blocking import Keeper, connect
 from ._input import Duration
 
-__all__ = ["Node", "lockkeeper_node"]
+__all__ = ["Node", "lockkeeper_node", "lockkeeper_node_with_clock_tokens"]
 
 _TIMEOUT = 60
 
@@ -26,6 +26,12 @@ class Node:
     """Runs an empty `lockkeeper dev` on free ports during a `with` block. The command must be on the PATH."""
 
     address: str
+    _flags: tuple[str, ...] = ()
+
+    def __init__(self, *, tokens_from_clock: bool = False) -> None:
+        """With `tokens_from_clock`, the tokens exceed those of earlier tests, whose fences a database may keep."""
+        if tokens_from_clock:
+            self._flags = ("--tokens-from-clock",)
 
     def __enter__(self) -> Node:
         if shutil.which("lockkeeper") is None:
@@ -33,7 +39,7 @@ class Node:
         with ExitStack() as stack:
             log = Path(stack.enter_context(tempfile.TemporaryDirectory()), "log")
             with log.open("wb") as output:
-                command = ["lockkeeper", "dev", "--port", "0", "--temporary"]
+                command = ["lockkeeper", "dev", "--port", "0", "--temporary", *self._flags]
                 process = subprocess.Popen(command, env=_environment(), stdout=output, stderr=output)
             stack.callback(_stop, process)
             until = time.monotonic() + _TIMEOUT
@@ -62,7 +68,17 @@ class Node:
 @pytest.fixture
 def lockkeeper_node(monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
     """Starts a node for one test. `lockkeeper.connect()` without addresses connects to it."""
-    with Node() as node:
+    yield from _as_default(Node(), monkeypatch)
+
+
+@pytest.fixture
+def lockkeeper_node_with_clock_tokens(monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
+    """Is like `lockkeeper_node`, but its tokens exceed those of earlier tests."""
+    yield from _as_default(Node(tokens_from_clock=True), monkeypatch)
+
+
+def _as_default(node: Node, monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
+    with node:
         for name in os.environ.keys() - _environment().keys():
             monkeypatch.delenv(name)
         monkeypatch.setenv("LOCKKEEPER_ADDRESSES", node.address)
