@@ -251,7 +251,6 @@ func valuesOf(members []lockkeeper.Holder) []string {
 }
 
 func (c command) once(ctx context.Context) (any, error) {
-	//lint:ignore SA1019 The deprecated form must keep working.
 	options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, AtMostOnce: c.AtMostOnce, Strict: c.Strict, LockDelay: ms(c.LockDelayMs)}
 	return lockkeeper.Once(ctx, keeper, c.Name, options, func(ctx context.Context, lock *lockkeeper.Lock) (any, error) {
 		keep(lock, nil)

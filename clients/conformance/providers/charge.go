@@ -61,7 +61,6 @@ func main() {
 	must(0, json.Unmarshal([]byte(os.Getenv("CALLS")), &calls))
 	keeper := must(lockkeeper.Connect(context.Background(), lockkeeper.Config{TTL: time.Minute, ConnectTimeout: time.Minute}))
 	defer keeper.Close()
-	//lint:ignore SA1019 The deprecated form must keep working.
 	options := lockkeeper.OnceOptions{TTL: time.Hour, AtMostOnce: true}
 	for _, c := range calls {
 		_, err := lockkeeper.Once(context.Background(), keeper, c.Key, options, func(ctx context.Context, _ *lockkeeper.Lock) (any, error) {
