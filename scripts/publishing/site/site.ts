@@ -32,7 +32,11 @@ function assertNoDeadLinks(): void {
 
 /** It is made from the declarations in the package, so it shows what users can import. */
 function writeTypeScriptReference(folder: string): void {
-  const files = entryPoints.map(({ name }) => resolve(`dist/packages/client/esm/${name}.d.ts`))
+  const files = entryPoints.map(({ name, path }) => {
+    const [file, module] = [`typedoc/${name}.ts`, resolve(`dist/packages/client/esm/${name}.js`)]
+    write(file, `/** @module lockkeeper${path.slice(1)} */\nexport * from ${JSON.stringify(module)}`)
+    return resolve(STAGE, file)
+  })
   const compilerOptions = {
     module: 'NodeNext',
     target: 'ESNext',
@@ -45,7 +49,7 @@ function writeTypeScriptReference(folder: string): void {
     '--name',
     'Lockkeeper for TypeScript',
     '--readme',
-    'none',
+    resolve('scripts/publishing/site/typescript-reference.md'),
     '--disableSources',
     '--excludeExternals',
   ]
@@ -60,7 +64,19 @@ function writePythonReference(folder: string): void {
     (path) => /^([a-z]\w*(?:\/[a-z]\w*)*)(?:\/__init__)?\.py$/.exec(path)?.[1]?.replaceAll('/', '.') ?? [],
   )
   const env = { PYTHONPATH: resolve('clients/python/src'), PYTHONDONTWRITEBYTECODE: '1' }
-  execute([`${TOOLS}/.venv/bin/pdoc`, '--no-show-source', '--output-directory', folder, ...modules], '.', env)
+  execute(
+    [
+      `${TOOLS}/.venv/bin/pdoc`,
+      '--no-show-source',
+      '--template-directory',
+      'scripts/publishing/site/pdoc',
+      '--output-directory',
+      folder,
+      ...modules,
+    ],
+    '.',
+    env,
+  )
 }
 
 function write(path: string, text: string): void {

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { slug } from 'github-slugger'
 import { defineConfig } from 'vitepress'
+import { allowAnyFolder, UNKNOWN_BASE } from './any-folder.js'
+import { miniSearch } from './search.js'
 
 // site/site.ts writes this file, and the pages next to it.
 const { version, sidebar } = JSON.parse(readFileSync('dist/site.json', 'utf8'))
@@ -8,7 +10,8 @@ const { version, sidebar } = JSON.parse(readFileSync('dist/site.json', 'utf8'))
 export default defineConfig({
   title: `Lockkeeper ${version}`,
   description: 'The manual of Lockkeeper, a Raft-replicated lock and coordination cluster.',
-  base: process.env.SITE_BASE ?? '/',
+  base: process.env.SITE_BASE ?? UNKNOWN_BASE,
+  buildEnd: ({ outDir }) => allowAnyFolder(outDir),
   srcDir: 'dist',
   markdown: {
     // The pages are written for GitHub: headings have its anchors, and braces mean nothing.
@@ -26,7 +29,7 @@ export default defineConfig({
     },
   },
   themeConfig: {
-    search: { provider: 'local' },
+    search: { provider: 'local', options: { miniSearch } },
     outline: [2, 3],
     sidebar,
     nav: [

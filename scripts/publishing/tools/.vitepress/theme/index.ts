@@ -2,6 +2,7 @@ import type { Mermaid } from 'mermaid'
 import { type Theme, useData, withBase } from 'vitepress'
 import DefaultTheme from 'vitepress/theme'
 import { defineComponent, h, onMounted, ref, watchEffect } from 'vue'
+import './code.css'
 
 declare const mermaid: Mermaid
 
