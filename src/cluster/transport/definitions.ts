@@ -149,10 +149,14 @@ export const HELLO = struct('Hello', {
     client: [text(), "'host:port' of the sender for clients; '' if it does not say."],
     knownDisk: [COUNT, 'The disk on which the sender knows the receiver; 0 if it knows none.'],
     leader: [COUNT, "The sender's leader; 0 if it has none."],
-    isFencedOff: [
-      flag,
-      'A peer has refused the disk of the sender, which therefore sends and accepts no items.',
-    ],
+  },
+  later: {
+    6: {
+      isFencedOff: [
+        flag,
+        'A peer has refused the disk of the sender, which therefore sends and accepts no items.',
+      ],
+    },
   },
 })
 

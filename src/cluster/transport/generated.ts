@@ -209,6 +209,23 @@ export function writeHello(value: Hello): unknown[] {
       value.foundingId,
       value.purpose,
     ]
+  if (!value.isFencedOff)
+    return [
+      value.version,
+      value.clusterId,
+      value.from,
+      value.to,
+      value.address,
+      value.configIndex,
+      value.level,
+      value.disk,
+      value.lastIndex,
+      value.foundingId,
+      value.purpose,
+      value.client,
+      value.knownDisk,
+      value.leader,
+    ]
   return [
     value.version,
     value.clusterId,
@@ -839,15 +856,32 @@ export function readHello(tuple: unknown): Hello | undefined {
   const client = tuple[11]
   const knownDisk = tuple[12]
   const leader = tuple[13]
-  const isFencedOff = tuple[14]
   if (
-    tuple.length < 15 ||
     typeof client !== 'string' ||
     !isInteger(knownDisk, 0, Number.MAX_SAFE_INTEGER) ||
-    !isInteger(leader, 0, Number.MAX_SAFE_INTEGER) ||
-    typeof isFencedOff !== 'boolean'
+    !isInteger(leader, 0, Number.MAX_SAFE_INTEGER)
   )
     return undefined
+  if (tuple.length === 14)
+    return {
+      version,
+      clusterId,
+      from,
+      to,
+      address,
+      configIndex,
+      level,
+      disk,
+      lastIndex,
+      foundingId,
+      purpose,
+      client,
+      knownDisk,
+      leader,
+      isFencedOff: false,
+    }
+  const isFencedOff = tuple[14]
+  if (tuple.length < 15 || typeof isFencedOff !== 'boolean') return undefined
   return {
     version,
     clusterId,
