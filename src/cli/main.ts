@@ -1,4 +1,6 @@
 #!/usr/bin/env node
+// This comes first, because other modules open descriptors of their own.
+import '#descriptors'
 import { ignoreStraySignals } from '#signals'
 
 // Before the rest is loaded, which takes long enough for a signal to arrive.

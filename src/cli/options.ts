@@ -104,6 +104,7 @@ export interface HoldFlags {
   readonly ttl: number
   readonly label?: string
   readonly leaveRunning?: boolean
+  readonly killAfter?: number
 }
 
 export function waitOption(): Option {
@@ -121,6 +122,11 @@ export function ttlOption(): Option {
 
 export function leaveRunningOption(): Option {
   return new Option('--leave-running', 'when the command ends by itself, let its background processes go on')
+}
+
+export function killAfterOption(): Option {
+  const description = 'kill the command and its workers this long after a signal to stop (default: no limit)'
+  return new Option('--kill-after <duration>', description).argParser(duration(1, LIMITS.waitMsMax))
 }
 
 export function labelOption(): Option {

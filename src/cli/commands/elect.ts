@@ -1,8 +1,10 @@
 import type { Command } from 'commander'
+import { runAndRelease } from '../jobs/held-command.js'
 import {
   addressesOf,
   connectOption,
   type HoldFlags,
+  killAfterOption,
   labelOption,
   leaveRunningOption,
   ttlOption,
@@ -12,7 +14,6 @@ import { validData, validName } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
-import { runAndRelease } from '../running/held-command.js'
 import { withSession } from '../running/session.js'
 
 const HELP = `
@@ -49,6 +50,7 @@ export function addElect(program: Command): void {
     .addOption(ttlOption())
     .addOption(labelOption())
     .addOption(leaveRunningOption())
+    .addOption(killAfterOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, value: string, command: string[], options: ElectFlags, self: Command) => {

@@ -1,8 +1,10 @@
 import type { Command } from 'commander'
+import { runAndRelease } from '../jobs/held-command.js'
 import {
   addressesOf,
   connectOption,
   type HoldFlags,
+  killAfterOption,
   labelOption,
   leaveRunningOption,
   ttlOption,
@@ -11,7 +13,6 @@ import { validData, validName } from '../parsers.js'
 import { formatCount } from '../printing/count.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
-import { runAndRelease } from '../running/held-command.js'
 import { withSession } from '../running/session.js'
 
 const HELP = `
@@ -41,6 +42,7 @@ export function addGroupJoin(parent: Command): void {
     .addOption(ttlOption())
     .addOption(labelOption())
     .addOption(leaveRunningOption())
+    .addOption(killAfterOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, command: string[], options: JoinFlags, self: Command) => {

@@ -3,10 +3,13 @@ import { quote } from '../../client/errors.js'
 import type { Held, Permits } from '../../client/index.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
+import { runAndRelease } from '../jobs/held-command.js'
+import { heldTogether, type JobLocks } from '../jobs/job-locks.js'
 import {
   addressesOf,
   connectOption,
   type HoldFlags,
+  killAfterOption,
   labelOption,
   leaveRunningOption,
   ttlOption,
@@ -15,8 +18,6 @@ import {
 import { duration, repeated, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { acquire } from '../running/acquire.js'
-import { runAndRelease } from '../running/held-command.js'
-import { heldTogether, type JobLocks } from '../running/job-locks.js'
 import { type CliSession, withSession } from '../running/session.js'
 
 /** Options that a semaphore does not have. */
@@ -42,13 +43,20 @@ Environment of the command:
 Pass the token to the resource that the lock protects, and let the resource
 refuse every token that is smaller than the greatest it has seen.
 
-If the lock is lost, the command and all its descendants are sent SIGTERM at
-once, and SIGKILL before another client can be granted the lock. This also
-happens if lockkeeper is killed, or when the command ends after a signal.
-SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded. A process that can't be
-stopped, such as one of another user, is named on stderr. Only the fencing token
-protects the resource from it, if the lock was taken by force (--steal,
-force-release), or while lockkeeper or the machine is suspended.
+SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded once to the command's process
+group. It may take its time to stop, and keeps the lock until its last worker
+has ended. When only workers are left, another signal kills them.
+
+If the lock is lost, the command and all its descendants are sent one SIGTERM,
+and SIGKILL before another client can be granted the lock. This also happens if
+lockkeeper is killed or frozen. A process that can't be stopped, such as one of
+another user, is named on stderr. Only the fencing token protects the resource
+from it, if the lock was taken by force (--steal, force-release), or after the
+machine was suspended.
+
+Work that the command hands to Docker, systemd or ssh cannot be stopped. Run
+lockkeeper inside the container, in the unit or on the other host, or pass the
+token on. See docs/use/scripts.md.
 
 When the command ends by itself, what it has left in its process group gets two
 more seconds under the lock, and is then ended and named. Daemons that have left
@@ -128,6 +136,7 @@ export function addLock(program: Command): void {
     .addOption(ttlOption())
     .addOption(labelOption())
     .addOption(leaveRunningOption())
+    .addOption(killAfterOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(lockAndRun)

@@ -5,10 +5,13 @@ import { type Held, LockLostError, NoResultError, NotDoneError, RefusedError } f
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
+import { runWhileHeld } from '../jobs/held-command.js'
+import { OutputCopy } from '../jobs/output.js'
 import {
   addressesOf,
   connectOption,
   type HoldFlags,
+  killAfterOption,
   labelOption,
   leaveRunningOption,
   ttlOption,
@@ -18,7 +21,6 @@ import { duration, validLabel, validName, wholeNumber } from '../parsers.js'
 import { exitCodesOfRunning } from '../printing/help.js'
 import { printError } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
-import { runWhileHeld } from '../running/held-command.js'
 import { type CliSession, withSession } from '../running/session.js'
 
 const DAY_MS = 24 * 60 * 60 * 1000
@@ -93,12 +95,16 @@ export function addOnce(program: Command): void {
     .addOption(ttlOption())
     .addOption(labelOption())
     .addOption(leaveRunningOption())
+    .addOption(killAfterOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (key: string, command: string[], options: OnceFlags, self: Command) => {
       const { ttl: ttlMs, wait: waitMs } = options
       const request = { ...options, addresses: addressesOf(self), ttlMs, waitMs, target: `"${key}"` }
-      process.exitCode = await withSession(request, (session) => runOnce(session, key, command, options))
+      const output = new OutputCopy(OUTPUT_BYTES_MAX)
+      // The outcome is recorded first, whatever happens to our own output.
+      const running = withSession(request, (session) => runOnce(session, key, command, options, output))
+      process.exitCode = await running.finally(() => output.flush())
     })
 }
 
@@ -132,6 +138,7 @@ async function runOnce(
   key: string,
   command: readonly string[],
   flags: OnceFlags,
+  output: OutputCopy,
 ): Promise<number> {
   const { keep, fingerprint = digestOf(command), label = command[0]! } = flags
   const { strict = false, atMostOnce = strict, notDoneCode } = flags
@@ -139,7 +146,7 @@ async function runOnce(
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
     try {
-      return await resultOf(held, command, session)
+      return await resultOf(held, command, session, output)
     } catch (error) {
       // Closing releases the key, and waits less for an unavailable cluster. With `atMostOnce` it would leave the outcome unknown.
       if (!atMostOnce) await session.keeper.close()
@@ -182,15 +189,15 @@ function exitCodeAfter(error: unknown, key: string): number {
 }
 
 /** Rejects with `CommandFailed` if the command fails or is stopped. */
-async function resultOf(held: Held, command: readonly string[], session: CliSession): Promise<StoredOutput> {
-  const chunks: Buffer[] = []
-  let bytes = 0
-  const { code, how } = await runWhileHeld(held, command, session, (chunk) => {
-    if (bytes <= OUTPUT_BYTES_MAX) chunks.push(chunk)
-    bytes += chunk.length
-  })
+async function resultOf(
+  held: Held,
+  command: readonly string[],
+  session: CliSession,
+  output: OutputCopy,
+): Promise<StoredOutput> {
+  const { code, how } = await runWhileHeld(held, command, session, output)
   if (code !== 0) throw new CommandFailed(code, how === 'lost' || session.signals.hasReceived)
-  return toStored(Buffer.concat(chunks))
+  return toStored(output.kept)
 }
 
 function toStored(bytes: Buffer): StoredOutput {

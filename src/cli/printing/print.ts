@@ -12,7 +12,11 @@ export function printEscaped(line: string): void {
 
 /** Writes a message for the user to stderr. It may have several lines. */
 export function printError(message: string): void {
+  process.stderr.write(errorText(message))
+}
+
+export function errorText(message: string): string {
   const lines = message.split('\n').map(printable)
   const period = lines.length > 1 || message.endsWith('.') ? '' : '.'
-  process.stderr.write(`lockkeeper: ${lines.join('\n')}${period}\n`)
+  return `lockkeeper: ${lines.join('\n')}${period}\n`
 }

@@ -1,8 +1,8 @@
 import { hostname, userInfo } from 'node:os'
 import { connect, type Keeper } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
+import { lostMarginMs } from '../jobs/margin.js'
 import { SignalForwarder } from './signals.js'
-import { lostMarginMs } from './supervise.js'
 
 export interface SessionRequest {
   readonly addresses: readonly string[]
@@ -12,6 +12,7 @@ export interface SessionRequest {
   /** What is waited for, in messages. */
   readonly target: string
   readonly leaveRunning?: boolean | undefined
+  readonly killAfter?: number | undefined
 }
 
 /** A session with the cluster while a command of ours runs. */
@@ -20,6 +21,8 @@ export interface CliSession {
   readonly ttlMs: number
   /** After a normal end of the command, its work in the background is left alone. */
   readonly leavesRunning: boolean
+  /** How long a command may take to stop after a signal. */
+  readonly killAfterMs: number | undefined
   readonly signals: SignalForwarder
   /** Options for each wait: for the rest of the time, and until a signal. */
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
@@ -34,7 +37,7 @@ const CONNECT_MS_USUAL = 1_000
 
 /** Resolves with what `use` does. Rejects with a `CliError` after a signal, or as the client does. */
 export async function withSession<T>(
-  { addresses, ttlMs, waitMs, target, leaveRunning: leavesRunning = false }: SessionRequest,
+  { addresses, ttlMs, waitMs, target, leaveRunning: leavesRunning = false, killAfter }: SessionRequest,
   use: (session: CliSession) => Promise<T>,
 ): Promise<T> {
   const signals = new SignalForwarder(target)
@@ -48,7 +51,7 @@ export async function withSession<T>(
     const tookMs = Math.round(systemClock.nowMs() - beganMs)
     const leftMs = waitMs === undefined || tookMs < CONNECT_MS_USUAL ? waitMs : Math.max(0, waitMs - tookMs)
     const waiting = leftMs === undefined ? { signal } : { signal, waitMs: leftMs }
-    return await use({ keeper, ttlMs, leavesRunning, signals, waiting })
+    return await use({ keeper, ttlMs, leavesRunning, killAfterMs: killAfter, signals, waiting })
   } catch (error) {
     signal.throwIfAborted()
     throw error

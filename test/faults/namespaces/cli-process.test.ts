@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { processStat } from '../../../src/cli/running/process-table.js'
 import { LOCKKEEPER, Terminal } from '../../cli/terminal.js'
 import { Cli, runCli } from '../../cluster/harness/cli.js'
 import { eventually } from '../../cluster/harness/eventually.js'
@@ -131,7 +131,7 @@ describe('lockkeeper as a process', { skip: process.platform !== 'linux' && 'nee
   })
 
   it('does not open the debugger on SIGUSR1', async () => {
-    await using cli = new Cli(['lock', 'usr1', '--', 'sh', '-c', 'echo runs; exec sleep 60'])
+    await using cli = new Cli(['lock', 'usr1', '--', 'sh', '-c', 'trap "" USR1; echo runs; exec sleep 60'])
     await cli.line(/runs/)
     cli.signal('SIGUSR1')
     cli.signal('SIGTERM')

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
+import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { processStat } from '../../../src/cli/running/process-table.js'
 import { Cli, MAIN, runCli } from '../../cluster/harness/cli.js'
 import { eventually } from '../../cluster/harness/eventually.js'
 import { Program } from '../../cluster/harness/program.js'
@@ -41,8 +41,8 @@ describe('a command under a lock', {
 
   const ENDINGS: [wrapper: string, how: string, end: (cli: Cli) => unknown][] = [
     ['lock lost', 'loses its lock', () => runCli(['force-release', 'lost'])],
-    ['elect stopped me --leave-running', 'gets SIGTERM', (cli) => cli.signal('SIGTERM')],
-    ['once hangup', 'gets SIGHUP', (cli) => cli.signal('SIGHUP')],
+    ['elect stopped me --leave-running --kill-after 1s', 'gets SIGTERM', (cli) => cli.signal('SIGTERM')],
+    ['once hangup --kill-after 1s', 'gets SIGHUP', (cli) => cli.signal('SIGHUP')],
     ['group join killed', 'is killed', (cli) => cli.signal('SIGKILL')],
   ]
   for (const [wrapper, how, end] of ENDINGS)
@@ -53,21 +53,15 @@ describe('a command under a lock', {
       await end(cli)
       const { code } = await cli.ended()
       if (code === null)
-        await eventually('the watchdog ends them', 30_000, () => !pids.some(runs) || undefined)
+        await eventually('the supervisor ends them', 30_000, () => !pids.some(runs) || undefined)
       assert.deepEqual(pids.filter(runs), [])
     })
 
   it('is stopped as a whole if its script traps SIGHUP and exits with a code of its own', async () => {
-    await using cli = new Cli(job('lock trapped', `trap 'exit 1' HUP; ${ESCAPES[0]} & wait`))
+    await using cli = new Cli(job('lock trapped --kill-after 1s', `trap 'exit 1' HUP; ${ESCAPES[0]} & wait`))
     const { text: pid } = await cli.line(/^\d+$/)
     cli.signal('SIGHUP')
     assert.deepEqual([(await cli.ended()).code, runs(pid)], [1, false])
-  })
-
-  it('names what is ended because its script exits with the code of a signal', async () => {
-    const { code, stdout, stderr } = await runCli(job('lock coded', 'setsid sleep 100 & echo $!; exit 143'))
-    assert.deepEqual([code, runs(stdout)], [143, false])
-    assert.match(stderr, new RegExp(`143 stands for a signal.*\\(pid ${stdout.trim()}\\)`))
   })
 
   it('is not reported as stopped if a process of another user goes on', async (t) => {
@@ -115,6 +109,10 @@ describe('a command under a lock', {
     assert.equal((await first.ended()).code, 143)
     const { code, stdout } = await runCli(args)
     assert.deepEqual([code, stdout], [73, ''])
+  })
+
+  it('has an exit code of its own if it is not executable', async () => {
+    assert.equal((await runCli(['lock', 'plain', '--', '/etc/passwd'])).code, 126)
   })
 
   it('gets a hint if it is a quoted command line', async () => {

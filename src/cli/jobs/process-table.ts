@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { constants } from 'node:os'
 
 export interface ListedProcess {
   readonly pid: number
@@ -12,6 +13,8 @@ export interface ListedProcess {
   readonly startedAt: number
   /** It has exited, and its parent has not collected its exit code. */
   readonly isZombie: boolean
+  /** Which of SIGINT and SIGQUIT it ignores, where the system says it. */
+  readonly ignored: readonly NodeJS.Signals[]
 }
 
 /** What Linux says about a process in /proc/PID/stat: see proc(5). */
@@ -41,6 +44,7 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
     5: foregroundGroup,
     17: threads,
     19: startedAt,
+    30: ignoredMask,
   } = fields
   return {
     pid: Number.parseInt(line, 10),
@@ -51,6 +55,9 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
     startedAt: Number(startedAt),
     // The state is that of the first thread, and others may still run.
     isZombie: state === 'Z' && threads === '1',
+    ignored: (['SIGINT', 'SIGQUIT'] as const).filter(
+      (signal) => Number(ignoredMask) & (1 << (constants.signals[signal] - 1)),
+    ),
     hasTerminal: terminal !== '0',
     isInForeground: group === foregroundGroup,
   }
@@ -65,12 +72,12 @@ export function listProcesses(platform: NodeJS.Platform): ListedProcess[] {
   return pids.flatMap((pid) => processStat(pid) ?? [])
 }
 
-/** Whether the process was started with this variable. False if its environment can't be read. */
-export function hasVariable(pid: number, name: string): boolean {
+/** The variables that a process was started with, separated by NUL. It is empty if they can't be read. */
+export function environmentOfProcess(pid: number | 'self'): string {
   try {
-    return readFileSync(`/proc/${pid}/environ`).includes(`${name}=`)
+    return readFileSync(`/proc/${pid}/environ`, 'utf8')
   } catch {
-    return false
+    return ''
   }
 }
 
@@ -86,5 +93,6 @@ function listedByPs(): ListedProcess[] {
     session: 0,
     startedAt: Date.parse(started!),
     isZombie: state!.startsWith('Z'),
+    ignored: [],
   }))
 }

@@ -1,0 +1,48 @@
+import { DEPRECATED_PERMITS_VARIABLE } from '../../client/deprecated/fields.js'
+import type { JobLocks } from './job-locks.js'
+import { environmentOfProcess } from './process-table.js'
+
+/** In variables with this prefix, scripts/publishing/launcher saves what it and its shell change. */
+const SAVED = 'LOCKKEEPER_SAVED_'
+
+/** The environment that the user has given us, and the variables that describe the lock. */
+export function environmentOfJob(held: JobLocks): NodeJS.ProcessEnv {
+  return {
+    ...(savedEnvironment() ?? ownEnvironment()),
+    // Our options set these, and they also apply to a `lockkeeper` within the job.
+    LOCKKEEPER_TLS: process.env.LOCKKEEPER_TLS,
+    LOCKKEEPER_AUTH_TOKEN_FILE: process.env.LOCKKEEPER_AUTH_TOKEN_FILE,
+    LOCKKEEPER_NAME: held.name,
+    LOCKKEEPER_NAMES: held.names.join('\n'),
+    LOCKKEEPER_TOKEN: String(held.token),
+    LOCKKEEPER_TOKENS: (held.tokens ?? held.names.map(() => held.token)).join('\n'),
+    ...(held.permitNumbers && {
+      LOCKKEEPER_PERMIT_NUMBERS: held.permitNumbers.join(' '),
+      [DEPRECATED_PERMITS_VARIABLE]: held.permitNumbers.join(' '),
+    }),
+  }
+}
+
+function savedEnvironment(): NodeJS.ProcessEnv | undefined {
+  let base64 = ''
+  for (let part = 0; SAVED + part in process.env; part++) base64 += process.env[SAVED + part]
+  return base64 === '' ? undefined : parse(Buffer.from(base64, 'base64').toString())
+}
+
+function ownEnvironment(): NodeJS.ProcessEnv {
+  // Node.js 20 lists a variable whose name is a number, but can't read it.
+  const initial = parse(environmentOfProcess('self'))
+  const { [`${SAVED}NODE_OPTIONS`]: options, ...own } = Object.fromEntries(
+    Object.getOwnPropertyNames(process.env).map((name) => [name, process.env[name] ?? initial[name]]),
+  )
+  return options === undefined ? own : { ...own, NODE_OPTIONS: options || undefined }
+}
+
+function parse(block: string): NodeJS.ProcessEnv {
+  return Object.fromEntries(
+    block.split('\0').flatMap((entry) => {
+      const at = entry.indexOf('=')
+      return at > 0 ? [[entry.slice(0, at), entry.slice(at + 1)]] : []
+    }),
+  )
+}

@@ -1,0 +1,96 @@
+import { randomBytes } from 'node:crypto'
+import { environmentOfProcess, type ListedProcess, listProcesses } from './process-table.js'
+import type { JobLeader, JobPlan, JobProcess } from './state.js'
+
+/** The value of a job's mark in the environment of its supervisor. */
+export const SUPERVISOR = 'supervisor'
+const SUPERVISED_MARK = new RegExp(`LOCKKEEPER_JOB_\\w+(?==${SUPERVISOR})`)
+
+/** The name is unique, not the value, so that a command under two locks has both marks. */
+export function newMark(): string {
+  return `LOCKKEEPER_JOB_${randomBytes(8).toString('hex')}`
+}
+
+/** Finds all that a command has started, also in other groups and sessions, as `timeout` and `su` make them. */
+export class JobProcesses {
+  /** The ids that were found for each mark. A process stays known when its parent ends. */
+  readonly #known = new Map<string, Set<string>>()
+  /** From then on, the leader's pid may be given to a stranger. */
+  #isLeaderGone = false
+
+  constructor(
+    readonly plan: Pick<JobPlan, 'mark' | 'startedAt'>,
+    readonly platform: NodeJS.Platform = process.platform,
+  ) {}
+
+  list(leader: JobLeader | undefined): JobProcess[] {
+    const found = this.#search(leader)
+    // The last process may have started another and ended while the table was read.
+    return found.some(({ group }) => group === leader?.pid) ? found : this.#search(leader)
+  }
+
+  #search(leader: JobLeader | undefined): JobProcess[] {
+    const all = listProcesses(this.platform)
+      .filter(
+        ({ pid, startedAt }) =>
+          startedAt >= this.plan.startedAt && ![process.pid, leader?.shell].includes(pid),
+      )
+      .map((each) => ({
+        ...each,
+        environment: this.platform === 'linux' ? environmentOfProcess(each.pid) : '',
+      }))
+    const root = this.#isLeaderGone ? undefined : leader?.pid
+    const members = this.#family(all, this.plan.mark, root)
+    const innerMarks = members.flatMap(({ environment }) => SUPERVISED_MARK.exec(environment)?.[0] ?? [])
+    const nested = new Set(innerMarks.flatMap((mark) => this.#family(members, mark)))
+    const found = members
+      // Zombies stay forever if PID 1 does not collect them.
+      .filter(({ isZombie, pid }) => !isZombie && pid !== leader?.listener)
+      .map((each) => toJobProcess(each, nested.has(each)))
+    if (root === undefined || all.some(({ group }) => group === root)) return found
+    if (sendSignal(-root, 0)) return [...found, hiddenGroup(root)]
+    this.#isLeaderGone = !all.some(({ pid, session }) => pid === root || session === root)
+    return found
+  }
+
+  #family<T extends ListedProcess & { environment: string }>(
+    all: readonly T[],
+    mark: string,
+    root?: number,
+  ): T[] {
+    const known = this.#known.get(mark)
+    const marked = all.filter((each) => known?.has(idOf(each)) || each.environment.includes(`${mark}=`))
+    const pids = new Set([root, ...marked.map(({ pid }) => pid)])
+    for (const found of pids)
+      for (const { pid, parent, group, session } of all)
+        if (parent === found || group === found || session === found) pids.add(pid)
+    const family = all.filter(({ pid }) => pids.has(pid))
+    this.#known.set(mark, new Set(family.map(idOf)))
+    return family
+  }
+}
+
+function idOf({ pid, startedAt }: ListedProcess): string {
+  return `${pid}@${startedAt}`
+}
+
+function toJobProcess(listed: ListedProcess, isNested: boolean): JobProcess {
+  const { pid, parent, group, name, ignored } = listed
+  return { id: idOf(listed), pid, parent, group, label: `${name} (pid ${pid})`, ignored, isNested }
+}
+
+/** Stands for the members of a group that the system does not list. */
+function hiddenGroup(group: number): JobProcess {
+  const label = `process group ${group}`
+  return { id: label, pid: -group, parent: 0, group, label, ignored: [], isNested: false }
+}
+
+/** Returns whether there was a process to signal. */
+export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(pid, signal)
+  } catch (error) {
+    // EPERM: the process belongs to another user.
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * Decides which process of a job gets which signal, and when the job is over. It has no clock and touches no process.
+ *
+ *     running ── the main process ends by itself ───▶ lingering ── two seconds ──▶ terminating
+ *     running ── it ends after a request to stop ───▶ draining ── a further signal, or the user's limit ──▶ killing
+ *     any phase ── the lock is lost ────────────────▶ terminating ── the grace period ──▶ killing
+ *
+ * Each phase after `running` leads to `ended` as soon as no process is left.
+ */
+import { exitCodeOfSignal } from '../exit-codes.js'
+import type { JobEvent, JobProcess, JobState } from './state.js'
+
+/** How long work in the background may go on after its command has ended by itself. */
+export const LINGER_MS = 2_000
+/** Servers reload on SIGHUP, and prompts survive Ctrl-C. A command that exits within this time was stopped by the signal. */
+const REACTION_MS = 10_000
+/** `timeout` signals both its child and its group, so one request can arrive twice within this time. */
+const DUPLICATE_MS = 100
+/** For this long, workers drain without a message, and another signal does not kill them. */
+const QUIET_MS = 500
+/** A process that outlives SIGKILL for this long belongs to another user, or hangs in the kernel. */
+const KILL_MS = 2_000
+const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGTERM']
+
+/** As for kill(2), a negative pid stands for a group. */
+type SignalOrder = readonly [pid: number, signal: NodeJS.Signals]
+
+/** Returns the next state, and the signals to send. `list` is called at most once, and not while a job simply runs. */
+export function advance(
+  state: JobState,
+  event: JobEvent,
+  nowMs: number,
+  list: () => readonly JobProcess[],
+): { readonly state: JobState; readonly signals: readonly SignalOrder[] } {
+  const step = new JobStep(structuredClone(state), nowMs, list)
+  if (state.phase !== 'ended') step.handle(event)
+  return step
+}
+
+class JobStep {
+  readonly signals: SignalOrder[] = []
+  #listed: readonly JobProcess[] | undefined
+
+  constructor(
+    readonly state: JobState,
+    readonly nowMs: number,
+    readonly list: () => readonly JobProcess[],
+  ) {}
+
+  handle(event: JobEvent): void {
+    const { state } = this
+    switch (event.type) {
+      case 'started':
+        state.leader = event.leader
+        if (state.phase === 'killing') this.#enter('killing', KILL_MS)
+        break
+      case 'renewed':
+        state.lostAtMs = event.lostAtMs
+        break
+      case 'signal':
+        this.#onSignal(event.signal)
+        break
+      case 'terminal':
+        this.#record(this.#group, event.signal)
+        state.lastSignal = { signal: event.signal, atMs: this.nowMs }
+        break
+      case 'exited':
+        state.hasExited = true
+        if (state.phase === 'running') this.#onExit(event.code, event.signal)
+        break
+      case 'abandoned':
+        state.isAbandoned = true
+        // The user's shell has the terminal again, so the shell that lent it must be gone before the job ends.
+        if (state.leader?.shell !== undefined && !state.hasExited)
+          this.signals.push([state.leader.shell, 'SIGKILL'])
+        this.#lose()
+        break
+      case 'lost':
+        this.#lose()
+        break
+      case 'tick':
+        this.#onTick()
+    }
+  }
+
+  #onSignal(signal: NodeJS.Signals): void {
+    const { state, nowMs } = this
+    const { phase, leader, lastSignal } = state
+    if (leader === undefined || phase === 'terminating' || phase === 'killing') return
+    if (!endsJobs(signal)) {
+      if (phase === 'running') this.signals.push([leader.pid, signal])
+      return
+    }
+    const sinceMs = nowMs - (lastSignal?.atMs ?? -Infinity)
+    if (phase === 'draining') {
+      if (sinceMs >= QUIET_MS) this.#cutShort()
+      return
+    }
+    if (signal === lastSignal?.signal && sinceMs < DUPLICATE_MS) return
+    state.lastSignal = { signal, atMs: nowMs }
+    this.#send(this.#group, signal)
+    if (signal !== 'SIGHUP') state.stop ??= state.lastSignal
+    if (phase === 'lingering') this.#drain()
+  }
+
+  #onExit(code: number, signal: NodeJS.Signals | null): void {
+    const { state } = this
+    const { lastSignal: last } = state
+    const hasReacted =
+      last !== undefined && (this.nowMs - last.atMs < REACTION_MS || code === exitCodeOfSignal(last.signal))
+    if (state.stop !== undefined || hasReacted || (signal !== null && endsJobs(signal))) this.#drain()
+    else if (signal === 'SIGKILL') {
+      // Nobody has asked for this end, so nobody would send a further signal.
+      state.how = 'killed'
+      this.#endLeftovers()
+    } else this.#enter(state.leavesRunning ? 'ended' : 'lingering', LINGER_MS)
+  }
+
+  #onTick(): void {
+    const { state, nowMs } = this
+    if (nowMs >= state.lostAtMs) this.#lose()
+    const limitMs = (state.stop?.atMs ?? Infinity) + (state.killAfterMs ?? Infinity)
+    if (nowMs >= limitMs && state.phase !== 'killing') this.#cutShort()
+    if (state.phase === 'running') return
+    if (this.#remaining.length === 0) this.#end()
+    else if (nowMs >= state.untilMs) this.#onPhaseTimeout()
+    if (state.phase === 'draining') this.#signalOrphans()
+    // This is repeated for processes that were started between the search and the signal.
+    if (state.phase === 'killing') this.#send(this.#remaining, 'SIGKILL')
+  }
+
+  #onPhaseTimeout(): void {
+    const { state } = this
+    if (state.phase === 'lingering') this.#endLeftovers()
+    else if (state.phase === 'draining') state.awaited ??= labelsOf(this.#remaining)
+    else if (state.phase === 'terminating') this.#enter('killing', KILL_MS)
+    else this.#end()
+  }
+
+  #drain(): void {
+    this.state.how = 'stopped'
+    this.state.stop ??= { signal: 'SIGTERM', atMs: this.nowMs }
+    this.#enter('draining', QUIET_MS)
+  }
+
+  /** A worker without a parent is treated like the main process: its group gets the signal, and other groups are left to it. */
+  #signalOrphans(): void {
+    const { received, stop } = this.state
+    const byPid = new Map(this.#all.map((each) => [each.pid, each]))
+    const isDue = ({ id, parent, group, isNested }: JobProcess): boolean => {
+      if (isNested || id in received) return false
+      const above = byPid.get(parent)
+      return above === undefined || (above.group === group && isDue(above))
+    }
+    for (const each of this.#all.filter(isDue))
+      this.#send([each], each.ignored.includes(stop!.signal) ? 'SIGTERM' : stop!.signal)
+  }
+
+  #cutShort(): void {
+    if (this.state.how === 'exited') this.state.how = 'stopped'
+    this.state.cutOff = labelsOf(this.#remaining)
+    this.#enter('killing', KILL_MS)
+  }
+
+  #endLeftovers(): void {
+    this.state.cutOff = labelsOf(this.#remaining)
+    this.#terminate(this.state.graceMs)
+  }
+
+  #lose(): void {
+    const { state } = this
+    if (state.how === 'lost') return
+    state.how = 'lost'
+    const overdueMs = Math.max(0, this.nowMs - state.lostAtMs)
+    this.#terminate(state.graceMs - overdueMs)
+  }
+
+  #terminate(graceMs: number): void {
+    const { received } = this.state
+    const due = this.#remaining.filter(({ id, isNested }) => !isNested && received[id] !== 'SIGTERM')
+    this.#send(due, 'SIGTERM')
+    this.#enter('terminating', graceMs)
+  }
+
+  #end(): void {
+    const { state } = this
+    // A wrapper that was frozen just before the start still starts the command when it continues.
+    if (state.leader === undefined && !state.isAbandoned) return
+    state.survivors = labelsOf(this.#remaining)
+    state.phase = 'ended'
+  }
+
+  #enter(phase: JobState['phase'], forMs: number): void {
+    this.state.phase = phase
+    this.state.untilMs = this.nowMs + forMs
+  }
+
+  /** If the whole main group is meant, one call signals it, so that no process escapes by a fork. */
+  #send(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
+    const group = this.#group
+    const isWhole = group.length > 0 && group.every((each) => targets.includes(each))
+    if (isWhole) this.signals.push([-group[0]!.group, signal])
+    for (const each of targets) if (!(isWhole && group.includes(each))) this.signals.push([each.pid, signal])
+    this.#record(targets, signal)
+  }
+
+  /** A shell makes its background processes ignore SIGINT and SIGQUIT, so those still need SIGTERM. */
+  #record(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
+    if (!STOP_SIGNALS.includes(signal)) return
+    for (const { id, ignored } of targets) {
+      if (signal === 'SIGTERM') this.state.received[id] = signal
+      else if (!ignored.includes(signal)) this.state.received[id] ??= signal
+    }
+  }
+
+  get #all(): readonly JobProcess[] {
+    this.#listed ??= this.list()
+    return this.#listed
+  }
+
+  get #group(): readonly JobProcess[] {
+    return this.#all.filter(({ group }) => group === this.state.leader?.pid)
+  }
+
+  /** After a normal end, daemons that have left the group go on. */
+  get #remaining(): readonly JobProcess[] {
+    return this.state.how === 'exited' ? this.#group : this.#all
+  }
+}
+
+function endsJobs(signal: NodeJS.Signals): boolean {
+  return signal === 'SIGHUP' || STOP_SIGNALS.includes(signal)
+}
+
+function labelsOf(processes: readonly JobProcess[]): string[] {
+  return processes.map(({ label }) => label)
+}

@@ -1,0 +1,96 @@
+/** The state and the inputs of lifecycle.ts. They travel between processes as JSON, and their times are those of `hostMs`. */
+
+/** What is known about a job before it starts. */
+export interface JobPlan {
+  /** The name of a variable that only this job is given, and that its descendants inherit. */
+  readonly mark: string
+  /** No process of the job is older, in the unit of the process table. */
+  readonly startedAt: number
+  /** The time from SIGTERM to SIGKILL when the lock is lost. */
+  readonly graceMs: number
+  /** After a normal end, work in the background is left alone. */
+  readonly leavesRunning: boolean
+  /** The user's limit for the time from a request to stop to SIGKILL. */
+  readonly killAfterMs: number | undefined
+}
+
+/** The main process, which leads a group of its own. In a terminal, two helpers accompany it: see terminal.ts. */
+export interface JobLeader {
+  readonly pid: number
+  readonly shell?: number
+  readonly listener?: number
+}
+
+export interface JobProcess {
+  /** Unlike a pid, it is never reused. */
+  readonly id: string
+  readonly pid: number
+  readonly parent: number
+  readonly group: number
+  /** How messages name it. */
+  readonly label: string
+  readonly ignored: readonly NodeJS.Signals[]
+  /** It runs under a second lock within the job, whose wrapper passes signals on to it. */
+  readonly isNested: boolean
+}
+
+export interface JobExit {
+  /** It is 128 + n if signal n has ended the main process. */
+  readonly code: number
+  readonly signal: NodeJS.Signals | null
+}
+
+export type JobEvent =
+  | { readonly type: 'started'; readonly leader: JobLeader }
+  | { readonly type: 'renewed'; readonly lostAtMs: number }
+  /** The wrapper has received a signal. */
+  | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
+  /** The job's group has received a signal directly, as from Ctrl-C. */
+  | { readonly type: 'terminal'; readonly signal: NodeJS.Signals }
+  | ({ readonly type: 'exited' } & JobExit)
+  | { readonly type: 'lost' }
+  /** The wrapper is gone. */
+  | { readonly type: 'abandoned' }
+  /** Only this event checks deadlines. It follows all others that have arrived, which may include a renewal. */
+  | { readonly type: 'tick' }
+
+interface TimedSignal {
+  readonly signal: NodeJS.Signals
+  readonly atMs: number
+}
+
+export interface JobState extends JobPlan {
+  phase: 'running' | 'lingering' | 'draining' | 'terminating' | 'killing' | 'ended'
+  /** The deadline of the phase. */
+  untilMs: number
+  /** Without another renewal, the lock counts as lost at this time. */
+  lostAtMs: number
+  how: 'exited' | 'stopped' | 'killed' | 'lost'
+  leader?: JobLeader
+  hasExited?: true
+  isAbandoned?: true
+  /** The first request to stop. */
+  stop?: TimedSignal
+  lastSignal?: TimedSignal
+  /** The signal that has asked a process to stop, by the `id` of the process. */
+  readonly received: Record<string, NodeJS.Signals>
+  /** The workers that are slow to drain. */
+  awaited?: string[]
+  /** The processes that were ended although the lock was still held. */
+  cutOff: string[]
+  /** The processes that could not be stopped. */
+  survivors: string[]
+}
+
+export function initialJobState(plan: JobPlan, lostAtMs: number): JobState {
+  return {
+    ...plan,
+    phase: 'running',
+    untilMs: 0,
+    lostAtMs,
+    how: 'exited',
+    received: {},
+    cutOff: [],
+    survivors: [],
+  }
+}

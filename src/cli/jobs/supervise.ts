@@ -1,0 +1,40 @@
+import { hostMs, systemClock } from '../../platform/clock.js'
+import { JobProcesses, sendSignal } from './job-processes.js'
+import { advance } from './lifecycle.js'
+import type { JobEvent, JobState } from './state.js'
+
+const POLL_MS = 20
+/** These phases can last for hours. */
+const SLOW_POLL_MS: Partial<Record<JobState['phase'], number>> = { running: 250, draining: 100 }
+
+/**
+ * Drives the lifecycle with the real clock and real processes. Nothing else signals a job.
+ * Returns the function that takes events. `onStep` is called after each of them, and after each tick.
+ */
+export function supervise(
+  initial: JobState,
+  onStep: (state: JobState, event: JobEvent) => void,
+): (event: JobEvent) => void {
+  const processes = new JobProcesses(initial)
+  let state = initial
+  let timer: NodeJS.Timeout | undefined
+
+  function tickAfter(delayMs: number): void {
+    clearTimeout(timer)
+    // After a pause of this process, the events that have arrived meanwhile come first.
+    timer = setTimeout(() => setImmediate(handle, { type: 'tick' }), Math.max(0, delayMs))
+  }
+
+  function handle(event: JobEvent): void {
+    if (state.phase === 'ended') return
+    const next = advance(state, event, hostMs(systemClock), () => processes.list(state.leader))
+    for (const [pid, signal] of next.signals) sendSignal(pid, signal)
+    state = next.state
+    const heldMs = state.how === 'lost' ? Infinity : state.lostAtMs - hostMs(systemClock)
+    tickAfter(event.type === 'tick' ? Math.min(heldMs, SLOW_POLL_MS[state.phase] ?? POLL_MS) : 0)
+    onStep(state, event)
+  }
+
+  tickAfter(0)
+  return handle
+}

@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { realpathSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { processStat } from '../../../src/cli/jobs/process-table.js'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { connect, type Keeper } from '../../../src/client/index.js'
+import { LOCKKEEPER, Terminal } from '../../cli/terminal.js'
+import { needs, needsLinux } from '../../needs.js'
+import { runCli } from '../harness/cli.js'
+import { eventually } from '../harness/eventually.js'
+import { Program } from '../harness/program.js'
+
+/** Prints each signal, and works until it gets SIGUSR2. Like RQ, it has a task in another group. */
+const WORKER = `#!${process.execPath}
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => console.log(signal))
+const task = require('child_process').spawn('cat', { detached: true })
+process.on('SIGUSR2', () => process.exit())
+setTimeout(process.exit, 100_000)
+console.log('works', process.pid, task.pid)`
+const CTRL_C = '\u0003'
+const runs = (pid: number): boolean => processStat(pid)?.isZombie === false
+const signalsIn = (text: string): string[] => text.match(/SIG[A-Z]+/g) ?? []
+
+describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concurrency: 2 }, () => {
+  let cluster: LocalCluster
+  let keeper: Keeper
+  let names = 0
+  before(async () => {
+    cluster = await LocalCluster.start({ nodes: 1 })
+    keeper = await connect(cluster.addresses)
+    process.env.LOCKKEEPER_ADDRESSES = cluster.addresses
+    process.env.PATH = `${cluster.directory}:${process.env.PATH}`
+    writeFileSync(join(cluster.directory, 'worker'), WORKER, { mode: 0o755 })
+    writeFileSync(join(cluster.directory, 'lk'), `#!/bin/sh\nexec ${LOCKKEEPER} "$@"`, { mode: 0o755 })
+  })
+  after(async () => {
+    await keeper.close()
+    await cluster.stop()
+  })
+
+  async function start(command: string, options = '') {
+    const name = `job${++names}`
+    const cli = new Program('sh', ['-c', `exec lk lock ${name} ${options} -- ${command}`])
+    const [, pid, task] = (await cli.line(/^works/)).text.split(' ').map(Number)
+    const isNamed = () =>
+      eventually(
+        'it is named',
+        30_000,
+        () => new RegExp(`waiting for .*pid ${pid}`).exec(cli.stderr) ?? undefined,
+      )
+    return {
+      name,
+      cli,
+      pid: pid!,
+      task: task!,
+      isNamed,
+      [Symbol.asyncDispose]: () => cli[Symbol.asyncDispose](),
+    }
+  }
+
+  for (const script of ['worker; :', 'setsid worker & wait', 'lk lock $$ -- sh -c "worker; :"; :']) {
+    it(`drains under its lock after one SIGTERM: ${script}`, async () => {
+      await using job = await start(`sh -c '${script}'`)
+      job.cli.signal('SIGTERM')
+      await Promise.all([job.isNamed(), job.cli.line(/SIGTERM/)])
+      assert.deepEqual([(await keeper.get(job.name)).holders.length, runs(job.task)], [1, true])
+      process.kill(job.pid, 'SIGUSR2')
+      const { code, stdout } = await job.cli.ended()
+      assert.deepEqual([code, signalsIn(stdout)], [143, ['SIGTERM']])
+    })
+
+    it(`gets one SIGTERM and then SIGKILL when its lock is lost: ${script}`, async () => {
+      await using job = await start(`sh -c '${script}'`, '--ttl 20s')
+      await runCli(['force-release', job.name])
+      const { code, stdout } = await job.cli.ended()
+      assert.deepEqual([code, signalsIn(stdout), runs(job.pid)], [74, ['SIGTERM'], false])
+    })
+  }
+
+  it('has ended before the next grant if its wrapper is frozen', async () => {
+    await using job = await start('worker', '--ttl 8s')
+    job.cli.signal('SIGSTOP')
+    await using _ = await keeper.lock(job.name)
+    assert.equal(runs(job.pid), false)
+    job.cli.signal('SIGCONT')
+    const { code, stdout } = await job.cli.ended()
+    assert.deepEqual([code, signalsIn(stdout)], [74, ['SIGTERM']])
+  })
+
+  it('is ended if it kills its wrapper at once', async () => {
+    const { code } = await runCli(['lock', 'early', '--', 'sh', '-c', 'kill -9 $PPID; sleep 100'])
+    assert.equal(code, null)
+  })
+
+  it('is still ended, without a second SIGTERM, after its supervisor was killed', async () => {
+    await using job = await start(`sh -c 'echo $PPID; worker; :'`)
+    job.cli.signal('SIGTERM')
+    await job.isNamed()
+    process.kill(Number(execFileSync('pgrep', ['-P', job.cli.lines[0]!.text, 'job-supervisor'])), 'SIGKILL')
+    await runCli(['force-release', job.name])
+    const { code, stdout } = await job.cli.ended()
+    assert.deepEqual([code, signalsIn(stdout)], [74, ['SIGTERM']])
+  })
+
+  it('is killed and named after --kill-after', async () => {
+    await using job = await start('worker', '--kill-after 100ms')
+    job.cli.signal('SIGTERM')
+    const { code, stderr } = await job.cli.ended()
+    assert.equal(code, 137)
+    assert.match(stderr, new RegExp(`killed what had not stopped yet: .*pid ${job.pid}`))
+  })
+
+  it('gets a signal that does not ask it to stop', async () => {
+    await using job = await start('worker')
+    job.cli.signal('SIGUSR2')
+    assert.equal((await job.cli.ended()).code, 0)
+  })
+
+  for (const [script, signal, code] of [
+    ['worker & wait', 'SIGINT', 130],
+    ['trap "exit 1" INT; setsid worker & wait', 'SIGTERM', 1],
+  ])
+    it(`drains after Ctrl-C, and is killed by another: ${script}`, async () => {
+      using terminal = new Terminal(`trap : INT; lk lock job${++names} -- sh -c '${script}'; echo "code $?"`)
+      await terminal.shows(/works/)
+      terminal.type(CTRL_C)
+      await Promise.all([terminal.shows(/waiting for/), terminal.shows(/SIG/)])
+      terminal.type(CTRL_C)
+      await terminal.shows(new RegExp(`killed what.*code ${code}\n`, 's'))
+      assert.deepEqual(signalsIn(terminal.text), [signal])
+    })
+
+  for (const redirect of ['', '</dev/null'])
+    for (const end of ['exit 143', 'kill $$'])
+      it(`loses its daemon to a signal, but not to an exit code: ${end} ${redirect}`, async () => {
+        const script = `setsid sleep 100 & echo "daemon $!"; ${end}`
+        using terminal = new Terminal(
+          `lk lock job${++names} -- sh -c '${script}' ${redirect}; echo "code $?"`,
+        )
+        const pid = Number((await terminal.shows(/daemon (\d+)\n.*code 143/s))[1])
+        const isAmbiguous = redirect === '' && realpathSync('/bin/sh').endsWith('bash')
+        assert.equal(runs(pid), end === 'exit 143' && !isAmbiguous)
+        if (runs(pid)) process.kill(pid)
+      })
+})
