@@ -27,8 +27,18 @@ export async function packArchive(plan: ReleasePlan): Promise<void> {
       rmSync(join(addOns, platform), { recursive: true })
   copyRuntime(join(folder, 'runtime'))
   cpSync('scripts/publishing/launcher', join(folder, 'lockkeeper'))
+  cpSync('scripts/publishing/archive-readme.md', join(folder, 'README.md'))
+  const warning = runtimeWarning(process.versions.node, readFileSync('Dockerfile', 'utf8'))
+  if (warning !== undefined) console.warn(`release: warning: ${warning}`)
   await assertGrantsLock(join(folder, 'lockkeeper'))
   packFolder(plan, name)
+}
+
+/** The archive and the image of a release should run on the same line of Node.js. */
+export function runtimeWarning(version: string, dockerfile: string): string | undefined {
+  const major = /^ARG BASE=node:(\d+)/m.exec(dockerfile)?.[1]
+  if (version.startsWith(`${major}.`)) return undefined
+  return `the archive gets Node.js ${version}, but the image has Node.js ${major}; run scripts/release with that version.`
 }
 
 function copyRuntime(folder: string): void {

@@ -14,6 +14,7 @@ import { commandsSuite } from '../commands/commands-suite.js'
 import { TABLE } from '../commands/table.js'
 import { needs } from '../needs.js'
 import { blocksOf } from '../pages.js'
+import { archiveSuite } from './archive-suite.js'
 import { siteSuite } from './site-suite.js'
 import { systemdSuite } from './systemd-suite.js'
 
@@ -64,6 +65,8 @@ describe('the files of a release', { skip }, () => {
     assert.equal(names.includes('typescript'), false)
     assert.equal(existsSync(join(unpacked, archive, 'node_modules/pino')), false)
   })
+
+  describe('the archive', () => archiveSuite(lockkeeper))
 
   describe('without Node.js on the PATH', () => commandsSuite(lockkeeper, TABLE, { PATH: withoutNode }))
 
