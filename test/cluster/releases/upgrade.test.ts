@@ -42,6 +42,7 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   const cliToken = Number((await holder.line(/^\d+$/)).text)
   await using load = new MixedVersionLoad(cluster, [first, second])
 
+  const statusOf = (id: number) => eventually(`node ${id} replies`, WITHIN_MS, () => cluster.status(id))
   const restart = async (id: number, main: string): Promise<void> => {
     await load.avoid(id)
     assert.deepEqual(await cluster.node(id).stop(), { code: 0, signal: null }, cluster.node(id).output())
@@ -49,12 +50,12 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   }
   /** The node leads when it stops, so that the leadership passes between the versions. */
   const replace = async (id: number, main: string, level: number): Promise<void> => {
-    await run('transfer', memberName((await cluster.status(id))!.nodeId))
+    await run('transfer', memberName((await statusOf(id)).nodeId))
     await load.continues()
     await Promise.all([restart(id, main), run('lock', 'short', '--', 'true')])
     await load.continues()
     await cluster.settled()
-    assert.equal((await cluster.status(id))?.version, main === MAIN ? version : PREVIOUS.version)
+    assert.equal((await statusOf(id)).version, main === MAIN ? version : PREVIOUS.version)
     await eventually(`all nodes are on level ${level}`, WITHIN_MS, async () => {
       const statuses = await Promise.all(cluster.nodes.map((node) => cluster.status(node.id)))
       return statuses.every((status) => status?.featureLevel === level) || undefined
