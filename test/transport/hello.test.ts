@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { pack } from '../../src/cluster/transport/frame.js'
 import {
+  decodeHello,
   type Hello,
   type PeerDirectory,
   recoveryRefusal,
@@ -223,6 +225,12 @@ describe('a peer whose number was removed', () => {
     for (const fire of timers) fire()
     assert.deepEqual(disconnected, [4])
   })
+})
+
+it('reads both forms of the hello of 0.4.0', () => {
+  const common = [1, 'blue', 2, 1, 'two:1', 5, 3, 22, 40, 0, 'replication']
+  assert.deepEqual(decodeHello(pack(common)), HELLO)
+  assert.deepEqual(decodeHello(pack([...common, '', 0, 3])), { ...HELLO, leader: 3 })
 })
 
 it('a peer counts as connected only while it is accepted and not fenced off', () => {
