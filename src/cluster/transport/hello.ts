@@ -14,8 +14,6 @@ const PROTOCOL_VERSION = 1
 
 /** The fields that a hello may lack. */
 const UNSAID = { client: '', knownDisk: 0, leader: 0, isFencedOff: false }
-/** A hello of 0.4.0 ends here, and `readHello` takes either all rare fields or none. */
-const FIELDS_BEFORE_FENCED_OFF = 14
 
 export function encodeHello(
   hello: Omit<Hello, 'version' | 'purpose' | keyof typeof UNSAID> & Partial<typeof UNSAID>,
@@ -32,9 +30,7 @@ export function encodeWelcome(): Buffer {
 /** Throws a `FrameError`. Ignores further fields, which a later version may send. */
 export function decodeHello(frame: Uint8Array): Hello {
   if (frame.length > HELLO_BYTES_MAX) throw new FrameError(`a hello of ${frame.length} bytes`)
-  const fields = unpack(frame)
-  const isShort = Array.isArray(fields) && fields.length === FIELDS_BEFORE_FENCED_OFF
-  const hello = decode('hello', isShort ? [...fields, UNSAID.isFencedOff] : fields, readHello)
+  const hello = decode('hello', unpack(frame), readHello)
   if ([hello.address, hello.client].some((address) => address !== '' && parseAddress(address) === undefined))
     throw new FrameError('the address is not host:port')
   return hello
