@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { CLIENTS } from '../../scripts/cluster/client-tools.js'
 import { NO_POSTGRES } from '../guards/database-server.js'
-import { blocksOf, commandsIn, outputPattern } from '../pages.js'
+import { blocksOf, commandsIn, outputPattern, withSubpages } from '../pages.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
 import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
@@ -13,7 +13,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
   const node = new ProxiedNode()
   const database = new CounterDatabase()
 
-  /** Writes the files of the page, runs its commands, and compares their output. Returns a shell in that folder. */
+  /** Writes the files of the page and its subpages, runs their commands, and compares the output. Returns a shell in that folder. */
   async function follow(page: string) {
     const folder = join(emptyFolder(), 'shop')
     mkdirSync(folder)
@@ -27,7 +27,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     }
     const run = (script: string, more = {}) =>
       shell(`if [[ -d .venv ]]; then source .venv/bin/activate; fi\n${script}`, { ...env, ...more }, folder)
-    for (const block of blocksOf(page)) {
+    for (const block of withSubpages(page).flatMap((each) => blocksOf(each))) {
       if (block.language === 'sh') await run(block.code)
       else if (block.language !== 'console') writeFileSync(join(folder, block.file!), block.code)
       else
@@ -50,15 +50,6 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
         await run(`pip install --force-reinstall --no-deps ${source}; python lock.py`),
         /with token \d+/,
       )
-  })
-
-  it('the README quotes those pages', () => {
-    for (const language of ['python', 'go']) {
-      const [quote, whole] = ['README.md', `docs/use/${language}.md`].map((page) =>
-        blocksOf(page, { language })[0]!.code.replaceAll('\t', ''),
-      )
-      assert.ok(whole!.includes(quote!), quote)
-    }
   })
 
   it('the page on Go works word for word', async () => void (await follow('docs/use/go.md')))

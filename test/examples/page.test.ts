@@ -7,7 +7,7 @@ import { shown } from './page.js'
 
 const TESTS = fileURLToPath(new URL('../../../test/examples', import.meta.url))
 
-test('every command that docs/use/which-lock.md shows is run by a test', () => {
+test('every command that examples/README.md shows is run by a test', () => {
   const tests = readdirSync(TESTS).map((file) => readFileSync(join(TESTS, file), 'utf8'))
   const commands = shown().map(({ command }) => command)
   assert.ok(commands.length > 0)

@@ -7,7 +7,7 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
 /** Returns all commands that the page shows, in order. */
 export function shown(): ShownCommand[] {
-  return blocksOf('docs/use/which-lock.md', { language: 'console' }).flatMap(commandsIn)
+  return blocksOf('examples/README.md', { language: 'console' }).flatMap(commandsIn)
 }
 
 /** An example as a real process, started by the command of the page, and compared with the output below it. */
@@ -17,7 +17,7 @@ export class Example extends Program {
   /** @param insteadOf replacements for values that the page can't know: addresses, directories */
   constructor(command: string, env: NodeJS.ProcessEnv, insteadOf: Readonly<Record<string, string>> = {}) {
     const found = shown().find((it) => it.command === command)
-    assert.ok(found !== undefined, `docs/use/which-lock.md does not show: ${command}`)
+    assert.ok(found !== undefined, `examples/README.md does not show: ${command}`)
     const [program, ...args] = command.split(' ').map((word) => insteadOf[word] ?? word)
     super(program === 'node' ? process.execPath : program!, args, { env, cwd: ROOT })
     this.#lines = found.lines.map((line) => outputPattern([line]))

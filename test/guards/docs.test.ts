@@ -2,20 +2,25 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import { Served } from '../client/served.js'
 import { PageProject } from '../page-project.js'
-import { blocksOf } from '../pages.js'
+import { blocksOf, withSubpages } from '../pages.js'
 import { DatabaseServer, NO_MARIADB, NO_POSTGRES, NO_REDIS, NO_S3 } from './database-server.js'
 import { SQL_LIBRARIES } from './sql-libraries.js'
 
-/** Other tests run the flash sale, whose commands are the only ones for a shell. */
-const BLOCKS = blocksOf('docs/use/fencing.md')
-  .filter(({ language }) => !['mermaid', 'sh'].includes(language))
+const PAGES = [
+  ...withSubpages('docs/use/fencing.md'),
+  'docs/use/idempotency.md',
+  'docs/use/queues.md',
+  'docs/reference/guards.md',
+]
+const BLOCKS = PAGES.flatMap((page) => blocksOf(page))
+  .filter(({ language }) => language !== 'mermaid')
   .map(({ code }) => code)
 const unused = new Set(BLOCKS)
 
-/** The one block of the page that has this text. */
+/** The one block of the pages that has this text. */
 function block(text: string): string {
   const found = BLOCKS.filter((code) => code.includes(text))
-  assert.equal(found.length, 1, `docs/use/fencing.md must have one block with: ${text}`)
+  assert.equal(found.length, 1, `the pages on guards must have one block with: ${text}`)
   unused.delete(found[0]!)
   return found[0]!
 }
@@ -158,7 +163,7 @@ const EXAMPLES: Record<string, { readonly server?: keyof typeof SKIPS; readonly 
   },
 }
 
-it('every block of code in docs/use/fencing.md is part of a test', () => assert.deepEqual([...unused], []))
+it('every block of code in the pages on guards is part of a test', () => assert.deepEqual([...unused], []))
 
 describe('docs/use/fencing.md', { skip: NO_POSTGRES }, () => {
   const served = new Served()
@@ -195,7 +200,10 @@ describe('docs/use/fencing.md', { skip: NO_POSTGRES }, () => {
   })
 
   it('has a short form in the README, which refuses a stale token', async () => {
-    const [{ code }] = blocksOf('README.md', { language: 'js' })
+    const [{ code }] = blocksOf('README.md', {
+      heading: 'A frozen holder cannot overwrite your data',
+      language: 'js',
+    })
     const program = code.replace('127.0.0.1:7101', served.address)
     await using database = await SQL_LIBRARIES.pg(postgres.url)
     await database.run('create table orders (id int, state text, fence bigint)')

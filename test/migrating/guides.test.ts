@@ -11,6 +11,7 @@ import { DevNode } from '../cluster/harness/dev-node.js'
 import { NO_POSTGRES, NO_REDIS } from '../guards/database-server.js'
 import { needs } from '../needs.js'
 import { PageProject } from '../page-project.js'
+import { withSubpages } from '../pages.js'
 import { soakTest } from '../soak.js'
 import {
   CLASS_PATH,
@@ -63,7 +64,7 @@ function commandOf(file: string): string[] {
 }
 
 describe('docs/use/migrating.md', () => {
-  const project = new PageProject('docs/use/migrating.md')
+  const project = new PageProject(...withSubpages('docs/use/migrating.md'))
   const node = new DevNode()
   let lockkeeper: NodeJS.ProcessEnv
   before(async () => {

@@ -15,6 +15,7 @@ import { eventually } from '../cluster/harness/eventually.js'
 import { Program } from '../cluster/harness/program.js'
 import { needs } from '../needs.js'
 import { PageProject } from '../page-project.js'
+import { withSubpages } from '../pages.js'
 import { NODE_LIBRARIES } from './node-libraries.js'
 import { CURRENT, needsCurrentClients, needsLaravel, needsRedisPy, PYTHON } from './programs.js'
 
@@ -183,7 +184,7 @@ describe('unmodified Redis libraries', {
   })
 
   it('run the examples of docs/use/redis.md', async (t) => {
-    using project = new PageProject('docs/use/redis.md')
+    using project = new PageProject(...withSubpages('docs/use/redis.md'))
     const [first] = cluster.redisAddresses
     project.write('boot.php', `<?php require '${WORKERS}/laravel.php'; boot('${first}');`)
     project.write('lock.php', `<?php ${project.files.get('lock.php')}`)
