@@ -201,7 +201,7 @@ describe('docs/use/fencing.md', { skip: NO_POSTGRES }, () => {
 
   it('has a short form in the README, which refuses a stale token', async () => {
     const [{ code }] = blocksOf('README.md', {
-      heading: 'A frozen holder cannot overwrite your data',
+      heading: 'Let your database refuse a frozen holder',
       language: 'js',
     })
     const program = code.replace('127.0.0.1:7101', served.address)
