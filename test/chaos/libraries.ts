@@ -17,7 +17,7 @@ export const CAPACITY = 3
 /** A number asks for so many permits of a semaphore. */
 export type ChaosMode = 'exclusive' | 'shared' | number
 
-export interface ChaosGrant {
+interface ChaosGrant {
   readonly token: number
   /** The token is a revision during the hold, as in etcd. It orders the holds of its name, but another name can have the same one. */
   readonly isRevision?: boolean
