@@ -78,7 +78,7 @@ nodes:
 #   renewalsPerSecondMax: 15000
 #   mayProfile: false
 #
-# Optional. Accepts JSON web tokens (JWT) of one issuer as the identity of clients. See docs/operate/security.md.
+# Optional. Accepts JSON web tokens (JWT) of one issuer as the identity of clients. See docs/operate/tokens.md.
 #
 # auth:
 #   jwt:

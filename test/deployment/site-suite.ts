@@ -42,7 +42,7 @@ export function siteSuite(folder: string): void {
       await page.getByPlaceholder('Search').fill('container image')
       assert.match(
         (await page.locator('a.result').first().getAttribute('href'))!,
-        /install\.html#the-container-image$/,
+        /packages\.html#the-container-image$/,
       )
     })
 

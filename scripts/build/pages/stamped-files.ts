@@ -12,7 +12,7 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   },
   'cluster-configs/helm/values.yaml': { version: /(?<=repository: lockkeeper\n {2}tag: ).*/g },
   'cluster-configs/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
-  'docs/operate/kubernetes.md': { version: /(?<=image\.tag=)[\w.-]+/g },
+  'docs/operate/kubernetes-changes.md': { version: /(?<=image\.tag=)[\w.-]+/g },
 }
 
 /** The files that repeat the version or the home of the project, as they should be. */

@@ -11,7 +11,7 @@ const LATE_BUCKETS = [0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 const DISK_BUCKETS = [0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
 const CHECKPOINT_BUCKETS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]
 
-/** The metrics of one node, in a registry of its own. docs/operate/metrics.md lists them. */
+/** The metrics of one node, in a registry of its own. docs/reference/metrics.md lists them. */
 export class NodeMetrics {
   readonly registry = new Registry()
   readonly #locks: LockMetrics

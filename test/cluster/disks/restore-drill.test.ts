@@ -9,7 +9,7 @@ import { blocksOf } from '../../pages.js'
 import { Cli, MAIN } from '../harness/cli.js'
 import { type Ended, Program } from '../harness/program.js'
 
-const DRILL = blocksOf('docs/operate/routine-work.md', { heading: 'Practise a restore' })[0]!.code
+const DRILL = blocksOf('docs/operate/backup.md', { heading: 'Practise a restore' })[0]!.code
 
 test('the restore drill of the docs passes with a scheduled backup, and fails with a damaged one', {
   timeout: 240_000,

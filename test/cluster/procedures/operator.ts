@@ -7,7 +7,7 @@ import { UsingService } from './service.js'
 
 /** The procedures for Kubernetes need its controllers: see `test/deployment/kubernetes`. */
 export const OPERATOR_PAGES = readdirSync('docs/operate')
-  .filter((name) => name !== 'kubernetes.md')
+  .filter((name) => !name.startsWith('kubernetes'))
   .map((name) => `docs/operate/${name}`)
 export const NO_LOOPBACK_NETWORK = process.platform !== 'linux' && 'needs the whole loopback network of Linux'
 

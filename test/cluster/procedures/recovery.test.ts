@@ -13,7 +13,7 @@ test('the manual recovers from a lost disk and a lost majority, and moves, adds,
   await operator.follow('Move a node', (code) => code.replace(/(update|Node) 3/g, '$1 3#1'))
   await operator.seesVoters('1', '2', '3#1')
 
-  await operator.follow('Back up')
+  await operator.follow('Make a backup')
   await service.stop()
   for (const id of [2, 3]) await machines.loseDisk(id)
   await operator.follow('A majority is lost')

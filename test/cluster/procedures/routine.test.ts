@@ -15,7 +15,7 @@ test('the manual sets up a cluster, frees a lock, replaces all certificates and 
     )
     const lock = await stuck.lock('payout')
     const waiting = stuck.lock('payout')
-    await operator.follow('Somebody holds a lock')
+    await operator.follow('A lock is stuck')
     await waiting
     assert.equal(lock.state, 'lost')
   }
@@ -24,7 +24,7 @@ test('the manual sets up a cluster, frees a lock, replaces all certificates and 
   await operator.follow('Replace certificates')
   await operator.follow('Replace the authorities')
   // Connections between nodes outlast their certificates, so only these restarts show that peers accept the new ones.
-  await operator.follow('Upgrade')
+  await operator.follow('Upgrade the cluster')
 
   await operator.service.stop()
   operator.isIdle = true

@@ -6,7 +6,7 @@ import { agree } from '../../cluster/harness/agreement.js'
 import { eventually } from '../../cluster/harness/eventually.js'
 import { UnaryError, UnarySession } from '../../cluster/harness/unary-session.js'
 
-/** The smallest that docs/operate/install.md recommends. */
+/** The smallest that docs/operate/requirements.md recommends. */
 const HEAP_MIB = 160
 const SMALL_HEAP = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB}` }
 const TTL_MS = 60_000

@@ -30,7 +30,7 @@ export function SignIn({ problem, onToken }: SignInProps) {
           </button>
         </form>
         <p class="note">
-          Or import a certificate for clients into your browser: see docs/operate/security.md.
+          Or import a certificate for clients into your browser: see docs/operate/web-page.md.
         </p>
       </main>
     </>
