@@ -9,6 +9,7 @@ import {
   isRefusedCommit,
   type TransactionFrame,
 } from './dialects.js'
+import { awaitDirectly } from './direct-await.js'
 import type { GatedDriver, IsolationLevel, SqlDriver } from './sql-driver.js'
 import { StatementGate } from './statement-gate.js'
 
@@ -72,9 +73,13 @@ export class CheckedTransaction<Transaction, T> {
     }
     try {
       try {
-        await ('gatedTransaction' in driver
-          ? driver.gatedTransaction(this.#gate, begun, isolation)
-          : driver.transaction(begun, isolation))
+        await awaitDirectly<Transaction>(
+          (work) =>
+            'gatedTransaction' in driver
+              ? driver.gatedTransaction(this.#gate, work, isolation)
+              : driver.transaction(work, isolation),
+          begun,
+        )
       } finally {
         // This error comes first. A library may replace it with that of its rollback, or settle while the work still runs.
         await body
