@@ -97,4 +97,16 @@ describe('the end of "await using"', () => {
       }
       assert.deepEqual(warnings, title.startsWith('warns') ? ['LOCKKEEPER_UNSEEN_LOSS'] : [])
     })
+
+  it('calls a disposer that the program has put in place of ours', async () => {
+    await using t = await testCluster({ nodes: 1 })
+    const lock = await (await t.connect()).lock('job')
+    const dispose = lock[Symbol.asyncDispose].bind(lock)
+    const states = []
+    lock[Symbol.asyncDispose] = () => dispose().then(() => void states.push(lock.state))
+    {
+      await using _wrapped = lock
+    }
+    assert.deepEqual(states, ['released'])
+  })
 })

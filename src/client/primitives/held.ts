@@ -257,6 +257,11 @@ export class HeldClaim implements Held {
     }
   }
 
+  /** A program or a mock can replace it like any method. */
+  set [Symbol.asyncDispose](value: () => Promise<void>) {
+    Object.defineProperty(this, Symbol.asyncDispose, { value, writable: true, configurable: true })
+  }
+
   /** Releases it at the end of a scope. Resolves with undefined if it has not waited for the outcome. */
   endScope(): Promise<ReleaseOutcome | undefined> {
     if (this.queueRelease()) return Promise.resolve(undefined)
