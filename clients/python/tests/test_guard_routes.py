@@ -138,3 +138,15 @@ def test_django_nests_atomic_blocks_and_runs_its_hooks_after_the_commit(row, nam
     assert (caught.value.outcome, row.read()) == ("done", 2)
     with pytest.raises(lockkeeper.InvalidError), transaction.atomic(), guard.transaction(django_connection, row.lock):
         pytest.fail("the block must not begin")
+
+
+def test_django_replaces_a_connection_that_fails_its_health_check(row, monkeypatch):
+    django_connection.close()
+    monkeypatch.setitem(django_connection.settings_dict, "CONN_HEALTH_CHECKS", True)
+    monkeypatch.setitem(django_connection.settings_dict, "CONN_MAX_AGE", None)
+    with of_django("") as (db, broken):
+        row.db.execute("select pg_terminate_backend(%s, 60000)", [broken.info.backend_pid])
+        db.close_if_unusable_or_obsolete()  # Each request begins with this.
+        with guard.transaction(db, row.lock), db.cursor() as cursor:
+            cursor.execute(row.sql)
+    assert row.read() == 1

@@ -21,6 +21,7 @@ class Django(Adapter):
         if connection != import_module("django.db").connections[connection.alias]:
             raise InvalidError("the ORM does not use this connection in this thread; give django.db.connection")
         check_usable(is_in_transaction=not connection.get_autocommit(), database=connection.vendor)
+        connection.cursor().close()  # With CONN_HEALTH_CHECKS, the first use in a request may replace the connection.
         self._driver = driver_of(connection.connection)
 
     def begin(self) -> Any:
