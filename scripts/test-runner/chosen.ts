@@ -15,7 +15,7 @@ const parts = partsOf(files).filter((part) => part.files.length > 0)
 const sources = await sourcesSufficientFor(files).catch(() => process.exit(1))
 const folder = sources === undefined ? 'dist' : MODULES
 if (parts.some(({ tier }) => ['integrations', 'clients', 'soak'].includes(tier)))
-  prepare('scripts/install', 'benchmarks', 'integrations')
+  prepare('scripts/install', 'benchmarks', 'integrations', 'clients')
 if (sources === undefined) prepare('npm', 'run', '--silent', 'build:tests')
 else await build({ entryPoints: sources, outbase: '.', outdir: MODULES, target: 'es2022', sourcemap: true })
 
