@@ -56,6 +56,6 @@ export async function onDisk<T>(
   }
 }
 
-export async function recordsIn(where: string): Promise<string[]> {
+async function recordsIn(where: string): Promise<string[]> {
   return (await readdir(where)).filter((name) => name.startsWith('records-'))
 }
