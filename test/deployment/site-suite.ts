@@ -7,6 +7,7 @@ import type { Browser, Page } from 'playwright-core'
 import { NO_BROWSER, startBrowser } from '../../scripts/build/pictures/browser.js'
 import { TOOLS } from '../../scripts/publishing/release.js'
 import { run } from './installing.js'
+import { QUESTIONS } from './questions.js'
 
 /** `folder` has the site of the manual. */
 export function siteSuite(folder: string): void {
@@ -36,15 +37,12 @@ export function siteSuite(folder: string): void {
       assert.equal(await run(['node_modules/.bin/tsc', '-p', TOOLS]), '')
     })
 
-    it('finds a section by its words', async () => {
-      await page.goto('./', { waitUntil: 'networkidle' })
-      await page.getByRole('button', { name: 'Search' }).click()
-      await page.getByPlaceholder('Search').fill('container image')
-      assert.match(
-        (await page.locator('a.result').first().getAttribute('href'))!,
-        /packages\.html#the-container-image$/,
-      )
-    })
+    for (const [question, answer] of Object.entries(QUESTIONS))
+      it(`answers "${question}" on the first screen of one of the first three results`, async () => {
+        const results = (await search(page, question)).slice(0, 3)
+        for (const address of results) if (answer.test(await firstScreenAt(page, address))) return
+        assert.fail(`${answer} is not at ${results.join(', ')}`)
+      })
 
     for (const [link, name] of [
       ['TypeScript API', /withLock.*lockkeeper\/guards/s],
@@ -82,5 +80,27 @@ export function siteSuite(folder: string): void {
       await page.locator('.diagram svg').waitFor()
       assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390)
     })
+  })
+}
+
+async function search(page: Page, question: string): Promise<string[]> {
+  await page.goto('./', { waitUntil: 'networkidle' })
+  // The search would begin with the previous question and its results.
+  await page.evaluate('sessionStorage.clear()')
+  await page.getByRole('button', { name: 'Search' }).click()
+  await page.getByPlaceholder('Search').fill(question)
+  await page.locator('a.result').first().waitFor()
+  return await page.locator('a.result').evaluateAll((links) => links.map(({ href }) => href))
+}
+
+/** Returns the text that fits on the screen together with the heading. */
+async function firstScreenAt(page: Page, address: string): Promise<string> {
+  await page.goto(address)
+  return await page.locator('.vp-doc :is(h1, h2, h3, p, li, tr, .line)').evaluateAll((parts) => {
+    const { top } = document
+      .getElementById(decodeURIComponent(location.hash.slice(1)))
+      .getBoundingClientRect()
+    const isShown = (box) => box.top >= top && box.bottom <= top + innerHeight - 140
+    return parts.flatMap((part) => (isShown(part.getBoundingClientRect()) ? part.textContent : [])).join('\n')
   })
 }
