@@ -52,6 +52,20 @@ describe('a cron schedule', () => {
     }
   }
 
+  it('reports no error if its keeper is closed while it announces a time', async () => {
+    const errors: unknown[] = []
+    const keeper = await served.connect()
+    const closed = new Promise((resolve) => keeper.onAcquire(() => resolve(keeper.close())))
+    const schedule = keeper.schedule(
+      'closed',
+      { ...NIGHTLY, onError: (error) => errors.push(error) },
+      assert.fail,
+    )
+    await closed
+    await schedule.stop()
+    assert.deepEqual(errors, [])
+  })
+
   it('runs once at its time, although the clock of another host gets there later', async () => {
     const runs: string[] = []
     await using ahead = await Host.start('skew', () => runs.push('ahead'))

@@ -91,7 +91,9 @@ export class CronTurns {
     try {
       return await once(context, key, () => ttlMs > 0, { ...options, ...waiting })
     } catch (error) {
-      if (isOutage(error) || settings.over.aborted) throw error
+      // A mark that the end of the schedule has cut short is not an error of the job.
+      settings.over.throwIfAborted()
+      if (isOutage(error)) throw error
       return false
     }
   }
