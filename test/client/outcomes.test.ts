@@ -5,7 +5,8 @@ import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
 import { bullmqProcessor, consumeOnce, fencedFetch } from '../../src/client/guards/index.js'
 import { cronTask, LockLostError, outcomeOf } from '../../src/client/index.js'
-import { borrowOrLock, runAsJob } from '../../src/client/nestjs/lent-lock.js'
+import { runAsJob } from '../../src/client/nestjs/lent-lock.js'
+import { borrowOrLock } from '../../src/client/nestjs/locked-call.js'
 import { withOutcome } from '../../src/client/work/outcome.js'
 import { testCluster } from '../../src/testing/index.js'
 
@@ -252,7 +253,9 @@ describe('a step that may have taken effect', () => {
     await bob.lock('taken')
     const method = () => ann.withLock('taken', { waitMs: 0 }, never)
     const error = await errorOf(
-      runAsJob(ann, await ann.lock('job'), () => borrowOrLock(ann, ['job'], {}, method)),
+      runAsJob(ann, await ann.lock('job'), () =>
+        borrowOrLock({ keeper: ann, names: ['job'], options: {}, work: method }),
+      ),
     )
     assert.deepEqual([error.outcome, error.innerOutcome], ['unknown', 'notDone'])
   })

@@ -70,6 +70,7 @@ describe('a hello', () => {
       client: '',
       knownDisk: 0,
       leader: 0,
+      isFencedOff: false,
     })
   })
 })
