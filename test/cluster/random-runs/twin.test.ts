@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { beforeEach, describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import type { EntryCommands } from '../../../src/machine/commands/command.js'
+import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import fc from '../../fast-check.js'
 import { acquire, CheckedMachine, open, options, outcome, RAISE, release } from '../../machine/commands.js'
@@ -184,7 +185,7 @@ describe('the machine', () => {
   ])
     it(`replies like the model with a budget of ${workMax} for each entry`, () => {
       playWithBudgets([workMax], entriesWith, effort(300, 1_200))
-      for (const level of [2, 5])
+      for (const level of [2, FEATURE_LEVEL])
         assert.ok(
           tally.get(`left to the next entry at level ${level}`)! > times,
           'entries leave something to the next',
