@@ -5,6 +5,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { BUNDLED_DEPENDENCIES } from '../build/package/programs.js'
 import { execute, packFolder, type ReleasePlan } from './release.js'
 import { copyRuntimeModules } from './runtime-modules.js'
 
@@ -21,6 +22,8 @@ export async function packArchive(plan: ReleasePlan): Promise<void> {
   execute(['tar', '--strip-components=1', '-xzf', join(plan.out, `lockkeeper-${plan.version}.tgz`)], folder)
   rmSync(join(folder, 'dist/packages'), { recursive: true })
   copyRuntimeModules(folder)
+  for (const bundled of BUNDLED_DEPENDENCIES)
+    rmSync(join(folder, 'node_modules', bundled), { recursive: true })
   const addOns = join(folder, 'node_modules/classic-level/prebuilds')
   for (const platform of readdirSync(addOns))
     if (!platform.startsWith(process.platform) || !platform.includes(process.arch))

@@ -40,7 +40,7 @@ describe('the files of a release', { skip }, () => {
     await shell('node dist/scripts/publishing/main.js "$release"', { release }, '.')
     await inRelease(`
       for file in *.tar.gz; do tar -C "$unpacked" -xzf "$file"; done
-      ln -s $(type -P sh sleep echo) "$withoutNode"`)
+      ln -s $(type -P sh sleep echo cat) "$withoutNode"`)
   })
 
   it('all have their checksum', async () => {
