@@ -5,6 +5,7 @@ import {
   CANCELLED,
   type CallFailure,
   DEADLINE,
+  DISCONNECTED,
   type WaitingClient,
 } from '../../../cluster/protocols/lock-client.js'
 import { ETCD, GRPC, JSON_CALLS, NATIVE } from '../../../cluster/protocols/protocols.js'
@@ -37,11 +38,12 @@ export const cancelledCalls: Attack<WaitingClient> = {
 }
 
 export const earlyCancels: Attack<WaitingClient> = {
-  summary: `bursts of ${BURST} watches are cancelled as soon as they are sent, next to a call that must go on waiting`,
+  summary: `bursts of ${BURST} watches are cancelled as soon as they are sent, next to a waiting call, which only gRPC may disconnect`,
   protocols: [GRPC, NATIVE],
   work: [BURST, 'cancellations'],
   run: async (attacker) => {
-    const { client, name } = await withWaitingCall(attacker)
+    // HTTP/2 in Node.js 26 closes a connection that is a thousand cancellations ahead of the node, and grpc-js has no setting for that.
+    const { client, name } = await withWaitingCall(attacker, attacker.protocol === GRPC)
     await attacker.repeat(1, async () => {
       // A gRPC client sends at most as many calls at a time as the node allows, and cancels the others unsent.
       for (let k = 0; k < BURST; k += 400) {
@@ -100,12 +102,13 @@ export const cancelledBackups: Attack<ContractClient> = {
 }
 
 /** A client with a call that waits for a held name. It is a problem if that call ends before the attack does. */
-async function withWaitingCall(attacker: Attacker<WaitingClient>) {
+async function withWaitingCall(attacker: Attacker<WaitingClient>, mayDisconnect = false) {
   const client = attacker.connect()
   const name = attacker.newName()
   await attacker.insist(() => attacker.connect().take(name))
   await attacker.insist(() => client.take(attacker.newName()))
   const onEnd = (ending: unknown): void => {
+    if (mayDisconnect && Object(ending).code === DISCONNECTED.code) return
     if (!attacker.isOver) attacker.problems.add(`the waiting call has ended: ${JSON.stringify(ending)}`)
   }
   client.wait(name).then(onEnd, onEnd)
