@@ -105,13 +105,19 @@ function serveAttach(
     },
     onEnd: (refusal) => end(call, refusal),
   })
-  call.on('data', (request: Buffer) => relayed.send(request))
+  // grpc-js keeps the pieces of a stream's last message until the next one begins.
+  let keptBytes = 0
+  call.on('data', (request: Buffer) => {
+    if (!call.cancelled) accepted.heldBytes += request.length - keptBytes
+    keptBytes = request.length
+    relayed.send(request)
+  })
   call.once('end', () => {
     relayed.cancel()
     call.end()
   })
   call.once('cancelled', () => {
-    accepted.heldBytes -= unwrittenBytes
+    accepted.heldBytes -= unwrittenBytes + keptBytes
   })
 }
 
