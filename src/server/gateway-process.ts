@@ -130,7 +130,7 @@ export class GatewayProcess {
     const heapMib = Math.floor(this.#setup.memoryBytesMax / MIB)
     // Calls of gRPC and Redis live for a commit. In a small young generation, each is copied several times.
     const youngMib = Math.min(16, Math.floor(heapMib / 48))
-    const flags = [`--max-old-space-size=${heapMib}`, `--max-semi-space-size=${youngMib}`]
+    const flags = [`--max-old-space-size=${heapMib}`, `--max-semi-space-size=${youngMib}`, '--expose-gc']
     this.#spawnedAtMs = performance.now()
     this.#reportsLeft = STARTING_REPORTS_MAX
     this.#killReason = undefined
