@@ -2,9 +2,11 @@ import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Command, InvalidArgumentError, Option } from 'commander'
+import { callsTable, measureCalls } from './calls/meter.js'
 import { countOption, parseCount } from './count-option.js'
 import { measureFullLoad } from './full-load.js'
 import { measureLargeState } from './large-state.js'
+import { THIS_CHECKOUT } from './other-build.js'
 import { compare, SERVICES } from './peers/compare.js'
 import type { BenchTimes } from './peers/measure.js'
 import { comparisonReport } from './peers/report.js'
@@ -18,6 +20,7 @@ interface BenchOptions {
   readonly sessions: readonly number[]
   readonly rates: readonly number[]
   readonly stalls?: boolean
+  readonly calls?: boolean
   readonly rounds: number
   readonly chart?: string
   readonly workers: number
@@ -59,6 +62,12 @@ const program = new Command('npm run bench --')
       'hold this many locks, and release and acquire them in turn. Shows the speed relative to 1,000 locks, the memory of a lock, ' +
         'the effect of checkpoints, and how long a follower takes to restart and to catch up',
     ).conflicts(['secure', 'stalls', 'workloads']),
+  )
+  .addOption(
+    new Option(
+      '--calls',
+      "count the calls, turns and system calls of one worker's cycle in each process; with --against, those of that build. --json lists each function",
+    ).conflicts(['workers', 'connections', 'seconds', 'nodes', 'held', 'stalls', 'secure', 'peers']),
   )
   .option('--stalls', "also show the longest turn of each node's event loop, and count elections")
   .option('--secure', 'with TLS')
@@ -134,10 +143,19 @@ function parseCheckout(directory: string): string {
 }
 
 async function bench(options: BenchOptions): Promise<void> {
-  const { peers, seconds, json } = options
-  const timed = { ...options, warmUpMs: WARM_UP_MS, measuredMs: seconds * 1_000 }
-  const figures = await (peers ? benchPeers(timed, peers) : benchAlone(timed))
-  if (json !== undefined) await writeFile(json, `${JSON.stringify(figures, undefined, 2)}\n`)
+  const figures = await measure({ ...options, warmUpMs: WARM_UP_MS, measuredMs: options.seconds * 1_000 })
+  if (options.json !== undefined) await writeFile(options.json, `${JSON.stringify(figures, undefined, 2)}\n`)
+}
+
+function measure(options: BenchOptions & BenchTimes): Promise<unknown> {
+  if (options.calls) return benchCalls(options.against ?? THIS_CHECKOUT)
+  return options.peers ? benchPeers(options, options.peers) : benchAlone(options)
+}
+
+async function benchCalls(checkout: string): Promise<unknown> {
+  const works = await measureCalls(checkout)
+  console.table(callsTable(works))
+  return works
 }
 
 async function benchPeers(options: BenchOptions & BenchTimes, peers: readonly string[]) {

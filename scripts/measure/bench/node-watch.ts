@@ -144,7 +144,7 @@ function* linesOf(node: NodeProcess, from: number) {
 }
 
 /** The process id, on Linux. The gateway is the only child of the core. */
-function gatewayOf({ pid }: NodeProcess): number | undefined {
+export function gatewayOf({ pid }: NodeProcess): number | undefined {
   try {
     return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10)
   } catch {

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 
 type ClusterModule = typeof import('../../../src/cli/local-cluster/local-cluster.js')
 type ClientModule = typeof import('../../../src/client/index.js')
+
+export const THIS_CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 
 export async function localClusterOf(checkout: string): Promise<ClusterModule['LocalCluster']> {
   // The second is its place in older checkouts.

@@ -1,10 +1,9 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
 import type { LoadOptions, Measured } from './load.js'
+import { THIS_CHECKOUT } from './other-build.js'
 import { quantile } from './quantile.js'
 
-const THIS_CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url))
 /** Short, because the speed of a shared machine changes within seconds. */
 const SLICE = { warmUpMs: 100, measuredMs: 400 } as const
 
