@@ -3,6 +3,7 @@
  * docs/reference/native-protocol.md. A frame is the length of its payload (4 bytes), its type (1 byte), the number of its
  * call (4 bytes), and the payload. Numbers are big-endian.
  */
+import { readUnsigned, writeUnsigned } from './schema/big-endian.js'
 
 export const FRAME = {
   open: 1,
@@ -83,13 +84,13 @@ export class CallFrameReader {
   }
 
   #lengthAt(bytes: Buffer, at: number): number {
-    const length = bytes.readUInt32BE(at)
+    const length = readUnsigned(bytes, at, 4)
     if (length <= this.#payloadBytesMax) return HEADER_BYTES + length
     throw new OversizedFrameError(`a frame of ${length} bytes; the limit is ${this.#payloadBytesMax} bytes`)
   }
 
   #deliver(bytes: Buffer, at: number, end: number): void {
-    this.#onFrame(bytes[at + 4]!, bytes.readUInt32BE(at + 5), bytes.subarray(at + HEADER_BYTES, end))
+    this.#onFrame(bytes[at + 4]!, readUnsigned(bytes, at + 5, 4), bytes.subarray(at + HEADER_BYTES, end))
   }
 }
 
@@ -130,9 +131,9 @@ export class CallFrameWriter {
     this.#bytes = 0
     for (let k = 0, at = 0; k < payloads.length; k++) {
       const payload = payloads[k]!
-      bytes.writeUInt32BE(payload.length, at)
+      writeUnsigned(bytes, payload.length, at, 4)
       bytes[at + 4] = numbers[2 * k]!
-      bytes.writeUInt32BE(numbers[2 * k + 1]!, at + 5)
+      writeUnsigned(bytes, numbers[2 * k + 1]!, at + 5, 4)
       bytes.set(payload, at + HEADER_BYTES)
       at += HEADER_BYTES + payload.length
     }

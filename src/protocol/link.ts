@@ -12,13 +12,16 @@
  * | credit  |                                          | an account, and the weight that was answered or queued  |
  * | control | JSON: see `platform/gateway-control.ts`  | the same                                                |
  */
+
 import { Packr } from 'msgpackr/pack'
 import type { METHODS } from './methods.js'
 import type { CallPurpose } from './operations.js'
 import type { CodeName } from './refusal.js'
+import { readUnsigned, writeUnsigned } from './schema/big-endian.js'
 
 /** The largest response is a few MiB. */
 export const LINK_FRAME_BYTES_MAX = 64 * 1024 * 1024
+const WEIGHT_BYTES = 4
 
 /** Each connection has two accounts of credit. In `charge` and `credit`, their number stands in place of a call. */
 export function accountOf(connection: number, purpose: CallPurpose): number {
@@ -34,9 +37,13 @@ export function connectionOfAccount(account: number): number {
 }
 
 export function encodeWeight(weight: number): Uint8Array {
-  const bytes = Buffer.allocUnsafe(4)
-  bytes.writeUInt32BE(weight)
+  const bytes = new Uint8Array(WEIGHT_BYTES)
+  writeUnsigned(bytes, weight, 0, WEIGHT_BYTES)
   return bytes
+}
+
+export function decodeWeight(payload: Uint8Array): number {
+  return readUnsigned(payload, 0, WEIGHT_BYTES)
 }
 
 /** What the gateway has found out about a client. The core decides whether that is enough. */

@@ -1,3 +1,4 @@
+import { readUnsigned, writeUnsigned } from '../../protocol/schema/big-endian.js'
 import { isOldPeer, OLD_PEER } from '../format-0/wire.js'
 import { FrameError } from './frame-error.js'
 
@@ -9,7 +10,7 @@ const CHECK_SETUP = 'check the addresses, and that all nodes use TLS or none doe
 export function withHeader(type: number, payload: Uint8Array): Buffer {
   const frame = Buffer.allocUnsafe(HEADER_BYTES + payload.length)
   frame[0] = type
-  frame.writeUInt32BE(payload.length, 1)
+  writeUnsigned(frame, payload.length, 1, 4)
   frame.set(payload, HEADER_BYTES)
   return frame
 }
@@ -56,7 +57,7 @@ export class FrameReader {
       throw new FrameError(
         `this is not the peer protocol; ${isOldPeer(this.#header) ? OLD_PEER : CHECK_SETUP}`,
       )
-    const length = this.#header.readUInt32BE(1)
+    const length = readUnsigned(this.#header, 1, 4)
     if (length > this.bytesMax) throw new FrameError(`${length} bytes; the limit is ${this.bytesMax} bytes`)
     return length
   }

@@ -1,6 +1,11 @@
 import type { Clock } from '../../platform/clock.js'
 import { CallFrameReader, CallFrameWriter, FRAME } from '../../protocol/frames.js'
-import { connectionOfAccount, LINK_FRAME_BYTES_MAX, purposeOfAccount } from '../../protocol/link.js'
+import {
+  connectionOfAccount,
+  decodeWeight,
+  LINK_FRAME_BYTES_MAX,
+  purposeOfAccount,
+} from '../../protocol/link.js'
 import { Refusal } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { CallPurpose } from '../../protocol/operations.js'
 import { RefusalError } from '../../protocol/refusal.js'
@@ -78,7 +83,7 @@ export class CoreLink {
     else
       this.connections
         .get(connectionOfAccount(number))!
-        .onCredit(purposeOfAccount(number), payload.readUInt32BE())
+        .onCredit(purposeOfAccount(number), decodeWeight(payload))
   }
 }
 

@@ -1,3 +1,5 @@
+import { readUnsigned } from './big-endian.js'
+
 /**
  * The largest frames between nodes are appends, with 4 values in 24 bytes: some 240,000. Decoding this many takes 24 ms. A batch of
  * commands has less than half of them.
@@ -31,7 +33,7 @@ export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | 
     const first = bytes[at]!
     const sizeBytes = SIZE_BYTES[first]!
     if (at + sizeBytes >= bytes.length) return CUT_OFF
-    const size = sizeBytes === 0 ? SIZE[first]! : unsigned(bytes, at + 1, sizeBytes)
+    const size = sizeBytes === 0 ? SIZE[first]! : readUnsigned(bytes, at + 1, sizeBytes)
     at += 1 + sizeBytes
     missing--
     switch (KIND[first]) {
@@ -42,7 +44,12 @@ export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | 
         break
       case TEXT:
       case BYTES:
-        if (bomTextType !== undefined && KIND[first] === TEXT && size >= 3 && unsigned(bytes, at, 3) === BOM)
+        if (
+          bomTextType !== undefined &&
+          KIND[first] === TEXT &&
+          size >= 3 &&
+          readUnsigned(bytes, at, 3) === BOM
+        )
           return 'a text begins with a byte order mark'
         at += size
         if (at > bytes.length) return CUT_OFF
@@ -96,9 +103,3 @@ for (const [k, sizeBytes] of [1, 2, 4].entries()) {
 }
 describeSized(0xdc, ARRAY, 2)
 describeSized(0xdd, ARRAY, 4)
-
-function unsigned(bytes: Uint8Array, at: number, count: number): number {
-  let value = 0
-  for (let k = 0; k < count; k++) value = value * 256 + bytes[at + k]!
-  return value
-}

@@ -4,6 +4,7 @@ import { CallFrameReader, CallFrameWriter, FRAME } from '../../protocol/frames.j
 import {
   connectionOfAccount,
   decodeStart,
+  decodeWeight,
   encodeWeight,
   LINK_FRAME_BYTES_MAX,
   type LinkedStart,
@@ -108,7 +109,7 @@ export class GatewayLink implements CallLink {
   readonly #onFrame = (type: number, number: number, payload: Buffer): void => {
     if (type === FRAME.charge) {
       this.#account = number
-      this.#weight = payload.readUInt32BE()
+      this.#weight = decodeWeight(payload)
     } else if (type === FRAME.message || type === FRAME.open) this.#onCharged(type, number, payload)
     else if (type === FRAME.control) this.#options.onControl(JSON.parse(payload.toString()))
     else if (type === FRAME.end) this.#inTurn('keeps', this.#calls.get(number), (call) => call.cancel())

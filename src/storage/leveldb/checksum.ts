@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { laterFormat } from '../../platform/other-format-error.js'
+import { writeUnsigned } from '../../protocol/schema/big-endian.js'
 
 /**
  * Every value on disk begins with a format version (1 byte) and a CRC-32. The checksum also covers the key and the version, so
@@ -11,7 +12,7 @@ export const CHECKSUM_BYTES = 5
 /** Fills in the first `CHECKSUM_BYTES` of `value`, and returns it. */
 export function withChecksum(key: string, value: Buffer, firstByte = FORMAT): Buffer {
   value[0] = firstByte
-  value.writeUInt32BE(computeChecksum(key, value), 1)
+  writeUnsigned(value, computeChecksum(key, value), 1, 4)
   return value
 }
 

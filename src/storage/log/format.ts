@@ -1,4 +1,5 @@
 import type { Configuration, Entry, HardState, LogIndex, LogStart, Term } from '../../../raft/index.js'
+import { writeUnsigned } from '../../protocol/schema/big-endian.js'
 import { DamagedLogError } from '../../replica/ports/disk-errors.js'
 import { CHECKSUM_BYTES, damageOf, withChecksum } from '../leveldb/checksum.js'
 
@@ -75,10 +76,10 @@ export function encodeEntry({ index, term, payload, config }: Entry, previousTer
   const members = config === undefined ? undefined : Buffer.from(JSON.stringify(config))
   const payloadAt = CONFIG_AT + (members?.length ?? 0)
   const value = Buffer.allocUnsafe(payloadAt + payload.length)
-  let at = value.writeUIntBE(index, CHECKSUM_BYTES, NUMBER_BYTES)
-  at = value.writeUIntBE(term, at, NUMBER_BYTES)
-  at = value.writeUIntBE(previousTerm, at, NUMBER_BYTES)
-  at = value.writeUIntBE(members?.length ?? 0, at, NUMBER_BYTES)
+  let at = writeUnsigned(value, index, CHECKSUM_BYTES, NUMBER_BYTES)
+  at = writeUnsigned(value, term, at, NUMBER_BYTES)
+  at = writeUnsigned(value, previousTerm, at, NUMBER_BYTES)
+  at = writeUnsigned(value, members?.length ?? 0, at, NUMBER_BYTES)
   if (members !== undefined) value.set(members, at)
   value.set(payload, payloadAt)
   return withChecksum(logKey(index), value)
@@ -98,9 +99,9 @@ export function decodeEntry(key: string, value: Buffer): LoggedEntry {
 }
 
 export function encodeHardState({ term, vote }: HardState, { lastIndex, lastTerm, writes }: Head): Buffer {
-  const value = Buffer.alloc(HARD_STATE_BYTES)
+  const value = Buffer.allocUnsafe(HARD_STATE_BYTES)
   let at = CHECKSUM_BYTES
-  for (const n of [term, vote, lastIndex, lastTerm, writes]) at = value.writeUIntBE(n, at, NUMBER_BYTES)
+  for (const n of [term, vote, lastIndex, lastTerm, writes]) at = writeUnsigned(value, n, at, NUMBER_BYTES)
   return withChecksum(HARD_STATE_KEY, value)
 }
 

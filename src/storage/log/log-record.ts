@@ -12,8 +12,10 @@
  * ends. The marker is drawn at random for each log and never leaves its node. So a reader can search for the next record after
  * padding or damage, and no client can send bytes that look like one.
  */
+
 import { crc32 } from 'node:zlib'
 import type { HardState, LogIndex } from '../../../raft/index.js'
+import { writeUnsigned } from '../../protocol/schema/big-endian.js'
 import { damageOf } from '../leveldb/checksum.js'
 import { decodeHardState, encodeHardState, HARD_STATE_BYTES, HARD_STATE_KEY, type Head } from './format.js'
 import { bytesBeforeZeroSector, isZeros, paddingAfter } from './sectors.js'
@@ -50,14 +52,14 @@ export function encodeLogRecord(marker: Buffer, { hardState, head, base, entries
   const values = [base ?? NO_BASE, ...entries]
   const bytes = Buffer.allocUnsafe(VALUES_AT + FIELD_BYTES * values.length + bytesOf(values))
   bytes.set(marker)
-  bytes.writeUInt32BE(bytes.length, LENGTH_AT)
+  writeUnsigned(bytes, bytes.length, LENGTH_AT, FIELD_BYTES)
   bytes.set(encodeHardState(hardState, head), HEAD_AT)
   let at = VALUES_AT
   for (const value of values) {
-    bytes.set(value, bytes.writeUInt32BE(value.length, at))
+    bytes.set(value, writeUnsigned(bytes, value.length, at, FIELD_BYTES))
     at += FIELD_BYTES + value.length
   }
-  bytes.writeUInt32BE(crc32(bytes.subarray(LENGTH_AT)), MARKER_BYTES)
+  writeUnsigned(bytes, crc32(bytes.subarray(LENGTH_AT)), MARKER_BYTES, FIELD_BYTES)
   return bytes
 }
 

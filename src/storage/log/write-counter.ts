@@ -1,5 +1,6 @@
 import { type FileHandle, open, rename } from 'node:fs/promises'
 import { join } from 'node:path'
+import { writeUnsigned } from '../../protocol/schema/big-endian.js'
 import { CHECKSUM_BYTES, damageOf, formatOf, withChecksum } from '../leveldb/checksum.js'
 import { codeOf } from '../leveldb/errors.js'
 import { syncDirectory } from '../leveldb/files.js'
@@ -131,7 +132,7 @@ function slot(k: number, writes: number): Buffer {
 
 function slotValue(k: number, writes: number): Buffer {
   const value = Buffer.allocUnsafe(VALUE_BYTES)
-  value.writeUIntBE(writes, CHECKSUM_BYTES, NUMBER_BYTES)
+  writeUnsigned(value, writes, CHECKSUM_BYTES, NUMBER_BYTES)
   return withChecksum(WRITE_COUNTER, value, FIRST_BYTES[k])
 }
 

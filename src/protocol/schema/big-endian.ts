@@ -1,0 +1,23 @@
+/**
+ * Unsigned big-endian numbers of up to six bytes. A method of `Buffer` makes up to eight calls to check its arguments, and each commit
+ * reads and writes dozens of numbers.
+ */
+
+/** Returns the offset after the number. Throws a `RangeError` if it does not fit. */
+export function writeUnsigned(bytes: Uint8Array, value: number, at: number, length: number): number {
+  let rest = value
+  for (let k = at + length - 1; k >= at; k--) {
+    bytes[k] = rest % 256
+    rest = Math.floor(rest / 256)
+  }
+  if (rest !== 0 || at < 0 || at + length > bytes.length)
+    throw new RangeError(`${value} does not fit into ${length} bytes at offset ${at} of ${bytes.length}`)
+  return at + length
+}
+
+/** Returns NaN if the bytes end before the number does. */
+export function readUnsigned(bytes: Uint8Array, at: number, length: number): number {
+  let value = 0
+  for (let k = at; k < at + length; k++) value = value * 256 + bytes[k]!
+  return value
+}
