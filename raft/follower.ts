@@ -121,7 +121,7 @@ export class FollowerRole implements RoleState {
   }
 
   flush(): void {
-    this.#forwardReads()
+    if (this.#reads.hasBatch) this.#forwardReads()
     if (this.#accepted !== undefined) this.#node.output.sendAfterWrite(this.#leader, this.#accepted)
     if (this.#refused !== undefined) this.#node.output.sendAfterWrite(this.#leader, this.#refused)
     this.#accepted = undefined
@@ -172,7 +172,6 @@ export class FollowerRole implements RoleState {
   }
 
   #forwardReads(): void {
-    if (!this.#reads.hasBatch) return
     const { term, now, output } = this.#node
     const id = this.#node.nextRequestId()
     output.send(this.#leader, { kind: 'read_index', term, id })

@@ -1,5 +1,5 @@
 import type { FollowerProgress, IgnoredReason, LeaderRequest } from './io.js'
-import { enterJoint, isJoint, isValidConfiguration, leaveJoint, membersOf } from './membership.js'
+import { enterJoint, isJoint, isValidConfiguration, isVoter, leaveJoint, membersOf } from './membership.js'
 import type { AppendEntriesResponse, ReadIndexRequest } from './message.js'
 import type { NodeState } from './node-state.js'
 import type { Progress } from './progress.js'
@@ -171,15 +171,10 @@ export class LeaderRole implements RoleState {
   flush(): void {
     this.#advanceCommit()
     this.#continueReconfiguration()
-    this.#confirmReads()
-    if (this.#reads.begin(this.#node.log.commitIndex)) {
-      this.#heartbeatDue = true
-      // A sole voter needs no response.
-      this.#confirmReads()
-    }
+    if (!this.#reads.isEmpty) this.#continueReads()
     this.#replication.sendUpdates(this.#heartbeatDue, this.#reads.newest)
     this.#heartbeatDue = false
-    this.#continueTransfer()
+    if (this.#transfer?.timeoutNowSent === false) this.#continueTransfer(this.#transfer)
     if (this.#nextTransferAt === Number.POSITIVE_INFINITY) this.#nextTransferAt = this.#node.now + 1
   }
 
@@ -196,6 +191,7 @@ export class LeaderRole implements RoleState {
   /** §3.6.2, figure 3.7: only entries of the leader's own term are committed by counting copies. */
   #advanceCommit(): void {
     const { log, term } = this.#node
+    if (log.commitIndex === log.lastIndex) return
     const index = this.#replication.quorumValue(log.writes.persistedIndex, matchOf)
     if (index > log.commitIndex && log.termAt(index) === term) log.commitTo(index)
   }
@@ -205,9 +201,9 @@ export class LeaderRole implements RoleState {
    * dropped.
    */
   #continueReconfiguration(): void {
-    const { log, configuration, configurationCommitted } = this.#node
-    const { index } = log.configurations.newest
-    if (!this.serving || !configurationCommitted || index === this.#completedConfigIndex) return
+    const { log } = this.#node
+    const { index, config: configuration } = log.configurations.newest
+    if (index === this.#completedConfigIndex || index > log.commitIndex || !this.serving) return
     this.#completedConfigIndex = index
     if (isJoint(configuration))
       this.#appendConfiguration(leaveJoint(configuration), log.entryAt(index)?.payload ?? NO_OP)
@@ -225,7 +221,8 @@ export class LeaderRole implements RoleState {
    * index.
    */
   get #isRemoved(): boolean {
-    return this.#node.configurationCommitted && !this.#node.mayBeVoter
+    const { configuration, config } = this.#node
+    return !isVoter(configuration, config.id) && this.#node.configurationCommitted
   }
 
   /** Asks the voter with the longest log to take over. Otherwise the cluster would wait for an election timeout. */
@@ -241,9 +238,7 @@ export class LeaderRole implements RoleState {
   }
 
   /** Sends TimeoutNow once the transferee has the whole log. */
-  #continueTransfer(): void {
-    const transfer = this.#transfer
-    if (transfer === undefined || transfer.timeoutNowSent) return
+  #continueTransfer(transfer: Transfer): void {
     const { to } = transfer.request
     if (this.#replication.followers.get(to)!.match < this.#node.log.lastIndex) return
     transfer.timeoutNowSent = true
@@ -262,6 +257,14 @@ export class LeaderRole implements RoleState {
 
   #addRead(read: PendingRead): void {
     if (!this.serving || !this.#reads.add(read)) this.#resolveRead(read, undefined)
+  }
+
+  #continueReads(): void {
+    this.#confirmReads()
+    if (!this.#reads.begin(this.#node.log.commitIndex)) return
+    this.#heartbeatDue = true
+    // A sole voter needs no response.
+    this.#confirmReads()
   }
 
   #confirmReads(): void {

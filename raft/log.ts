@@ -96,7 +96,8 @@ export class Log {
 
   /** The entries from `from` to `to`, both included; none if `to` is less than `from`. */
   slice(from: LogIndex, to: LogIndex): readonly Entry[] {
-    return from > to ? NONE : this.#entries.slice(from - this.firstIndex, to - this.firstIndex + 1)
+    const { index } = this.#start
+    return from > to ? NONE : this.#entries.slice(from - index - 1, to - index)
   }
 
   /**
@@ -156,15 +157,10 @@ export class Log {
   }
 
   append(entry: Entry): void {
-    assert(entry.index === this.lastIndex + 1, 'the log has no gap', {
-      index: entry.index,
-      last: this.lastIndex,
-    })
-    assert(entry.term >= this.lastTerm, 'terms never decrease along the log', {
-      term: entry.term,
-      last: this.lastTerm,
-    })
-    this.#bytes.push(this.#bytesUpTo(this.lastIndex) + entryBytes(entry))
+    const { lastIndex, lastTerm } = this
+    assert(entry.index === lastIndex + 1, 'the log has no gap', { index: entry.index, last: lastIndex })
+    assert(entry.term >= lastTerm, 'terms never decrease along the log', { term: entry.term, last: lastTerm })
+    this.#bytes.push((this.#bytes.at(-1) ?? this.#bytesCompacted) + entryBytes(entry))
     this.#entries.push(entry)
     if (entry.config !== undefined) this.configurations.append(entry.index, entry.config)
   }
@@ -195,8 +191,10 @@ export class Log {
 
   /** Raises the commit index; a lower one comes from a delayed message and is ignored. */
   commitTo(index: LogIndex): void {
-    assert(index <= this.lastIndex, 'a committed entry is in the log', { index, last: this.lastIndex })
-    if (index > this.#commitIndex) this.#commitIndex = index
+    if (index <= this.#commitIndex) return
+    const last = this.lastIndex
+    assert(index <= last, 'a committed entry is in the log', { index, last })
+    this.#commitIndex = index
   }
 
   /** The entries committed since the last call. */

@@ -49,14 +49,14 @@ export class NodeState {
 
   /** Learners and non-members don't campaign, and nobody does in the last term. */
   get canCampaign(): boolean {
-    return this.mayBeVoter && this.term < TERM_MAX
+    return this.#mayBeVoter && this.term < TERM_MAX
   }
 
   /**
    * Also true for a node that loses its vote by an entry that may not be committed. It still campaigns, without
    * counting its own vote (§4.2.2): it may be the only node whose log is good enough to win.
    */
-  get mayBeVoter(): boolean {
+  get #mayBeVoter(): boolean {
     const { configurations, commitIndex } = this.log
     return configurations.since(commitIndex).some((config) => isVoter(config, this.config.id))
   }

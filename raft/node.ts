@@ -59,26 +59,23 @@ export class RaftNode {
     for (const input of inputs) this.#handle(input)
     this.#role.flush()
     this.#checkInvariants()
-    const effects = this.#state.output.take()
-    const write = this.#state.takeWrite()
-    const committed = this.#state.log.takeCommitted()
-    return { write, ...effects, committed, status: this.status() }
+    const state = this.#state
+    return state.output.take(state.takeWrite(), state.log.takeCommitted(), this.status())
   }
 
   status(): Status {
-    const { config, term, log, configurationCommitted } = this.#state
-    const newest = log.configurations.newest
+    const { id, role, term, leader, lastIndex, commitIndex, config, configIndex } = this.#view
     return {
-      id: config.id,
-      role: this.#role.kind,
+      id,
+      role,
       term,
-      leader: this.#role.leader,
-      lastIndex: log.lastIndex,
-      commitIndex: log.commitIndex,
+      leader,
+      lastIndex,
+      commitIndex,
       serving: this.#role.kind === 'leader' && this.#role.serving,
-      config: newest.config,
-      configIndex: newest.index,
-      configCommitted: configurationCommitted,
+      config,
+      configIndex,
+      configCommitted: configIndex <= commitIndex,
       transferring: this.#role.kind === 'leader' && this.#role.transferring,
     }
   }
@@ -409,6 +406,7 @@ export class RaftNode {
 
   #currentView(): NodeView {
     const { config, term, vote, log } = this.#state
+    const { newest } = log.configurations
     return {
       id: config.id,
       role: this.#role.kind,
@@ -416,8 +414,8 @@ export class RaftNode {
       vote,
       leader: this.#role.leader,
       start: log.start,
-      configIndex: log.configurations.newest.index,
-      config: log.configurations.newest.config,
+      configIndex: newest.index,
+      config: newest.config,
       commitIndex: log.commitIndex,
       persistedIndex: log.writes.persistedIndex,
       lastIndex: log.lastIndex,

@@ -13,63 +13,63 @@ import type { LogIndex, NodeId } from './types.js'
 
 const NONE = Object.freeze([])
 
-/** Collects the output of one step, in order. A step without output allocates nothing. */
+/** Collects the output of one step, in order. Each list is allocated with its first item. */
 export class OutputBuffer {
-  #send: OutgoingMessage[] = []
-  #sendAfterWrite: OutgoingMessage[] = []
-  #reads: ReadResult[] = []
-  #snapshots: NodeId[] = []
-  #ignored: IgnoredRequest[] = []
-  #violations: Violation[] = []
+  #send: OutgoingMessage[] | undefined
+  #sendAfterWrite: OutgoingMessage[] | undefined
+  #reads: ReadResult[] | undefined
+  #snapshots: NodeId[] | undefined
+  #ignored: IgnoredRequest[] | undefined
+  #violations: Violation[] | undefined
 
   send(to: NodeId, message: Message): void {
+    this.#send ??= []
     this.#send.push({ to, message })
   }
 
   /** For messages that depend on this node's disk (§3.8): votes requested or granted, entries accepted. */
   sendAfterWrite(to: NodeId, message: Message): void {
+    this.#sendAfterWrite ??= []
     this.#sendAfterWrite.push({ to, message })
   }
 
   resolveRead(id: number, index: LogIndex | undefined): void {
+    this.#reads ??= []
     this.#reads.push({ id, index })
   }
 
   sendSnapshot(to: NodeId): void {
+    this.#snapshots ??= []
     this.#snapshots.push(to)
   }
 
   reportIgnored(request: LeaderRequest, reason: IgnoredReason): void {
+    this.#ignored ??= []
     this.#ignored.push({ request, reason })
   }
 
   /** Keeps only the first violation of each peer in a step. */
   reportViolation(from: NodeId, reason: ViolationReason, message: string): void {
-    if (this.#violations.some((known) => known.from === from)) return
+    if (this.#violations?.some((known) => known.from === from)) return
+    this.#violations ??= []
     this.#violations.push({ from, reason, message })
   }
 
-  /** Returns what was collected since the last call. */
-  take(): Omit<Output, 'write' | 'committed' | 'status'> {
-    const taken = {
-      send: orNone(this.#send),
-      sendAfterWrite: orNone(this.#sendAfterWrite),
-      reads: orNone(this.#reads),
-      snapshots: orNone(this.#snapshots),
-      ignored: orNone(this.#ignored),
-      violations: orNone(this.#violations),
+  /** Returns the output of the step: these parts, and what was collected since the last call. */
+  take(write: Output['write'], committed: Output['committed'], status: Output['status']): Output {
+    const output = {
+      write,
+      send: this.#send ?? NONE,
+      sendAfterWrite: this.#sendAfterWrite ?? NONE,
+      reads: this.#reads ?? NONE,
+      snapshots: this.#snapshots ?? NONE,
+      ignored: this.#ignored ?? NONE,
+      violations: this.#violations ?? NONE,
+      committed,
+      status,
     }
-    if (this.#send.length > 0) this.#send = []
-    if (this.#sendAfterWrite.length > 0) this.#sendAfterWrite = []
-    if (this.#reads.length > 0) this.#reads = []
-    if (this.#snapshots.length > 0) this.#snapshots = []
-    if (this.#ignored.length > 0) this.#ignored = []
-    if (this.#violations.length > 0) this.#violations = []
-    return taken
+    this.#send = this.#sendAfterWrite = this.#reads = undefined
+    this.#snapshots = this.#ignored = this.#violations = undefined
+    return output
   }
-}
-
-/** An empty array is reused by the next step, so the driver must not get it: it would grow later. */
-function orNone<T>(collected: readonly T[]): readonly T[] {
-  return collected.length === 0 ? NONE : collected
 }

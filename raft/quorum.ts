@@ -6,14 +6,15 @@ export function majorityOf(voters: number): number {
 /**
  * The greatest value that a majority has reached, given the value of each voter. For match indexes that is the index
  * that may be committed (§3.6.2), for heartbeat rounds the newest one confirmed (§6.4), and for the ticks of last
- * contact the tick since which the leader has had no majority (§6.2). Sorts `values` in place; there must be at least
- * one.
+ * contact the tick since which the leader has had no majority (§6.2). There must be at least one value.
  */
-export function quorumValueOf(values: number[]): number {
-  values.sort(descending)
-  return values[majorityOf(values.length) - 1]!
-}
-
-function descending(a: number, b: number): number {
-  return b - a
+export function quorumValueOf(values: readonly number[]): number {
+  const majority = majorityOf(values.length)
+  let greatest = Number.NEGATIVE_INFINITY
+  for (const value of values) {
+    let reached = 0
+    for (const other of values) if (other >= value) reached++
+    if (reached >= majority) greatest = Math.max(greatest, value)
+  }
+  return greatest
 }

@@ -31,6 +31,10 @@ export class ReadRounds {
     return this.#newest
   }
 
+  get isEmpty(): boolean {
+    return this.#inFlight === undefined && this.#waiting.length === 0
+  }
+
   /** Returns false if too many reads are pending. */
   add(read: PendingRead): boolean {
     if (this.#waiting.length + (this.#inFlight?.reads.length ?? 0) >= this.max) return false

@@ -57,11 +57,14 @@ export class Replication {
 
   /** Sends each follower the entries that it lacks, or else a heartbeat if one is due, or else a newer commit index. */
   sendUpdates(heartbeatDue: boolean, round: number): void {
+    const { start, lastIndex, commitIndex } = this.#node.log
     for (const [peer, progress] of this.#followers) {
-      if (progress.beginSnapshotIfNeeded(this.#node.log.start.index)) this.#node.output.sendSnapshot(peer)
-      if (this.#sendEntries(peer, progress, round)) continue
+      if (progress.next <= lastIndex) {
+        if (progress.beginSnapshotIfNeeded(start.index)) this.#node.output.sendSnapshot(peer)
+        if (this.#sendEntries(peer, progress, round)) continue
+      }
       if (heartbeatDue) this.#sendAppend(peer, progress, progress.next - 1, round)
-      else this.#sendCommit(peer, progress)
+      else if (progress.sentCommit < commitIndex) this.#sendCommit(peer, progress)
     }
   }
 
@@ -75,14 +78,12 @@ export class Replication {
 
   #sendEntries(peer: NodeId, progress: Progress, round: number): boolean {
     const { log, config } = this.#node
+    const { lastIndex } = log
     let sent = false
-    while (progress.canSend && progress.next <= log.lastIndex) {
-      const end = Math.min(
-        log.batchEnd(progress.next, config.appendBytesMax),
-        progress.next + APPEND_ENTRIES_MAX - 1,
-      )
-      const nothingInFlight = progress.next === progress.inFlightAfter + 1
-      if (!nothingInFlight && this.#exceedsLimits(progress.inFlightAfter, end)) break
+    for (let { next } = progress; next <= lastIndex && progress.canSend; next = progress.next) {
+      const end = Math.min(log.batchEnd(next, config.appendBytesMax), next + APPEND_ENTRIES_MAX - 1)
+      const { inFlightAfter } = progress
+      if (next !== inFlightAfter + 1 && this.#exceedsLimits(inFlightAfter, end)) break
       this.#sendAppend(peer, progress, end, round)
       progress.sent(end)
       sent = true
@@ -101,7 +102,7 @@ export class Replication {
     const { log, term, output } = this.#node
     const prevIndex = progress.next - 1
     const prevTerm = log.termAt(prevIndex)!
-    const entries = log.slice(progress.next, end)
+    const entries = log.slice(prevIndex + 1, end)
     const commit = log.commitIndex
     output.send(peer, { kind: 'append_entries', term, prevIndex, prevTerm, entries, commit, round })
     progress.sentCommit = Math.max(progress.sentCommit, Math.min(commit, end))
