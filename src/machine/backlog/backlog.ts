@@ -30,11 +30,19 @@ export class Backlog extends BacklogSteps {
   /** Before the commands of an entry. */
   beginEntry(): void {
     const { lifecycle, workMax } = this
-    const { budget, claims, sessions } = lifecycle
+    const { budget } = lifecycle
     lifecycle.searchBudget.refill(LIMITS.deadlockLooksPerEntryMax)
     lifecycle.deadlocks.beginEntry()
     lifecycle.sweepBudget.refill(LIMITS.sweepLooksPerEntryMax)
     if (lifecycle.level < 2) return level1.beginEntry(this)
+    if (this.hasWork) this.#work()
+    budget.refill(workMax)
+    budget.allow(workMax)
+  }
+
+  #work(): void {
+    const { lifecycle } = this
+    const { claims, sessions } = lifecycle
     claims.newWaiters.open()
     this.share([
       () => this.expireSessions((session) => this.end(session, 'expired')),
@@ -48,8 +56,6 @@ export class Backlog extends BacklogSteps {
       () => this.removeSessions(sessions.endings),
     ])
     claims.newWaiters.close()
-    budget.refill(workMax)
-    budget.allow(workMax)
   }
 
   beforeCommand(): void {
