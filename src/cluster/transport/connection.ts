@@ -20,8 +20,8 @@ export interface ConnectionHandlers {
 }
 
 /**
- * One attempt to connect to a peer and, if that accepts it, one stream of items to it. One frame is in progress at a
- * time. Items that are sent meanwhile gather in the next, so that at most `BUFFER_BYTES_MAX` wait here.
+ * One attempt to connect to a peer and, if that accepts it, one stream of items to it. While the socket is under
+ * backpressure, items gather in the next frame, so that at most `BUFFER_BYTES_MAX` wait here.
  */
 export class Connection {
   readonly #clock: Clock
@@ -32,6 +32,7 @@ export class Connection {
   readonly #deadline: Timer
   #items: PeerItem[] = []
   #itemBytes = 0
+  /** This is the size of the frame that has caused backpressure, or 0 without any. */
   #frameBytes = 0
   #flushDue = false
 
@@ -64,7 +65,7 @@ export class Connection {
     this.#itemBytes += bytes
     if (!this.#flushDue) {
       this.#flushDue = true
-      this.#clock.soon(() => this.#flush())
+      this.#clock.soon(this.#flush)
     }
     return true
   }
@@ -90,13 +91,15 @@ export class Connection {
     this.#handlers.onEnd(reason, fenceReason)
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
     this.#flushDue = false
-    if (this.#ended || this.#frameBytes > 0 || this.#items.length === 0) return
-    this.#socket.send(encodeItems(this.#takeFrame()), () => {
-      this.#frameBytes = 0
-      this.#flush()
-    })
+    while (!this.#ended && this.#frameBytes === 0 && this.#items.length > 0)
+      if (this.#socket.stream(encodeItems(this.#takeFrame()), this.#onDrained)) this.#frameBytes = 0
+  }
+
+  readonly #onDrained = (): void => {
+    this.#frameBytes = 0
+    this.#flush()
   }
 
   #takeFrame(): PeerItem[] {

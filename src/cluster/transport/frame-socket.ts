@@ -70,6 +70,13 @@ export class FrameSocket {
     if (this.#isOpen) this.#write(FRAME_TYPE.data, frame, onWritten)
   }
 
+  /** Returns false if the socket has much left to write. Only then is `onDrained` called, when it has written that. */
+  stream(frame: Buffer, onDrained: () => void): boolean {
+    if (!this.#isOpen || this.#write(FRAME_TYPE.data, frame)) return true
+    this.#socket.once('drain', onDrained)
+    return false
+  }
+
   /** Sends the reason to the other end. `kind`: reasons of one kind are logged rarely, though their details may differ. */
   close(reason: string, fenceReason?: FenceReason, kind = reason): void {
     if (!this.#isOpen) return
@@ -94,8 +101,8 @@ export class FrameSocket {
     if (wasOpen) this.handlers.onEnd(reason, fenceReason)
   }
 
-  #write(type: number, payload: Buffer, onWritten?: () => void): void {
-    this.#socket.write(withHeader(type, payload), onWritten)
+  #write(type: number, payload: Buffer, onWritten?: () => void): boolean {
+    return this.#socket.write(withHeader(type, payload), onWritten)
   }
 
   #read(piece: Buffer): void {
