@@ -22,6 +22,9 @@ export class RaftSender {
   readonly #hasClientsUntilMs = new Map<NodeId, number>()
   /** The commit index that the appends to a follower repeat, and until when. */
   readonly #repeated = new Map<NodeId, { readonly commit: LogIndex; readonly untilMs: number }>()
+  /** The oldest message that is held back must be sent by then. */
+  #dueMs = 0
+  /** It keeps running when an append replaces what was held back, so that a commit needs no timer of its own. */
   #timer: Timer | undefined
 
   constructor(transport: Pick<Transport, 'send'>, clock: Clock) {
@@ -35,44 +38,53 @@ export class RaftSender {
   }
 
   send(to: NodeId, message: Message): void {
-    if (message.kind === 'commit' && !this.#hasClients(to)) {
-      this.#held.set(to, message)
-      this.#timer ??= this.#clock.after(COMMIT_DELAY_MS, () => this.flush())
-      return
+    const mayWait =
+      message.kind === 'commit' || (message.kind === 'append_entries' && hasUncommittedCommands(message))
+    if (mayWait) {
+      const nowMs = this.#clock.nowMs()
+      const hasClients = nowMs < (this.#hasClientsUntilMs.get(to) ?? Number.NEGATIVE_INFINITY)
+      if (!hasClients)
+        return message.kind === 'commit'
+          ? this.#hold(to, message, nowMs)
+          : this.#sendAppend(to, message, nowMs)
     }
-    if (message.kind === 'append_entries' && hasUncommittedCommands(message) && !this.#hasClients(to))
-      return this.#sendAppend(to, message)
     this.#sendHeld(to)
     this.#transport.send(to, { kind: 'raft', message })
   }
 
   /** Sends all that is held back. */
   flush(): void {
-    this.#cancelTimer()
+    this.#timer?.cancel()
+    this.#timer = undefined
     this.#repeated.clear()
     for (const peer of this.#held.keys()) this.#sendHeld(peer)
   }
 
   /** The newest commit index can be left out, because Raft sends another one when these entries are committed. */
-  #sendAppend(to: NodeId, append: Append): void {
-    const nowMs = this.#clock.nowMs()
+  #sendAppend(to: NodeId, append: Append, nowMs: number): void {
     let repeated = this.#repeated.get(to)
     if (repeated === undefined || nowMs >= repeated.untilMs) {
       repeated = { commit: append.commit, untilMs: nowMs + COMMIT_BATCH_MS }
       this.#repeated.set(to, repeated)
     }
     this.#held.delete(to)
-    if (this.#held.size === 0) this.#cancelTimer()
     this.#transport.send(to, { kind: 'raft', message: { ...append, commit: repeated.commit } })
   }
 
-  #cancelTimer(): void {
-    this.#timer?.cancel()
-    this.#timer = undefined
+  #hold(to: NodeId, commit: Message, nowMs: number): void {
+    if (this.#held.size === 0) this.#dueMs = nowMs + COMMIT_DELAY_MS
+    this.#held.set(to, commit)
+    if (this.#timer === undefined) this.#flushWhenDue(COMMIT_DELAY_MS)
   }
 
-  #hasClients(peer: NodeId): boolean {
-    return this.#clock.nowMs() < (this.#hasClientsUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY)
+  #flushWhenDue(delayMs: number): void {
+    const dueMs = this.#dueMs
+    this.#timer = this.#clock.after(delayMs, () => {
+      this.#timer = undefined
+      if (this.#held.size === 0) return
+      if (this.#dueMs === dueMs) this.flush()
+      else this.#flushWhenDue(Math.max(0, this.#dueMs - this.#clock.nowMs()))
+    })
   }
 
   #sendHeld(to: NodeId): void {

@@ -56,6 +56,18 @@ describe('a new commit index', () => {
     assert.deepEqual(sent, [[2, commit(8)]])
   })
 
+  it('gets its whole delay, and no more, after an append has replaced the one before', async () => {
+    const { clock, sent, sender } = setUp()
+    sender.send(2, commit(7))
+    await clock.pass(2)
+    sender.send(2, append(8, 7))
+    sender.send(2, commit(8))
+    await clock.pass(COMMIT_DELAY_MS - 1)
+    assert.equal(sent.length, 1)
+    await clock.pass(1)
+    assert.deepEqual(sent.at(-1), [2, commit(8)])
+  })
+
   it('rises only now and then while entries keep coming', async () => {
     const { clock, sent, sender } = setUp()
     for (const message of [append(7, 6), commit(7), append(8, 7)]) sender.send(2, message)
