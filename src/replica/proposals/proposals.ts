@@ -2,7 +2,7 @@ import { NOBODY, type NodeId, type Status } from '../../../raft/index.js'
 import { FairQueue } from '../../collections/fair-queue.js'
 import type { Command, CommandReply } from '../../machine/commands/command.js'
 import type { Clock, Timer } from '../../platform/clock.js'
-import { WorkQueue } from '../../platform/work-queue.js'
+import { TURN_BUDGET_MS } from '../../platform/work-queue.js'
 import type { AppliedEntry } from '../applier.js'
 import { mayGainWeight, traitsOf, weightOf } from '../command-traits/command-traits.js'
 import { groupOf } from '../command-traits/lanes.js'
@@ -108,8 +108,6 @@ export class Proposals {
   readonly #normal: SendQueue<FairQueue<Submitted>>
   /** The first of these that has something to send, and room for it, sends. */
   readonly #queues: readonly SendQueue[]
-  /** Sends one batch a step. */
-  readonly #work: WorkQueue
   #isFlushing = false
   #flushTimer: Timer | undefined
   /** By the number of the first command, in the order in which they were sent. */
@@ -120,7 +118,6 @@ export class Proposals {
   constructor(parts: ProposalsParts) {
     this.#parts = parts
     this.#nextNumber = parts.firstNumber
-    this.#work = new WorkQueue(parts.clock)
     const { heldBytesMax, windowBytes } = parts.limits
     const queueOf = <Waiting>(waiting: Waiting): SendQueue<Waiting> => ({
       waiting,
@@ -216,10 +213,16 @@ export class Proposals {
     this.#isFlushing = true
     this.#flushTimer?.cancel()
     this.#flushTimer = undefined
-    this.#work.add(this, () => {
-      this.#isFlushing = this.#sendNext()
-      return this.#isFlushing
-    })
+    this.#parts.clock.soon(this.#flush)
+  }
+
+  /** Sends batches for as long as a turn of the event loop has time, and continues in the next. */
+  readonly #flush = (): void => {
+    const { clock } = this.#parts
+    const endMs = clock.nowMs() + TURN_BUDGET_MS
+    do this.#isFlushing = this.#sendNext()
+    while (this.#isFlushing && clock.nowMs() < endMs)
+    if (this.#isFlushing) clock.after(0, this.#flush)
   }
 
   /** Returns false when there is nothing to send, or too much is in flight. */
