@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks'
+
 /** Monotonic milliseconds and deferred work. */
 export interface Clock {
   /** From an arbitrary origin, never going back; changes of the wall clock do not affect it. May be fractional. */

@@ -135,12 +135,14 @@ export class Applier {
 
   /** Applies as many of the waiting entries as one turn has time for, and at least one. */
   apply(): void {
-    const endMs = this.#clock.nowMs() + this.#budget.ms
+    let nowMs = this.#clock.nowMs()
+    const endMs = nowMs + this.#budget.ms
     let commands = this.#budget.commands
-    while (this.isBehind && commands > 0) {
+    while (this.isBehind) {
       if (isMigrated(this.#entries[this.#next]!.payload)) this.#applyMigrated()
-      else commands -= 1 + this.#applyEntry(this.#entries[this.#next++]!)
-      if (this.#clock.nowMs() >= endMs) break
+      else commands -= 1 + this.#applyEntry(this.#entries[this.#next++]!, nowMs)
+      nowMs = this.#clock.nowMs()
+      if (commands <= 0 || nowMs >= endMs) break
     }
     if (this.isBehind && this.#next < APPLIED_MAX) return
     this.#entries.splice(0, this.#next)
@@ -182,19 +184,18 @@ export class Applier {
   }
 
   /** Returns the number of commands in the entry. */
-  #applyEntry(entry: Entry): number {
+  #applyEntry(entry: Entry, beganMs: number): number {
     const isFirstOfTerm = entry.term !== this.#term
     this.#backlogBytes -= entryBytes(entry)
     this.#index = entry.index
     this.#term = entry.term
     const isForMachine = entry.payload.length > 0 && entry.config === undefined
-    const count = isForMachine ? this.#perform(entry) : 0
+    const count = isForMachine ? this.#perform(entry, beganMs) : 0
     this.#handlers.onEntryDone(entry, isFirstOfTerm)
     return count
   }
 
-  #perform({ index, payload }: Entry): number {
-    const beganMs = this.#clock.nowMs()
+  #perform({ index, payload }: Entry, beganMs: number): number {
     const { at, batches } = decodePayload(payload)
     const before = this.#machine.at
     const commands = commandsOf(batches, this.#machine.level, ({ origin }, op) =>

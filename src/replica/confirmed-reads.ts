@@ -24,7 +24,7 @@ export class ConfirmedReads {
     return this.#newestId
   }
 
-  resolve(replies: readonly ReadResult[]): void {
+  resolve(replies: readonly ReadResult[], appliedIndex: LogIndex): void {
     const refused: ReadCallback[] = []
     for (const { id, index } of replies) {
       const callback = this.#unconfirmed.get(id)
@@ -34,6 +34,7 @@ export class ConfirmedReads {
       else this.#confirmed.push({ index, callback })
     }
     if (refused.length > 0) this.#workQueue.addEach(this, refused, (callback) => callback(false))
+    this.onApplied(appliedIndex)
   }
 
   /** The machine has applied everything up to here. */

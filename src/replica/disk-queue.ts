@@ -56,12 +56,11 @@ export class DiskQueue {
     if (write !== undefined) {
       this.#next = this.#next === undefined ? write : merge(this.#next, write)
       this.#newest = write.id
+      this.#start()
     }
-    if (thenSend.length > 0) {
-      if (this.#durable >= this.#newest) this.#handlers.send(thenSend)
-      else this.#held.push({ after: this.#newest, messages: thenSend })
-    }
-    this.#start()
+    if (thenSend.length === 0) return
+    if (this.#durable >= this.#newest) this.#handlers.send(thenSend)
+    else this.#held.push({ after: this.#newest, messages: thenSend })
   }
 
   #start(): void {

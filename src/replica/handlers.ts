@@ -27,3 +27,15 @@ export interface ReplicaHandlers {
   /** A broken invariant, a failed disk or a `DivergedError`. The replica has stopped. */
   readonly onFatal: (error: unknown) => void
 }
+
+/** Returns whether `onStatus` is to be called. */
+export function isReportedChange(before: Status, after: Status): boolean {
+  return (
+    before.leader !== after.leader ||
+    before.term !== after.term ||
+    before.serving !== after.serving ||
+    before.config !== after.config ||
+    before.configCommitted !== after.configCommitted ||
+    before.transferring !== after.transferring
+  )
+}

@@ -13,11 +13,16 @@ export interface ProposerParts {
   readonly tickMs: number
 }
 
-/**
- * How old the last time in the log may get, in ms, in addition to 1 % of the time from it to the next deadline. A new leader
- * continues from that time, so sessions expire later by this much. P7 allows 250 ms: the other 50 are for the tick and the commit.
- */
-const UNLOGGED_MS_MAX = 200
+/** This part of the allowance is for the tick and the commit. The last time in the log may get as old as the rest. */
+const COMMIT_MS = 50
+
+/** What the machine needs of the log, until it applies another entry. */
+interface MachineNeeds {
+  readonly at: number
+  readonly hasWorkLeft: boolean
+  /** It is infinite if the machine has none. */
+  readonly deadline: number
+}
 
 /** With the batches in its payload, in case Raft ignores it. */
 type Proposal = Extract<LeaderRequest, { kind: 'propose' }> & { readonly batches: readonly ProposalBatch[] }
@@ -29,6 +34,7 @@ export class Proposer {
   readonly #parts: ProposerParts
   readonly #inbox = new Inbox()
   #clusterClock: ClusterClock | undefined
+  #needs: MachineNeeds | undefined
   /** The batches of each entry that Raft has ignored, oldest first. */
   #ignored: (readonly ProposalBatch[])[] = []
   #stampedAt = 0
@@ -50,18 +56,18 @@ export class Proposer {
    * their deadlines. An empty entry is not: a machine that is behind does not know yet which deadlines have been moved.
    */
   next(mayPropose: boolean, isMachineBehind: boolean): readonly Proposal[] {
-    const { clock, tickMs } = this.#parts
-    const machine = this.#parts.machine()
-    // By the time a leader serves, it has applied all of its log up to its term's no-op: machine.at is the last `at`.
-    this.#clusterClock ??= new ClusterClock(machine.at, clock.nowMs(), tickMs)
-    const at = Math.max(machine.at, this.#clusterClock.turn(clock.nowMs()))
+    const nowMs = this.#parts.clock.nowMs()
+    const needs = this.#needs ?? this.#readNeeds()
+    // By the time a leader serves, it has applied all of its log up to its term's no-op, so the machine has the last `at`.
+    this.#clusterClock ??= new ClusterClock(needs.at, nowMs, this.#parts.tickMs)
+    const at = Math.max(needs.at, this.#clusterClock.turn(nowMs))
     this.#at = at
     if (!mayPropose) return NONE
     const gathered = this.#ignored
     this.#ignored = []
     if (!this.#inbox.isEmpty) gathered.push(...this.#inbox.takeEntries())
     if (gathered.length > 0) return gathered.map((batches) => this.#proposal(at, batches))
-    return !isMachineBehind && this.#timeDue(at) ? [this.#proposal(at, [])] : NONE
+    return !isMachineBehind && this.#timeDue(at, needs) ? [this.#proposal(at, [])] : NONE
   }
 
   /**
@@ -70,11 +76,15 @@ export class Proposer {
    */
   get quietTicks(): number {
     if (this.#clusterClock === undefined) return 1
-    const machine = this.#parts.machine()
-    if (machine.hasWorkLeft || this.#ignored.length > 0 || !this.#inbox.isEmpty) return 1
-    const deadline = machine.nextDeadline() ?? Number.POSITIVE_INFINITY
-    const untilAt = Math.min(deadline - TURN_MS_MAX - 1, this.#unloggedUntil(deadline))
+    const needs = this.#needs ?? this.#readNeeds()
+    if (needs.hasWorkLeft || this.#ignored.length > 0 || !this.#inbox.isEmpty) return 1
+    const untilAt = Math.min(needs.deadline - TURN_MS_MAX - 1, this.#unloggedUntil(needs))
     return Math.max(1, Math.floor((untilAt - this.#at) / this.#parts.tickMs))
+  }
+
+  /** The machine has applied an entry. */
+  onApplied(): void {
+    this.#needs = undefined
   }
 
   /** The next turn comes within this time. */
@@ -94,6 +104,7 @@ export class Proposer {
   /** This node no longer leads. The waiting batches are repeated by their origins. */
   clear(): void {
     this.#clusterClock = undefined
+    this.#needs = undefined
     this.#stampedAt = 0
     this.#ignored = []
     this.#inbox.clear()
@@ -104,21 +115,23 @@ export class Proposer {
    * from it, would let sessions expire too late (P7), or because the last entry has left work to the next. Not if an entry that is
    * already proposed has a time at or after the deadline.
    */
-  #timeDue(at: number): boolean {
-    const machine = this.#parts.machine()
+  #timeDue(at: number, needs: MachineNeeds): boolean {
     // One entry after the other: the next continues where the machine is after this one.
-    if (machine.hasWorkLeft) return this.#stampedAt <= machine.at && at > machine.at
-    const deadline = machine.nextDeadline()
-    if (deadline === undefined || this.#loggedAt >= deadline) return false
-    return at >= Math.min(deadline, this.#unloggedUntil(deadline))
+    if (needs.hasWorkLeft) return this.#stampedAt <= needs.at && at > needs.at
+    if (Math.max(needs.at, this.#stampedAt) >= needs.deadline) return false
+    return at >= Math.min(needs.deadline, this.#unloggedUntil(needs))
   }
 
-  get #loggedAt(): number {
-    return Math.max(this.#parts.machine().at, this.#stampedAt)
+  #unloggedUntil({ at, deadline }: MachineNeeds): number {
+    const loggedAt = Math.max(at, this.#stampedAt)
+    return loggedAt + 250 - COMMIT_MS + (deadline - loggedAt) / 100
   }
 
-  #unloggedUntil(deadline: number): number {
-    return this.#loggedAt + UNLOGGED_MS_MAX + (deadline - this.#loggedAt) / 100
+  #readNeeds(): MachineNeeds {
+    const machine = this.#parts.machine()
+    const { at, hasWorkLeft } = machine
+    this.#needs = { at, hasWorkLeft, deadline: machine.nextDeadline() ?? Number.POSITIVE_INFINITY }
+    return this.#needs
   }
 
   #proposal(at: number, batches: readonly ProposalBatch[]): Proposal {

@@ -25,7 +25,7 @@ import { Checkpointer } from './checkpointer.js'
 import { ConfirmedReads } from './confirmed-reads.js'
 import { DiskQueue } from './disk-queue.js'
 import { DivergenceDetector } from './divergence.js'
-import type { ReplicaHandlers } from './handlers.js'
+import { isReportedChange, type ReplicaHandlers } from './handlers.js'
 import { Lag } from './lag.js'
 import { LogWindow } from './log-window.js'
 import { payloadProblem } from './payload.js'
@@ -56,8 +56,6 @@ export interface ReplicaParts {
 /** Longer than any successful transfer takes. */
 const TRANSFER_MS = 1_000
 const NO_COMMANDS = new Uint8Array(0)
-/** `onStatus` is called when one of these has changed. */
-const REPORTED = ['leader', 'term', 'serving', 'config', 'configCommitted', 'transferring'] as const
 
 /**
  * The loop that drives Raft: collects the inputs of a turn of the event loop, steps once, and carries out the effects.
@@ -91,10 +89,10 @@ export class Replica {
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts
-    const { raft, machine, disk, transport, clock, tickMs, checkpointBytes, applyBudget } = parts
+    const { raft, machine, disk, transport, clock, checkpointBytes, applyBudget } = parts
     this.#status = raft.status()
-    this.lag = new Lag(clock, () => this.appliedIndex)
-    this.#proposer = new Proposer({ machine: () => this.machine, clock, tickMs })
+    this.lag = new Lag(clock, () => this.#applier.index)
+    this.#proposer = new Proposer({ ...parts, machine: () => this.#applier.machine })
     const onFailed = (error: unknown): void => this.#fail(error)
     this.#disk = new DiskQueue(disk.log, clock, {
       send: (messages) => this.#send(messages),
@@ -190,7 +188,10 @@ export class Replica {
   start(handlers: ReplicaHandlers): void {
     const { clock, tickMs } = this.#parts
     this.#handlers = handlers
-    this.#ticker = new Ticker(clock, tickMs, () => this.#takeTicks())
+    this.#ticker = new Ticker(clock, tickMs, () => {
+      this.#takeTicks()
+      this.#turnSoon()
+    })
     this.#ticker.wakeWithin(1)
   }
 
@@ -342,18 +343,18 @@ export class Replica {
   #takeTicks(): void {
     const ticks = this.#ticker?.take() ?? []
     if (!this.#installing) this.#inputs.push(...ticks)
-    this.#turnSoon()
   }
 
   readonly #turn = (): void => {
     this.#turnDue = false
     if (this.#stopped || this.#installing) return
     try {
-      this.#propose()
+      if (this.#status.serving) this.#propose()
       const inputs = this.#inputs
       this.#inputs = []
       if (inputs.length > 0) this.#carryOut(this.#parts.raft.step(inputs))
-      if (!this.#applyPaused) this.#apply()
+      if (!this.#applyPaused && this.#applier.isBehind) this.#apply()
+      if (this.#applier.term === 0) this.#confirmCheckpoint()
       this.#sleep()
     } catch (error) {
       this.#fail(error)
@@ -364,9 +365,8 @@ export class Replica {
   #sleep(): void {
     if (this.#ticker === undefined || this.#stopped) return
     const ticks = this.#parts.raft.quietTicks()
-    this.#ticker.wakeWithin(
-      this.#status.role === 'leader' ? Math.min(ticks, this.#proposer.quietTicks) : ticks,
-    )
+    if (this.#status.role !== 'leader') return this.#ticker.wakeWithin(ticks)
+    this.#ticker.wakeWithin(Math.min(ticks, this.#proposer.quietTicks))
     this.#proposer.onSleep(this.#ticker.sleepMs)
   }
 
@@ -376,7 +376,7 @@ export class Replica {
    */
   #apply(): void {
     this.#applier.apply()
-    if (this.#applier.term === 0) this.#confirmCheckpoint()
+    this.#proposer.onApplied()
     this.#disk.setPaused(this.#applier.isFarBehind)
     if (!this.#status.serving && this.#status.role === 'leader') this.#updateStatus(this.#parts.raft.status())
     this.#reads.onApplied(this.appliedIndex)
@@ -400,10 +400,10 @@ export class Replica {
     this.#send(output.send)
     this.#disk.push(output.write, output.sendAfterWrite)
     this.#updateStatus(output.status)
-    this.#ignored(output.ignored)
+    if (output.ignored.length > 0) this.#ignored(output.ignored)
     for (const { from, message } of output.violations) transport.closeInbound(from, message)
     this.#applier.enqueue(output.committed)
-    this.#reads.resolve(output.reads)
+    if (output.reads.length > 0) this.#reads.resolve(output.reads, this.appliedIndex)
     for (const peer of output.snapshots) void this.#sender.send(peer)
     const { commitIndex, persistedIndex } = this.#parts.raft.view()
     if (output.status.serving) this.lag.onCommitted(commitIndex)
@@ -420,9 +420,8 @@ export class Replica {
     const isBehindTerm = raftStatus.serving && this.#applier.term !== raftStatus.term
     const status = isBehindTerm ? { ...raftStatus, serving: false } : raftStatus
     this.#status = status
-    if (status.role !== 'leader') this.#loseLeadership()
-    if (before.role === 'leader' && status.role !== 'leader') this.#onTransferDone()
-    if (REPORTED.every((figure) => before[figure] === status[figure])) return
+    if (before.role === 'leader' && status.role !== 'leader') this.#loseLeadership()
+    if (!isReportedChange(before, status)) return
     // Followers learn at once that a new term or a change of the members is committed.
     this.#raftSender.flush()
     this.#handlers?.onStatus(status)
@@ -431,19 +430,17 @@ export class Replica {
   #loseLeadership(): void {
     this.#proposer.clear()
     this.#sender.stop()
+    this.#onTransferDone()
   }
 
   #ignored(ignored: readonly IgnoredRequest[]): void {
-    if (ignored.length === 0) return
     if (this.#status.role === 'leader') this.#proposer.onIgnored(ignored)
     for (const { request, reason } of ignored) this.#onIgnored.get(request)?.(reason)
   }
 
   /** Proposes the waiting batches once the disk is free: the slower a write, the larger the next entry. */
   #propose(): void {
-    const { serving, transferring } = this.#status
-    if (!serving) return
-    const mayPropose = !transferring && !this.#disk.busy
+    const mayPropose = !this.#status.transferring && !this.#disk.busy
     const proposals = this.#proposer.next(mayPropose, this.#applier.isBehind)
     // Before the other inputs of this turn: a transfer of leadership among them would have the proposals ignored each time.
     if (proposals.length > 0) this.#inputs.unshift(...proposals)
@@ -496,6 +493,7 @@ export class Replica {
     await this.#parts.disk.install(staging)
     this.#applier.onRestored(machine, staging.start)
     this.#inputs.unshift({ kind: 'restored', start: staging.start })
+    this.#reads.onApplied(this.appliedIndex)
     if (!this.#stopped) this.#handlers?.onRestored()
   }
 
