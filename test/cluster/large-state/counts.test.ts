@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setFlagsFromString } from 'node:v8'
+import { CallCounter } from '../../../scripts/measure/bench/calls/call-counter.js'
 import { ownLocks } from '../../../scripts/measure/bench/load.js'
 import { encodeItems } from '../../../src/cluster/transport/codec.js'
 import { AttachedStream } from '../../../src/service/stream/attached-stream.js'
@@ -22,6 +23,7 @@ const NOTHING = {
   peerBytes: 0,
   diskSyncs: 0,
   allocatedKiB: 0,
+  calls: 0,
 }
 type CycleCost = typeof NOTHING
 
@@ -37,6 +39,7 @@ const BUDGETS: readonly (readonly [workers: number, rounds: number, budget: Cycl
       peerBytes: 350,
       diskSyncs: 6.1,
       allocatedKiB: 440,
+      calls: 6_600,
     },
   ],
   [
@@ -49,6 +52,7 @@ const BUDGETS: readonly (readonly [workers: number, rounds: number, budget: Cycl
       peerBytes: 145,
       diskSyncs: 1.2,
       allocatedKiB: 112,
+      calls: 2_400,
     },
   ],
 ]
@@ -69,6 +73,17 @@ observe(SimulatedTransport.prototype, 'send', (_, item) => {
   counted.peerBytes += encodeItems([item]).length
 })
 
+/** The functions of Node.js differ between its versions, and the others belong to this test and its simulated world. */
+const UNCOUNTED = ['Node.js', 'other', 'scripts', 'test', 'testing']
+const counter = await CallCounter.start()
+
+async function callsOf(run: () => Promise<void>): Promise<number> {
+  await counter.take()
+  await run()
+  const functions = (await counter.take()).filter(({ folder }) => !UNCOUNTED.includes(folder))
+  return functions.reduce((sum, { calls }) => sum + calls, 0)
+}
+
 /**
  * In virtual time, so the speed of the machine has no effect. A simulated node takes only sixteen requests in each turn, so its
  * batches are smaller than those of a server.
@@ -85,7 +100,8 @@ describe('the cost of a cycle', () => {
       // The client moves to the leader, and all functions are compiled.
       await cluster.advance('1s')
       await run()
-      counted = { ...NOTHING }
+      const calls = await callsOf(run)
+      counted = { ...NOTHING, calls }
       counted.allocatedKiB = (await allocatedBytes(run)) / 1024
       for (const figure of Object.keys(budget) as (keyof CycleCost)[]) {
         const cost = counted[figure] / (workers * rounds)

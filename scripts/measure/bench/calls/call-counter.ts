@@ -30,10 +30,6 @@ export class CallCounter {
         .filter(({ calls }) => calls > 0)
     })
   }
-
-  stop(): void {
-    this.#session.disconnect()
-  }
 }
 
 function folderOf(url: string): string {
