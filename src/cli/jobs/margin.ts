@@ -1,9 +1,9 @@
 const MARGIN_MS = 2_000
-/** Of the TTL. */
+/** The margin is at least this share of the TTL. */
 const MARGIN_SHARE = 1 / 5
-/** Of the TTL; the client allows no more, so that renewals have time to be answered. */
+/** The client allows no greater share of the TTL, so that renewals have time to be answered. */
 const MARGIN_SHARE_MAX = 1 / 3
-/** Of the margin; the rest is for late timers, for the KILL itself, and for clocks that differ. */
+/** The command gets this share of the margin. The rest is for late timers, for the KILL itself, and for clocks that differ. */
 const GRACE_SHARE = 0.7
 const GRACE_MS_MAX = 30_000
 
