@@ -11,6 +11,8 @@ export interface ProposerParts {
   readonly machine: () => ReadonlyMachine
   readonly clock: Clock
   readonly tickMs: number
+  /** A change of the leader may delay an expiry by this much, in addition to 1 % of the time that was left (P7). */
+  readonly failoverAllowanceMs: number
 }
 
 /** This part of the allowance is for the tick and the commit. The last time in the log may get as old as the rest. */
@@ -124,7 +126,7 @@ export class Proposer {
 
   #unloggedUntil({ at, deadline }: MachineNeeds): number {
     const loggedAt = Math.max(at, this.#stampedAt)
-    return loggedAt + 250 - COMMIT_MS + (deadline - loggedAt) / 100
+    return loggedAt + this.#parts.failoverAllowanceMs - COMMIT_MS + (deadline - loggedAt) / 100
   }
 
   #readNeeds(): MachineNeeds {

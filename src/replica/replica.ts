@@ -48,6 +48,8 @@ export interface ReplicaParts {
   readonly transport: Transport
   readonly clock: Clock
   readonly tickMs: number
+  /** See `ProposerParts`. */
+  readonly failoverAllowanceMs: number
   /** The log grows by this much from the beginning of one checkpoint to that of the next. */
   readonly checkpointBytes: number
   readonly applyBudget: ApplyBudget

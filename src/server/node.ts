@@ -259,7 +259,7 @@ interface Consensus {
 }
 
 async function createConsensus(settings: NodeSettings, ports: NodePorts): Promise<Consensus> {
-  const { self, nodes, joins, tickMs, checkpointBytes, applyBudget } = settings
+  const { self, nodes, joins } = settings
   const { disk, transport, clock, random } = ports
   const voters = nodes.map(({ id }) => id)
   const isFounder = !joins && incarnationOf(self) === 0
@@ -274,7 +274,7 @@ async function createConsensus(settings: NodeSettings, ports: NodePorts): Promis
   const { raft, machine } = recovered
   return {
     raft,
-    replica: new Replica({ raft, machine, disk, transport, clock, tickMs, checkpointBytes, applyBudget }),
+    replica: new Replica({ ...settings, raft, machine, disk, transport, clock }),
     loggedAddresses: recovered.addresses.map(({ node, peer, client }) => ({ id: node, peer, client })),
   }
 }

@@ -129,7 +129,12 @@ describe('a valid configuration file', () => {
 
   it('has the defaults of Raft if it has no timing section', () => {
     const { heartbeatTicks, electionTicks } = RAFT_DEFAULTS
-    assert.deepEqual(load(VALID).timing, { tickMs: 10, heartbeatTicks, electionTicks })
+    assert.deepEqual(load(VALID).timing, {
+      tickMs: 10,
+      heartbeatTicks,
+      electionTicks,
+      failoverAllowanceMs: 250,
+    })
   })
 
   it('may set the checkpoint interval in a storage section', () => {

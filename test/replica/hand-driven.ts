@@ -50,6 +50,7 @@ export interface Circumstances {
   /** Its disk is empty, and so are those of the others: the cluster begins with it. */
   readonly isFounder?: boolean
   readonly tickMs?: number
+  readonly failoverAllowanceMs?: number
   readonly checkpointBytes?: number
   readonly limits?: ProposalLimits
   readonly applyBudget?: Partial<ApplyBudget>
@@ -203,6 +204,7 @@ export class HandDrivenNode {
         clientAddress: `n${id}:1`,
         raft: { ...RAFT_DEFAULTS, ...settings.raft },
         tickMs: settings.tickMs ?? 10,
+        failoverAllowanceMs: settings.failoverAllowanceMs ?? 250,
         checkpointBytes: settings.checkpointBytes ?? CHECKPOINT_BYTES,
         applyBudget: { ...APPLY_BUDGET, ...settings.applyBudget },
         proposalLimits: settings.limits ?? PROPOSAL_LIMITS,
