@@ -9,7 +9,7 @@ import { ChaosCluster } from './chaos-cluster.js'
 import { judge } from './judge.js'
 import { connectLibraries } from './libraries.js'
 import { Nemesis } from './nemesis.js'
-import { judgeLedger } from './once-ledger.js'
+import { isReplay, judgeLedger } from './once-ledger.js'
 import { plantBug } from './planted-bugs.js'
 import { ChaosWorkers, PROGRESS_MS_MAX } from './workers.js'
 
@@ -24,7 +24,7 @@ export interface ChaosSettings {
   readonly plant?: string
 }
 
-/** Rejects if a promise is broken. The history is judged even if the run has failed for another reason. */
+/** Rejects if a promise is broken. The history and the ledger are judged even if the run has failed for another reason. */
 export async function runChaos({ minutes, nodes, seed, folder, plant }: ChaosSettings): Promise<void> {
   await using previous = await ReleasedBuild.of(PREVIOUS.commit)
   await using cluster = new ChaosCluster(folder)
@@ -35,9 +35,17 @@ export async function runChaos({ minutes, nodes, seed, folder, plant }: ChaosSet
   const workers = new ChaosWorkers(await connectLibraries(cluster, random), random)
   try {
     const nemesis = new Nemesis(cluster, workers, seeded(seed))
-    await nemesis.run(minutes)
+    let judgedHolds = 0
+    await nemesis.run(minutes, async () => {
+      // A violation ends the run early. With doubling, these checks cost at most twice as much as the last one.
+      if (workers.holds.length < 2 * judgedHolds) return
+      judgedHolds = workers.holds.length
+      await judgeRecords(workers, folder)
+    })
     const { faults, calmPhases, compactions } = nemesis
     console.log(`${faults} faults, ${calmPhases} calm phases and ${compactions} compactions are over.`)
+    await judgeRecords(workers, folder)
+    console.log(`Each library now has ${PROGRESS_MS_MAX / 1_000} s to take each name.`)
     const { length } = workers.holds
     await eventually(
       'each library takes each name',
@@ -49,8 +57,7 @@ export async function runChaos({ minutes, nodes, seed, folder, plant }: ChaosSet
       })
     })
     await workers.stop()
-    writeFileSync(join(folder, 'ledger.json'), JSON.stringify(workers.ledger.calls))
-    console.log(judgeLedger(workers.ledger.calls))
+    assert.ok(workers.ledger.calls.some(isReplay), 'no result of once was replayed')
     await eventually(
       'nothing is held',
       PROGRESS_MS_MAX,
@@ -61,15 +68,25 @@ export async function runChaos({ minutes, nodes, seed, folder, plant }: ChaosSet
       compactions >= Math.floor(minutes / MINUTES_PER_COMPACTION_MAX),
       'the log is compacted too rarely',
     )
+    await judgeRecords(workers, folder)
   } catch (error) {
-    // An error of the judge would replace this one.
-    console.error(String(error))
+    if (!(error instanceof RejectedRecords)) await judgeRecords(workers, folder).catch(console.error)
     throw error
   } finally {
     void workers.stop()
-    console.log(await judge(workers.holds, folder))
     for (const library of workers.libraries) await library[Symbol.asyncDispose]()
   }
+}
+
+class RejectedRecords extends AggregateError {}
+
+/** Saves and judges the ledger and the history so far. A violation in one does not hide the verdict on the other. */
+async function judgeRecords({ holds, ledger: { calls } }: ChaosWorkers, folder: string): Promise<void> {
+  writeFileSync(join(folder, 'ledger.json'), JSON.stringify(calls))
+  const errors: unknown[] = []
+  for (const verdict of [async () => judgeLedger(calls), () => judge(holds, folder)])
+    await verdict().then(console.log, (error) => errors.push(error))
+  if (errors.length > 0) throw new RejectedRecords(errors, 'the ledger or the history was not accepted')
 }
 
 /** The results and marks of `once` stay. */

@@ -10,7 +10,7 @@ import { GO_ENVIRONMENT, NO_GO } from '../etcd/programs.js'
 import { needsLinux } from '../needs.js'
 import { effort, soakTest } from '../soak.js'
 import { judge } from './judge.js'
-import { judgeLedger } from './once-ledger.js'
+import { judgeLedger, OnceLedger } from './once-ledger.js'
 import { PRODUCT_BUGS, withBug } from './planted-bugs.js'
 import type { RecordedHold } from './workers.js'
 
@@ -26,7 +26,7 @@ describe('Porcupine', {
       '.',
     )
     t.diagnostic(output)
-    assert.match(output, /nothing is left held\.\nPorcupine has judged \d+ holds: Ok\n$/)
+    assert.match(output, /nothing is left held\.\nThe ledger .*\nPorcupine has judged \d+ holds: Ok\n$/)
     holds = JSON.parse(readFileSync(join(/go to (.*)/.exec(output)![1]!, 'history.json'), 'utf8'))
   })
 
@@ -79,4 +79,18 @@ it('rejects a ledger with a second effect, a wrong result or a wrong outcome', (
   assert.throws(() => judgeLedger([first, { ...replay, effects: 1 }]), /twice/)
   assert.throws(() => judgeLedger([first, { ...replay, result: 2 }]), /did not return/)
   assert.throws(() => judgeLedger([{ ...first, outcome: 'not done' }]), /reported as not done/)
+})
+
+it('judges the ledger while calls are in progress', async () => {
+  const ledger = new OnceLedger(() => 0)
+  const events: string[] = []
+  const call = () => Object.assign(Promise.resolve(1), { cancel: () => undefined })
+  const ended = ledger.call({ events, call } as never)
+  const replay = { id: 2, key: ledger.calls[0]!.key, effects: 0, result: 1 }
+  assert.match(judgeLedger([...ledger.calls, replay]), /0 effects and 1 replays/)
+  assert.throws(() => judgeLedger([...ledger.calls, { ...replay, result: 3 }]), /did not return/)
+  events.push('working')
+  assert.throws(() => judgeLedger([...ledger.calls, { ...replay, effects: 1, result: 2 }]), /twice/)
+  await ended
+  assert.match(judgeLedger([...ledger.calls, replay]), /1 effects and 1 replays in 2 calls/)
 })

@@ -35,11 +35,13 @@ export class Nemesis {
   }
 
   /** Each fault comes at least once. After the first two, the first node never crashes, so that a leak in it would show. */
-  async run(minutes: number): Promise<void> {
+  async run(minutes: number, afterRound: () => Promise<void>): Promise<void> {
     const endMs = performance.now() + minutes * 60_000
     for (const name of Object.keys(FAULTS_OF_ALL)) await this.#cause(name, await this.#recovered())
-    for (const name of REPEATED) await this.#round(name)
-    while (performance.now() < endMs) await this.#round(this.#anyOf(REPEATED))
+    while (this.#rounds < REPEATED.length || performance.now() < endMs) {
+      await this.#round(REPEATED[this.#rounds] ?? this.#anyOf(REPEATED))
+      await afterRound()
+    }
     await this.#recovered()
   }
 

@@ -18,16 +18,22 @@ export interface OnceCall {
   /** How often its work has taken effect. */
   readonly effects: number
   readonly result?: unknown
-  /** What its error has reported. */
+  /** What its error has reported, or `pending` until the call ends. */
   readonly outcome?: string
 }
 
 /** Records the effects of strict `once` outside the cluster, as a payment provider would. */
 export class OnceLedger {
-  readonly calls: OnceCall[] = []
+  readonly #ended: OnceCall[] = []
+  readonly #pending = new Set<() => OnceCall>()
   #lastId = 0
 
   constructor(readonly random: () => number) {}
+
+  /** Includes the calls in progress, with their effects so far. */
+  get calls(): OnceCall[] {
+    return [...this.#ended, ...[...this.#pending].map((soFar) => ({ ...soFar(), outcome: 'pending' }))]
+  }
 
   /** The driver must do no other work meanwhile. Clients mostly compete for the newest key, and sometimes repeat an old one. */
   async call(driver: ClientDriver): Promise<void> {
@@ -36,6 +42,11 @@ export class OnceLedger {
     const key = `chaos/once/${Math.floor((performance.now() / NEW_KEY_EVERY_MS) * (1 - random() ** 30))}`
     const work = WORKS[Math.floor(random() * WORKS.length)]!
     const { length } = driver.events
+    const soFar = (): OnceCall => {
+      const runs = driver.events.slice(length).filter((event) => event === 'working').length
+      return { id, key, effects: work.ends === 'not done' ? 0 : runs }
+    }
+    this.#pending.add(soFar)
     const call = driver.call('once', { name: key, strict: true, result: id, ...work })
     const timer = setTimeout(() => call.cancel(), random() * 2 * TTL_MS)
     const end = await call.then(
@@ -43,12 +54,16 @@ export class OnceLedger {
       ({ outcome = 'unknown' }) => ({ outcome }),
     )
     clearTimeout(timer)
-    const runs = driver.events.slice(length).filter((event) => event === 'working').length
-    this.calls.push({ id, key, effects: work.ends === 'not done' ? 0 : runs, ...end })
+    this.#pending.delete(soFar)
+    this.#ended.push({ ...soFar(), ...end })
   }
 }
 
-/** Throws unless each key had at most one effect, and each call has reported the truth about it. All calls must have ended. */
+export function isReplay({ outcome, effects }: OnceCall): boolean {
+  return outcome === undefined && effects === 0
+}
+
+/** Throws unless each key had at most one effect, and each call has reported the truth about it. */
 export function judgeLedger(calls: readonly OnceCall[]): string {
   const performers = new Map<string, number>()
   for (const { id, key, effects, outcome } of calls.filter(({ effects }) => effects > 0)) {
@@ -57,9 +72,13 @@ export function judgeLedger(calls: readonly OnceCall[]): string {
     performers.set(key, id)
   }
   const answered = calls.filter(({ outcome }) => outcome === undefined)
-  for (const { key, result } of answered)
-    assert.equal(result, performers.get(key), `${key} has a result that its work did not return`)
-  const replays = answered.filter(({ effects }) => effects === 0).length
-  assert.ok(replays > 0, 'no result of once was replayed')
+  const pending = calls.filter(({ outcome }) => outcome === 'pending')
+  for (const { key, result } of answered) {
+    // Each driver has its own pipe, so a replay can be read before the effect of a pending call.
+    const performer =
+      performers.get(key) ?? pending.find((call) => call.key === key && call.id === result)?.id
+    assert.equal(result, performer, `${key} has a result that its work did not return`)
+  }
+  const replays = calls.filter(isReplay).length
   return `The ledger has ${performers.size} effects and ${replays} replays in ${calls.length} calls of once.`
 }
