@@ -6,7 +6,7 @@ import { measureFullLoad } from '../../../scripts/measure/bench/full-load.js'
 import { measureLargeState } from '../../../scripts/measure/bench/large-state.js'
 import { withKeepers } from '../../../scripts/measure/bench/load.js'
 import { sweepChart } from '../../../scripts/measure/bench/peers/chart.js'
-import { compare, isWithinCapacity } from '../../../scripts/measure/bench/peers/compare.js'
+import { compare, isWithinCapacity, SERVICES } from '../../../scripts/measure/bench/peers/compare.js'
 import { type CycleTimes, isSustained, summarize } from '../../../scripts/measure/bench/peers/figures.js'
 import { RunningDriver } from '../../../scripts/measure/bench/peers/measure.js'
 import { comparisonReport } from '../../../scripts/measure/bench/peers/report.js'
@@ -14,6 +14,7 @@ import { PINNED_PEERS } from '../../../scripts/measure/bench/peers/systems/pinne
 import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { socketsTo } from '../../chaos/processes.js'
 import { NO_REDIS } from '../../guards/database-server.js'
 
 const NO_PEERS =
@@ -50,16 +51,31 @@ test('the comparison runs each workload on the services that can run it', { skip
 test('the sweep takes the pinned services to the first rate that overloads them', {
   skip: NO_PEERS,
 }, async () => {
-  const services = ['lockkeeper', 'etcd', 'zookeeper']
+  const services = ['lockkeeper', 'etcd', 'zookeeper', 'zookeeper-async']
   const rates = [50, 1_000_000, 2_000_000]
-  const rows = await compare({ ...ONE_ROUND, services, workloads: ['sweep'], rates })
+  // On a busy machine, the first cycles of a cold JVM take long enough to count as lost.
+  const rows = await compare({ ...ONE_ROUND, services, workloads: ['sweep'], rates, warmUpCycles: 1 })
   assert.deepEqual(
     rows.map(({ service, failure, rounds }) => [service, failure, Number.isFinite(rounds[0]?.p99Ms)]),
     [true, false].flatMap((isSustained) => services.map((service) => [service, undefined, isSustained])),
   )
+  for (const { service, rounds } of rows.slice(0, services.length))
+    assert.ok(rounds[0]!.latenessP50Ms > 0, `${service} reports no lateness`)
   assert.match(comparisonReport(rows), /Capacity of zookeeper.*: 50 cycles\/s/)
   assert.match(sweepChart(rows), /^<svg.*Lockkeeper \d.*etcd 3\.7\..*ZooKeeper 3\.9\./s)
 })
+
+// ZooKeeper's sessions cannot share a connection.
+for (const service of ['lockkeeper', 'etcd'])
+  test(`each independent session of ${service} has its own connection`, { skip: NO_PEERS }, async () => {
+    await using deployment = await SERVICES[service]!.start((address) => address)
+    const servers = await deployment.servers()
+    const workload = { ...WORKLOADS['idle-independent']!, spreadMs: 500 }
+    await using driver = new RunningDriver(deployment.driver, servers, workload)
+    assert.equal((await driver.measure(workload, BRIEFLY)).liveSessions, 50)
+    const sockets = servers.flatMap(({ address }) => socketsTo(Number(address.split(':')[1])))
+    assert.ok(sockets.length >= 50, `${sockets.length} connections`)
+  })
 
 test('new nodes are compared with those of another build, and with queued releases', async () => {
   const chosen = { services: ['lockkeeper-queued'], against: '.', workloads: ['1-new'] }
@@ -97,10 +113,10 @@ test('a driver is warmed up until it has had its cycles and has stopped getting 
 test('cycles that fail, are slow or never run count against a fixed rate', () => {
   const usage = Array(2).fill({ cpuMs: 0, memoryMiB: 0 })
   const cycles: CycleTimes[] = [
-    [-1_000, 1, 2],
-    [0, Number.NaN, 5],
-    [1_000, 1_100, 1_200],
-    [2_000, 2_001, 2_002],
+    [-1_000, 1, 2, 0],
+    [0, Number.NaN, 5, 0],
+    [1_000, 1_100, 1_200, 0],
+    [2_000, 2_001, 2_002, 0],
   ]
   const workload = { ...WORKLOADS.hot!, rate: 1, idleSessions: 1 }
   const figures = summarize(
@@ -118,6 +134,26 @@ test('cycles that fail, are slow or never run count against a fixed rate', () =>
   assert.equal(figures.handoverP50Ms, 901)
   assert.equal(figures.outageMs, 1_999)
   assert.equal(isSustained(workload, figures), false)
+})
+
+test("a time leaves out the slack of the driver's timer, but not the delay of a driver that cannot keep up", () => {
+  const usage = (cpuMs: number) => Array(4).fill({ cpuMs, memoryMiB: 0, residentMiB: 0 })
+  const run = { liveSessions: 0, before: usage(0), after: usage(10), writtenBytes: 0 }
+  const rounds = [0, 1.5, 40].map((lateMs) =>
+    summarize({ ...run, cycles: [[0, 45, 50, lateMs]] }, { ...WORKLOADS.sweep!, rate: 1 }, 1_000),
+  )
+  assert.deepEqual(
+    rounds.map(({ p50Ms, latenessP50Ms }) => [p50Ms, latenessP50Ms]),
+    [
+      [50, Number.NaN],
+      [48.5, 1.5],
+      [48, 40],
+    ],
+  )
+  assert.match(
+    comparisonReport([{ workload: { ...WORKLOADS.sweep!, rate: 1 }, service: '', rounds: rounds.slice(2) }]),
+    /lateness.*client %.*\| 40 \/ 40 .*\| 25 /s,
+  )
 })
 
 test('a capacity allows one slow round of three, but no lost session', () => {

@@ -30,7 +30,7 @@ export function sweepChart(all: readonly ComparisonRow[]): string {
     xAxis: { ...AXIS, name: 'cycles per second', nameGap: 28, max: 'dataMax' },
     yAxis: {
       ...AXIS,
-      name: 'p99 in ms, from when a cycle was due',
+      name: 'p99 in ms',
       nameGap: 56,
       max: LOST_MS,
       axisLabel: { formatter: (ms: number) => `${ms < LOST_MS ? '' : '≥ '}${format(ms)}` },

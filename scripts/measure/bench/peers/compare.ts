@@ -12,7 +12,7 @@ import {
 } from './systems/lockkeeper.js'
 import { postgres } from './systems/postgres.js'
 import { redis } from './systems/redis.js'
-import { zookeeper } from './systems/zookeeper.js'
+import { zookeeper, zookeeperAsync } from './systems/zookeeper.js'
 import { stepsOf, WORKLOADS, type Workload, type WorkloadSteps } from './workloads.js'
 
 /** To enter another one, write a `LockService` and its driver, and add it here. */
@@ -26,6 +26,7 @@ export const SERVICES: Readonly<Record<string, LockService>> = {
   etcd,
   'lockkeeper-etcd': lockkeeperEtcd,
   zookeeper,
+  'zookeeper-async': zookeeperAsync,
   redis,
   'redis-py': redisPy,
   'redis-py-1ms': redisPyEveryMs,

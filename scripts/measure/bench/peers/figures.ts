@@ -6,13 +6,18 @@ export const WINDOW_MS = 2_000
 /** At a fixed rate, a cycle is late or lost if it has not succeeded this long after it was due. */
 export const LATE_MS = 100
 export const LOST_MS = 1_000
+/**
+ * A timer can be this late in an idle process, depending on its language, so a cycle's time leaves that out. Any further lateness
+ * counts: the driver was busy or had no processor, and a caller of its client would have waited too.
+ */
+export const TIMER_SLACK_MS = 2
 export const LOSS_PERCENT_MAX = 1
 /** A count, because a fast machine would be warm long before the end of a round. */
 export const FIRST_CYCLES = 1_000
 const DAY_MS = 86_400_000
 
-/** A line of a driver. In ms since measuring began; `grantedMs` is NaN if the cycle failed. */
-export type CycleTimes = readonly [dueMs: number, grantedMs: number, endedMs: number]
+/** A line of a driver. In ms since measuring began; `grantedMs` is NaN if the cycle failed. `lateMs` is the lateness of its timer. */
+export type CycleTimes = readonly [dueMs: number, grantedMs: number, endedMs: number, lateMs: number]
 
 export interface DriverRun {
   readonly cycles: readonly CycleTimes[]
@@ -26,9 +31,12 @@ export interface DriverRun {
 /** One run of one workload. A figure is NaN if it does not apply, or if no cycle succeeded. */
 export interface Measurement {
   readonly cyclesPerSecond: number
-  /** Of a cycle, from when it was due. At a fixed rate, one that failed or never ran has taken infinitely long. */
+  /** See `tookMs`. At a fixed rate, a cycle that failed or never ran has taken infinitely long. */
   readonly p50Ms: number
   readonly p99Ms: number
+  /** How late the driver's timer woke the workers that were idle. */
+  readonly latenessP50Ms: number
+  readonly latenessP99Ms: number
   /** Of the `FIRST_CYCLES` of a single worker. */
   readonly firstP50Ms: number
   /** Failed cycles count, too. */
@@ -48,6 +56,8 @@ export interface Measurement {
   readonly leaderCpu: number
   readonly followerCpu: number
   readonly clientCpu: number
+  /** The driver's percentage of the CPU time that it and all servers have used. */
+  readonly clientShare: number
   readonly leaderMiB: number
   readonly leaderResidentMiB: number
   /** Written to the disk, for each node. */
@@ -59,6 +69,9 @@ export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs:
   const done = cycles.filter(hasSucceeded)
   const due = ((rate ?? Number.NaN) * measuredMs) / 1_000
   const [p50Ms, p99Ms] = p50AndP99(timesOf(done, due))
+  const [latenessP50Ms, latenessP99Ms] = p50AndP99(
+    cycles.map(([, , , lateMs]) => lateMs).filter((ms) => ms > 0),
+  )
   // A worker releases as soon as it has its grant.
   const grants = cycle === 'hot' ? done.map(([, grantedMs]) => grantedMs).sort((a, b) => a - b) : []
   const [handoverP50Ms, handoverP99Ms] = p50AndP99(grants.slice(1).map((atMs, k) => atMs - grants[k]!))
@@ -69,6 +82,8 @@ export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs:
     cyclesPerSecond: (done.length / measuredMs) * 1_000,
     p50Ms,
     p99Ms,
+    latenessP50Ms,
+    latenessP99Ms,
     firstP50Ms: p50AndP99(done.slice(0, FIRST_CYCLES).map(tookMs))[0],
     maxMs: cycles.reduce((max, each) => Math.max(max, tookMs(each)), 0),
     failed: cycles.length - done.length,
@@ -81,6 +96,7 @@ export function summarize(run: DriverRun, { cycle, rate }: Workload, measuredMs:
     leaderCpu,
     followerCpu: Math.max(0, ...followers),
     clientCpu,
+    clientShare: (100 * clientCpu) / followers.reduce((sum, cpu) => sum + cpu, clientCpu + leaderCpu),
     leaderMiB: run.after[1]!.memoryMiB,
     leaderResidentMiB: run.after[1]!.residentMiB,
     gigabytesPerDay: ((run.writtenBytes / (1 + followers.length) / measuredMs) * DAY_MS) / 1e9,
@@ -130,7 +146,7 @@ function p50AndP99(values: number[]): [number, number] {
 }
 
 function countWithin(limitMs: number, cycles: readonly CycleTimes[]): number {
-  return cycles.filter((each) => tookMs(each) <= limitMs).length
+  return cycles.filter(([dueMs, , endedMs]) => endedMs - dueMs <= limitMs).length
 }
 
 function isIn(atMs: number, fromMs: number, toMs: number): boolean {
@@ -141,6 +157,7 @@ function hasSucceeded([, grantedMs]: CycleTimes): boolean {
   return !Number.isNaN(grantedMs)
 }
 
-function tookMs([dueMs, , endedMs]: CycleTimes): number {
-  return endedMs - dueMs
+/** Counts from the wake-up if the worker was idle, and from the due time if it was behind. */
+function tookMs([dueMs, , endedMs, lateMs]: CycleTimes): number {
+  return endedMs - dueMs - Math.min(lateMs, TIMER_SLACK_MS)
 }

@@ -35,11 +35,11 @@ export class RunningDriver implements AsyncDisposable {
     readonly servers: readonly BenchServer[],
     readonly workload: Workload,
   ) {
-    const { cycle, workers, clients, idleSessions = 0, killsLeader } = workload
+    const { cycle, workers, clients, idleSessions = 0, spreadMs = 0, killsLeader } = workload
     const addresses = (idleSessions || killsLeader ? servers : servers.slice(0, 1)).map(
       ({ address }) => address,
     )
-    const load = [addresses, cycle, workers, clients, idleSessions]
+    const load = [addresses, cycle, workers, clients, idleSessions, spreadMs]
     this.#child = spawn(program, [...args, ...load.map(String)], { detached: true })
     reaper.watch(this.#child)
     // A driver that has ended is reported when its output is read.
@@ -81,7 +81,7 @@ export class RunningDriver implements AsyncDisposable {
     this.#child.stdin.write('\n')
     const cycles: CycleTimes[] = []
     for (let words = await this.#nextLine(); words[0] !== 'done'; words = await this.#nextLine())
-      cycles.push([Number(words[0]), Number(words[1]), Number(words[2])])
+      cycles.push([Number(words[0]), Number(words[1]), Number(words[2]), Number(words[3] ?? 0)])
     return summarize({ cycles, liveSessions, ...usage }, workload, times.measuredMs)
   }
 

@@ -1,6 +1,14 @@
 import { quantile } from '../quantile.js'
 import { type ComparisonRow, isWithinCapacity } from './compare.js'
-import { FIRST_CYCLES, LATE_MS, LOSS_PERCENT_MAX, LOST_MS, type Measurement, WINDOW_MS } from './figures.js'
+import {
+  FIRST_CYCLES,
+  LATE_MS,
+  LOSS_PERCENT_MAX,
+  LOST_MS,
+  type Measurement,
+  TIMER_SLACK_MS,
+  WINDOW_MS,
+} from './figures.js'
 import type { Workload } from './workloads.js'
 
 const THREE_DIGITS = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 })
@@ -18,6 +26,7 @@ interface ReportTable {
 }
 
 const TIMES = { p50: medianOf('p50Ms'), p99: medianOf('p99Ms'), max: medianOf('maxMs') }
+const TIMES_AT_RATE = { ...TIMES, lateness: mediansOf('latenessP50Ms', 'latenessP99Ms') }
 
 const USAGE = { 'CPU %': mediansOf(...CPUS), MiB: mediansOf('leaderMiB', 'leaderResidentMiB') }
 const USAGE_LEGEND = 'CPU: percent of a core of leader / follower / client.'
@@ -45,8 +54,14 @@ const TABLES: readonly ReportTable[] = [
   },
   {
     shows: ({ steps }) => steps === 'rates',
-    columns: { 'loss %': medianOf('lossPercent'), ...TIMES, 'p99 range': rangeOf('p99Ms'), ...USAGE },
-    legend: `${LOSS_LEGEND} ${USAGE_LEGEND}`,
+    columns: {
+      'loss %': medianOf('lossPercent'),
+      ...TIMES_AT_RATE,
+      'p99 range': rangeOf('p99Ms'),
+      'client %': medianOf('clientShare'),
+      ...USAGE,
+    },
+    legend: `${LOSS_LEGEND} ${USAGE_LEGEND}\nclient %: its share of the CPU time of the client and all servers.`,
   },
   {
     shows: ({ cycle }) => cycle === 'hot',
@@ -69,7 +84,7 @@ const TABLES: readonly ReportTable[] = [
       live,
       'cycles/s': medianOf('cyclesPerSecond'),
       'loss %': medianOf('lossPercent'),
-      ...TIMES,
+      ...TIMES_AT_RATE,
       ...USAGE,
     },
     legend: `live: sessions at the end. ${LOSS_LEGEND} ${USAGE_LEGEND}`,
@@ -79,7 +94,7 @@ const TABLES: readonly ReportTable[] = [
     columns: {
       'cycles/s': medianOf('cyclesPerSecond'),
       outage: medianOf('outageMs'),
-      ...TIMES,
+      ...TIMES_AT_RATE,
       failed: byWindow('failed'),
       late: byWindow('late'),
       'p99 by window': byWindow('p99Ms'),
@@ -91,7 +106,8 @@ const TABLES: readonly ReportTable[] = [
 ]
 
 const LEGEND = `Figures are the medians of the rounds. A ratio is the first service's figure divided by this one's, in the same round.
-Times are in ms, from when a cycle was due. At a fixed rate, one that failed or never ran counts as ∞.
+Times are in ms. At a fixed rate, they count from the wake-up of an idle worker, and from the due time if the worker was behind.
+lateness: p50 / p99 of those wake-ups. The times include any lateness beyond ${TIMER_SLACK_MS} ms. A cycle that failed or never ran counts as ∞.
 MiB: RssAnon / VmRSS, summed over the processes of the leader.`
 
 /** In Markdown. */

@@ -31,19 +31,21 @@ export interface Deployment extends AsyncDisposable {
   /** Waits for a leader, which comes first. */
   servers(): Promise<readonly BenchServer[]>
   /**
-   * A program in any language that makes the load. It gets five more arguments:
+   * A program in any language that makes the load. It gets six more arguments:
    *
-   *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS
+   *     ADDRESSES CYCLE WORKERS CLIENTS IDLE_SESSIONS SPREAD_MS
    *
    * 1. It connects the clients, and opens as many of the idle sessions as it can in three minutes. It need not close those.
+   *    Unless SPREAD_MS is 0, each idle session has its own connection, and they open at even intervals within that time.
    * 2. When it reads the line `RATE WARM_UP_MS MEASURED_MS`, it runs the workers.
    *    If RATE is 0, a cycle is due when the one before has ended. Otherwise, the workers take turns:
    *    cycle k is due k / RATE seconds into the warm-up, and is skipped if it can't begin by a second after the measured time.
    *    A worker whose cycle has failed continues with another name. If its client does not retry by itself, it first repeats the
    *    cycle until a second after the measured time.
    * 3. It prints `begin` after the warm-up, and `end LIVE_IDLE_SESSIONS` after the measured time.
-   * 4. When it reads another line, it prints `DUE GRANTED ENDED` for each cycle that ended after the warm-up, in ms since
-   *    then. GRANTED is `NaN` if the cycle failed.
+   * 4. When it reads another line, it prints `DUE GRANTED ENDED LATE` for each cycle that ended after the warm-up, in ms since
+   *    then. GRANTED is `NaN` if the cycle failed. LATE is how long after DUE the worker woke up. If the worker did not sleep
+   *    because the cycle was already due, LATE is 0, and may be left out.
    * 5. It prints `done`, and continues with step 2. It ends when its input is closed.
    */
   readonly driver: readonly [program: string, ...args: string[]]

@@ -27,6 +27,8 @@ export interface Workload {
   readonly measuredMsMin?: number
   /** Sessions with a TTL of 10 s and one lock each, which are only renewed. */
   readonly idleSessions?: number
+  /** The idle sessions renew independently: each has its own connection, and their starts are spread over this time. */
+  readonly spreadMs?: number
   /** Added to each round trip between two nodes. Clients stay next to the leader. */
   readonly roundTripMs?: number
   /** The leader is killed when measuring begins. */
@@ -42,6 +44,8 @@ export interface WorkloadSteps {
 
 /** With fewer, a round has no 99th percentile. */
 const CYCLES_PER_ROUND_MIN = 100
+/** The clients of all services renew a session after about a third of its TTL. */
+const RENEWAL_MS = 3_333
 const ONE_WORKER = { cycle: 'own', workers: 1, clients: 1 } as const
 /** Linux counts CPU time in steps of 10 ms, and an idle node needs about one of them in a second. */
 const IDLE = {
@@ -75,6 +79,12 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   sweep: { title: 'cycles/s', cycle: 'own', workers: 1_024, clients: 64, steps: 'rates' },
   'idle-1': { title: 'idle, 1 session', ...IDLE, idleSessions: 1 },
   idle: { title: 'idle, 50 sessions', ...IDLE, idleSessions: 50 },
+  'idle-independent': {
+    title: 'idle, 50 independent sessions',
+    ...IDLE,
+    idleSessions: 50,
+    spreadMs: RENEWAL_MS,
+  },
   sessions: { title: 'sessions', ...FIXED_RATE, steps: 'sessions' },
   failover: { title: 'leader killed', ...FIXED_RATE, clients: 64, killsLeader: true, measuredMsMin: 10_000 },
 }

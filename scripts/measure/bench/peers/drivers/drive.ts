@@ -5,7 +5,7 @@ import type { CycleKind } from '../workloads.js'
 
 /** What the drivers in TypeScript share. `Deployment.driver` has the contract. */
 const [addresses = '', cycle = '', ...numbers] = process.argv.slice(2)
-const [workers = 0, clients = 0, idleSessions = 0] = numbers.map(Number)
+const [workers = 0, clients = 0, idleSessions = 0, spreadMs = 0] = numbers.map(Number)
 
 export const ARGUMENTS = { addresses, cycle: cycle as CycleKind }
 export const TTL_MS = 10_000
@@ -19,7 +19,7 @@ export interface DrivenClient<Client> {
   acquire(client: Client, name: string, worker: number): Promise<() => Promise<unknown>>
   close(client: Client): Promise<unknown>
   /** Resolves with a function that counts the live ones. */
-  openIdleSessions?(count: number): Promise<() => number>
+  openIdleSessions?(count: number, spreadMs: number): Promise<() => number>
 }
 
 export function isReader(worker: number): boolean {
@@ -28,7 +28,7 @@ export function isReader(worker: number): boolean {
 
 /** Ends the process when it is done. */
 export async function drive<Client>(driven: DrivenClient<Client>): Promise<void> {
-  const countLive = await driven.openIdleSessions?.(idleSessions)
+  const countLive = await driven.openIdleSessions?.(idleSessions, spreadMs)
   const input = createInterface(process.stdin)[Symbol.asyncIterator]()
   for (let round = await input.next(); !round.done; round = await input.next()) {
     const connected = await Promise.all(Array.from({ length: clients }, driven.connect))
@@ -39,8 +39,8 @@ export async function drive<Client>(driven: DrivenClient<Client>): Promise<void>
     // Open sessions make Lockkeeper write to the disk, which would disturb the round of the next service.
     await finish(connected.map(driven.close))
     const lines = []
-    for (let k = 0; k < times.length; k += 3)
-      if (times[k + 2]! >= 0) lines.push(times.slice(k, k + 3).join(' '))
+    for (let k = 0; k < times.length; k += 4)
+      if (times[k + 2]! >= 0) lines.push(times.slice(k, k + 4).join(' '))
     console.log([...lines, 'done'].join('\n'))
   }
   process.exit()
@@ -54,10 +54,12 @@ async function runRound<Client>(
 ): Promise<{ working: Promise<void>[]; times: number[] }> {
   const beginMs = performance.now() + warmUpMs
   const nowMs = (): number => performance.now() - beginMs
-  const until = async (atMs: number): Promise<void> => {
+  /** Resolves with how late it woke up. */
+  const until = async (atMs: number): Promise<number> => {
     while (nowMs() < atMs) await sleep(Math.max(1, atMs - nowMs()))
+    return nowMs() - atMs
   }
-  // Three numbers for each cycle. Objects would keep the garbage collector busy.
+  // Four numbers for each cycle. Objects would keep the garbage collector busy.
   const times: number[] = []
   const work = async (worker: number): Promise<void> => {
     let name = `${process.pid}/${['hot', 'read-write', 'semaphore'].includes(cycle) ? 'all' : worker}`
@@ -65,14 +67,14 @@ async function runRound<Client>(
       const startMs = nowMs()
       const dueMs = rate > 0 ? (turn * 1_000) / rate - warmUpMs : startMs
       if (dueMs >= measuredMs || startMs > measuredMs + LOST_MS) return
-      if (dueMs > startMs) await until(dueMs)
+      const lateMs = dueMs > startMs ? await until(dueMs) : 0
       try {
         const release = await driven.acquire(connected[worker % clients]!, name, worker)
         const grantedMs = nowMs()
         await release()
-        times.push(dueMs, grantedMs, nowMs())
+        times.push(dueMs, grantedMs, nowMs(), lateMs)
       } catch {
-        times.push(dueMs, Number.NaN, nowMs())
+        times.push(dueMs, Number.NaN, nowMs(), lateMs)
         name = `${process.pid}/${worker}/${turn}`
         await sleep(1)
       }

@@ -1,4 +1,6 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type Keeper } from '../../../../../src/client/index.js'
+import { connectAlone } from '../../own-connection.js'
 import { TTL_MS } from './drive.js'
 
 const OPENERS = 256
@@ -8,12 +10,21 @@ const OPENING_MS_MAX = 180_000
  * Connects keepers with one lock each, which renew their sessions as those of any program do. Each opener stops at its first
  * failure, as when the nodes accept no more sessions. Resolves with a function that counts the live ones.
  */
-export async function openIdleSessions(addresses: readonly string[], count: number): Promise<() => number> {
+export async function openIdleSessions(
+  addresses: string,
+  count: number,
+  spreadMs: number,
+): Promise<() => number> {
   const keepers: Keeper[] = []
-  const endMs = performance.now() + OPENING_MS_MAX
+  const beganMs = performance.now()
+  const endMs = beganMs + OPENING_MS_MAX
   let begun = 0
   const open = async (index: number): Promise<void> => {
-    const keeper = await connect(addresses, { ttlMs: TTL_MS, label: 'bench' })
+    const waitMs = beganMs + (index * spreadMs) / count - performance.now()
+    if (waitMs > 0) await sleep(waitMs)
+    const keeper = await (spreadMs > 0
+      ? connectAlone(addresses, TTL_MS)
+      : connect(addresses, { ttlMs: TTL_MS, label: 'bench' }))
     await keeper.lock(`${process.pid}/idle/${index}`)
     keepers.push(keeper)
   }

@@ -34,7 +34,7 @@ const LIBRARY: DrivenClient<Keeper> = {
     return async () => assert.equal(await held.release(), 'released')
   },
   close: (keeper) => keeper.close(),
-  openIdleSessions: (count) => openIdleSessions(addresses.split(','), count),
+  openIdleSessions: (count, spreadMs) => openIdleSessions(addresses, count, spreadMs),
 }
 
 /** The client for the cycle of this run. */

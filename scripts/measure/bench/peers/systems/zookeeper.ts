@@ -51,6 +51,21 @@ export const zookeeper: LockService = {
   },
 }
 
+/** Its workers have no threads. If it sustains a higher rate than `zookeeper`, the threads of that driver are the limit. */
+export const zookeeperAsync: LockService = {
+  ...zookeeper,
+  cycles: ['own'],
+  async start(route) {
+    const deployment = await zookeeper.start(route)
+    const [java, ...args] = deployment.driver
+    return {
+      ...deployment,
+      driver: [java, '-Dasync=true', ...args],
+      release: `${deployment.release} (async)`,
+    }
+  },
+}
+
 async function leads(address: string): Promise<boolean> {
   const socket = connect(Number(portOf(address)), '127.0.0.1')
   socket.write('srvr')

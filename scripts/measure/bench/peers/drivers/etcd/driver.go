@@ -42,8 +42,13 @@ func nowMs() float64 {
 	return time.Since(started).Seconds()*1000 - warmUpMs
 }
 
-func sleepUntil(atMs float64) {
+// Returns how late it woke up, or 0 if it did not have to sleep.
+func sleepUntil(atMs float64) float64 {
+	if nowMs() >= atMs {
+		return 0
+	}
 	time.Sleep(time.Duration((atMs - nowMs()) * float64(time.Millisecond)))
+	return nowMs() - atMs
 }
 
 func inParallel(count int, task func(int)) *sync.WaitGroup {
@@ -71,13 +76,18 @@ func openAndLock(client *clientv3.Client, name string) (*concurrency.Session, er
 }
 
 // Returns the counter of the live ones.
-func openIdleSessions(count int) *atomic.Int64 {
+func openIdleSessions(count int, spread time.Duration) *atomic.Int64 {
 	const openers = 256
 	var live atomic.Int64
 	// Only the leader renews leases. A follower would forward the renewals one by one.
-	client, began := must(clientv3.New(clientv3.Config{Endpoints: config.Endpoints[:1]})), time.Now()
+	shared, began := must(clientv3.New(clientv3.Config{Endpoints: config.Endpoints[:1]})), time.Now()
 	inParallel(openers, func(k int) {
 		for ; k < count && time.Since(began) < 3*time.Minute; k += openers {
+			client := shared
+			if spread > 0 {
+				time.Sleep(time.Until(began.Add(spread * time.Duration(k) / time.Duration(count))))
+				client = must(clientv3.New(config))
+			}
 			if session, err := openAndLock(client, fmt.Sprint(os.Getpid(), "/idle/", k)); err == nil {
 				live.Add(1)
 				go func() {
@@ -108,7 +118,7 @@ func runCycle(session *concurrency.Session, name string) (grantedMs float64, err
 	return nowMs(), mutex.Unlock(limited)
 }
 
-func work(worker int, session *concurrency.Session) (cycles [][3]float64) {
+func work(worker int, session *concurrency.Session) (cycles [][4]float64) {
 	name := fmt.Sprint(os.Getpid(), "/", worker)
 	if cycle == "hot" {
 		name = fmt.Sprint(os.Getpid(), "/all")
@@ -121,7 +131,7 @@ func work(worker int, session *concurrency.Session) (cycles [][3]float64) {
 		if dueMs >= measuredMs || nowMs() > measuredMs+1000 {
 			return cycles
 		}
-		sleepUntil(dueMs)
+		lateMs := sleepUntil(dueMs)
 		grantedMs, err := runCycle(session, name)
 		for err != nil && nowMs() < measuredMs+1000 {
 			time.Sleep(retryPause)
@@ -132,7 +142,7 @@ func work(worker int, session *concurrency.Session) (cycles [][3]float64) {
 			name, grantedMs = name+"+", math.NaN()
 		}
 		if endedMs := nowMs(); endedMs >= 0 {
-			cycles = append(cycles, [3]float64{dueMs, grantedMs, endedMs})
+			cycles = append(cycles, [4]float64{dueMs, grantedMs, endedMs, lateMs})
 		}
 	}
 }
@@ -140,7 +150,7 @@ func work(worker int, session *concurrency.Session) (cycles [][3]float64) {
 func main() {
 	sessions := make([]*concurrency.Session, clients)
 	inParallel(clients, func(k int) { sessions[k] = must(open(must(clientv3.New(config)))) }).Wait()
-	live := openIdleSessions(argument(5))
+	live := openIdleSessions(argument(5), time.Duration(argument(6))*time.Millisecond)
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		runRound(input, sessions, live)
 	}
@@ -149,7 +159,7 @@ func main() {
 
 func runRound(input *bufio.Scanner, sessions []*concurrency.Session, live *atomic.Int64) {
 	must(fmt.Sscan(input.Text(), &rate, &warmUpMs, &measuredMs))
-	cycles := make([][][3]float64, workers)
+	cycles := make([][][4]float64, workers)
 	started = time.Now()
 	working := inParallel(workers, func(k int) { cycles[k] = work(k, sessions[k%clients]) })
 	sleepUntil(0)
@@ -161,7 +171,7 @@ func runRound(input *bufio.Scanner, sessions []*concurrency.Session, live *atomi
 	output := bufio.NewWriter(os.Stdout)
 	for _, ofWorker := range cycles {
 		for _, times := range ofWorker {
-			fmt.Fprintln(output, times[0], times[1], times[2])
+			fmt.Fprintln(output, times[0], times[1], times[2], times[3])
 		}
 	}
 	fmt.Fprintln(output, "done")

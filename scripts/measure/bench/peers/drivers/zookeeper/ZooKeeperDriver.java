@@ -21,6 +21,7 @@ import org.apache.zookeeper.ZooKeeper;
 public class ZooKeeperDriver {
   static final int PERMITS = 4;
   static final int RETRY_PAUSE_MS = 10;
+  static final boolean IS_ASYNC = Boolean.getBoolean("async");
   static final String PREFIX = "/" + ProcessHandle.current().pid() + "-";
   static final Queue<double[]> cycles = new ConcurrentLinkedQueue<>();
   static final ExecutorService closing = Executors.newCachedThreadPool();
@@ -35,8 +36,19 @@ public class ZooKeeperDriver {
     return (System.nanoTime() - startedNs) / 1e6 - warmUpMs;
   }
 
-  static void sleepUntil(double atMs) {
+  static double dueMs(long turn) {
+    return rate > 0 ? turn * 1000.0 / rate - warmUpMs : nowMs();
+  }
+
+  static boolean isOver() {
+    return nowMs() > measuredMs + 1000;
+  }
+
+  /** Returns how late it woke up, or 0 if it did not have to sleep. */
+  static double sleepUntil(double atMs) {
+    if (nowMs() >= atMs) return 0;
     while (nowMs() < atMs) LockSupport.parkNanos((long) ((atMs - nowMs()) * 1e6));
+    return nowMs() - atMs;
   }
 
   static void finish(ExecutorService tasks, int secondsMax) throws InterruptedException {
@@ -57,13 +69,17 @@ public class ZooKeeperDriver {
     });
   }
 
+  /** Another worker may be faster, so the result does not matter. */
+  static void createQueue(ZooKeeper client, String name) {
+    client.create(name, null, OPEN_ACL_UNSAFE, CreateMode.PERSISTENT, (code, path, context, made) -> {}, null);
+  }
+
   static String enqueue(ZooKeeper client, String name, String mode) throws Exception {
     while (true) {
       try {
         return client.create(name + "/" + mode, null, OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL_SEQUENTIAL);
       } catch (KeeperException.NoNodeException firstUse) {
-        // Another worker may be faster, so the result does not matter.
-        client.create(name, null, OPEN_ACL_UNSAFE, CreateMode.PERSISTENT, (code, path, context, made) -> {}, null);
+        createQueue(client, name);
       }
     }
   }
@@ -84,11 +100,13 @@ public class ZooKeeperDriver {
   }
 
   /** Returns those that got their lock within three minutes. */
-  static List<ZooKeeper> openSessions(String kind, int count) throws InterruptedException {
+  static List<ZooKeeper> openSessions(String kind, int count, double spreadMs) throws InterruptedException {
+    double beganMs = nowMs();
     Queue<ZooKeeper> opened = new ConcurrentLinkedQueue<>();
     ExecutorService opening = Executors.newFixedThreadPool(32);
     for (int k = 0; k < count; k++) {
       String name = PREFIX + kind + k;
+      sleepUntil(beganMs + k * spreadMs / count);
       opening.submit(() -> {
         ZooKeeper client = open();
         client.create(name, null, OPEN_ACL_UNSAFE, CreateMode.EPHEMERAL);
@@ -116,9 +134,9 @@ public class ZooKeeperDriver {
   static void work(int worker, ZooKeeper client) {
     String name = PREFIX + (cycle.equals("own") || cycle.equals("churn") ? worker : "all");
     for (long turn = worker; ; turn += workers) {
-      double dueMs = rate > 0 ? turn * 1000.0 / rate - warmUpMs : nowMs();
-      if (dueMs >= measuredMs || nowMs() > measuredMs + 1000) return;
-      sleepUntil(dueMs);
+      double dueMs = dueMs(turn);
+      if (dueMs >= measuredMs || isOver()) return;
+      double lateMs = sleepUntil(dueMs);
       double grantedMs = Double.NaN;
       do {
         try {
@@ -129,8 +147,8 @@ public class ZooKeeperDriver {
           name += "+";
           sleepUntil(nowMs() + RETRY_PAUSE_MS);
         }
-      } while (Double.isNaN(grantedMs) && nowMs() < measuredMs + 1000);
-      cycles.add(new double[] {dueMs, grantedMs, nowMs()});
+      } while (Double.isNaN(grantedMs) && !isOver());
+      cycles.add(new double[] {dueMs, grantedMs, nowMs(), lateMs});
     }
   }
 
@@ -145,9 +163,9 @@ public class ZooKeeperDriver {
     workers = Integer.parseInt(args[2]);
     working = Executors.newFixedThreadPool(Math.max(1, workers));
     int count = Integer.parseInt(args[3]);
-    List<ZooKeeper> clients = openSessions("client", count);
+    List<ZooKeeper> clients = openSessions("client", count, 0);
     if (clients.size() < count) throw new IllegalStateException("only " + clients.size() + " clients could connect");
-    List<ZooKeeper> idle = openSessions("idle", Integer.parseInt(args[4]));
+    List<ZooKeeper> idle = openSessions("idle", Integer.parseInt(args[4]), Integer.parseInt(args[5]));
     while (input.hasNextLine()) runRound(clients, idle);
     clients.forEach(ZooKeeperDriver::close);
     finish(closing, 5);
@@ -165,10 +183,17 @@ public class ZooKeeperDriver {
     CountDownLatch finished = new CountDownLatch(workers);
     for (int k = 0; k < workers; k++) {
       int worker = k;
-      tasks.add(working.submit(() -> {
-        work(worker, clients.get(worker % clients.size()));
-        finished.countDown();
-      }));
+      ZooKeeper client = clients.get(worker % clients.size());
+      if (IS_ASYNC) {
+        var task = new AsyncWorker(worker, client).start();
+        task.thenRun(finished::countDown);
+        tasks.add(task);
+      } else {
+        tasks.add(working.submit(() -> {
+          work(worker, client);
+          finished.countDown();
+        }));
+      }
     }
     sleepUntil(0);
     System.out.println("begin");
@@ -178,7 +203,8 @@ public class ZooKeeperDriver {
     finished.await(5, TimeUnit.SECONDS);
     tasks.forEach(task -> task.cancel(true));
     StringBuilder lines = new StringBuilder();
-    for (double[] times : cycles) if (times[2] >= 0) lines.append(times[0] + " " + times[1] + " " + times[2] + "\n");
+    for (double[] times : cycles)
+      if (times[2] >= 0) lines.append(times[0] + " " + times[1] + " " + times[2] + " " + times[3] + "\n");
     System.out.println(lines + "done");
   }
 }
