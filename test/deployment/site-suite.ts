@@ -15,6 +15,7 @@ export function siteSuite(folder: string): void {
     let server: Server
     let browser: Browser
     let page: Page
+    const found = new Map<string, string[]>()
     const problems: string[] = []
     before(async () => {
       server = express().use('/any/folder', express.static(folder)).listen(0, '127.0.0.1')
@@ -37,9 +38,15 @@ export function siteSuite(folder: string): void {
       assert.equal(await run(['node_modules/.bin/tsc', '-p', TOOLS]), '')
     })
 
+    it('has results for each question', async () => {
+      await page.goto('./', { waitUntil: 'networkidle' })
+      await page.getByRole('button', { name: 'Search' }).click()
+      for (const question of Object.keys(QUESTIONS)) found.set(question, await search(page, question))
+    })
+
     for (const [question, answer] of Object.entries(QUESTIONS))
       it(`answers "${question}" on the first screen of one of the first three results`, async () => {
-        const results = (await search(page, question)).slice(0, 3)
+        const results = found.get(question)!.slice(0, 3)
         for (const address of results) if (answer.test(await firstScreenAt(page, address))) return
         assert.fail(`${answer} is not at ${results.join(', ')}`)
       })
@@ -83,11 +90,10 @@ export function siteSuite(folder: string): void {
   })
 }
 
+/** The search must be open. It stays open, because it loads its index each time it opens. */
 async function search(page: Page, question: string): Promise<string[]> {
-  await page.goto('./', { waitUntil: 'networkidle' })
-  // The search would begin with the previous question and its results.
-  await page.evaluate('sessionStorage.clear()')
-  await page.getByRole('button', { name: 'Search' }).click()
+  await page.getByPlaceholder('Search').clear()
+  await page.locator('a.result').first().waitFor({ state: 'detached' })
   await page.getByPlaceholder('Search').fill(question)
   await page.locator('a.result').first().waitFor()
   return await page.locator('a.result').evaluateAll((links) => links.map(({ href }) => href))

@@ -5,6 +5,7 @@ import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { Terminal } from '../../cli/terminal.js'
 import { needs, needsLinux } from '../../needs.js'
+import { effort } from '../../soak.js'
 import { Program } from '../harness/program.js'
 
 const WRAPPERS = ['lock NAME', 'elect NAME me', 'once NAME', 'group join NAME']
@@ -19,8 +20,11 @@ env TF_VAR_db-name=staging spring.profiles=a 'with space=$HOME "x"' 7=seven EMPT
   "$@" <(echo substituted) '' 'a b' '*' --help -- $'\n' 3<input 9<input 12< <(echo piped) 5>>log
 echo "code $?."`
 
-/** Compares what the probe observes alone and under each wrapper. `lockkeeper` is the command, quoted for a shell. */
-export function transparencySuite(lockkeeper: string): void {
+/**
+ * Compares what the probe observes alone and under each wrapper. `lockkeeper` is the command, quoted for a shell.
+ * Outside soak, the wrappers take turns below the parents, except those in `everywhere`.
+ */
+export function transparencySuite(lockkeeper: string, everywhere: readonly string[] = []): void {
   const skip = needsLinux('/proc') || needs('script')
   describe('a job observes the same as it does alone', { skip, concurrency: 2 }, () => {
     let cluster: LocalCluster
@@ -40,13 +44,14 @@ export function transparencySuite(lockkeeper: string): void {
       'below a second lock': (isAlone) => `${isAlone ? '' : wrap('lock NAME')} ./a=b`,
     }
 
+    const inTurns = WRAPPERS.filter((wrapper) => !everywhere.includes(wrapper))
     for (const hasTerminal of [false, true])
-      for (const [where, job] of Object.entries(PARENTS))
+      for (const [k, [where, job]] of Object.entries(PARENTS).entries())
         it(`${where}, ${hasTerminal ? 'with' : 'without'} a terminal`, async () => {
           const folder = prepare(cluster.directory)
           const alone = await observe(folder, job(true), hasTerminal)
           assert.match(alone.join('\n'), /umask 0027.*binary.*code 143/s)
-          for (const wrapper of WRAPPERS) {
+          for (const wrapper of effort([inTurns[k % inTurns.length]!, ...everywhere], WRAPPERS)) {
             // See "output of `once`" and "terminal" in the list of differences.
             const differences = where.includes('second') ? /^(descriptor 1|terminal) / : /^descriptor 1 /
             const counts = (line: string): boolean => !(wrapper.startsWith('once') && differences.test(line))

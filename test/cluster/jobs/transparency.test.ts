@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
@@ -6,7 +8,8 @@ import { LOCKKEEPER, Terminal } from '../../cli/terminal.js'
 import { needs, needsLinux } from '../../needs.js'
 import { transparencySuite } from './transparency-suite.js'
 
-transparencySuite(LOCKKEEPER)
+// Only `once` stands between the job and its output.
+transparencySuite(LOCKKEEPER, ['once NAME'])
 
 /** The wrapper takes the place of "@". */
 const DIFFERENCES: Record<string, [script: string, alone: string, wrapped: string]> = {
