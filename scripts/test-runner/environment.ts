@@ -15,6 +15,8 @@ export function isolateEnvironment(): void {
     if (/^(XDG_|LOCKKEEPER_|FORCE_COLOR$)/.test(name)) delete process.env[name]
   // Node.js would parse the extra certificates at the start of every process, and tests connect only to this machine.
   Object.assign(process.env, { HOME: home, NODE_EXTRA_CA_CERTS: '' })
+  // From Node.js 22 on, processes then share their compiled code. That would make a coverage report less precise.
+  if (!process.env.NODE_V8_COVERAGE) process.env.NODE_COMPILE_CACHE = join(home, 'compile-cache')
   // The shims of version managers need the real home directory to find Node.js. A directory that is already on the PATH
   // keeps its place: /usr/bin would hide the Go and the Python that the user has chosen.
   const path = (process.env.PATH ?? '').split(delimiter)

@@ -3,11 +3,12 @@ import { mkdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { isolateEnvironment } from './environment.js'
-import { type JobResult, runJob } from './job.js'
+import { type Job, type JobResult, runJob } from './job.js'
+import { backgroundWorkEnded, hasIdleCore } from './machine.js'
 import { jobsOf } from './plan.js'
 import { runAll } from './pool.js'
 import { conclusion, partLine, summary, tierLine } from './report.js'
-import { type Tier, testFiles } from './tiers.js'
+import { fillsIdleCores, type Tier, testFiles } from './tiers.js'
 
 const LOGS = 'dist/test-logs'
 
@@ -30,12 +31,14 @@ async function runTier(tier: Tier): Promise<void> {
   const beganMs = performance.now()
   const jobs = jobsOf(tier)
   const finished: JobResult[] = []
-  await runAll(jobs, availableParallelism(), async (job) => {
+  const run = async (job: Job): Promise<void> => {
+    if (job.isAlone) await backgroundWorkEnded()
     finished.push(await runJob(job, join(LOGS, `${job.name.replace(/\W+/g, '-')}.log`)))
     const ofPart = finished.filter((result) => result.job.part === job.part)
     if (ofPart.length === jobs.filter(({ part }) => part === job.part).length)
       console.log(partLine(job.part, ofPart))
-  })
+  }
+  await runAll(jobs, availableParallelism(), run, fillsIdleCores(tier) ? hasIdleCore : undefined)
   console.log(tierLine(finished, (performance.now() - beganMs) / 1_000))
   results.push(...finished)
 }

@@ -73,7 +73,7 @@ const ALONE = /-timing$|^processes\/|\/(attacks|small-heap)$/
 /** These start first, so that the other cores don't wait for one of them at the end. */
 const LONG = `
   commands/ simulation/ cluster/random-runs/twin cluster/releases/upgrade cluster/procedures/ deployment/installs deployment/image
-  deployment/release etcd/clients redis/libraries guards/postgres browser/ chaos/`
+  deployment/release etcd/clients redis/libraries guards/postgres browser/ chaos/ clients/libraries clients/checks clients/pages`
 
 /** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
 const TOGETHER = `
@@ -107,6 +107,11 @@ export function partsOf(files: readonly string[]): Part[] {
     parts[lengths.indexOf(longest)]!.files.push(file)
   }
   return parts.map(({ tier, name, files }) => ({ tier, name, files }))
+}
+
+/** The files of these tiers often wait for other programs, and do not depend on having a core to themselves. */
+export function fillsIdleCores(tier: Tier): boolean {
+  return tier === 'integrations' || tier === 'clients'
 }
 
 export function runsAlone(file: string): boolean {

@@ -127,4 +127,17 @@ describe('the test runner', () => {
     })
     assert.deepEqual(seen, ['a 1', 'b 2', 'c 2', 'alone 1'])
   })
+
+  it('adds one job from the end of the queue, only while the machine has room', async () => {
+    const jobs = ['a', 'b', 'c', 'd'].map((name) => ({ name }) as Job)
+    const answers = [false, true, true, false, false]
+    const seen: string[] = []
+    const run = async ({ name }: Job) => {
+      seen.push(name)
+      while (name === 'a' && answers.length > 0) await nextTurn()
+      seen.push(`/${name}`)
+    }
+    await runAll(jobs, 1, run, () => nextTurn(answers.shift() ?? false))
+    assert.equal(seen.join(' '), 'a d /d c /c /a b /b')
+  })
 })
