@@ -112,8 +112,8 @@ export class HandDrivenNode {
   isDraftFull = false
   /** Free space on the disk. */
   freeBytes = Number.MAX_SAFE_INTEGER
-  /** Free memory in its heap. */
-  freeHeapBytes = Number.MAX_SAFE_INTEGER
+  /** Free memory in its heap. It is near enough to the reserve that clients could use it up between two measurements. */
+  freeHeapBytes = 1.25 * RESERVE_BYTES
   /** A write in progress survives a crash if this is below 0.5. */
   survives = 0
   isAlive = false

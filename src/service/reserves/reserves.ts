@@ -14,7 +14,7 @@ export interface Gauge {
    * state, so they could keep leadership moving.
    */
   readonly leaderBytesMin: number
-  /** Between two measurements. Shorter than the time in which clients could use up the reserve. */
+  /** The time between two measurements near the reserve. It is shorter than the time in which clients could use up the reserve. */
   readonly everyMs: number
 }
 
@@ -39,6 +39,9 @@ const BYTES_PER_MIB = 1024 * 1024
 const REPORT_VALID_MS = 3_000
 /** While a leader transfers its leadership it accepts no proposals, and the transfer may fail. */
 const TRANSFER_EVERY_MS = 30_000
+/** This is ten times as fast as clients can add to the state. */
+const GROWTH_BYTES_PER_MS_MAX = 500_000
+const SLEEP_MS_MAX = 1_000
 
 /** The last memory above the reserve is kept for sessions with few claims: this part of the reserve, within a limit. */
 const MARGIN_SHARE = 1 / 8
@@ -159,8 +162,14 @@ export class Reserves {
     if (!this.#stopped)
       this.#timers.set(
         gauge,
-        clock.after(gauge.everyMs, () => void this.#measure(gauge)),
+        clock.after(this.#sleepMs(gauge), () => void this.#measure(gauge)),
       )
+  }
+
+  /** Far above its reserve, a gauge sleeps for as long as clients need at least to get there. */
+  #sleepMs({ resource, reserveBytes, everyMs }: Gauge): number {
+    const spareBytes = (this.#readings.get(resource)?.freeBytes ?? 0) - reserveBytes - MARGIN_BYTES_MAX
+    return Math.max(everyMs, Math.min(SLEEP_MS_MAX, Math.floor(spareBytes / GROWTH_BYTES_PER_MS_MAX)))
   }
 
   #measured({ resource, reserveBytes, leaderBytesMin }: Gauge, freeBytes: number): void {

@@ -58,6 +58,25 @@ describe('the reserves of disk space (fault 29) and memory', () => {
     assert.deepEqual(shortages(cluster), [false, false, false])
   })
 
+  it('are measured rarely far above the reserve, and still in time if memory fills at 500 MB/s', async () => {
+    for (const spareMiB of [600, 900, 2_000]) {
+      const { nodes, clock } = await start()
+      const node = nodes[0]!
+      const reading = () => node.reserves.readings.find(({ resource }) => resource === 'memory')!.freeBytes
+      const seen = new Set<number>()
+      node.freeHeapBytes = RESERVE_BYTES + spareMiB * MIB
+      for (let step = 0; step < 30; step++) {
+        node.freeHeapBytes--
+        await clock.pass(100)
+        seen.add(reading())
+      }
+      assert.equal(seen.size, 3)
+      for (; node.freeHeapBytes >= RESERVE_BYTES; node.freeHeapBytes -= 5_000_000) await clock.pass(10)
+      await clock.pass(100)
+      assert(reading() < RESERVE_BYTES)
+    }
+  })
+
   it('count together: one node can be low on memory and another on disk space, and the message says which', async () => {
     const cluster = await start()
     const [one, two] = cluster.nodes
