@@ -2,13 +2,14 @@ import { Counter, Histogram, Registry } from 'prom-client'
 import type { NodeId, Status } from '../../../raft/index.js'
 import type { AppliedEntry } from '../../replica/applier.js'
 import type { WrittenCheckpoint } from '../../replica/checkpointer.js'
+import { addDurations, Durations } from './durations.js'
 import { LockMetrics } from './lock-metrics.js'
 import { addMetric } from './metric.js'
 import { addNodeState, type ObservedParts } from './node-state.js'
 
 /** Up to a second late is as P7 promises for a TTL of a minute or more. */
 const LATE_BUCKETS = [0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
-const DISK_BUCKETS = [0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
+const DISK_BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500]
 const CHECKPOINT_BUCKETS = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60]
 
 /** The metrics of one node, in a registry of its own. docs/reference/metrics.md lists them. */
@@ -22,7 +23,7 @@ export class NodeMetrics {
   ])
   readonly #expiryLateness: Histogram
   readonly #leaderChanges: Counter
-  readonly #logWrites: Histogram
+  readonly #logWrites = new Durations(DISK_BOUNDS_MS)
   readonly #checkpoints: Histogram
   #leader: NodeId = 0
   #commands = 0
@@ -51,11 +52,10 @@ export class NodeMetrics {
       help: 'New leaders that this node has seen.',
       registers,
     })
-    this.#logWrites = new Histogram({
+    addDurations(registry, {
       name: 'lockkeeper_log_write_seconds',
       help: 'Time until a write to the log was on disk.',
-      buckets: DISK_BUCKETS,
-      registers,
+      read: () => [[{}, this.#logWrites]],
     })
     this.#checkpoints = new Histogram({
       name: 'lockkeeper_checkpoint_seconds',
@@ -109,7 +109,7 @@ export class NodeMetrics {
   }
 
   onLogWritten(ms: number): void {
-    this.#logWrites.observe(ms / 1_000)
+    this.#logWrites.add(ms)
   }
 
   onCheckpoint({ ms }: WrittenCheckpoint): void {
