@@ -70,8 +70,10 @@ export function operationTraitsOf({
 /** The UTF-16 units of all texts of a request, and some for the tag and the length of each text in a list. */
 export function textLengthOf({ value }: Operation): number {
   let length = 0
-  for (const field of Object.values(value))
+  for (const key in value) {
+    const field: unknown = value[key as keyof typeof value]
     if (typeof field === 'string') length += field.length
     else if (Array.isArray(field)) for (const text of field) length += 3 + String(text).length
+  }
   return length
 }
