@@ -6,7 +6,7 @@ import type { NodeConnector } from '../../client/connection/node-connector.js'
 import { createConnector } from '../../client/connector.js'
 import { type NodeInfo, toNodeInfo } from '../../client/reading/info.js'
 import { FEATURE_LEVEL } from '../../machine/cluster/feature-level.js'
-import { type ConfiguredNode, DEFAULT_STORAGE } from '../../platform/config/config.js'
+import { type ConfiguredNode, DEFAULT_STORAGE, type NodeConfig } from '../../platform/config/config.js'
 import type { LogLevel } from '../../platform/log/logger.js'
 import { numberOf } from '../../platform/member-id.js'
 import { initCertificates } from '../certificates/certificates.js'
@@ -24,6 +24,8 @@ export interface LocalClusterOptions {
   readonly checkpointMiB?: number
   /** The setting of that name in `clients`. */
   readonly renewalsPerSecondMax?: number
+  /** This is the section of that name in each configuration file. */
+  readonly timing?: Partial<NodeConfig['timing']>
   /** With TLS. Then connect with `tls` of the cluster. */
   readonly isSecure?: boolean
   /** With a port for Redis clients on each node. */
@@ -96,7 +98,7 @@ export class LocalCluster {
   static async create(options: LocalClusterOptions = {}): Promise<LocalCluster> {
     const { nodes: count = 3, clusterId = 'local', peerAddressSeenBy = (_, __, address) => address } = options
     const { checkpointMiB = DEFAULT_STORAGE.checkpointMiB, logLevel = 'info', descriptorsMax } = options
-    const { isSecure = false, renewalsPerSecondMax } = options
+    const { isSecure = false, renewalsPerSecondMax, timing } = options
     const clients = renewalsPerSecondMax && { renewalsPerSecondMax }
     const directory = await mkdtemp(join(tmpdir(), 'lockkeeper-'))
     const addresses = await freeAddresses(3 * count)
@@ -120,7 +122,7 @@ export class LocalCluster {
       const configFile = join(directory, `node-${id}.yaml`)
       await writeFile(
         configFile,
-        stringify({ cluster: { id: clusterId }, nodes: seen, storage: { checkpointMiB }, clients }),
+        stringify({ cluster: { id: clusterId }, nodes: seen, timing, storage: { checkpointMiB }, clients }),
       )
       const logFile = join(directory, `node-${id}.log`)
       const limits = descriptorsMax === undefined ? {} : { descriptorsMax }

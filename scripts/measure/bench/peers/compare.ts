@@ -7,6 +7,7 @@ import {
   lockkeeper,
   lockkeeperOf,
   lockkeeperQueued,
+  lockkeeperQuiet,
   lockkeeperRedis,
   lockkeeperTls,
 } from './systems/lockkeeper.js'
@@ -19,6 +20,7 @@ import { stepsOf, WORKLOADS, type Workload, type WorkloadSteps } from './workloa
 export const SERVICES: Readonly<Record<string, LockService>> = {
   lockkeeper,
   'lockkeeper-queued': lockkeeperQueued,
+  'lockkeeper-quiet': lockkeeperQuiet,
   'lockkeeper-tls': lockkeeperTls,
   'lockkeeper-redis': lockkeeperRedis,
   'lockkeeper-go': lockkeeperGo,

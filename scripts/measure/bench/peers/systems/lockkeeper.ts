@@ -33,6 +33,12 @@ export const lockkeeperQueued: LockService = {
   }),
 }
 
+/** The nodes have the allowance for a failover that the manual suggests for disks that wear out. */
+export const lockkeeperQuiet: LockService = {
+  ...lockkeeper,
+  start: (route) => startNodes(LocalCluster, route, { timing: { failoverAllowanceMs: 5_000 } }),
+}
+
 /** With TLS and certificates of clients, also between the nodes. The other services run without. */
 export const lockkeeperTls: LockService = {
   ...lockkeeper,
@@ -58,8 +64,13 @@ export const lockkeeperRedis: LockService = {
   },
 }
 
-async function startNodes(clusters: typeof LocalCluster, route: PeerRoute): Promise<Deployment> {
+async function startNodes(
+  clusters: typeof LocalCluster,
+  route: PeerRoute,
+  options: Parameters<typeof LocalCluster.start>[0] = {},
+): Promise<Deployment> {
   const cluster = await clusters.start({
+    ...options,
     renewalsPerSecondMax,
     peerAddressSeenBy: (_, __, address) => route(address),
   })
