@@ -1,5 +1,6 @@
 import type { IgnoredRequest, LeaderRequest } from '../../raft/index.js'
 import type { ReadonlyMachine } from '../machine/readonly-machine.js'
+import { RESERVED_SESSIONS } from '../machine/sessions/session-uses.js'
 import type { Clock } from '../platform/clock.js'
 import { ClusterClock, TURN_MS_MAX } from './cluster-clock.js'
 import { Inbox } from './inbox.js'
@@ -17,6 +18,8 @@ export interface ProposerParts {
 
 /** This part of the allowance is for the tick and the commit. The last time in the log may get as old as the rest. */
 const COMMIT_MS = 50
+/** The writes of Redis and etcd clients count their deadlines from the last time in the log, so it stays this recent for them. */
+const ADAPTERS_UNLOGGED_MS = 200
 
 /** What the machine needs of the log, until it applies another entry. */
 interface MachineNeeds {
@@ -24,6 +27,8 @@ interface MachineNeeds {
   readonly hasWorkLeft: boolean
   /** It is infinite if the machine has none. */
   readonly deadline: number
+  /** The last time in the log may get this old, in addition to 1 % of the time from it to the deadline. */
+  readonly unloggedMs: number
 }
 
 /** With the batches in its payload, in case Raft ignores it. */
@@ -124,15 +129,22 @@ export class Proposer {
     return at >= Math.min(needs.deadline, this.#unloggedUntil(needs))
   }
 
-  #unloggedUntil({ at, deadline }: MachineNeeds): number {
+  #unloggedUntil({ at, deadline, unloggedMs }: MachineNeeds): number {
     const loggedAt = Math.max(at, this.#stampedAt)
-    return loggedAt + this.#parts.failoverAllowanceMs - COMMIT_MS + (deadline - loggedAt) / 100
+    return loggedAt + unloggedMs + (deadline - loggedAt) / 100
   }
 
   #readNeeds(): MachineNeeds {
     const machine = this.#parts.machine()
     const { at, hasWorkLeft } = machine
-    this.#needs = { at, hasWorkLeft, deadline: machine.nextDeadline() ?? Number.POSITIVE_INFINITY }
+    const hasAdapters = (machine.sessions.usages.get(RESERVED_SESSIONS.adapter.account)?.sessions ?? 0) > 0
+    const unloggedMs = hasAdapters ? ADAPTERS_UNLOGGED_MS : this.#parts.failoverAllowanceMs - COMMIT_MS
+    this.#needs = {
+      at,
+      hasWorkLeft,
+      unloggedMs,
+      deadline: machine.nextDeadline() ?? Number.POSITIVE_INFINITY,
+    }
     return this.#needs
   }
 
