@@ -189,6 +189,8 @@ export class Applier {
     this.#backlogBytes -= entryBytes(entry)
     this.#index = entry.index
     this.#term = entry.term
+    // A new leader continues from the last time in the log, however old that is.
+    if (isFirstOfTerm) this.#appliedAtMs = beganMs
     const isForMachine = entry.payload.length > 0 && entry.config === undefined
     const count = isForMachine ? this.#perform(entry, beganMs) : 0
     this.#handlers.onEntryDone(entry, isFirstOfTerm)

@@ -170,6 +170,19 @@ describe('the time of the cluster (P7, faults 33, 34, 36, 39)', () => {
     }
   })
 
+  it('is shown as the new leader counts it, although the old one had not logged it for seconds', async () => {
+    const cluster = await HandDrivenCluster.start(3, { failoverAllowanceMs: 60_000 })
+    const old = await cluster.leader()
+    old.submit(open(7, 10_000))
+    await cluster.clock.pass(8_000)
+    old.crash()
+    await cluster.clock.pass(2_000)
+    const leader = await cluster.leader()
+    const shownMs = leader.machine.session(1)!.expiresAt - leader.replica.clusterNow()
+    const leftMs = await endsAfter(leader, 1, cluster.clock.nowMs(), 11_000)
+    assert(Math.abs(shownMs - leftMs) < 50, `${shownMs} ms are shown, and ${leftMs} ms are left`)
+  })
+
   it('ends a session without renewals even if leaders crash repeatedly', async () => {
     const node = await HandDrivenNode.leading()
     node.submit(open(7, 5_000))
