@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -213,4 +214,19 @@ test('two builds are compared in pairs of slices', async () => {
   const { pairs, medianRatio } = builds[0]!
   assert.equal(pairs, 5)
   assert.ok(medianRatio! > 0, `${medianRatio}`)
+})
+
+test('the meter finds the work of a cycle in the processes that do it', () => {
+  const output = execFileSync(process.execPath, ['dist/scripts/measure/bench/main.js', '--calls'], {
+    encoding: 'utf8',
+  })
+  const isCalled = (row: string) =>
+    new RegExp(`${row} .*`)
+      .exec(output)![0]
+      .match(/[\d.]+/g)!
+      .map((count) => Number(count) > 0)
+  assert.deepEqual(isCalled('in client'), [true, false, false, false])
+  assert.deepEqual(isCalled('in gateway'), [false, true, false, false])
+  assert.deepEqual(isCalled('in machine'), [false, false, true, true])
+  assert.deepEqual(isCalled('turns of the event loop'), [true, true, true, true])
 })
