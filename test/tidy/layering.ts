@@ -14,7 +14,7 @@ const LAYERS = `
   src/platform/         src/collections/
   src/replica/          raft/index.ts src/protocol/schema/ src/collections/ src/machine/ src/platform/work-queue.ts
                         src/platform/data-error.ts src/platform/other-format-error.ts | src/platform/clock.ts
-  src/storage/          raft/index.ts src/replica/ports/ src/platform/
+  src/storage/          raft/index.ts src/protocol/schema/ src/replica/ports/ src/platform/
   src/client/           src/protocol/ src/collections/ src/platform/
   src/cluster/          raft/index.ts src/protocol/ src/platform/ src/machine/ src/replica/ src/storage/ src/client/
   src/service/          raft/index.ts src/protocol/ src/collections/ src/platform/ src/machine/ src/replica/ src/cluster/
