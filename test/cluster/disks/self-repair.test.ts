@@ -48,10 +48,13 @@ test('a node that has lost acknowledged data is rebuilt while the cluster serves
   await using load = await Load.start(cluster, [cluster.node(1), cluster.node(2)])
   for (const [k, [what, damage, says]] of LOSSES.entries()) {
     await load.progress()
-    // The running node may rename an unfinished file at any moment.
-    const filter = (path: string): boolean => !path.endsWith('.unfinished')
-    if (damage === rollBack)
-      await cp(directory, join(cluster.directory, 'earlier'), { recursive: true, filter })
+    if (damage === rollBack) {
+      // The copy of a running node could have a hole in its log, which is another kind of damage.
+      await node.stop()
+      await cp(directory, join(cluster.directory, 'earlier'), { recursive: true })
+      await node.start()
+      await cluster.settled()
+    }
     await load.progress()
     await writesAreCounted(directory)
     await node.kill()
