@@ -2,9 +2,14 @@ import { readFileSync } from 'node:fs'
 import type { GeneratedFile } from '../generate/files.js'
 import { own } from '../package/manifest.js'
 
+const POM = { version: /(?<=lockkeeper-parent<\/artifactId>\s*<version>)[^<]*/g }
+
 /** Where other formats repeat a field of package.json. */
 const COPIES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   Dockerfile: { version: /(?<=image\.version=")[^"]*/g, homepage: /(?<=image\.source=")[^"]*/g },
+  'clients/java/pom.xml': POM,
+  'clients/java/client/pom.xml': POM,
+  'clients/java/tests/pom.xml': POM,
   'clients/python/pyproject.toml': { version: /(?<=^version = ")[^"]*/gm },
   'cluster-configs/helm/Chart.yaml': {
     version: /(?<=^(?:version|appVersion): ).*/gm,

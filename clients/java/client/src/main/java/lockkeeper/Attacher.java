@@ -1,0 +1,110 @@
+package lockkeeper;
+
+import lockkeeper.v1.GetStatusRequest;
+import lockkeeper.v1.GetStatusResponse;
+import lockkeeper.v1.NodeRole;
+import lockkeeper.v1.Welcome;
+
+/**
+ * Opens a session, and moves it to the leader or away from a bad node. It runs in a thread of its
+ * own.
+ */
+final class Attacher implements Runnable {
+  private final Session session;
+  private final Settings.Chosen settings;
+  private final Route route;
+  private final Threads threads;
+  private int failures;
+
+  Attacher(Session session, Settings.Chosen settings, Route route, Threads threads) {
+    this.session = session;
+    this.settings = settings;
+    this.route = route;
+    this.threads = threads;
+  }
+
+  @Override
+  public void run() {
+    try {
+      while (session.awaitNeedToMove()) {
+        int leaderId = session.takeLeaderToTry();
+        failures = attach(route.next(leaderId), leaderId != 0) ? 0 : failures + 1;
+        Waits.isDone(session.ended, Math.min(Waits.pauseMs(failures), settings.ttlMs() / 20));
+      }
+    } catch (InterruptedException interrupt) {
+      session.end(LockkeeperException.unavailable("a thread of the keeper was interrupted"));
+    }
+  }
+
+  private boolean attach(Address address, boolean isToLeader) throws InterruptedException {
+    var connection = session.newConnection(address);
+    boolean isAdopted = false;
+    try {
+      var authorization = settings.authorization().get();
+      connection.open(settings.tls(), limitMs(), threads);
+      var attachment = new Attachment(session, connection, settings.ttlMs());
+      attachment.greet(session.hello(), authorization);
+      var welcome = Waits.result(attachment.welcome, limitMs());
+      if (!session.isOpen() && welcome.getTopology().getMembersCount() == 1)
+        refuseRival(address, welcome, authorization);
+      isAdopted = session.adopt(attachment, isToLeader);
+      return true;
+    } catch (RuntimeException error) {
+      route.onFailed(address, error.getMessage());
+      // An open session may outlast the cause, such as a file of tokens that is being replaced.
+      if (!session.isOpen()
+          && error instanceof LockkeeperException own
+          && own.code() != ErrorCode.UNAVAILABLE) {
+        session.end(own);
+      }
+      return false;
+    } finally {
+      if (!isAdopted) session.discard(connection);
+    }
+  }
+
+  /**
+   * A node that has lost its disk may have founded a second cluster, which would grant the same
+   * locks.
+   */
+  private void refuseRival(Address address, Welcome welcome, String authorization)
+      throws InterruptedException {
+    for (var other : route.all()) {
+      if (other.equals(address) || !isRival(welcome, statusOf(other, authorization))) continue;
+      throw LockkeeperException.unavailable(
+          other + " is in another cluster with the same name; correct the addresses");
+    }
+  }
+
+  private static boolean isRival(Welcome welcome, GetStatusResponse status) {
+    var own = welcome.getTopology();
+    var other = status.getTopology();
+    boolean isFoundedApart =
+        own.hasFoundingId()
+            && other.hasFoundingId()
+            && own.getFoundingId() != other.getFoundingId();
+    boolean leadsApart =
+        status.getNodeId() != welcome.getNodeId() && status.getRole() == NodeRole.NODE_ROLE_LEADER;
+    return status.getClusterId().equals(welcome.getClusterId()) && (isFoundedApart || leadsApart);
+  }
+
+  /** Returns an empty status if the node does not reply, which proves nothing. */
+  private GetStatusResponse statusOf(Address address, String authorization)
+      throws InterruptedException {
+    var connection = session.newConnection(address);
+    try {
+      connection.open(settings.tls(), limitMs(), threads);
+      var request = GetStatusRequest.getDefaultInstance();
+      return new Call<>(connection, "GetStatus", request, authorization, GetStatusResponse.parser())
+          .next(limitMs());
+    } catch (LockkeeperException unknown) {
+      return GetStatusResponse.getDefaultInstance();
+    } finally {
+      session.discard(connection);
+    }
+  }
+
+  private int limitMs() {
+    return (int) Math.max(200, Math.min(2_000, settings.ttlMs() / 5)) << Math.min(2, failures / 3);
+  }
+}

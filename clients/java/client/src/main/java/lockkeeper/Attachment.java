@@ -1,0 +1,118 @@
+package lockkeeper;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.util.concurrent.CompletableFuture;
+import lockkeeper.v1.AttachRequest;
+import lockkeeper.v1.AttachResponse;
+import lockkeeper.v1.ClientHello;
+import lockkeeper.v1.KeepAliveRequest;
+import lockkeeper.v1.NumberedReply;
+import lockkeeper.v1.NumberedRequest;
+import lockkeeper.v1.Welcome;
+
+/**
+ * One Attach stream of a session, on a connection of its own. The session's monitor guards its
+ * fields.
+ */
+final class Attachment implements NodeConnection.Listener {
+  private static final long PROBE_MS = 500;
+  private static final long NEVER = Waits.FOREVER_MS;
+
+  final NodeConnection connection;
+  final CompletableFuture<Welcome> welcome = new CompletableFuture<>();
+  private final Session session;
+  private final long silenceMs;
+  private int call;
+  private long helloSentMs;
+  private long renewalSeq;
+  private long renewalSentMs = NEVER;
+
+  /** This is when the oldest request since the node's last frame was sent. */
+  private long requestSentMs = NEVER;
+
+  private boolean isRefusing;
+  private volatile boolean hasEnded;
+
+  Attachment(Session session, NodeConnection connection, long ttlMs) {
+    this.session = session;
+    this.connection = connection;
+    silenceMs = Math.max(50, Math.min(500, ttlMs / 10));
+  }
+
+  void greet(ClientHello hello, String authorization) {
+    helloSentMs = BootClock.nowMs();
+    call =
+        connection.start(
+            "Attach", AttachRequest.newBuilder().setHello(hello).build(), authorization, this);
+  }
+
+  long helloSentMs() {
+    return helloSentMs;
+  }
+
+  boolean hasEnded() {
+    return hasEnded;
+  }
+
+  boolean isHealthy(long nowMs) {
+    return !hasEnded && !isRefusing && nowMs < renewalSentMs + silenceMs;
+  }
+
+  void send(NumberedRequest request) {
+    expectReply();
+    connection.send(call, request);
+  }
+
+  void expectReply() {
+    if (requestSentMs == NEVER) requestSentMs = BootClock.nowMs();
+  }
+
+  /**
+   * An acquire may rightly wait, but a renewal may not. So a renewal also shows whether a silent
+   * node works.
+   */
+  void renewIfDue(Lease lease, long nowMs) {
+    if (renewalSentMs != NEVER || !(lease.needsRenewal(nowMs) || nowMs >= requestSentMs + PROBE_MS))
+      return;
+    renewalSentMs = nowMs;
+    send(
+        NumberedRequest.newBuilder()
+            .setSeq(++renewalSeq)
+            .setKeepAlive(KeepAliveRequest.getDefaultInstance())
+            .build());
+  }
+
+  void onRenewalReply(NumberedReply reply, Lease lease) {
+    if (reply.getSeq() != renewalSeq || renewalSentMs == NEVER) return;
+    if (reply.hasKeepAlive()) lease.onRenewed(renewalSentMs);
+    isRefusing = !reply.hasKeepAlive();
+    renewalSentMs = NEVER;
+  }
+
+  void onHeard() {
+    requestSentMs = NEVER;
+  }
+
+  void onServed() {
+    isRefusing = false;
+  }
+
+  /** All nodes may be busy, so a young stream stays. */
+  void onRefused() {
+    isRefusing |= BootClock.nowMs() >= helloSentMs + 4 * silenceMs;
+  }
+
+  @Override
+  public void onMessage(byte[] message) throws InvalidProtocolBufferException {
+    var response = AttachResponse.parseFrom(message);
+    if (response.hasWelcome()) welcome.complete(response.getWelcome());
+    session.onResponse(this, response);
+  }
+
+  @Override
+  public void onEnd(LockkeeperException reason) {
+    hasEnded = true;
+    welcome.completeExceptionally(reason);
+    session.onStreamEnded(reason);
+  }
+}

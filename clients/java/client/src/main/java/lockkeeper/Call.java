@@ -1,0 +1,62 @@
+package lockkeeper;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Supplier;
+
+/** A call whose responses one thread waits for. */
+final class Call<T> implements AutoCloseable {
+  private final BlockingQueue<Supplier<T>> responses = new LinkedBlockingQueue<>();
+  private final NodeConnection connection;
+  private final int number;
+
+  Call(
+      NodeConnection connection,
+      String method,
+      MessageLite request,
+      String authorization,
+      Parser<T> parser) {
+    this.connection = connection;
+    number =
+        connection.start(
+            method,
+            request,
+            authorization,
+            new NodeConnection.Listener() {
+              @Override
+              public void onMessage(byte[] message) throws InvalidProtocolBufferException {
+                T response = parser.parseFrom(message);
+                responses.add(() -> response);
+              }
+
+              @Override
+              public void onEnd(LockkeeperException reason) {
+                responses.add(
+                    () -> {
+                      throw reason.forCaller();
+                    });
+              }
+            });
+  }
+
+  T next(long limitMs) throws InterruptedException {
+    var response = responses.poll(limitMs, MILLISECONDS);
+    if (response == null)
+      throw LockkeeperException.unavailable(connection.address + " has not replied in time");
+    return response.get();
+  }
+
+  void resume() {
+    connection.resume(number);
+  }
+
+  @Override
+  public void close() {
+    connection.cancel(number);
+  }
+}

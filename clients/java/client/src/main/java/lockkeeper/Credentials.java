@@ -1,0 +1,141 @@
+package lockkeeper;
+
+import static java.nio.charset.StandardCharsets.UTF_16;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.KeyStore;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateFactory;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.List;
+import java.util.regex.Pattern;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
+
+/** Reads certificates and tokens from files, as people save them. */
+final class Credentials {
+  private static final Pattern PEM = Pattern.compile("-----BEGIN ([A-Z ]+)-----([^-]+)-----END");
+  private static final char[] NO_PASSWORD = {};
+
+  private Credentials() {}
+
+  static String readText(Path path) {
+    // Unlike a channel, this stream also works in an interrupted thread.
+    try (var file = new FileInputStream(path.toFile())) {
+      byte[] bytes = file.readAllBytes();
+      boolean isUtf16 = bytes.length > 1 && (bytes[0] & 0xfe) == 0xfe;
+      return new String(bytes, isUtf16 ? UTF_16 : UTF_8).replace("\ufeff", "");
+    } catch (IOException error) {
+      throw Arguments.invalid("cannot read " + error.getMessage());
+    }
+  }
+
+  static String authorization(String token) {
+    var bare =
+        Settings.unquoted(Arguments.present("the token", token))
+            .replaceFirst("(?i)^bearer\\s+", "");
+    if (!bare.matches("[!-~]+"))
+      throw Arguments.invalid("the token is empty, or has more than one word");
+    return "Bearer " + bare;
+  }
+
+  static SSLContext tlsOf(Path directory) {
+    try {
+      var authorities = emptyStore();
+      for (var authority : certificatesIn(directory.resolve("ca.crt"))) {
+        authorities.setCertificateEntry("authority " + authorities.size(), authority);
+      }
+      var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+      trust.init(authorities);
+      var context = SSLContext.getInstance("TLS");
+      context.init(keysIn(directory), trust.getTrustManagers(), null);
+      return context;
+    } catch (GeneralSecurityException | IOException | IllegalArgumentException error) {
+      throw Arguments.invalid(
+          "cannot use the certificates in " + directory + ": " + error.getMessage());
+    }
+  }
+
+  /** A client with a token needs neither a certificate nor a key. */
+  private static KeyManager[] keysIn(Path directory) throws GeneralSecurityException, IOException {
+    var store = emptyStore();
+    if (Files.exists(directory.resolve("tls.crt")) || Files.exists(directory.resolve("tls.key"))) {
+      var chain = certificatesIn(directory.resolve("tls.crt"));
+      store.setKeyEntry(
+          "client",
+          keyIn(directory.resolve("tls.key"), chain[0].getPublicKey()),
+          NO_PASSWORD,
+          chain);
+    }
+    var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+    keys.init(store, NO_PASSWORD);
+    return keys.getKeyManagers();
+  }
+
+  private static KeyStore emptyStore() throws GeneralSecurityException, IOException {
+    // PKCS #12 would derive a key from the password for each connection.
+    var store = KeyStore.getInstance("JKS");
+    store.load(null, null);
+    return store;
+  }
+
+  private static Certificate[] certificatesIn(Path path) throws GeneralSecurityException {
+    List<Certificate> found = new ArrayList<>();
+    for (var pem = PEM.matcher(readText(path)); pem.find(); ) {
+      if (!pem.group(1).equals("CERTIFICATE")) continue;
+      var bytes = new ByteArrayInputStream(Base64.getMimeDecoder().decode(pem.group(2)));
+      found.add(CertificateFactory.getInstance("X.509").generateCertificate(bytes));
+    }
+    if (found.isEmpty()) throw Arguments.invalid(path + " has no certificate in PEM");
+    return found.toArray(Certificate[]::new);
+  }
+
+  private static PrivateKey keyIn(Path path, PublicKey publicKey) throws GeneralSecurityException {
+    for (var pem = PEM.matcher(readText(path)); pem.find(); ) {
+      if (!pem.group(1).matches("(RSA |EC )?PRIVATE KEY")) continue;
+      byte[] key = Base64.getMimeDecoder().decode(pem.group(2));
+      var spec =
+          new PKCS8EncodedKeySpec(
+              pem.group(1).equals("PRIVATE KEY") ? key : toPkcs8(key, publicKey.getEncoded()));
+      return KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(spec);
+    }
+    throw Arguments.invalid(path + " has no unencrypted key in PEM");
+  }
+
+  /**
+   * cert-manager writes keys without their algorithm, which Java needs. It is the first field of
+   * the public key.
+   */
+  private static byte[] toPkcs8(byte[] key, byte[] publicKey) {
+    int algorithmAt = 2 + (publicKey[1] < 0 ? publicKey[1] & 0x7f : 0);
+    var fields = new ByteArrayOutputStream();
+    fields.writeBytes(der(0x02, new byte[] {0}));
+    fields.write(publicKey, algorithmAt, 2 + publicKey[algorithmAt + 1]);
+    fields.writeBytes(der(0x04, key));
+    return der(0x30, fields.toByteArray());
+  }
+
+  private static byte[] der(int tag, byte[] content) {
+    var value = new ByteArrayOutputStream();
+    value.write(tag);
+    if (content.length > 0x7f) value.write(content.length > 0xff ? 0x82 : 0x81);
+    if (content.length > 0xff) value.write(content.length >> 8);
+    value.write(content.length);
+    value.writeBytes(content);
+    return value.toByteArray();
+  }
+}

@@ -1,0 +1,108 @@
+package lockkeeper;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Proxy;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSocket;
+
+/**
+ * Opens one socket to a node, and exchanges the preface. Any thread can end that with {@link
+ * #close}.
+ */
+final class Dialer {
+  private static final byte[] PREFACE = "LOCKKEEPER/1\r\n\r\n".getBytes(US_ASCII);
+  private static final String OTHER_PROTOCOL =
+      "it does not speak the native protocol; it may be an HTTP/2 proxy, a node of release 0.1, or"
+          + " a node that needs TLS with a certificate or a token (see LOCKKEEPER_TLS)";
+
+  private Socket plain;
+  private boolean isClosed;
+
+  /** The limit applies to each wait, so that the time for loading classes does not count. */
+  Socket dial(Address address, Supplier<SSLContext> tls, int limitMs) throws IOException {
+    var context = tls == null ? null : tls.get();
+    var socket = connect(address, limitMs);
+    socket.setTcpNoDelay(true);
+    socket.setSoTimeout(limitMs);
+    if (context != null) socket = secure(socket, address, context);
+    socket.getOutputStream().write(PREFACE);
+    try {
+      var input = socket.getInputStream();
+      for (byte expected : PREFACE) {
+        if (input.read() != expected) throw new EOFException("no preface");
+      }
+    } catch (SocketTimeoutException silence) {
+      throw new IOException("no reply within " + limitMs + " ms", silence);
+    } catch (IOException error) {
+      throw new IOException(error.getMessage() + ": " + OTHER_PROTOCOL, error);
+    }
+    socket.setSoTimeout(0);
+    return socket;
+  }
+
+  /** Closes the socket below TLS, which never blocks. */
+  synchronized void close() {
+    isClosed = true;
+    try {
+      if (plain != null) plain.close();
+    } catch (IOException ignored) {
+      // The socket is unusable either way.
+    }
+  }
+
+  private Socket connect(Address address, int limitMs) throws IOException {
+    var hosts = Arrays.asList(InetAddress.getAllByName(address.host()));
+    // A name may lead to several nodes, of which the first one is frozen.
+    Collections.shuffle(hosts);
+    for (int k = 0; ; k++) {
+      var socket = newSocket();
+      try {
+        socket.connect(new InetSocketAddress(hosts.get(k), address.port()), limitMs);
+        return socket;
+      } catch (IOException error) {
+        socket.close();
+        if (k == hosts.size() - 1) throw error;
+      }
+    }
+  }
+
+  private synchronized Socket newSocket() throws IOException {
+    if (isClosed) throw new IOException("the connection was closed");
+    plain = new Socket(Proxy.NO_PROXY);
+    return plain;
+  }
+
+  private static Socket secure(Socket plain, Address address, SSLContext context)
+      throws IOException {
+    var socket =
+        (SSLSocket)
+            context.getSocketFactory().createSocket(plain, address.host(), address.port(), true);
+    var parameters = socket.getSSLParameters();
+    parameters.setEndpointIdentificationAlgorithm("HTTPS");
+    parameters.setApplicationProtocols(new String[] {"lockkeeper/1", "h2"});
+    socket.setSSLParameters(parameters);
+    try {
+      socket.startHandshake();
+    } catch (SSLException error) {
+      throw new IOException(
+          "TLS has failed ("
+              + error.getMessage()
+              + "); check that the node uses TLS, "
+              + "that its authority is trusted here, and that its certificate names "
+              + address.host(),
+          error);
+    }
+    return socket;
+  }
+}

@@ -1,0 +1,91 @@
+package lockkeeper;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.util.ArrayList;
+import java.util.List;
+import lockkeeper.v1.ClaimRole;
+import lockkeeper.v1.ListClaimsRequest;
+import lockkeeper.v1.ListClaimsResponse;
+import lockkeeper.v1.RefusalCode;
+import lockkeeper.v1.WatchRequest;
+import lockkeeper.v1.WatchResponse;
+
+/** Lists and watches one name, on the connection of the keeper's session. */
+record Reads(Keeper keeper, String name) {
+  interface Watcher {
+    void onResponse(WatchResponse response) throws InterruptedException;
+  }
+
+  List<Participant> list(ClaimRole role) throws InterruptedException {
+    return list(role, keeper.settings.connectTimeoutMs());
+  }
+
+  List<Participant> list(ClaimRole role, long limitMs) throws InterruptedException {
+    long endMs = BootClock.nowMs() + limitMs;
+    for (int failures = 0; ; failures++) {
+      try {
+        return readPages(role, endMs);
+      } catch (LockkeeperException error) {
+        // A token may have just expired. NOT_HELD means that the last claim of a page has left.
+        boolean mayPass =
+            failures == 0 ? Requests.isPassing(error) : error.code() == ErrorCode.UNAVAILABLE;
+        if (!mayPass && !error.is(RefusalCode.REFUSAL_CODE_NOT_HELD)) throw error;
+        if (BootClock.nowMs() >= endMs) throw LockkeeperException.unavailable(error.getMessage());
+        Thread.sleep(Waits.pauseMs(failures));
+      }
+    }
+  }
+
+  /**
+   * Continues through outages, until the thread is interrupted, the watcher throws, or the call is
+   * refused.
+   */
+  void watch(Watcher watcher) throws InterruptedException {
+    var request = WatchRequest.newBuilder().setName(name);
+    for (int failures = 1; ; failures++) {
+      boolean isInWatcher = false;
+      try (var call = start("Watch", request.build(), WatchResponse.parser(), Waits.FOREVER_MS)) {
+        while (true) {
+          var response = call.next(Waits.FOREVER_MS);
+          failures = 0;
+          isInWatcher = true;
+          watcher.onResponse(response);
+          isInWatcher = false;
+          request.setAfterRevision(response.getRevision());
+          call.resume();
+        }
+      } catch (LockkeeperException error) {
+        // A watch ends when its token expires, and continues with the next one.
+        boolean mayPass =
+            request.hasAfterRevision()
+                ? Requests.isPassing(error)
+                : error.code() == ErrorCode.UNAVAILABLE;
+        if (isInWatcher || !mayPass) throw error;
+        Thread.sleep(Waits.pauseMs(failures));
+      }
+    }
+  }
+
+  private List<Participant> readPages(ClaimRole role, long endMs) throws InterruptedException {
+    List<Participant> all = new ArrayList<>();
+    var request = ListClaimsRequest.newBuilder().setName(name).setRole(role).setPageSize(1_000);
+    while (true) {
+      try (var call = start("ListClaims", request.build(), ListClaimsResponse.parser(), endMs)) {
+        var page = call.next(endMs - BootClock.nowMs());
+        for (var claim : page.getClaimsList()) {
+          all.add(Participant.of(claim));
+          request.setAfter(claim.getId());
+        }
+        if (!page.getHasMore()) return List.copyOf(all);
+      }
+    }
+  }
+
+  private <T> Call<T> start(String method, MessageLite request, Parser<T> parser, long endMs)
+      throws InterruptedException {
+    var connection =
+        Waits.result(keeper.session().connection(), Math.max(0, endMs - BootClock.nowMs()));
+    return new Call<>(connection, method, request, keeper.settings.authorization().get(), parser);
+  }
+}

@@ -1,0 +1,124 @@
+package lockkeeper;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import lockkeeper.v1.CancelRequest;
+import lockkeeper.v1.NumberedReply;
+import lockkeeper.v1.NumberedRequest;
+
+/**
+ * Numbers the requests of a session, and repeats each until it is answered. The session's monitor
+ * guards it.
+ */
+final class Requests {
+  static final class Request {
+    /** Its dependents run in the session's monitor, so they are never code of the application. */
+    final CompletableFuture<NumberedReply> reply = new CompletableFuture<>();
+
+    private NumberedRequest message;
+    private long repeatAtMs = Waits.FOREVER_MS;
+    private int refusals;
+  }
+
+  private final Consumer<NumberedRequest> sender;
+
+  /** These are the unanswered requests by slot, oldest first. */
+  private final Map<Integer, Request> pending = new LinkedHashMap<>();
+
+  /** These are the last replies of the free slots. */
+  private final Deque<NumberedReply> free = new ArrayDeque<>();
+
+  private int slots;
+
+  Requests(Consumer<NumberedRequest> sender) {
+    this.sender = sender;
+  }
+
+  Request submit(NumberedRequest.Builder message) {
+    var last = free.poll();
+    var request = new Request();
+    request.message =
+        message
+            .setSlot(last == null ? ++slots : last.getSlot())
+            .setSeq(last == null ? 1 : last.getSeq() + 1)
+            .build();
+    pending.put(message.getSlot(), request);
+    send(request);
+    return request;
+  }
+
+  /** Gives up an unanswered acquire. If it has been granted, the cluster releases it. */
+  void cancel(Request request, LockkeeperException reason) {
+    if (!request.reply.completeExceptionally(reason)) return;
+    var cancellation = new Request();
+    cancellation.message =
+        request.message.toBuilder().setCancel(CancelRequest.getDefaultInstance()).build();
+    pending.put(request.message.getSlot(), cancellation);
+    send(cancellation);
+  }
+
+  void cancelAcquires(LockkeeperException reason) {
+    for (var request : List.copyOf(pending.values())) {
+      if (request.message.hasAcquire()) cancel(request, reason);
+    }
+  }
+
+  int size() {
+    return pending.size();
+  }
+
+  CompletableFuture<Void> allAnswered() {
+    return CompletableFuture.allOf(
+        pending.values().stream()
+            .map(request -> request.reply)
+            .toArray(CompletableFuture<?>[]::new));
+  }
+
+  /** The refusal is null if the request has succeeded. */
+  void onReply(NumberedReply reply, LockkeeperException refusal) {
+    var request = pending.get(reply.getSlot());
+    if (request == null || request.message.getSeq() != reply.getSeq()) return;
+    if (refusal != null && isPassing(refusal)) {
+      long pauseMs =
+          Math.max(reply.getRefusal().getRetryAfterMs(), Waits.pauseMs(request.refusals++));
+      request.repeatAtMs = BootClock.nowMs() + pauseMs;
+      return;
+    }
+    // The acquire has the same numbers as its cancellation, and may be answered first.
+    if (request.message.hasCancel() && !reply.hasCancel()) return;
+    pending.remove(reply.getSlot());
+    free.push(reply);
+    if (refusal == null) request.reply.complete(reply);
+    else request.reply.completeExceptionally(refusal);
+  }
+
+  static boolean isPassing(LockkeeperException refusal) {
+    return refusal.code() == ErrorCode.UNAVAILABLE || refusal.code() == ErrorCode.UNAUTHENTICATED;
+  }
+
+  void repeatDue(long nowMs) {
+    for (var request : pending.values()) {
+      if (nowMs >= request.repeatAtMs) send(request);
+    }
+  }
+
+  void repeatAll() {
+    pending.values().forEach(this::send);
+  }
+
+  void failAll(LockkeeperException reason) {
+    var failed = List.copyOf(pending.values());
+    pending.clear();
+    for (var request : failed) request.reply.completeExceptionally(reason);
+  }
+
+  private void send(Request request) {
+    request.repeatAtMs = Waits.FOREVER_MS;
+    sender.accept(request.message);
+  }
+}

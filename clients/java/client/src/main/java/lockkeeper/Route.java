@@ -1,0 +1,64 @@
+package lockkeeper;
+
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import lockkeeper.v1.Topology;
+
+/** Chooses the next node, and remembers what was wrong with each. It outlives sessions. */
+final class Route {
+  private final List<Address> given;
+  private final Map<Integer, Address> members = new HashMap<>();
+  private final Map<Address, Long> lastAttempt = new HashMap<>();
+  private final Map<Address, String> failures = new LinkedHashMap<>();
+  private long attempts;
+  private boolean isBehindProxy;
+
+  Route(List<Address> given) {
+    this.given = given;
+  }
+
+  synchronized List<Address> all() {
+    return Stream.concat(given.stream(), members.values().stream()).distinct().toList();
+  }
+
+  /**
+   * Returns the address of this member if it has one, or else the one that was tried longest ago.
+   */
+  synchronized Address next(int preferredId) {
+    var candidates = isBehindProxy && attempts % 2 == 0 ? given : all();
+    var oldest =
+        Collections.min(
+            candidates, Comparator.comparing(address -> lastAttempt.getOrDefault(address, 0L)));
+    var next = members.getOrDefault(preferredId, oldest);
+    lastAttempt.put(next, ++attempts);
+    return next;
+  }
+
+  synchronized void onTopology(Address reached, Topology topology) {
+    members.clear();
+    for (var member : topology.getMembersList()) {
+      if (!member.getClientAddress().isEmpty())
+        members.put(member.getId(), Address.parse(member.getClientAddress()));
+    }
+    isBehindProxy = !members.containsValue(reached);
+    lastAttempt.keySet().retainAll(all());
+    failures.clear();
+  }
+
+  synchronized void onFailed(Address address, String reason) {
+    failures.put(address, reason);
+  }
+
+  /** Returns the end of an error message, which is empty if nothing has failed. */
+  synchronized String describeFailures() {
+    var text = new StringBuilder();
+    failures.forEach(
+        (address, reason) -> text.append("; ").append(address).append(": ").append(reason));
+    return text.toString();
+  }
+}

@@ -1,0 +1,121 @@
+package lockkeeper;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLContext;
+
+/**
+ * Says how to connect. What you leave out comes from the variables {@code LOCKKEEPER_*}, or has a
+ * default.
+ */
+public final class Settings {
+  private List<Address> addresses;
+  private long ttlMs = 10_000;
+  private long connectTimeoutMs = 5_000;
+  private String label =
+      "java "
+          + variable("HOSTNAME").map(host -> host + " ").orElse("")
+          + ProcessHandle.current().pid();
+  private Supplier<SSLContext> tls;
+  private Supplier<String> token;
+
+  /** The suppliers are called for each connection. Without TLS, the first one is null. */
+  record Chosen(
+      List<Address> addresses,
+      long ttlMs,
+      long connectTimeoutMs,
+      String label,
+      Supplier<SSLContext> tls,
+      Supplier<String> authorization) {}
+
+  Settings() {
+    variable("LOCKKEEPER_TLS").map(Settings::path).ifPresent(this::tls);
+    variable("LOCKKEEPER_AUTH_TOKEN").ifPresent(text -> token(() -> text));
+    variable("LOCKKEEPER_AUTH_TOKEN_FILE")
+        .map(Settings::path)
+        .ifPresent(file -> token(() -> Credentials.readText(file)));
+  }
+
+  /** Names some nodes as host:port, separated by commas. The client learns of the others. */
+  public Settings addresses(String addresses) {
+    this.addresses = Address.parseAll(Arguments.present("the list of addresses", addresses));
+    return this;
+  }
+
+  /** Sets how long locks survive without a renewal. The default is 10 s. */
+  public Settings ttl(Duration ttl) {
+    ttlMs = Arguments.millis("the TTL", ttl, 100, Arguments.DAY_MS);
+    return this;
+  }
+
+  /**
+   * Sets the limit for opening a session, for reads, and for calls that do not wait. The default is
+   * 5 s.
+   */
+  public Settings connectTimeout(Duration timeout) {
+    connectTimeoutMs = Arguments.millis("the connect timeout", timeout, 1, Arguments.DAY_MS);
+    return this;
+  }
+
+  /** Sets what operators see of this client. */
+  public Settings label(String label) {
+    this.label = Arguments.line("the label", label, Arguments.LABEL_BYTES_MAX);
+    return this;
+  }
+
+  /**
+   * Uses TLS with ca.crt, tls.crt and tls.key of this directory. They are read for each connection.
+   */
+  public Settings tls(Path directory) {
+    Arguments.present("the directory", directory);
+    tls = () -> Credentials.tlsOf(directory);
+    return this;
+  }
+
+  /** Uses TLS with the keys and authorities of this context. */
+  public Settings tls(SSLContext context) {
+    Arguments.present("the context", context);
+    tls = () -> context;
+    return this;
+  }
+
+  /**
+   * Sends a bearer token. The supplier is called for each connection and each read, and should not
+   * block.
+   */
+  public Settings token(Supplier<String> token) {
+    this.token = Arguments.present("the supplier of tokens", token);
+    return this;
+  }
+
+  /** Opens a session. Later changes of these settings do not affect it. */
+  public Keeper connect() throws InterruptedException {
+    var nodes =
+        addresses != null
+            ? addresses
+            : Address.parseAll(variable("LOCKKEEPER_ADDRESSES").orElse(""));
+    var supplier = token;
+    Supplier<String> authorization =
+        () -> supplier == null ? "" : Credentials.authorization(supplier.get());
+    return Keeper.open(new Chosen(nodes, ttlMs, connectTimeoutMs, label, tls, authorization));
+  }
+
+  static String unquoted(String text) {
+    return text.strip().replaceFirst("^([\"'])(.*)\\1$", "$2");
+  }
+
+  private static Optional<String> variable(String name) {
+    return Optional.ofNullable(System.getenv(name))
+        .map(Settings::unquoted)
+        .filter(value -> !value.isEmpty());
+  }
+
+  private static Path path(String text) {
+    return text.startsWith("~/")
+        ? Path.of(System.getProperty("user.home"), text.substring(2))
+        : Path.of(text);
+  }
+}

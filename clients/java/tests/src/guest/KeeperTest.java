@@ -1,0 +1,217 @@
+package guest;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.google.gson.Gson;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import lockkeeper.Claim;
+import lockkeeper.ErrorCode;
+import lockkeeper.Keeper;
+import lockkeeper.LockkeeperException;
+import lockkeeper.Outcome;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(120)
+class KeeperTest {
+  private static final Duration MINUTE = Duration.ofMinutes(1);
+
+  static Keeper connect() throws InterruptedException {
+    return Keeper.settings().ttl(MINUTE).connectTimeout(MINUTE).connect();
+  }
+
+  static String newName() {
+    return "java/" + ThreadLocalRandom.current().nextLong();
+  }
+
+  /** Threads are virtual from Java 21 on. These sources are compiled for Java 17. */
+  private static Thread start(Runnable task) throws ReflectiveOperationException {
+    if (Runtime.version().feature() >= 21)
+      return (Thread)
+          Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
+    var thread = new Thread(task);
+    thread.start();
+    return thread;
+  }
+
+  private static List<String> ownThreads() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .map(Thread::getName)
+        .filter(name -> name.startsWith("lockkeeper"))
+        .toList();
+  }
+
+  @Test
+  void closesInAnInterruptedThreadAndLeavesNoThreadOrLock() throws Exception {
+    var name = newName();
+    var keeper = connect();
+    var leads = new CountDownLatch(1);
+    var leading =
+        new FutureTask<>(
+            () ->
+                assertThrows(
+                    LockkeeperException.class,
+                    () ->
+                        keeper
+                            .election(name)
+                            .lead(
+                                "",
+                                held -> {
+                                  leads.countDown();
+                                  Thread.sleep(Long.MAX_VALUE);
+                                })));
+    start(leading);
+    leads.await();
+    assertFalse(ownThreads().isEmpty());
+    Thread.currentThread().interrupt();
+    keeper.close();
+    assertTrue(Thread.interrupted());
+    assertEquals(List.of(), ownThreads());
+    assertEquals(ErrorCode.CLOSED, leading.get().code());
+    try (var next = connect()) {
+      assertTrue(next.tryLock(name).isPresent());
+    }
+  }
+
+  @Test
+  void excludesThreadsThatAreInterruptedAtRandomAndLeavesNoClaim() throws Exception {
+    var name = newName();
+    try (var keeper = connect();
+        var kept = keeper.lock(newName())) {
+      var inside = new AtomicInteger();
+      var holds = new AtomicInteger();
+      var interrupts = new AtomicInteger();
+      List<FutureTask<Void>> tasks = new ArrayList<>();
+      List<Thread> threads = new ArrayList<>();
+      for (int k = 0; k < 16; k++) {
+        tasks.add(
+            new FutureTask<>(
+                () -> {
+                  while (holds.get() < 50 || interrupts.get() < 50) {
+                    try (var lock = keeper.lock(name)) {
+                      assertEquals(1, inside.incrementAndGet());
+                      lock.assertHeld();
+                      holds.incrementAndGet();
+                      inside.decrementAndGet();
+                    } catch (InterruptedException expected) {
+                      interrupts.incrementAndGet();
+                    }
+                  }
+                  return null;
+                }));
+        threads.add(start(tasks.get(k)));
+      }
+      while (!tasks.stream().allMatch(Future::isDone)) {
+        threads.get(ThreadLocalRandom.current().nextInt(threads.size())).interrupt();
+        Thread.sleep(15);
+      }
+      for (var task : tasks) task.get();
+      assertTrue(keeper.tryLock(name, MINUTE).isPresent());
+      assertTrue(kept.isHeld());
+    }
+  }
+
+  @Test
+  void notifiesHoldersAndKeepsALeadershipUntilItsTermHasEndedWhenItIsClosed() throws Exception {
+    var name = newName();
+    try (var other = connect()) {
+      var keeper = connect();
+      var lock = keeper.lock(newName());
+      var notified = new CountDownLatch(1);
+      var leads = new CountDownLatch(1);
+      var rival = new FutureTask<>(() -> other.tryLock(name, Duration.ofMillis(500)));
+      lock.onLost(error -> notified.countDown());
+      start(
+          () ->
+              assertThrows(
+                  LockkeeperException.class,
+                  () ->
+                      keeper
+                          .election(name)
+                          .lead(
+                              "",
+                              held -> {
+                                leads.countDown();
+                                assertThrows(
+                                    InterruptedException.class, () -> Thread.sleep(Long.MAX_VALUE));
+                                rival.run();
+                              })));
+      leads.await();
+      keeper.close();
+      notified.await();
+      assertEquals(Optional.empty(), rival.get());
+      assertEquals(
+          ErrorCode.LOCK_LOST, assertThrows(LockkeeperException.class, lock::close).code());
+    }
+  }
+
+  @Test
+  void doesNotRepeatATermThatClosesItsOwnHandle() throws Exception {
+    try (var keeper = connect()) {
+      var terms = new AtomicInteger();
+      keeper
+          .election(newName())
+          .lead(
+              "",
+              held -> {
+                if (terms.incrementAndGet() == 1) held.close();
+              });
+      assertEquals(1, terms.get());
+    }
+  }
+
+  @Test
+  void storesAnyTextAndKeepsAResultThatIsTooLarge() throws Exception {
+    try (var keeper = connect()) {
+      for (var text :
+          Arrays.asList(
+              null, "", "null", "(unknown)", "\"$1\\u0041\n\0\ufffd\ud800 \ud83d\udd12")) {
+        var once = keeper.once(newName(), MINUTE);
+        assertEquals(text, once.run(key -> text));
+        assertEquals(text, once.run(key -> "again"));
+        assertEquals(text, new Gson().fromJson(once.runJson(key -> "1"), String.class));
+      }
+      var large = "x".repeat(20_000);
+      var once = keeper.once(newName(), MINUTE);
+      assertEquals(
+          Optional.of(large),
+          assertThrows(LockkeeperException.class, () -> once.run(key -> large)).result());
+    }
+  }
+
+  @Test
+  void namesTheCauseOfABadArgument() throws Exception {
+    try (var keeper = connect()) {
+      Map<String, Callable<?>> calls =
+          Map.of(
+              "a name is null", () -> keeper.lock(null),
+              "a name has half", () -> keeper.lock("a\ud800"),
+              "the wait is", () -> keeper.tryLock("a", Duration.ofSeconds(Long.MAX_VALUE)),
+              "the minimum hold is", () -> Claim.exclusive("a").withMinHold(Duration.ofMillis(-1)),
+              "the key has", () -> keeper.once("x".repeat(510), MINUTE),
+              "the time to keep", () -> keeper.once("a", Duration.ofDays(32)));
+      calls.forEach(
+          (cause, call) -> {
+            var error = assertThrows(LockkeeperException.class, call::call);
+            assertEquals(
+                List.of(ErrorCode.INVALID, Outcome.NOT_DONE),
+                List.of(error.code(), error.outcome()));
+            assertTrue(error.getMessage().startsWith(cause), error.getMessage());
+          });
+    }
+  }
+}
