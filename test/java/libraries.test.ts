@@ -45,11 +45,11 @@ async function nodeBehind(balancer: string, cluster: LocalCluster) {
   return cluster.nodes[index] ?? assert.fail(reply)
 }
 
-it('the libraries of docs/use/java.md, behind HAProxy', {
+it('the libraries of docs/use/jetcd.md, behind HAProxy', {
   skip: needs('haproxy') || (!existsSync(`${JARS}/installed`) && 'needs the libraries of test/java/install'),
   timeout: 500_000,
 }, async (t) => {
-  using project = new PageProject('docs/use/java.md')
+  using project = new PageProject('docs/use/jetcd.md')
   const classPath = ['-cp', `${project.directory}:${JARS}/*`]
   const sources = [...project.files.keys(), resolve('test/java/programs/Holders.java')]
   await project.run('javac', `-J${QUICK_START}`, '-proc:none', ...classPath, '-d', '.', ...sources)
