@@ -4,6 +4,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 export const CLIENTS = fileURLToPath(new URL('../../../clients', import.meta.url))
 /** `clients/install` fills this directory. */
 export const CLIENT_TOOLS = join(CLIENTS, '../node_modules/.cache/clients')
+/** `clients/java/build` fills this directory. */
+export const JAVA_TOOLS = join(CLIENT_TOOLS, '../java')
 const GOPATH = `${CLIENT_TOOLS}-go`
 
 /** With these variables, Go and Python use the libraries of this checkout, need no network, and leave nothing next to the sources. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { generateKeyPairSync } from 'node:crypto'
-import { appendFileSync, copyFileSync, writeFileSync } from 'node:fs'
+import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
+import { appendFileSync, copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -67,6 +67,17 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     assert.equal(await client.call('release', { token }), 'released')
     assert.ok((await next) > token)
     await client.event(/leader b/)
+  })
+
+  scenario('reads a key in the form that cert-manager writes', async (language, name) => {
+    const folder = emptyFolder()
+    cpSync(cluster.tls, folder, { recursive: true, dereference: true })
+    const key = createPrivateKey(readFileSync(join(folder, 'tls.key')))
+    writeFileSync(join(folder, 'tls.key'), key.export({ type: 'sec1', format: 'pem' }))
+    await using client = await ClientDriver.connect(language, cluster.addresses, {
+      env: { LOCKKEEPER_TLS: folder },
+    })
+    assert.ok((await client.call('lock', { name })) > 0)
   })
 
   scenario('says what is wrong with its certificates', async (language) => {

@@ -12,10 +12,12 @@ import { fileURLToPath } from 'node:url'
 import { CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
 import { eventually, within } from '../cluster/harness/eventually.js'
-import { emptyFolder, shell } from './tools.js'
+import { buildJava, emptyFolder, JAVA_OPTIONS, shell } from './tools.js'
 
-export const LANGUAGES = ['TypeScript', 'Python', 'Go'] as const
+export const LANGUAGES = ['TypeScript', 'Python', 'Go', 'Java'] as const
 export type ClientLanguage = (typeof LANGUAGES)[number]
+/** The Java client has no `lockAny`, no `resize` and no queued releases, and its `once` is always strict. */
+export const FULL_CLIENTS: readonly ClientLanguage[] = ['TypeScript', 'Python', 'Go']
 
 /** Only a failing test waits this long. */
 export const STEP_MS_MAX = 60_000
@@ -106,6 +108,8 @@ async function commandOf(language: ClientLanguage): Promise<string[]> {
   if (language === 'Python') return ['python', join(CLIENTS, 'conformance/driver.py')]
   if (language === 'TypeScript')
     return [process.execPath, fileURLToPath(new URL('typescript-driver.js', import.meta.url))]
+  if (language === 'Java')
+    return await buildJava().then(() => ['java', ...JAVA_OPTIONS, 'conformance.Driver'])
   goDriver ??= buildGoDriver()
   return await goDriver
 }
@@ -160,6 +164,10 @@ export class ClientDriver implements AsyncDisposable {
     }
   }
 
+  get isFull(): boolean {
+    return FULL_CLIENTS.includes(this.#language)
+  }
+
   /** The result may be awaited later, or never. */
   call<Op extends keyof DriverCommands>(op: Op, command: Parameters<DriverCommands[Op]>[0]) {
     const id = this.#calls.length
@@ -188,7 +196,7 @@ export class ClientDriver implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.signal('SIGKILL')
     await this.#ended
-    if (/DATA RACE|^panic|Traceback/m.test(this.#stderr)) throw new Error(this.#stderr)
+    if (/DATA RACE|^panic|Traceback|^Exception in thread/m.test(this.#stderr)) throw new Error(this.#stderr)
   }
 }
 

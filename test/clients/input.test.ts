@@ -63,7 +63,7 @@ describe('every client', { skip: NO_TOOLS }, () => {
         message: /HTTP\/2 proxy, a node of release 0\.1/,
       })
     },
-    ['Python', 'Go'],
+    ['Python', 'Go', 'Java'],
   )
 
   it('opens no session while its addresses lead to two clusters of the same name', async () => {

@@ -4,9 +4,11 @@ import { NO_PGBOUNCER } from '../guards/database-server.js'
 import { soakTest } from '../soak.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
-import { NO_TOOLS, OTHER_PYTHONS, pathWithCommand, shell } from './tools.js'
+import { buildJava, JAVA_OPTIONS, NO_TOOLS, OTHER_PYTHONS, pathWithCommand, shell } from './tools.js'
 
 const PYTEST = 'pytest --quiet --tb=short -p no:cacheprovider python/tests'
+const JUNIT =
+  'org.junit.platform.console.ConsoleLauncher execute --select-package guest --fail-if-no-tests --disable-banner'
 
 describe('the tests of what is special to one language', { skip: NO_TOOLS || NO_PGBOUNCER }, () => {
   const node = new ProxiedNode()
@@ -25,5 +27,9 @@ describe('the tests of what is special to one language', { skip: NO_TOOLS || NO_
   for (const [version, bin] of Object.entries(OTHER_PYTHONS))
     soakTest(`pass in ${version}`, () => run(`'${bin}'${PYTEST}`))
   it('pass in Go, with the race detector', () => run('go -C go test -race -vet=off -count=1 ./...'))
+  it('pass in Java', async () => {
+    await buildJava()
+    await run(`java '${JAVA_OPTIONS.join("' '")}' ${JUNIT}`)
+  })
   it('pass for pgx', () => run('go -C go/pgxguard test -vet=off -count=1 .'))
 })

@@ -8,7 +8,7 @@ import { after, describe } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
 import { outcomeOf } from '../../src/client/index.js'
-import { STEP_MS_MAX, scenario } from './driver.js'
+import { FULL_CLIENTS, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS, shell } from './tools.js'
 
@@ -76,33 +76,37 @@ describe('work that runs at most once, but not strictly', { skip: NO_TOOLS }, ()
     return (server.address() as AddressInfo).port
   }
 
-  scenario('is repeated after a refusal, but not after a lost reply', async (language) => {
-    const [program, ...libraries] = PROGRAMS[language]
-    const calls = []
-    for (const library of libraries)
-      for (const fault of FAULTS) {
-        // Stripe has one error for all that can go wrong with a connection, and Requests takes a refused one for a timeout.
-        const isVague = library === 'requests' || (library.startsWith('stripe') && language !== 'Go')
-        calls.push({
-          key: `${language}/${library}/${fault}`,
-          library,
-          port: await portOf(library, fault),
-          timeoutMs: fault === 'silent' ? 200 : STEP_MS_MAX,
-          next: fault === 'declined' || (fault === 'unreachable' && !isVague) ? 'runs' : 'unknown',
-        })
-      }
-    const errors = await shell(program, {
-      CALLS: JSON.stringify(calls),
-      LOCKKEEPER_ADDRESSES: node.address,
-      no_proxy: '127.0.0.1',
-    })
-    const wrong = []
-    for (const { key, next } of calls)
-      if (
-        !errors.includes(key) ||
-        (await node.other.once(key, () => 'runs', { ttl: '1h' }).catch(outcomeOf)) !== next
-      )
-        wrong.push(key)
-    assert.deepEqual(wrong, [], `${wrong}\n${errors}`)
-  })
+  scenario(
+    'is repeated after a refusal, but not after a lost reply',
+    async (language) => {
+      const [program, ...libraries] = PROGRAMS[language]
+      const calls = []
+      for (const library of libraries)
+        for (const fault of FAULTS) {
+          // Stripe has one error for all that can go wrong with a connection, and Requests takes a refused one for a timeout.
+          const isVague = library === 'requests' || (library.startsWith('stripe') && language !== 'Go')
+          calls.push({
+            key: `${language}/${library}/${fault}`,
+            library,
+            port: await portOf(library, fault),
+            timeoutMs: fault === 'silent' ? 200 : STEP_MS_MAX,
+            next: fault === 'declined' || (fault === 'unreachable' && !isVague) ? 'runs' : 'unknown',
+          })
+        }
+      const errors = await shell(program, {
+        CALLS: JSON.stringify(calls),
+        LOCKKEEPER_ADDRESSES: node.address,
+        no_proxy: '127.0.0.1',
+      })
+      const wrong = []
+      for (const { key, next } of calls)
+        if (
+          !errors.includes(key) ||
+          (await node.other.once(key, () => 'runs', { ttl: '1h' }).catch(outcomeOf)) !== next
+        )
+          wrong.push(key)
+      assert.deepEqual(wrong, [], `${wrong}\n${errors}`)
+    },
+    FULL_CLIENTS,
+  )
 })

@@ -62,12 +62,12 @@ describe('all clients keep their locks and increment one guarded row', {
       for (; !isOver; counts[k]!++) {
         const token = await client.call('campaign', { name, value: 'writer' })
         await client.call('increment', { ...row, token })
-        await takeFreeAndResize(client, `${name}/${k}`, 1 + (counts[k]! % 2))
+        if (client.isFull) await takeFreeAndResize(client, `${name}/${k}`, 1 + (counts[k]! % 2))
         assert.equal(await client.call('release', { token }), 'released')
       }
     }
     const cycle = async (client: ClientDriver, k: number): Promise<void> => {
-      while (!isOver) await cycleWithoutWaiting(client, `${name}/queued/${k}`)
+      while (client.isFull && !isOver) await cycleWithoutWaiting(client, `${name}/queued/${k}`)
     }
     const working = Promise.all([...clients.map(work), ...clients.map(cycle)])
     const progress = () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { type ClientDriver, connectAll, LANGUAGES, scenario } from './driver.js'
+import { type ClientDriver, connectAll, FULL_CLIENTS, LANGUAGES, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -15,8 +15,12 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
   })
   after(() => clients?.[Symbol.asyncDispose]())
 
-  function inEach(title: string, run: (client: ClientDriver, name: string) => Promise<void>): void {
-    scenario(title, (language, name) => run(clients[LANGUAGES.indexOf(language)]!, name))
+  function inEach(
+    title: string,
+    run: (client: ClientDriver, name: string) => Promise<void>,
+    languages?: typeof FULL_CLIENTS,
+  ): void {
+    scenario(title, (language, name) => run(clients[LANGUAGES.indexOf(language)]!, name), languages)
   }
 
   async function assertBlocked(name: string): Promise<void> {
@@ -34,14 +38,18 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
       await assertBlocked(name)
     })
 
-  inEach('at most, is repeated after a plain failure, but not after a timeout', async (client, name) => {
-    for (const work of [{ fails: true }, { ends: 'timed out' }] as const)
-      await assert.rejects(client.call('once', { name, atMostOnce: true, ...work }), {
-        kind: 'other',
-        ...UNKNOWN,
-      })
-    await assertBlocked(name)
-  })
+  inEach(
+    'at most, is repeated after a plain failure, but not after a timeout',
+    async (client, name) => {
+      for (const work of [{ fails: true }, { ends: 'timed out' }] as const)
+        await assert.rejects(client.call('once', { name, atMostOnce: true, ...work }), {
+          kind: 'other',
+          ...UNKNOWN,
+        })
+      await assertBlocked(name)
+    },
+    FULL_CLIENTS,
+  )
 
   inEach('strictly, is repeated only if it declares that it has done nothing', async (client, name) => {
     await assert.rejects(client.call('once', { name, strict: true, ends: 'not done' }), {
@@ -125,9 +133,9 @@ describe('work that is done once', { skip: NO_TOOLS }, () => {
   })
 
   it('never has a 64-bit integer in its result rounded', async () => {
-    const [typescript, python, go] = clients
+    const [typescript, python, go, java] = clients
     const work = { name: 'large id', json: '[9007199254740993]' }
-    for (const client of [go!, python!]) assert.equal(await client.call('once', work), work.json)
+    for (const client of [go!, python!, java!]) assert.equal(await client.call('once', work), work.json)
     await assert.rejects(typescript!.call('once', work), { kind: 'no result', outcome: 'done' })
     await assert.rejects(
       node.other.once(work.name, () => 0, { ttl: '1h' }),

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import { CLIENTS } from '../../scripts/cluster/client-tools.js'
+import { CLIENTS, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { NO_POSTGRES } from '../guards/database-server.js'
 import { blocksOf, commandsIn, outputPattern, withSubpages } from '../pages.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
-import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
+import { buildJava, emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRES }, () => {
   const node = new ProxiedNode()
@@ -22,6 +22,8 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
       LOCKKEEPER_ADDRESSES: node.address,
       DATABASE_URL: database.url,
       PATH: pathWithCommand(),
+      JDBC_URL: `jdbc:postgresql://${new URL(database.url).host}/postgres?user=postgres`,
+      CLASSPATH: join(JAVA_TOOLS, 'lib/*'),
       PYTHONPATH: '',
       PIP_NO_COMPILE: '0',
     }
@@ -50,6 +52,11 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
         await run(`pip install --force-reinstall --no-deps ${source}; python lock.py`),
         /with token \d+/,
       )
+  })
+
+  it('the programs of the page on Java work word for word', async () => {
+    await buildJava()
+    await follow('docs/use/java.md')
   })
 
   it('the page on Go works word for word', async () => void (await follow('docs/use/go.md')))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ClientDriver, connectAll, scenario } from './driver.js'
+import { ClientDriver, connectAll, FULL_CLIENTS, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS } from './tools.js'
 
@@ -57,67 +57,75 @@ describe('every client', { skip: NO_TOOLS }, () => {
     assert.deepEqual(await client.call('members', { name }), values)
   })
 
-  scenario('takes whichever names are free, each as a lock of its own', async (language, name) => {
-    await using client = await ClientDriver.connect(language, node.address)
-    const names = Array.from({ length: 128 }, (_, k) => `${name}/${127 - k}`)
-    await node.other.lock(names[1]!)
-    const [first, second] = await client.call('lockAny', { names, count: 2 })
-    assert.deepEqual([first![0], second![0]], [names[0], names[2]])
-    await node.other.forceRelease(names[0]!)
-    await client.event(/^lost/)
-    assert.equal(await client.call('release', { token: second![1] }), 'released')
+  scenario(
+    'takes whichever names are free, each as a lock of its own',
+    async (language, name) => {
+      await using client = await ClientDriver.connect(language, node.address)
+      const names = Array.from({ length: 128 }, (_, k) => `${name}/${127 - k}`)
+      await node.other.lock(names[1]!)
+      const [first, second] = await client.call('lockAny', { names, count: 2 })
+      assert.deepEqual([first![0], second![0]], [names[0], names[2]])
+      await node.other.forceRelease(names[0]!)
+      await client.event(/^lost/)
+      assert.equal(await client.call('release', { token: second![1] }), 'released')
 
-    for (const [bad, message] of [
-      [{ count: 0 }, /count/],
-      [{ count: 129 }, /count/],
-      [{ names: [] }, /names/],
-      [{ names: [...names, name] }, /128/],
-      [{ names: [name, ''] }, /empty/],
-      [{ names: names.map((each) => each.padEnd(511, 'x')) }, /bytes/],
-    ] as [object, RegExp][])
-      await assert.rejects(client.call('lockAny', { names, count: 1, ...bad }), {
-        kind: /INVALID|LIMIT/,
-        outcome: 'not done',
-        message,
-      })
+      for (const [bad, message] of [
+        [{ count: 0 }, /count/],
+        [{ count: 129 }, /count/],
+        [{ names: [] }, /names/],
+        [{ names: [...names, name] }, /128/],
+        [{ names: [name, ''] }, /empty/],
+        [{ names: names.map((each) => each.padEnd(511, 'x')) }, /bytes/],
+      ] as [object, RegExp][])
+        await assert.rejects(client.call('lockAny', { names, count: 1, ...bad }), {
+          kind: /INVALID|LIMIT/,
+          outcome: 'not done',
+          message,
+        })
 
-    for (let round = 0; round < 10; round++) {
-      const taking = client.call('lockAny', { names, count: 3 })
-      await taking.cancel()
-      await taking.then(
-        (locks) => Promise.all(locks.map(([, token]) => client.call('release', { token }))),
-        ({ kind }) => assert.equal(kind, 'cancelled'),
-      )
-    }
-    for (const each of names.slice(2, 32)) await node.has(each, 0, 0)
-    assert.equal((await client.call('lockAny', { names, count: 128 })).length, 127)
-    assert.deepEqual(await client.call('lockAny', { names, count: 1 }), [])
-  })
+      for (let round = 0; round < 10; round++) {
+        const taking = client.call('lockAny', { names, count: 3 })
+        await taking.cancel()
+        await taking.then(
+          (locks) => Promise.all(locks.map(([, token]) => client.call('release', { token }))),
+          ({ kind }) => assert.equal(kind, 'cancelled'),
+        )
+      }
+      for (const each of names.slice(2, 32)) await node.has(each, 0, 0)
+      assert.equal((await client.call('lockAny', { names, count: 128 })).length, 127)
+      assert.deepEqual(await client.call('lockAny', { names, count: 1 }), [])
+    },
+    FULL_CLIENTS,
+  )
 
-  scenario('resizes a semaphore that old and new programs use', async (language, name) => {
-    await using client = await ClientDriver.connect(language, node.address)
-    const take = (capacity: number) => client.call('permits', { name, permits: 1, capacity })
-    const tokens = [await take(1)]
-    const waiting = take(1)
-    await node.has(name, 1, 1)
-    await client.call('resize', { name, capacity: 3 })
-    tokens.push(await waiting, await take(3))
-    await client.call('resize', { name, capacity: 1 })
-    const last = take(3)
-    await assert.rejects(client.call('unsetCapacity', { name }), { kind: 'CONFLICT', outcome: 'not done' })
-    for (const [k, token] of tokens.entries()) {
-      assert.equal((await node.has(name, 3 - k, 1)).capacity, 1)
-      assert.equal(await client.call('release', { token }), 'released')
-    }
-    await client.call('release', { token: await last })
-    for (const capacity of [0, -1, 65_537])
-      await assert.rejects(client.call('resize', { name, capacity }), {
-        kind: 'INVALID',
-        message: /capacity/,
-      })
-    await client.call('unsetCapacity', { name })
-    assert.equal((await node.other.get(name)).capacity, undefined)
-  })
+  scenario(
+    'resizes a semaphore that old and new programs use',
+    async (language, name) => {
+      await using client = await ClientDriver.connect(language, node.address)
+      const take = (capacity: number) => client.call('permits', { name, permits: 1, capacity })
+      const tokens = [await take(1)]
+      const waiting = take(1)
+      await node.has(name, 1, 1)
+      await client.call('resize', { name, capacity: 3 })
+      tokens.push(await waiting, await take(3))
+      await client.call('resize', { name, capacity: 1 })
+      const last = take(3)
+      await assert.rejects(client.call('unsetCapacity', { name }), { kind: 'CONFLICT', outcome: 'not done' })
+      for (const [k, token] of tokens.entries()) {
+        assert.equal((await node.has(name, 3 - k, 1)).capacity, 1)
+        assert.equal(await client.call('release', { token }), 'released')
+      }
+      await client.call('release', { token: await last })
+      for (const capacity of [0, -1, 65_537])
+        await assert.rejects(client.call('resize', { name, capacity }), {
+          kind: 'INVALID',
+          message: /capacity/,
+        })
+      await client.call('unsetCapacity', { name })
+      assert.equal((await node.other.get(name)).capacity, undefined)
+    },
+    FULL_CLIENTS,
+  )
 
   scenario('observes every leader, and leads again after a forced release', async (language, name) => {
     await using client = await ClientDriver.connect(language, node.address)
@@ -165,11 +173,13 @@ describe('every client', { skip: NO_TOOLS }, () => {
     const result = { text: 'ü<\u{1f512}\ufffd\n\0', list: [1, 2.5, null, true] }
     for (const [k, first] of clients.entries()) {
       const name = `once/${k}`
-      await assert.rejects(first.call('once', { name, fails: true }), { outcome: 'unknown' })
+      if (first.isFull)
+        await assert.rejects(first.call('once', { name, fails: true }), { outcome: 'unknown' })
+      else await assert.rejects(first.call('once', { name, ends: 'not done' }), { outcome: 'not done' })
       const running = first.call('once', { name, result, pauses: true })
       await first.event(/working/, 2)
       const waiting = clients.map((client) => client.call('once', { name, result: 'again' }))
-      await node.has(name, 1, 3)
+      await node.has(name, 1, clients.length)
       await first.call('proceed', {})
       for (const call of [running, ...waiting]) assert.deepEqual(await call, result)
 

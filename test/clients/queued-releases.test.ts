@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe } from 'node:test'
 import { eventually } from '../cluster/harness/eventually.js'
 import { BusyRelay } from './busy-relay.js'
-import { ClientDriver, STEP_MS_MAX, scenario } from './driver.js'
+import { ClientDriver, FULL_CLIENTS, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS } from './tools.js'
 
@@ -22,12 +22,16 @@ describe('without waiting for its releases, every client', { skip: NO_TOOLS }, (
     title: string,
     run: (client: ClientDriver, name: string, relay: BusyRelay) => Promise<void>,
   ) {
-    scenario(title, async (language, name) => {
-      using relay = await BusyRelay.listen(node.address)
-      await using client = await ClientDriver.connect(language, relay.address, PATIENT)
-      relay.refusesReleases = true
-      await run(client, name, relay)
-    })
+    scenario(
+      title,
+      async (language, name) => {
+        using relay = await BusyRelay.listen(node.address)
+        await using client = await ClientDriver.connect(language, relay.address, PATIENT)
+        relay.refusesReleases = true
+        await run(client, name, relay)
+      },
+      FULL_CLIENTS,
+    )
   }
 
   whileBusy(

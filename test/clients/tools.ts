@@ -2,10 +2,22 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
+import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
 import { Program } from '../cluster/harness/program.js'
 
-export const NO_TOOLS = !existsSync(join(CLIENT_TOOLS, 'installed')) && 'needs Go and Python'
+export const NO_TOOLS =
+  ![join(CLIENT_TOOLS, 'installed'), join(JAVA_TOOLS, 'built')].every(existsSync) &&
+  'needs Go, Python, a JDK and Maven'
+
+/** With these options, Java finds the client and the test programs, and starts quickly. */
+export const JAVA_OPTIONS = [
+  '-Xmx64m',
+  '-XX:+UseSerialGC',
+  '-XX:TieredStopAtLevel=1',
+  '-XX:-UsePerfData',
+  '-cp',
+  join(JAVA_TOOLS, 'lib/*'),
+]
 
 /** The programs of the interpreters that the tier `soak` installs begin with these paths. */
 export const OTHER_PYTHONS = {
@@ -34,4 +46,12 @@ export async function shell(script: string, env: NodeJS.ProcessEnv = {}, cwd = C
   const { code, stdout, stderr } = await program.ended(600_000)
   assert.equal(code, 0, `${script}\n${stdout}${stderr}`)
   return stdout
+}
+
+let javaBuild: Promise<unknown> | undefined
+
+/** Builds the Java client again if its sources have changed. */
+export function buildJava(): Promise<unknown> {
+  javaBuild ??= shell('java/build --offline')
+  return javaBuild
 }
