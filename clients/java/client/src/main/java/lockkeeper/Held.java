@@ -1,7 +1,9 @@
 package lockkeeper;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.AcquireResponse;
@@ -125,6 +127,42 @@ public final class Held implements AutoCloseable {
   }
 
   /**
+   * Is like {@link #release()}, and keeps everybody out for this long. If the cluster does not
+   * confirm that, this still releases, and throws. A holder that is lost can start no cooldown, and
+   * needs a lock delay.
+   */
+  public State release(Duration cooldown) {
+    long cooldownMs = cooldownMs(cooldown);
+    if (cooldownMs == 0 || !isHeld()) return release();
+    CompletableFuture<NumberedReply> reply;
+    synchronized (session) {
+      reply = sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
+      released = reply.exceptionallyCompose(refusal -> submit(ReleaseRequest.newBuilder()));
+    }
+    if (release() == State.LOST) return State.LOST;
+    var cause =
+        reply
+            .handle(
+                (answer, failure) ->
+                    failure instanceof CompletionException ? failure.getCause() : failure)
+            .getNow(LockkeeperException.unavailable("no reply within the TTL"));
+    if (!(cause instanceof LockkeeperException failure)) return State.RELEASED;
+    var message = this + " is released, but may have no cooldown: " + failure.getMessage();
+    throw new LockkeeperException(failure.code(), Outcome.UNKNOWN, message, failure);
+  }
+
+  /**
+   * Keeps everybody out for this long if the keeper is closed while the names are held, which
+   * starts no lock delay. Throws {@link ErrorCode#LOCK_LOST} if it is too late for that.
+   */
+  public void coolDownAtClose(Duration cooldown) {
+    synchronized (session) {
+      assertHeld();
+      cooldownAtCloseMs = cooldownMs(cooldown);
+    }
+  }
+
+  /**
    * Releases the names. Throws {@link ErrorCode#LOCK_LOST} if they had ended before, unless {@link
    * #release} was called.
    */
@@ -180,17 +218,6 @@ public final class Held implements AutoCloseable {
     }
   }
 
-  /**
-   * A session that is closed leaves no lock delay, so a cooldown takes its place. Throws if it is
-   * too late for that.
-   */
-  void coolDownAtClose(long cooldownMs) {
-    synchronized (session) {
-      assertHeld();
-      cooldownAtCloseMs = cooldownMs;
-    }
-  }
-
   void onClosing() {
     if (cooldownAtCloseMs > 0)
       released = sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownAtCloseMs));
@@ -202,6 +229,10 @@ public final class Held implements AutoCloseable {
     isLost = true;
     revoked.complete(reason);
     end();
+  }
+
+  private static long cooldownMs(Duration cooldown) {
+    return Arguments.millis("the cooldown", cooldown, 0, Arguments.DELAY_MS_MAX);
   }
 
   private void end() {

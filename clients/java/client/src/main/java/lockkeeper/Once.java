@@ -130,7 +130,7 @@ public final class Once {
       }
       if (Thread.interrupted()) throw new InterruptedException();
       held.assertHeld();
-      mark.get().coolDownAtClose(keepMs);
+      mark.get().coolDownAtClose(Duration.ofMillis(keepMs));
       begins = true;
       return mark;
     } finally {
