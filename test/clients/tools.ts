@@ -19,6 +19,9 @@ export const JAVA_OPTIONS = [
   join(JAVA_TOOLS, 'lib/*'),
 ]
 
+/** The tier `soak` installs it. */
+export const NEWEST_JAVA = join(CLIENT_TOOLS, '../newest-java/bin/java')
+
 /** The programs of the interpreters that the tier `soak` installs begin with these paths. */
 export const OTHER_PYTHONS = {
   'the oldest Python': join(CLIENT_TOOLS, '../oldest-python/bin/'),
@@ -52,6 +55,6 @@ let javaBuild: Promise<unknown> | undefined
 
 /** Builds the Java client again if its sources have changed. */
 export function buildJava(): Promise<unknown> {
-  javaBuild ??= shell('java/build --offline')
+  javaBuild ??= shell('java/build')
   return javaBuild
 }

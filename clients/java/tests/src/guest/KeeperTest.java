@@ -34,12 +34,17 @@ class KeeperTest {
     return Keeper.settings().ttl(MINUTE).connectTimeout(MINUTE).connect();
   }
 
+  /** The TTL is short, because the test will wait for its end. */
+  static Keeper connect(Relay relay) throws InterruptedException {
+    return Keeper.settings().addresses(relay.address()).ttl(Duration.ofSeconds(5)).connect();
+  }
+
   static String newName() {
     return "java/" + ThreadLocalRandom.current().nextLong();
   }
 
   /** Threads are virtual from Java 21 on. These sources are compiled for Java 17. */
-  private static Thread start(Runnable task) throws ReflectiveOperationException {
+  static Thread start(Runnable task) throws ReflectiveOperationException {
     if (Runtime.version().feature() >= 21)
       return (Thread)
           Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, task);
@@ -48,7 +53,7 @@ class KeeperTest {
     return thread;
   }
 
-  private static List<String> ownThreads() {
+  static List<String> ownThreads() {
     return Thread.getAllStackTraces().keySet().stream()
         .map(Thread::getName)
         .filter(name -> name.startsWith("lockkeeper"))
@@ -190,6 +195,55 @@ class KeeperTest {
       assertEquals(
           Optional.of(large),
           assertThrows(LockkeeperException.class, () -> once.run(key -> large)).result());
+    }
+  }
+
+  @Test
+  void reconnectsWhileItsSupplierOfTokensThrowsOrBlocks() throws Exception {
+    var step = new AtomicInteger();
+    var settings =
+        Keeper.settings()
+            .ttl(MINUTE)
+            .connectTimeout(MINUTE)
+            .token(
+                () -> {
+                  if (step.get() == 1) throw new IllegalStateException("the issuer is down");
+                  if (step.get() > 1)
+                    assertThrows(InterruptedException.class, () -> Thread.sleep(Long.MAX_VALUE));
+                  return System.getenv("GUEST_TOKEN");
+                });
+    try (var relay = new Relay();
+        var keeper = settings.addresses(relay.address()).connect();
+        var kept = keeper.lock(newName())) {
+      while (step.incrementAndGet() <= 3) {
+        relay.dropConnections();
+        assertTrue(keeper.lock(newName()).token() > kept.token());
+      }
+    }
+    assertEquals(List.of(), ownThreads());
+  }
+
+  @Test
+  void releasesAlsoIfTheCooldownIsRefused() throws Exception {
+    try (var keeper = connect()) {
+      var group = keeper.group(newName());
+      var member = group.join("");
+      assertEquals(
+          ErrorCode.INVALID,
+          assertThrows(LockkeeperException.class, () -> member.release(MINUTE)).code());
+      assertEquals(List.of(), group.members());
+    }
+  }
+
+  @Test
+  void doesNotReportACooldownThatHasNotArrived() throws Exception {
+    var relay = new Relay();
+    try (var keeper = connect(relay)) {
+      var lock = keeper.lock(newName());
+      relay.close();
+      assertEquals(
+          Outcome.UNKNOWN,
+          assertThrows(LockkeeperException.class, () -> lock.release(MINUTE)).outcome());
     }
   }
 

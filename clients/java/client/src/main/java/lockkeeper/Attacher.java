@@ -33,6 +33,8 @@ final class Attacher implements Runnable {
       }
     } catch (InterruptedException interrupt) {
       session.end(LockkeeperException.unavailable("a thread of the keeper was interrupted"));
+    } finally {
+      route.token.cancel();
     }
   }
 
@@ -40,8 +42,8 @@ final class Attacher implements Runnable {
     var connection = session.newConnection(address);
     boolean isAdopted = false;
     try {
-      var authorization = settings.authorization().get();
-      connection.open(settings.tls(), limitMs(), threads);
+      var authorization = route.token.get(limitMs(), session.isOpen());
+      open(connection);
       var attachment = new Attachment(session, connection, settings.ttlMs());
       attachment.greet(session.hello(), authorization);
       var welcome = Waits.result(attachment.welcome, limitMs());
@@ -50,7 +52,7 @@ final class Attacher implements Runnable {
       isAdopted = session.adopt(attachment, isToLeader);
       return true;
     } catch (RuntimeException error) {
-      route.onFailed(address, error.getMessage());
+      route.onFailed(address, error.getMessage() + route.token.describeFailure());
       // An open session may outlast the cause, such as a file of tokens that is being replaced.
       if (!session.isOpen()
           && error instanceof LockkeeperException own
@@ -93,7 +95,7 @@ final class Attacher implements Runnable {
       throws InterruptedException {
     var connection = session.newConnection(address);
     try {
-      connection.open(settings.tls(), limitMs(), threads);
+      open(connection);
       var request = GetStatusRequest.getDefaultInstance();
       return new Call<>(connection, "GetStatus", request, authorization, GetStatusResponse.parser())
           .next(limitMs());
@@ -102,6 +104,14 @@ final class Attacher implements Runnable {
     } finally {
       session.discard(connection);
     }
+  }
+
+  private void open(NodeConnection connection) throws InterruptedException {
+    connection.open(
+        route.hostsOf(connection.address).get(limitMs(), session.isOpen()),
+        settings.tls(),
+        limitMs(),
+        threads);
   }
 
   private int limitMs() {

@@ -9,8 +9,9 @@ import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.List;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
@@ -30,9 +31,10 @@ final class Dialer {
   private boolean isClosed;
 
   /** The limit applies to each wait, so that the time for loading classes does not count. */
-  Socket dial(Address address, Supplier<SSLContext> tls, int limitMs) throws IOException {
+  Socket dial(Address address, List<InetAddress> hosts, Supplier<SSLContext> tls, int limitMs)
+      throws IOException {
     var context = tls == null ? null : tls.get();
-    var socket = connect(address, limitMs);
+    var socket = connect(new ArrayList<>(hosts), address.port(), limitMs);
     socket.setTcpNoDelay(true);
     socket.setSoTimeout(limitMs);
     if (context != null) socket = secure(socket, address, context);
@@ -61,14 +63,13 @@ final class Dialer {
     }
   }
 
-  private Socket connect(Address address, int limitMs) throws IOException {
-    var hosts = Arrays.asList(InetAddress.getAllByName(address.host()));
+  private Socket connect(List<InetAddress> hosts, int port, int limitMs) throws IOException {
     // A name may lead to several nodes, of which the first one is frozen.
     Collections.shuffle(hosts);
     for (int k = 0; ; k++) {
       var socket = newSocket();
       try {
-        socket.connect(new InetSocketAddress(hosts.get(k), address.port()), limitMs);
+        socket.connect(new InetSocketAddress(hosts.get(k), port), limitMs);
         return socket;
       } catch (IOException error) {
         socket.close();

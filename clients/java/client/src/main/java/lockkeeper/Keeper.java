@@ -24,7 +24,7 @@ public final class Keeper implements AutoCloseable {
 
   private Keeper(Settings.Chosen settings) {
     this.settings = settings;
-    route = new Route(settings.addresses());
+    route = new Route(settings, threads);
   }
 
   /** Connects to the nodes that {@code LOCKKEEPER_ADDRESSES} names. */

@@ -8,6 +8,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -54,9 +56,9 @@ final class NodeConnection implements AutoCloseable {
     this.address = address;
   }
 
-  void open(Supplier<SSLContext> tls, int limitMs, Threads threads) {
+  void open(List<InetAddress> hosts, Supplier<SSLContext> tls, int limitMs, Threads threads) {
     try {
-      var socket = dialer.dial(address, tls, limitMs);
+      var socket = dialer.dial(address, hosts, tls, limitMs);
       var input =
           new DataInputStream(new BufferedInputStream(socket.getInputStream(), MERGED_BYTES));
       var output =

@@ -1,5 +1,6 @@
 package lockkeeper;
 
+import java.net.InetAddress;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -9,8 +10,14 @@ import java.util.Map;
 import java.util.stream.Stream;
 import lockkeeper.v1.Topology;
 
-/** Chooses the next node, and remembers what was wrong with each. It outlives sessions. */
+/**
+ * Chooses the next node, and remembers how to reach each and what was wrong with it. It outlives
+ * sessions.
+ */
 final class Route {
+  final Lookup<String> token;
+  private final Threads threads;
+  private final Map<String, Lookup<List<InetAddress>>> hosts = new HashMap<>();
   private final List<Address> given;
   private final Map<Integer, Address> members = new HashMap<>();
   private final Map<Address, Long> lastAttempt = new HashMap<>();
@@ -18,8 +25,16 @@ final class Route {
   private long attempts;
   private boolean isBehindProxy;
 
-  Route(List<Address> given) {
-    this.given = given;
+  Route(Settings.Chosen settings, Threads threads) {
+    this.threads = threads;
+    given = settings.addresses();
+    token = new Lookup<>("the supplier of tokens", settings.authorization()::get, threads);
+  }
+
+  synchronized Lookup<List<InetAddress>> hostsOf(Address address) {
+    return hosts.computeIfAbsent(
+        address.host(),
+        host -> new Lookup<>("DNS", () -> List.of(InetAddress.getAllByName(host)), threads));
   }
 
   synchronized List<Address> all() {

@@ -83,8 +83,8 @@ public final class Settings {
   }
 
   /**
-   * Sends a bearer token. The supplier is called for each connection and each read, and should not
-   * block.
+   * Sends a bearer token. The supplier is called for each connection and each read. If it blocks or
+   * throws, a session reconnects with its last token.
    */
   public Settings token(Supplier<String> token) {
     this.token = Arguments.present("the supplier of tokens", token);
