@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { SignJWT } from 'jose'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { ClientDriver, connectOnce, scenario } from './driver.js'
-import { emptyFolder, NO_TOOLS } from './tools.js'
+import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
 /** A node accepts a token for this long after it has expired. */
 const TOLERANCE_MS = 10_000
@@ -25,6 +25,13 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     appendFileSync(join(cluster.directory, 'node-1.yaml'), `auth: ${JSON.stringify({ jwt })}\n`)
     copyFileSync(join(cluster.tls, 'ca.crt'), join(onlyAuthority, 'ca.crt'))
     await cluster.node(1).start()
+    await shell(
+      `lockkeeper status --wait 1m
+      lockkeeper role set work --allow acquire,read,watch --deny acquire:denied/
+      lockkeeper user set worker --role work
+      lockkeeper auth enable`,
+      { PATH: pathWithCommand(), LOCKKEEPER_ADDRESSES: cluster.addresses, LOCKKEEPER_TLS: cluster.tls },
+    )
   })
   after(() => Promise.all([cluster.stop(), foreign.stop()]))
 
@@ -47,6 +54,17 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
       kind: 'UNAUTHENTICATED',
       message: /expired/,
     })
+  })
+
+  scenario('is refused what its role denies, and keeps its other locks', async (language, name) => {
+    const env = {
+      LOCKKEEPER_TLS: onlyAuthority,
+      LOCKKEEPER_AUTH_TOKEN: await tokenUntil(Date.now() + 3_600_000),
+    }
+    await using client = await ClientDriver.connect(language, cluster.addresses, { env })
+    const token = await client.call('lock', { name })
+    await assert.rejects(client.call('lock', { name: `denied/${name}` }), { kind: 'PERMISSION_DENIED' })
+    assert.equal(await client.call('release', { token }), 'released')
   })
 
   scenario('keeps its lock, its place and its watch when its token expires', async (language, name) => {
@@ -74,6 +92,23 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     cpSync(cluster.tls, folder, { recursive: true, dereference: true })
     const key = createPrivateKey(readFileSync(join(folder, 'tls.key')))
     writeFileSync(join(folder, 'tls.key'), key.export({ type: 'sec1', format: 'pem' }))
+    await using client = await ClientDriver.connect(language, cluster.addresses, {
+      env: { LOCKKEEPER_TLS: folder },
+    })
+    assert.ok((await client.call('lock', { name })) > 0)
+  })
+
+  scenario('reads an RSA key, which is the default of cert-manager', async (language, name) => {
+    const folder = emptyFolder()
+    const key = generateKeyPairSync('rsa', { modulusLength: 2_048 }).privateKey
+    writeFileSync(join(folder, 'tls.key'), key.export({ type: 'pkcs1', format: 'pem' }))
+    await shell(
+      `cp "$tls/ca.crt" .
+      openssl x509 -x509toreq -in "$tls/tls.crt" -key tls.key -copy_extensions copy -ext subjectAltName,extendedKeyUsage |
+        openssl x509 -req -copy_extensions copy -CA "$ca.crt" -CAkey "$ca.key" -out tls.crt`,
+      { tls: cluster.tls, ca: join(cluster.directory, 'certs/authority-of-clients/ca') },
+      folder,
+    )
     await using client = await ClientDriver.connect(language, cluster.addresses, {
       env: { LOCKKEEPER_TLS: folder },
     })
