@@ -73,7 +73,8 @@ const ALONE = /-timing$|^processes\/|\/(attacks|small-heap)$/
 /** These start first, so that the other cores don't wait for one of them at the end. */
 const LONG = `
   commands/ simulation/ cluster/random-runs/twin cluster/releases/upgrade cluster/procedures/ deployment/installs deployment/image
-  deployment/release etcd/clients redis/libraries guards/postgres browser/ chaos/ clients/libraries clients/checks clients/pages`
+  deployment/release etcd/clients redis/libraries guards/postgres browser/ chaos/ clients/libraries clients/checks clients/pages
+  clients/spring-boot`
 
 /** In the default tier, the files of each of these folders share a process: loading the product costs more than most tests. */
 const TOGETHER = `

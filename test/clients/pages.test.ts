@@ -14,7 +14,7 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
   const database = new CounterDatabase()
 
   /** Writes the files of the page and its subpages, runs their commands, and compares the output. Returns a shell in that folder. */
-  async function follow(page: string) {
+  async function follow(page: string, only = {}) {
     const folder = join(emptyFolder(), 'shop')
     mkdirSync(folder)
     cpSync(CLIENTS, join(folder, '../lockkeeper/clients'), { recursive: true })
@@ -29,7 +29,9 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
     }
     const run = (script: string, more = {}) =>
       shell(`if [[ -d .venv ]]; then source .venv/bin/activate; fi\n${script}`, { ...env, ...more }, folder)
-    for (const block of withSubpages(page).flatMap((each) => blocksOf(each))) {
+    for (const block of withSubpages(page).flatMap((each) => blocksOf(each, only))) {
+      // The test of a release makes a Maven project of this block.
+      if (block.language === 'xml') continue
       if (block.language === 'sh') await run(block.code)
       else if (block.language !== 'console') writeFileSync(join(folder, block.file!), block.code)
       else
@@ -54,9 +56,10 @@ describe('in an empty folder next to a checkout', { skip: NO_TOOLS || NO_POSTGRE
       )
   })
 
-  it('the programs of the page on Java work word for word', async () => {
+  it('the programs of the pages on Java and Spring work word for word', async () => {
     await buildJava()
     await follow('docs/use/java.md')
+    await follow('docs/use/spring.md', { heading: 'Lock with Spring Integration' })
   })
 
   it('the page on Go works word for word', async () => void (await follow('docs/use/go.md')))

@@ -56,12 +56,19 @@
               <pattern>lockkeeper.v1</pattern>
               <shadedPattern>lockkeeper.internal.wire</shadedPattern>
             </relocation>
+            <!-- The jar of protobuf has its licence only at the top of such files. -->
+            <relocation>
+              <pattern>google/protobuf/empty.proto</pattern>
+              <shadedPattern>META-INF/LICENSE-protobuf</shadedPattern>
+              <rawString>true</rawString>
+            </relocation>
           </relocations>
           <filters>
             <filter>
               <artifact>com.google.protobuf:*</artifact>
               <includes>
                 <include>com/**</include>
+                <include>google/protobuf/empty.proto</include>
               </includes>
             </filter>
           </filters>

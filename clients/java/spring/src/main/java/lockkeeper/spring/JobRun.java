@@ -1,0 +1,123 @@
+package lockkeeper.spring;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import lockkeeper.ErrorCode;
+import lockkeeper.Held;
+import lockkeeper.LockkeeperException;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.support.LockException;
+
+/**
+ * Keeps the lock of one run of a job until that is finished, or {@code lockAtMostFor} has passed.
+ * Times count from the grant.
+ */
+final class JobRun {
+  private static final System.Logger LOG = System.getLogger("lockkeeper");
+  private static final Duration DELAY_MAX = Duration.ofDays(31);
+
+  final Held held;
+  final Thread owner = Thread.currentThread();
+  private final Extension extension;
+  private final long grantedNs = System.nanoTime();
+  private Duration atMost;
+
+  /** Only an extension sets this. The cluster knows the first minimum from the claim. */
+  private Duration atLeast = Duration.ZERO;
+
+  private boolean hasEnded;
+
+  JobRun(Held held, Extension extension, LockConfiguration job) {
+    this.held = held;
+    this.extension = extension;
+    atMost = job.getLockAtMostFor();
+    // Spring may close the keeper while the job still runs.
+    held.coolDownAtClose(delayOf(job));
+  }
+
+  static Duration delayOf(LockConfiguration job) {
+    return job.getLockAtMostFor().compareTo(DELAY_MAX) < 0 ? job.getLockAtMostFor() : DELAY_MAX;
+  }
+
+  /** Starts a thread that cleans up when the lock ends. */
+  void watch(Runnable onEnd) {
+    held.onLost(
+        error -> {
+          end();
+          warnOfLoss(error.getMessage());
+        });
+    Runnable watch =
+        () -> {
+          if (awaitExpiry()) {
+            held.release();
+            warnOfLoss(held + " has reached lockAtMostFor");
+          }
+          extension.release();
+          onEnd.run();
+        };
+    var thread = new Thread(null, watch, "lockkeeper-job", 0, false);
+    thread.setDaemon(true);
+    thread.start();
+  }
+
+  synchronized boolean extend(LockConfiguration job) {
+    if (job.getLockAtLeastFor().compareTo(DELAY_MAX) > 0)
+      throw Errors.refusal(ErrorCode.INVALID, "lockAtLeastFor is longer than 31 days");
+    if (hasEnded || !held.isHeld() || timeUntil(atMost).isZero()) return false;
+    try {
+      if (!extension.record(delayOf(job))) return false;
+      held.coolDownAtClose(delayOf(job));
+    } catch (InterruptedException | LockkeeperException error) {
+      if (error instanceof InterruptedException) Thread.currentThread().interrupt();
+      throw new LockException(held + " was not extended: " + error, error);
+    }
+    atMost = age().plus(job.getLockAtMostFor());
+    atLeast = Collections.max(List.of(atLeast, age().plus(job.getLockAtLeastFor())));
+    notifyAll();
+    return true;
+  }
+
+  /** A failure is only logged, because an error would take the place of the job's own result. */
+  void finish() {
+    end();
+    extension.release();
+    try {
+      held.release(timeUntil(atLeast));
+    } catch (LockkeeperException error) {
+      LOG.log(System.Logger.Level.WARNING, error.getMessage());
+    }
+  }
+
+  private static void warnOfLoss(String reason) {
+    LOG.log(System.Logger.Level.WARNING, "a job continues without its lock: " + reason);
+  }
+
+  private synchronized void end() {
+    hasEnded = true;
+    notifyAll();
+  }
+
+  /** Returns false if the run has ended in time. */
+  private synchronized boolean awaitExpiry() {
+    while (!hasEnded && !timeUntil(atMost).isZero()) {
+      try {
+        NANOSECONDS.timedWait(this, NANOSECONDS.convert(timeUntil(atMost)));
+      } catch (InterruptedException ignored) {
+        // The job still runs, so its lock stays.
+      }
+    }
+    return !hasEnded;
+  }
+
+  private Duration timeUntil(Duration time) {
+    var left = time.minus(age());
+    return left.isNegative() ? Duration.ZERO : left;
+  }
+
+  private Duration age() {
+    return Duration.ofNanos(System.nanoTime() - grantedNs);
+  }
+}

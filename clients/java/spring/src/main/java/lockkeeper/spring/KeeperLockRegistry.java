@@ -1,0 +1,41 @@
+package lockkeeper.spring;
+
+import java.util.UUID;
+import lockkeeper.ErrorCode;
+import lockkeeper.Keeper;
+import org.springframework.integration.support.locks.LockRegistry;
+
+/**
+ * Gives Spring Integration its locks. They need no renewal, and the registry keeps nothing for a
+ * key that is not in use.
+ */
+public final class KeeperLockRegistry implements LockRegistry<KeeperLock> {
+  private final Keeper keeper;
+  private final String prefix;
+  private final LocalLocks locals = new LocalLocks();
+
+  /** Creates a registry whose locks have their keys as names. */
+  public KeeperLockRegistry(Keeper keeper) {
+    this(keeper, "");
+  }
+
+  /** Creates a registry that puts a prefix, such as {@code orders/}, before each key. */
+  public KeeperLockRegistry(Keeper keeper, String prefix) {
+    this.keeper = Errors.present("the keeper", keeper);
+    this.prefix = Errors.present("the prefix", prefix);
+  }
+
+  /**
+   * Returns the lock of a string, a number, a UUID or an enum constant. The text of another object
+   * may differ between processes.
+   */
+  @Override
+  public KeeperLock obtain(Object key) {
+    if (Errors.present("the key", key) instanceof Enum<?> constant) return obtain(constant.name());
+    if (key instanceof CharSequence || key instanceof Number || key instanceof UUID)
+      return new KeeperLock(keeper, prefix + key, locals);
+    throw Errors.refusal(
+        ErrorCode.INVALID,
+        "the key " + key + " is not a string, a number, a UUID or an enum constant");
+  }
+}

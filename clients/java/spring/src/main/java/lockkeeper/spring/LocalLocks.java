@@ -1,0 +1,40 @@
+package lockkeeper.spring;
+
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.locks.ReentrantLock;
+import lockkeeper.Held;
+
+/**
+ * Has a lock for each name that a thread holds or waits for. So the threads of a process exclude
+ * each other even after a loss.
+ */
+final class LocalLocks {
+  static final class Local {
+    final ReentrantLock lock = new ReentrantLock(true);
+
+    /** Only the owner of the lock uses this. */
+    Held held;
+
+    private int users;
+  }
+
+  private final Map<String, Local> byName = new HashMap<>();
+
+  synchronized Local join(String name) {
+    var local = byName.computeIfAbsent(name, unused -> new Local());
+    local.users++;
+    return local;
+  }
+
+  synchronized void leave(String name) {
+    if (--byName.get(name).users == 0) byName.remove(name);
+  }
+
+  synchronized Local owned(String name) {
+    var local = byName.get(name);
+    if (local == null || !local.lock.isHeldByCurrentThread())
+      throw new IllegalMonitorStateException("this thread has not locked " + name);
+    return local;
+  }
+}

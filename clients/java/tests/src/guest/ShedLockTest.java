@@ -1,0 +1,133 @@
+package guest;
+
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import lockkeeper.ErrorCode;
+import lockkeeper.Held;
+import lockkeeper.Keeper;
+import lockkeeper.LockkeeperException;
+import lockkeeper.spring.KeeperLockProvider;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockExtender;
+import net.javacrumbs.shedlock.support.LockException;
+import net.javacrumbs.shedlock.test.support.AbstractExtensibleLockProviderIntegrationTest;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** It inherits the tests that ShedLock publishes for its providers. */
+@Timeout(240)
+class ShedLockTest extends AbstractExtensibleLockProviderIntegrationTest {
+  private final String prefix = KeeperTest.newName();
+  private Keeper keeper;
+  private KeeperLockProvider provider;
+
+  @BeforeEach
+  void connect() throws InterruptedException {
+    keeper = KeeperTest.connect();
+    provider = new KeeperLockProvider(keeper, prefix);
+  }
+
+  @AfterEach
+  void close() throws InterruptedException {
+    keeper.close();
+    while (!KeeperTest.ownThreads().isEmpty()) Thread.sleep(5);
+  }
+
+  @Override
+  protected ExtensibleLockProvider getLockProvider() {
+    return provider;
+  }
+
+  @Override
+  protected void assertUnlocked(String name) {
+    assertTrue(isGranted(name, Duration.ofSeconds(5)));
+  }
+
+  @Override
+  protected void assertLocked(String name) {
+    assertFalse(isGranted(name, Duration.ZERO));
+  }
+
+  private boolean isGranted(String name, Duration wait) {
+    return assertDoesNotThrow(() -> keeper.tryLock(prefix + name, wait))
+        .map(Held::release)
+        .isPresent();
+  }
+
+  @Test
+  void keepsTheTokenThroughAnExtension() {
+    List<Long> tokens = new ArrayList<>();
+    Runnable job =
+        () -> {
+          tokens.add(provider.held("job").token());
+          LockExtender.extendActiveLock(Duration.ofDays(365_000), Duration.ZERO);
+          tokens.add(provider.held("job").token());
+        };
+    new DefaultLockingTaskExecutor(provider).executeWithLock(job, lockConfig("job"));
+    assertEquals(tokens.get(0), tokens.get(1));
+    assertThrows(LockkeeperException.class, () -> provider.held("job"));
+    assertTrue(provider.lock(lockConfig("job")).isPresent());
+  }
+
+  @Test
+  void givesALateRunNeitherTheTokenNorTheLockOfTheNextOne() {
+    var late = provider.lock(lockConfig("job", Duration.ofMillis(1), Duration.ZERO)).orElseThrow();
+    assertUnlocked("job");
+    assertTrue(
+        CompletableFuture.supplyAsync(
+                () -> provider.lock(lockConfig("job")), task -> new Thread(task).start())
+            .join()
+            .isPresent());
+    assertEquals(
+        ErrorCode.LOCK_LOST,
+        assertThrows(LockkeeperException.class, () -> provider.held("job")).code());
+    late.unlock();
+    assertLocked("job");
+  }
+
+  @Test
+  void keepsOthersOutWhileAJobOutlivesItsKeeper() throws InterruptedException {
+    try (var closing = KeeperTest.connect()) {
+      var own = new KeeperLockProvider(closing, prefix);
+      own.lock(lockConfig("finished")).orElseThrow().unlock();
+      assertTrue(own.lock(lockConfig("running")).isPresent());
+    }
+    assertUnlocked("finished");
+    assertLocked("running");
+  }
+
+  @Test
+  void keepsOthersOutWhileAJobIsCutOff() throws Exception {
+    var relay = new Relay();
+    try (var cutOff = KeeperTest.connect(relay)) {
+      var own = new KeeperLockProvider(cutOff, prefix);
+      var lock = own.lock(lockConfig("job")).orElseThrow();
+      assertTrue(
+          own.lock(lockConfig("extended", Duration.ofSeconds(3), Duration.ZERO))
+              .orElseThrow()
+              .extend(Duration.ofHours(1), Duration.ZERO)
+              .isPresent());
+      cutOff.lock(prefix + "session");
+      relay.close();
+      assertThrows(LockException.class, () -> own.lock(lockConfig("other")));
+      keeper.lock(prefix + "session");
+      assertLocked("job");
+      keeper.lock(prefix + "extended").release();
+      assertEquals(Optional.empty(), provider.lock(lockConfig("extended")));
+      assertUnlocked("extended");
+      assertEquals(Optional.empty(), lock.extend(Duration.ofHours(1), Duration.ZERO));
+    }
+  }
+}
