@@ -2,11 +2,13 @@
  * Records what this build promises to all later ones, in `test/releases/recorded/<version>/`. Run it once for each
  * release, after the version is set: `node dist/test/releases/record/main.js`. It never replaces a file.
  */
+
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { brotliCompressSync } from 'node:zlib'
 import { version } from '../../../src/platform/version.js'
 import { asRecorded, RECORDED, ROOT } from '../recordings.js'
+import { javaSurface } from '../surface/java.js'
 import { clientSurface } from '../surface/other-languages.js'
 import { surfaceOfBuild } from '../surface/surface.js'
 import { recordConversation } from './conversation.js'
@@ -21,6 +23,7 @@ const FILES: Readonly<Record<string, () => Promise<Buffer | string>>> = {
   'surface.txt': async () => `${[...(await surfaceOfBuild()).lines].join('\n')}\n`,
   'python.txt': async () => `${(await clientSurface('python')).join('\n')}\n`,
   'go.txt': async () => `${(await clientSurface('go')).join('\n')}\n`,
+  'java.txt': async () => `${(await javaSurface()).join('\n')}\n`,
   'conversation.json.br': async () => compressed(await recordConversation()),
   'files.json.br': async () => compressed(await recordFiles()),
 }
