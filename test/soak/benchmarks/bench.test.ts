@@ -49,6 +49,15 @@ test('the comparison runs each workload on the services that can run it', { skip
   assert.throws(() => sweepChart(rows), /no service has run the sweep/)
 })
 
+test('the clients for Go and Java are compared', { skip: NO_PEERS }, async () => {
+  const chosen = { services: ['lockkeeper-go', 'lockkeeper-java'], workloads: ['256'] }
+  const rows = await compare({ ...ONE_ROUND, ...TIMES, ...chosen, warmUpCycles: 1 })
+  assert.deepEqual(
+    rows.map(({ service, failure, rounds }) => [service, failure, rounds[0]?.failed]),
+    chosen.services.map((service) => [service, undefined, 0]),
+  )
+})
+
 test('the sweep takes the pinned services to the first rate that overloads them', {
   skip: NO_PEERS,
 }, async () => {

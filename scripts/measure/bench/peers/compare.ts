@@ -1,7 +1,13 @@
 import { Contestant, type ContestantOptions } from './contestant.js'
 import { isSustained, type Measurement } from './figures.js'
 import type { LockService } from './system.js'
-import { lockkeeperGo, lockkeeperPython, redisPy, redisPyEveryMs } from './systems/client-libraries.js'
+import {
+  lockkeeperGo,
+  lockkeeperJava,
+  lockkeeperPython,
+  redisPy,
+  redisPyEveryMs,
+} from './systems/client-libraries.js'
 import { etcd, lockkeeperEtcd } from './systems/etcd.js'
 import {
   lockkeeper,
@@ -24,6 +30,7 @@ export const SERVICES: Readonly<Record<string, LockService>> = {
   'lockkeeper-tls': lockkeeperTls,
   'lockkeeper-redis': lockkeeperRedis,
   'lockkeeper-go': lockkeeperGo,
+  'lockkeeper-java': lockkeeperJava,
   'lockkeeper-python': lockkeeperPython,
   etcd,
   'lockkeeper-etcd': lockkeeperEtcd,

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT } from '../../../../cluster/client-tools.js'
+import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT, JAVA_TOOLS } from '../../../../cluster/client-tools.js'
 import { driverSource } from '../server-processes.js'
 import type { Deployment, LockService } from '../system.js'
 import type { CycleKind } from '../workloads.js'
@@ -8,6 +8,7 @@ import { lockkeeper } from './lockkeeper.js'
 import { redis } from './redis.js'
 
 export const lockkeeperGo = withDriver(lockkeeper, ['own', 'hot'], goDriver)
+export const lockkeeperJava = withDriver(lockkeeper, ['own', 'hot'], javaDriver, ['a JDK', 'Maven'])
 export const lockkeeperPython = withDriver(lockkeeper, ['handover'], () => pythonDriver('lockkeeper'))
 /** The `Lock` of redis-py polls every 100 ms by default. */
 export const redisPy = withDriver(redis, ['handover'], () => pythonDriver('0.1'))
@@ -18,14 +19,14 @@ function withDriver(
   service: LockService,
   cycles: CycleKind[],
   prepare: () => Deployment['driver'],
+  packages = ['golang-go', 'python3-venv'],
 ): LockService {
   return {
     ...service,
-    packages: [...service.packages, 'golang-go', 'python3-venv'],
+    packages: [...service.packages, ...packages],
     cycles,
     isReplicated: false,
     async start(route) {
-      execFileSync(join(CLIENTS, 'install'), { stdio: ['ignore', process.stderr, process.stderr] })
       const driver = prepare()
       const deployment = await service.start(route)
       return { ...deployment, driver, warmUpDriver: deployment.driver }
@@ -33,7 +34,17 @@ function withDriver(
   }
 }
 
+function runScript(path: string): void {
+  execFileSync(join(CLIENTS, path), { stdio: ['ignore', process.stderr, process.stderr] })
+}
+
+function javaDriver(): Deployment['driver'] {
+  runScript('java/build')
+  return ['java', '-Xmx64m', '-cp', join(JAVA_TOOLS, 'lib/*'), 'bench.Driver']
+}
+
 function goDriver(): Deployment['driver'] {
+  runScript('install')
   const program = join(CLIENT_TOOLS, 'bench-driver')
   const options = { cwd: join(CLIENTS, 'conformance'), env: { ...process.env, ...CLIENTS_ENVIRONMENT } }
   execFileSync('go', ['build', '-o', program, driverSource('lockkeeper.go')], options)
@@ -41,6 +52,7 @@ function goDriver(): Deployment['driver'] {
 }
 
 function pythonDriver(library: string): Deployment['driver'] {
+  runScript('install')
   const variables = Object.entries(CLIENTS_ENVIRONMENT).map(([name, value]) => `${name}=${value}`)
   return ['env', ...variables, 'python', driverSource('python.py'), library]
 }
