@@ -1,4 +1,5 @@
 /** Packs and checks a release, after scripts/release has built it. Its argument is the directory for the files. */
+
 import { createHash } from 'node:crypto'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,6 +8,7 @@ import { own } from '../build/package/manifest.js'
 import { generatedPages } from '../build/pages/pages.js'
 import { packArchive } from './archive.js'
 import { packGoModule } from './go-module.js'
+import { packMavenRepository } from './maven-repository.js'
 import { packChart, packNpm, packPython } from './packages.js'
 import { packFolder, type ReleasePlan } from './release.js'
 import { writeSboms } from './sbom.js'
@@ -19,6 +21,7 @@ const STEPS: Readonly<Record<string, (plan: ReleasePlan) => void | Promise<void>
   'the SBOMs': writeSboms,
   'the Python client': packPython,
   'the Go client': packGoModule,
+  'the Java client': packMavenRepository,
   'the chart': packChart,
   'the manual': packManual,
   'the checksums': writeChecksums,

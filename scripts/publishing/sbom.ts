@@ -1,6 +1,8 @@
 /** `npm sbom` knows only what is installed. These documents, in CycloneDX 1.5, also list what is inside the bundles. */
+
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { mavenGroupOf } from '../build/package/maven-group.js'
 import { archiveName } from './archive.js'
 import type { ReleasePlan } from './release.js'
 import { runtimeModules } from './runtime-modules.js'
@@ -21,21 +23,32 @@ const RUNTIME: SbomComponent = {
   licenses: [{ expression: 'MIT' }],
 }
 
-export function writeSboms({ out, version }: ReleasePlan): void {
+export function writeSboms({ out, version, home }: ReleasePlan): void {
   const bundled: Record<'client' | 'programs', string[]> = JSON.parse(
     readFileSync('dist/bundled.json', 'utf8'),
   )
   const client = bundled.client.map(componentOf)
   const server = [...bundled.programs, ...runtimeModules()].map(componentOf)
-  const write = (name: string, folder: string, parts: readonly SbomComponent[]): void => {
+  const write = (name: string, component: SbomComponent, parts: readonly SbomComponent[]): void => {
     const components = [...new Map(parts.map((part) => [part.purl, part])).values()]
-    const metadata = { component: componentOf(folder) }
+    const metadata = { component }
     const document = { bomFormat: 'CycloneDX', specVersion: '1.5', version: 1, metadata, components }
     writeFileSync(join(out, `${name}.cdx.json`), `${JSON.stringify(document, undefined, 2)}\n`)
   }
-  write(`lockkeeper-client-${version}`, 'dist/packages/client', client)
-  write(`lockkeeper-${version}`, '.', [...server, ...client])
-  write(archiveName(version), '.', [RUNTIME, ...server])
+  write(`lockkeeper-client-${version}`, componentOf('dist/packages/client'), client)
+  write(`lockkeeper-${version}`, componentOf('.'), [...server, ...client])
+  write(archiveName(version), componentOf('.'), [RUNTIME, ...server])
+  const [protobuf] = /(?<=<protobuf\.version>)[^<]+/.exec(
+    readFileSync('clients/java/client/pom.xml', 'utf8'),
+  )!
+  write(`lockkeeper-java-${version}`, jarOf(mavenGroupOf(home), 'lockkeeper-client', version, 'Apache-2.0'), [
+    jarOf('com.google.protobuf', 'protobuf-javalite', protobuf, 'BSD-3-Clause'),
+  ])
+}
+
+function jarOf(group: string, name: string, version: string, expression: string): SbomComponent {
+  const purl = `pkg:maven/${group}/${name}@${version}`
+  return { type: 'library', name, version, purl, licenses: [{ expression }] }
 }
 
 function componentOf(folder: string): SbomComponent {

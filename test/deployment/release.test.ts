@@ -17,6 +17,7 @@ import { TABLE } from '../commands/table.js'
 import { needs } from '../needs.js'
 import { blocksOf } from '../pages.js'
 import { archiveSuite } from './archive-suite.js'
+import { javaSuite } from './java-suite.js'
 import { siteSuite } from './site-suite.js'
 import { systemdSuite } from './systemd-suite.js'
 
@@ -110,6 +111,8 @@ describe('the files of a release', { skip }, () => {
         firstExample('python'),
         'python -m venv --without-pip env; pip --python env/bin/python install "$release"/*.whl; env/bin/python lock.py',
       ))
+
+    describe('in Java', () => javaSuite(release, () => cluster.addresses))
 
     it('in Go', () =>
       assertLocks(
