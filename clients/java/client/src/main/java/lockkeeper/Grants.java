@@ -50,7 +50,7 @@ final class Grants {
       reply = request.reply.thenApply(answer -> onAcquired(wanted, answer.getAcquire()));
     }
     try {
-      if (!Waits.isDone(reply, limitMs))
+      if (!Waits.isDone(session.wakeups.of(reply), limitMs))
         cancel(request, "no reply within " + limitMs + " ms" + session.route.describeFailures());
       var result = Waits.result(reply, 0);
       if (result.held() != null) result.held().assertHeld();

@@ -190,7 +190,7 @@ public final class Held implements AutoCloseable {
               ? released
               : sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
     }
-    Waits.isDoneDespiteInterrupts(reply, session.settings.ttlMs());
+    Waits.isDoneDespiteInterrupts(session.wakeups.of(reply), session.settings.ttlMs());
     return state();
   }
 

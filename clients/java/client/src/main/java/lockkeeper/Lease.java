@@ -6,7 +6,7 @@ package lockkeeper;
  */
 final class Lease {
   private final long ttlMs;
-  private long sentMs;
+  private volatile long sentMs;
 
   Lease(long ttlMs, long sentMs) {
     this.ttlMs = ttlMs;

@@ -104,11 +104,14 @@ final class NodeConnection implements AutoCloseable {
     dialer.close();
   }
 
+  @SuppressWarnings("ThreadPriorityCheck") // Only speed depends on the yield.
   private void writeFrames(DataOutputStream output) {
     var payload = new ByteArrayOutputStream();
     try {
       while (true) {
         var frame = outgoing.take();
+        // Callers that were woken together then add their requests, and the node gets one batch.
+        if (frame.type() == MESSAGE) Thread.yield();
         payload.reset();
         payload.writeBytes(frame.payload());
         // Protobuf reads messages that follow each other as one, so requests can share a frame.

@@ -21,6 +21,7 @@ final class Session {
   final Threads threads;
   final Route route;
   final Requests requests = new Requests(this::send);
+  final Wakeups wakeups = new Wakeups(this);
   final Grants grants = new Grants(this);
   final CompletableFuture<LockkeeperException> ended = new CompletableFuture<>();
   private final Set<NodeConnection> connections = new HashSet<>();
@@ -31,7 +32,7 @@ final class Session {
   /** These two are null until the first welcome. */
   private Attachment current;
 
-  private Lease lease;
+  private volatile Lease lease;
   private int leaderId;
   private int leaderToTry;
 
@@ -61,7 +62,11 @@ final class Session {
   }
 
   /** Reads the clock, so it is right even just after a freeze. */
-  synchronized boolean isOver() {
+  boolean isOver() {
+    return (ended.isDone() || lease == null || lease.isOver(BootClock.nowMs())) && endIfDue();
+  }
+
+  private synchronized boolean endIfDue() {
     if (ended.isDone()) return true;
     long nowMs = BootClock.nowMs();
     if (isOpen() ? !lease.isOver(nowMs) : nowMs < openByMs) return false;
@@ -188,7 +193,11 @@ final class Session {
 
   // The streams call the following methods.
 
-  synchronized void onResponse(Attachment from, AttachResponse response) {
+  void onResponse(Attachment from, AttachResponse response) {
+    wakeups.after(() -> apply(from, response));
+  }
+
+  private void apply(Attachment from, AttachResponse response) {
     if (isOver() || !isOpen()) return;
     from.onHeard();
     // A repeated grant may come in one frame with its loss.
