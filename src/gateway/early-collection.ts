@@ -1,27 +1,30 @@
 import { getHeapStatistics } from 'node:v8'
 
 const CHECK_MS = { far: 500, near: 20 } as const
-/** These are shares of the ceiling. */
-const NEAR = 0.6
-const GROWTH_MAX = 1 / 16
+/** Above a share of the ceiling, a measure may grow by another share before garbage is collected. */
+const BUFFERS = { above: 0.6, growth: 1 / 16 } as const
+const RESIDENT = { above: 0.8, growth: 1 / 64 } as const
 
 /**
- * V8 lets tens of MiB of dead buffers pile up, and knows nothing of the ceiling at which the core restarts a gateway. Near that ceiling, this
- * collects them earlier. It does nothing without `--expose-gc`.
+ * V8 lets tens of MiB of dead buffers and objects pile up, and knows nothing of the ceiling at which the core restarts a gateway. Near that
+ * ceiling, this collects them earlier. It does nothing without `--expose-gc`.
  */
-export function collectDeadBuffers(ceilingBytes: number): void {
+export function collectEarly(ceilingBytes: number): void {
   const { gc } = globalThis
   if (gc === undefined) return
-  let leastBytes = Number.POSITIVE_INFINITY
+  let least = { resident: 1, buffers: 1 }
   const check = (): void => {
-    const isNear = process.memoryUsage.rss() > NEAR * ceilingBytes
-    const bytes = getHeapStatistics().external_memory
-    leastBytes = Math.min(leastBytes, bytes)
-    if (isNear && bytes - leastBytes > GROWTH_MAX * ceilingBytes) {
+    const resident = process.memoryUsage.rss() / ceilingBytes
+    const buffers = getHeapStatistics().external_memory / ceilingBytes
+    least = { resident: Math.min(least.resident, resident), buffers: Math.min(least.buffers, buffers) }
+    if (
+      (resident > BUFFERS.above && buffers > least.buffers + BUFFERS.growth) ||
+      (resident > RESIDENT.above && resident > least.resident + RESIDENT.growth)
+    ) {
       gc()
-      leastBytes = bytes
+      least = { resident, buffers }
     }
-    setTimeout(check, isNear ? CHECK_MS.near : CHECK_MS.far).unref()
+    setTimeout(check, resident > BUFFERS.above ? CHECK_MS.near : CHECK_MS.far).unref()
   }
   check()
 }

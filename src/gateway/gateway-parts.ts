@@ -10,7 +10,7 @@ import { connectionsMaxOf, type GatewayLimits, gatewayLimitsOf } from '../protoc
 import type { CoreLink } from './admission/core-link.js'
 import { CallRelay } from './admission/relay.js'
 import { credentialReader } from './credentials.js'
-import { collectDeadBuffers } from './dead-buffers.js'
+import { collectEarly } from './early-collection.js'
 import { closeFilesIn } from './inherited-files.js'
 
 /** What all ports of a gateway share. */
@@ -35,7 +35,7 @@ export async function gatewayParts(
 ): Promise<GatewayParts> {
   if (inheritedDirectory !== undefined) closeFilesIn(inheritedDirectory)
   const jwt = config.jwt && new (await import('../platform/jwt/verifier.js')).JwtVerifier(config.jwt, logger)
-  collectDeadBuffers(memoryBytesMax)
+  collectEarly(memoryBytesMax)
   const limits = gatewayLimitsOf(memoryBytesMax)
   const credentials = credentialsOf(config, 'client', logger)
   const clientsMax =

@@ -16,13 +16,12 @@ import type { Logger } from '../platform/log/logger.js'
 import { ListenError } from '../platform/net/listen.js'
 import { CredentialsError } from '../platform/tls/credential-files.js'
 import { version } from '../platform/version.js'
-import { CEILING_BYTES, NODE_LIMITS } from '../protocol/node-limits.js'
+import { NODE_LIMITS } from '../protocol/node-limits.js'
 import type { CallDispatcher } from '../service/link/call-dispatcher.js'
 import { GatewayLink } from '../service/link/gateway-link.js'
-import { heapLimitBytes } from './process/heap.js'
+import { memoryCeiling, memorySettingsOf } from './process/gateway-memory.js'
 
 const MAIN = fileURLToPath(new URL('../gateway/main.js', import.meta.url))
-const MIB = 1024 * 1024
 /** A process that loads its code on a busy machine may be silent for this many intervals. */
 const STARTING_REPORTS_MAX = 60
 /** A gateway that ends again within this time is restarted only after it. */
@@ -127,18 +126,14 @@ export class GatewayProcess {
   }
 
   #spawn(): void {
-    const heapMib = Math.floor(this.#setup.memoryBytesMax / MIB)
-    // Calls of gRPC and Redis live for a commit. In a small young generation, each is copied several times.
-    const youngMib = Math.min(16, Math.floor(heapMib / 48))
-    const flags = [`--max-old-space-size=${heapMib}`, `--max-semi-space-size=${youngMib}`, '--expose-gc']
+    const { flags, env } = memorySettingsOf(this.#setup.memoryBytesMax)
     this.#spawnedAtMs = performance.now()
     this.#reportsLeft = STARTING_REPORTS_MAX
     this.#killReason = undefined
     try {
       this.#child = spawn(process.execPath, [...flags, MAIN], {
         stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
-        // By default, glibc raises this threshold after large messages, and then keeps their memory: see mallopt(3).
-        env: { MALLOC_MMAP_THRESHOLD_: `${MIB / 8}`, ...process.env },
+        env: { ...env, ...process.env },
       })
     } catch (error) {
       // Node.js emits only some errors, and throws the others, such as a lack of memory.
@@ -245,14 +240,6 @@ export class GatewayProcess {
     const delayMs = this.#spawnedAtMs + RESTART_MS - performance.now()
     this.#restart = setTimeout(() => this.#spawn(), Math.max(0, delayMs))
   }
-}
-
-/** Half of the heap of the core, and no more than a quarter of the memory of a container. */
-function memoryCeiling(): number {
-  const containerBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY
-  return Math.floor(
-    Math.max(CEILING_BYTES.min, Math.min(CEILING_BYTES.max, heapLimitBytes() / 2, containerBytes / 4)),
-  )
 }
 
 /** The class of an error decides the exit code. */
