@@ -139,10 +139,14 @@ test('if all cores are stopped for a while, waiting renewals are handled before 
 }, async () => {
   await using cluster = await LocalCluster.start()
   const ttlMs = 1_000
+  // A gateway loads gRPC for its first call, which can take longer than the TTL. So the short sessions begin only when all are ready.
   const sessions = await Promise.all(
-    Array.from({ length: 24 }, async (_, k) => openSession(cluster.clientAddress(1 + (k % 3)), ttlMs)),
+    Array.from({ length: 24 }, async (_, k) => openSession(cluster.clientAddress(1 + (k % 3)))),
   )
+  await Promise.all(sessions.map((session, k) => session.acquire(`warm/${k}`, 0)))
+  await Promise.all(sessions.map((session) => session.open(ttlMs)))
   const tokens = await Promise.all(sessions.map((session, k) => session.acquire(`still/${k}`, 0)))
+  await Promise.all(sessions.map((session) => session.keepAlive()))
   for (const node of cluster.nodes) node.freeze()
   const renewals = sessions.map((session) => session.keepAlive(SOON_MS))
   // After three seconds, a gateway would take its core for hung, and refuse the renewals.
