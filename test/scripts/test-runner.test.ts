@@ -83,7 +83,7 @@ describe('the test runner', () => {
 
   it('finds test files by their source path or their folder', () => {
     assert.deepEqual(filesAt('./test/machine/claims.test.ts'), ['machine/claims'])
-    assert.deepEqual(filesAt('test/scripts/'), ['scripts/test-runner'])
+    assert.deepEqual(filesAt('test/scripts/'), ['scripts/maven-group', 'scripts/test-runner'])
     assert.deepEqual(filesAt('test/script'), [])
   })
 
