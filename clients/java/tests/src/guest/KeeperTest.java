@@ -248,6 +248,18 @@ class KeeperTest {
   }
 
   @Test
+  void isNotHeldInTheListenerOfItsLoss() throws Exception {
+    List<FutureTask<Boolean>> answers = new ArrayList<>();
+    try (var keeper = connect()) {
+      var lock = keeper.lock(newName());
+      // With so many, the first listeners run while the last are still being queued.
+      for (int k = 0; k < 5_000; k++) answers.add(new FutureTask<>(lock::isHeld));
+      for (var answer : answers) lock.onLost(error -> answer.run());
+    }
+    for (var answer : answers) assertFalse(answer.get());
+  }
+
+  @Test
   void namesTheCauseOfABadArgument() throws Exception {
     try (var keeper = connect()) {
       Map<String, Callable<?>> calls =

@@ -85,7 +85,8 @@ public final class Held implements AutoCloseable {
 
   /** Returns true if the state is {@code HELD} or {@code UNSURE}. */
   public boolean isHeld() {
-    return !session.isOver() && !hasEnded;
+    // This takes no monitor, and a listener of the loss may run before the handle has ended.
+    return !session.isOver() && !hasEnded && !revoked.isDone();
   }
 
   /**
@@ -179,7 +180,9 @@ public final class Held implements AutoCloseable {
   }
 
   boolean isRevoked() {
-    return !isHeld() && revoked.isDone();
+    synchronized (session) {
+      return !isHeld() && revoked.isDone();
+    }
   }
 
   State releaseWithCooldown(long cooldownMs) {
