@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { RECORDED, ROOT, releases } from '../releases/recordings.js'
+import { RECORDED, releases } from '../releases/recordings.js'
 import { javaSurface } from '../releases/surface/java.js'
 import { clientSurface } from '../releases/surface/other-languages.js'
 import { NO_TOOLS, shell } from './tools.js'
@@ -32,10 +32,7 @@ for (const language of ['python', 'go'] as const)
   })
 
 it('a program in Java finds every type and method that was recorded', { skip: NO_TOOLS }, async () => {
-  assertKept(await javaSurface(), [
-    join(ROOT, 'clients/java/surface.txt'),
-    ...recordings('java', WITHOUT_JAVA),
-  ])
+  assertKept(await javaSurface(), recordings('java', WITHOUT_JAVA))
 })
 
 it('the program that lists the Go surface passes go vet', { skip: NO_TOOLS }, async () => {

@@ -1,3 +1,5 @@
+// runner: soak
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
@@ -5,19 +7,27 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { memberName } from '../../../src/platform/member-id.js'
 import { version } from '../../../src/platform/version.js'
+import { soakTest } from '../../soak.js'
 import { MAIN } from '../harness/cli.js'
 import { eventually, within } from '../harness/eventually.js'
 import { MixedVersionLoad } from '../harness/mixed-version-load.js'
 import { Program } from '../harness/program.js'
-import { needsCommit, PREVIOUS, ReleasedBuild } from '../harness/released-build.js'
+import { needsCommit, PREVIOUS, PREVIOUS_LEVEL, ReleasedBuild } from '../harness/released-build.js'
 
 const WITHIN_MS = 60_000
 
-test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients notice nothing`, {
-  skip: needsCommit(PREVIOUS.commit),
-  timeout: 600_000,
-}, async () => {
-  await using old = await ReleasedBuild.of(PREVIOUS.commit)
+for (const [from, declare] of [
+  [PREVIOUS, test],
+  [PREVIOUS_LEVEL, soakTest],
+] as const)
+  declare(
+    `a cluster of ${from.version} is upgraded node by node, and its clients notice nothing`,
+    { skip: needsCommit(from.commit), timeout: 600_000 },
+    () => upgrade(from),
+  )
+
+async function upgrade(from: typeof PREVIOUS): Promise<void> {
+  await using old = await ReleasedBuild.of(from.commit)
   await using cluster = await LocalCluster.create({ hasRedis: true })
   await Promise.all(cluster.nodes.map((node) => node.start({}, old.main)))
   await cluster.leader()
@@ -55,27 +65,34 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
     await Promise.all([restart(id, main), run('lock', 'short', '--', 'true')])
     await load.continues()
     await cluster.settled()
-    assert.equal((await statusOf(id)).version, main === MAIN ? version : PREVIOUS.version)
+    assert.equal((await statusOf(id)).version, main === MAIN ? version : from.version)
     await eventually(`all nodes are on level ${level}`, WITHIN_MS, async () => {
       const statuses = await Promise.all(cluster.nodes.map((node) => cluster.status(node.id)))
       return statuses.every((status) => status?.featureLevel === level) || undefined
     })
   }
-  await replace(1, MAIN, PREVIOUS.level)
-  await replace(2, MAIN, PREVIOUS.level)
-  await replace(1, old.main, PREVIOUS.level)
-  await replace(3, MAIN, PREVIOUS.level)
+  await replace(1, MAIN, from.level)
+  await replace(2, MAIN, from.level)
+  await replace(1, old.main, from.level)
+  await replace(3, MAIN, from.level)
   await replace(1, MAIN, FEATURE_LEVEL)
 
-  // Now it is too late to go back, and the attempt does no harm.
   await load.continues()
   const late = cluster.node(2)
   await load.avoid(late.id)
   await late.stop()
-  // It stops before it is ready if its checkpoint has the new level, and afterwards if only its log has it.
-  await late.start({}, old.main).catch(() => undefined)
-  assert.equal((await within('the old version stops', WITHIN_MS, late.ended))?.code, EXIT.fatal)
-  assert.match(late.output(), /upgrade this node/)
+  if (from.level === FEATURE_LEVEL) {
+    await late.start({}, old.main)
+    await cluster.settled()
+    assert.equal((await statusOf(late.id)).version, from.version)
+    await late.stop()
+  } else {
+    // It is too late to go back, and the attempt does no harm.
+    // It stops before it is ready if its checkpoint has the new level, and afterwards if only its log has it.
+    await late.start({}, old.main).catch(() => undefined)
+    assert.equal((await within('the old version stops', WITHIN_MS, late.ended))?.code, EXIT.fatal)
+    assert.match(late.output(), /upgrade this node/)
+  }
   await late.start()
   await cluster.settled()
   await load.continues()
@@ -89,4 +106,4 @@ test(`a cluster of ${PREVIOUS.version} is upgraded node by node, and its clients
   await held.release()
   assert.ok((await waiting).token > cliToken)
   for (const node of cluster.nodes) assert.ok(node.isRunning, node.output())
-})
+}
