@@ -12,12 +12,12 @@ ARG BASE=node:26-slim
 
 FROM $BASE AS all-modules
 COPY .npmrc package.json package-lock.json /
-COPY test/dependencies /test/dependencies
+COPY test/support/dependencies /test/support/dependencies
 RUN npm ci --ignore-scripts --no-audit --no-fund
 
 FROM $BASE AS runtime-modules
 COPY .npmrc package.json package-lock.json /
-COPY test/dependencies /test/dependencies
+COPY test/support/dependencies /test/support/dependencies
 RUN npm ci --ignore-scripts --no-audit --no-fund --omit=dev
 
 FROM $BASE AS build

@@ -48,7 +48,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tier: [cluster, faults, integrations, clients]
+        tier: [cluster, checkers, faults, integrations, clients]
     uses: ./.github/workflows/tier.yml
     with:
       tier: ${{ matrix.tier }}

@@ -3,24 +3,24 @@ import { spawnSync } from 'node:child_process'
 import { build } from 'esbuild'
 import { filesAt, sourcesSufficientFor } from './choice.js'
 import { isolateEnvironment, nodeEnvironmentOf } from './environment.js'
-import { partsOf, runsAlone } from './tiers.js'
+import { runsAlone, tierOf, usesOtherPrograms } from './tiers.js'
 
 /** scripts/test empties it. It is next to `dist`, because modules find files relative to themselves. */
 const MODULES = 'dist-modules'
 const USAGE_ERROR = 64
 
-const files = [...new Set(process.argv.slice(2).flatMap(existingFilesAt))]
-const parts = partsOf(files).filter((part) => part.files.length > 0)
+const chosen = [...new Set(process.argv.slice(2).flatMap(existingFilesAt))]
+const tiers = [...new Set(chosen.map(tierOf))]
 // esbuild has printed the error.
-const sources = await sourcesSufficientFor(files).catch(() => process.exit(1))
+const sources = await sourcesSufficientFor(chosen).catch(() => process.exit(1))
 const folder = sources === undefined ? 'dist' : MODULES
-if (parts.some(({ tier }) => ['integrations', 'clients', 'soak'].includes(tier)))
-  prepare('scripts/install', 'benchmarks', 'integrations', 'clients')
+if (tiers.some(usesOtherPrograms)) prepare('scripts/install', 'benchmarks', 'integrations', 'clients')
 if (sources === undefined) prepare('npm', 'run', '--silent', 'build:tests')
 else await build({ entryPoints: sources, outbase: '.', outdir: MODULES, target: 'es2022', sourcemap: true })
 
 isolateEnvironment()
-for (const { tier, files } of parts) {
+for (const tier of tiers) {
+  const files = chosen.filter((file) => tierOf(file) === tier)
   const options = ['--enable-source-maps', '--test', '--test-reporter=spec']
   if (files.some(runsAlone)) options.push('--test-concurrency=1')
   const paths = files.map((file) => `${folder}/test/${file}.test.js`)

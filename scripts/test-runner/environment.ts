@@ -1,7 +1,6 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
-import type { Tier } from './tiers.js'
 
 /** The Node.js of the image and the archive. scripts/tools installs it. */
 const SHIPPED_NODE = resolve('node_modules/.cache/newest-node/bin')
@@ -33,7 +32,7 @@ export function shippedNodeEnvironment(): NodeJS.ProcessEnv {
   return { PATH: `${SHIPPED_NODE}${delimiter}${process.env.PATH}` }
 }
 
-/** Real clusters run on the Node.js that we ship. The other tiers use that of the machine. */
-export function nodeEnvironmentOf(tier: Tier): NodeJS.ProcessEnv | undefined {
-  return tier === 'cluster' || tier === 'faults' ? shippedNodeEnvironment() : undefined
+/** Real clusters and the checkers run on the Node.js that we ship. The other tiers use that of the machine. */
+export function nodeEnvironmentOf(tier: string): NodeJS.ProcessEnv | undefined {
+  return ['cluster', 'checkers', 'faults'].includes(tier) ? shippedNodeEnvironment() : undefined
 }

@@ -11,8 +11,6 @@ export interface Job {
   readonly env?: NodeJS.ProcessEnv
   /** Nothing else may run next to it. */
   readonly isAlone?: boolean
-  /** It starts before the others. */
-  readonly isLong?: boolean
   /** If it takes longer, it is considered to hang. The default is 15. */
   readonly minutesMax?: number
   /** Reads the output. Without it, the job counts as one test. */

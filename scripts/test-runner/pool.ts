@@ -1,7 +1,7 @@
 import type { Job } from './job.js'
 
 /**
- * Runs `width` jobs at a time, the long ones first, and then those that must be alone. Whenever `hasRoom` says so, one
+ * Runs `width` jobs at a time, in their order, and then those that must be alone. Whenever `hasRoom` says so, one
  * more job from the end of the queue joins them.
  */
 export async function runAll(
@@ -11,7 +11,6 @@ export async function runAll(
   hasRoom?: () => Promise<boolean>,
 ): Promise<void> {
   const waiting = jobs.filter(({ isAlone }) => !isAlone)
-  waiting.sort((a, b) => Number(b.isLong ?? false) - Number(a.isLong ?? false))
   const work = async (): Promise<void> => {
     for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) await run(job)
   }

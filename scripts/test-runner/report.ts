@@ -1,24 +1,38 @@
 import type { JobResult } from './job.js'
 
 const REPORT_LINES = 60
-const SLOWEST = 20
+const SLOWEST = 10
 
 /** One line for a part. Its seconds are the sum of its jobs, which run side by side with others. */
 export function partLine(part: string, results: readonly JobResult[]): string {
   const { passed, failed, skipped } = totalsOf(results)
   const seconds = Math.round(results.reduce((sum, result) => sum + result.seconds, 0))
   const figures = [`${passed} passed`, `${failed} failed`, `${seconds} s`].map((text) => text.padStart(12))
-  return `  ${part.padEnd(12)}${figures.join('')}${skipped > 0 ? `   ${skipped} skipped` : ''}`
+  return `  ${part.padEnd(26)}${figures.join('')}${skipped > 0 ? `   ${skipped} skipped` : ''}`
 }
 
-export function tierLine(results: readonly JobResult[], seconds: number): string {
-  const left = results.reduce((sum, { leftToSoak = 0 }) => sum + leftToSoak, 0)
-  return `  in ${Math.round(seconds)} s; tests left to soak: ${left}`
+/** Says what only the full run does. `namesFiles` adds a line for each file. */
+export function leftToSoak(
+  results: readonly JobResult[],
+  soakFiles: readonly string[],
+  namesFiles: boolean,
+): string[] {
+  const partly = results.filter(({ leftToSoak = 0 }) => leftToSoak > 0)
+  const count = partly.reduce((sum, { leftToSoak = 0 }) => sum + leftToSoak, 0)
+  const lines = [
+    ...partly.map(({ job, leftToSoak }) => `  ${leftToSoak} of ${job.name}`),
+    ...soakFiles.map((file) => `  all of ${file}.test.ts`),
+  ]
+  return [
+    '',
+    `Left to "scripts/test all": ${count} tests of these tiers, and the ${soakFiles.length} files in test/soak`,
+    ...(namesFiles ? lines : []),
+  ]
 }
 
 /** Comes last, because a log of CI may keep only its end. */
-export function summary(results: readonly JobResult[], showsSlowest: boolean): string[] {
-  const slowest = [...results].sort((a, b) => b.seconds - a.seconds).slice(0, showsSlowest ? SLOWEST : 0)
+export function summary(results: readonly JobResult[]): string[] {
+  const slowest = [...results].sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST)
   const skipped = results.flatMap(({ job, skipped }) => skipped.map((line) => `  ${job.name}: ${line}`))
   return [
     ...section(

@@ -10,8 +10,8 @@ import { NodeProcess } from '../../src/cli/local-cluster/node-process.js'
 import { Operator } from '../../src/client/reading/operator.js'
 import { memberName, numberOf } from '../../src/platform/member-id.js'
 import { emptyFolder } from '../clients/tools.js'
-import { eventually } from '../cluster/harness/eventually.js'
-import { run } from '../deployment/installing.js'
+import { run } from '../packaging/installing.js'
+import { eventually } from '../support/harness/eventually.js'
 import { descriptorsOf, socketsTo } from './processes.js'
 
 const HEALED_MS = 120_000

@@ -5,10 +5,10 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { emptyFolder, NO_TOOLS, shell } from '../clients/tools.js'
-import { needsCommit, PREVIOUS } from '../cluster/harness/released-build.js'
-import { GO_ENVIRONMENT, NO_GO } from '../etcd/programs.js'
-import { needsLinux } from '../needs.js'
-import { effort, soakTest } from '../soak.js'
+import { GO_ENVIRONMENT, NO_GO } from '../compatibility/etcd/programs.js'
+import { needsCommit, PREVIOUS } from '../support/harness/released-build.js'
+import { needsLinux } from '../support/needs.js'
+import { effort, soakTest } from '../support/soak.js'
 import { judge } from './judge.js'
 import { judgeLedger, OnceLedger } from './once-ledger.js'
 import { PRODUCT_BUGS, withBug } from './planted-bugs.js'
@@ -68,7 +68,7 @@ describe('Porcupine', {
   it('has a model and a driver that pass the linters of Go', async () => {
     assert.equal(await shell('gofmt -d .; go vet .; staticcheck .', {}, 'test/chaos/judge'), '')
     const driver = 'f=mutex-driver.go; gofmt -d $f; go vet $f'
-    assert.equal(await shell(driver, GO_ENVIRONMENT, 'test/etcd/programs'), '')
+    assert.equal(await shell(driver, GO_ENVIRONMENT, 'test/compatibility/etcd/programs'), '')
   })
 })
 

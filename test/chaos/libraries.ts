@@ -6,7 +6,7 @@ import { Redis } from 'ioredis'
 import Redlock from 'redlock'
 import { ClientDriver, LANGUAGES } from '../clients/driver.js'
 import { emptyFolder } from '../clients/tools.js'
-import { buildGo } from '../etcd/programs.js'
+import { buildGo } from '../compatibility/etcd/programs.js'
 import type { ChaosCluster } from './chaos-cluster.js'
 
 export const TTL_MS = 3_000

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { eventually } from '../cluster/harness/eventually.js'
+import { eventually } from '../support/harness/eventually.js'
 import { CAPACITY, type ChaosLibrary, type ChaosMode, TTL_MS } from './libraries.js'
 import { OnceLedger } from './once-ledger.js'
 

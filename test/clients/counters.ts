@@ -1,6 +1,6 @@
 import { after, before } from 'node:test'
 import pg from 'pg'
-import { DatabaseServer } from '../guards/database-server.js'
+import { DatabaseServer } from '../compatibility/guards/database-server.js'
 
 /** A real PostgreSQL for the tests of one suite, with the table that drivers increment. */
 export class CounterDatabase {

@@ -11,7 +11,7 @@ import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { CLIENTS, CLIENTS_ENVIRONMENT } from '../../scripts/cluster/client-tools.js'
 import { reaper } from '../../src/cli/local-cluster/reaper.js'
-import { eventually, within } from '../cluster/harness/eventually.js'
+import { eventually, within } from '../support/harness/eventually.js'
 import { buildJava, emptyFolder, JAVA_OPTIONS, shell } from './tools.js'
 
 export const LANGUAGES = ['TypeScript', 'Python', 'Go', 'Java'] as const

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { postgresGuard } from '../../src/client/guards/index.js'
-import { NO_POSTGRES } from '../guards/database-server.js'
+import { NO_POSTGRES } from '../compatibility/guards/database-server.js'
 import { CounterDatabase } from './counters.js'
 import { ClientDriver, connectAll, LANGUAGES, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'

@@ -1,9 +1,9 @@
 /** Cancels a call, or breaks its connection, at its first message, then at its second, and so on. */
 import assert from 'node:assert/strict'
 import { describe } from 'node:test'
-import { eventually } from '../cluster/harness/eventually.js'
-import { NO_PGBOUNCER } from '../guards/database-server.js'
-import { Relay } from '../guards/relay.js'
+import { NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
+import { Relay } from '../compatibility/guards/relay.js'
+import { eventually } from '../support/harness/eventually.js'
 import { CounterDatabase } from './counters.js'
 import { ClientDriver, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { before, describe, it } from 'node:test'
 import { CLIENTS } from '../../scripts/cluster/client-tools.js'
 import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
-import { eventually } from '../cluster/harness/eventually.js'
+import { eventually } from '../support/harness/eventually.js'
 import {
   buildGoDriver,
   ClientDriver,

@@ -1,7 +1,7 @@
 // runner: soak
 import { describe, it } from 'node:test'
-import { NO_PGBOUNCER } from '../guards/database-server.js'
-import { soakTest } from '../soak.js'
+import { NO_PGBOUNCER } from '../compatibility/guards/database-server.js'
+import { soakTest } from '../support/soak.js'
 import { CounterDatabase } from './counters.js'
 import { ProxiedNode } from './proxied-node.js'
 import {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe } from 'node:test'
 import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
-import { eventually } from '../cluster/harness/eventually.js'
+import { eventually } from '../support/harness/eventually.js'
 import { ClientDriver, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'
 import { NO_TOOLS } from './tools.js'

@@ -2,8 +2,8 @@ import { after, before } from 'node:test'
 import { TcpProxy } from '../../scripts/cluster/tcp-proxy.js'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../src/client/index.js'
-import { configure } from '../cluster/harness/configure.js'
-import { eventually } from '../cluster/harness/eventually.js'
+import { configure } from '../support/harness/configure.js'
+import { eventually } from '../support/harness/eventually.js'
 import { STEP_MS_MAX } from './driver.js'
 
 /**

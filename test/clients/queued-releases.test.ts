@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe } from 'node:test'
-import { eventually } from '../cluster/harness/eventually.js'
+import { eventually } from '../support/harness/eventually.js'
 import { BusyRelay } from './busy-relay.js'
 import { ClientDriver, FULL_CLIENTS, STEP_MS_MAX, scenario } from './driver.js'
 import { ProxiedNode } from './proxied-node.js'

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CLIENT_TOOLS, CLIENTS, CLIENTS_ENVIRONMENT, JAVA_TOOLS } from '../../scripts/cluster/client-tools.js'
-import { Program } from '../cluster/harness/program.js'
+import { Program } from '../support/harness/program.js'
 
 export const NO_TOOLS =
   ![join(CLIENT_TOOLS, 'installed'), join(JAVA_TOOLS, 'built')].every(existsSync) &&

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { describe, it } from 'node:test'
-import { MAIN } from '../cluster/harness/cli.js'
+import { MAIN } from '../support/harness/cli.js'
 import { ROOT } from './recordings.js'
 
 function outputOf(...args: string[]): string {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { test } from 'node:test'
-import { OneNode, until } from '../service/one-node.js'
+import { OneNode, until } from '../unit/service/one-node.js'
 import { type Exchange, statementsOf } from './conversation.js'
 import { readRecording, releases } from './recordings.js'
 

@@ -5,9 +5,9 @@ import { promisify } from 'node:util'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { Cli, runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
-import type { Ended } from '../harness/program.js'
+import { Cli, runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+import type { Ended } from '../../support/harness/program.js'
 
 const SOON_MS = 10_000
 

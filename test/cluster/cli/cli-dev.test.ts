@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { describe, it } from 'node:test'
-import { runCli } from '../harness/cli.js'
-import { DevNode } from '../harness/dev-node.js'
+import { runCli } from '../../support/harness/cli.js'
+import { DevNode } from '../../support/harness/dev-node.js'
 
 /** Takes the first port that the process has found free, as a test that runs in parallel might. */
 const TAKE_A_PORT = `

@@ -4,12 +4,12 @@ import { ClientProxies } from '../../../scripts/cluster/client-proxies.js'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { Cli, runCli } from '../harness/cli.js'
-import { eventually, within } from '../harness/eventually.js'
+import { Cli, runCli } from '../../support/harness/cli.js'
+import { eventually, within } from '../../support/harness/eventually.js'
 
 const SOON_MS = 10_000
 const TTL_MS = 3_000
-const TRANSLATE = new URL('../harness/translate-addresses.js', import.meta.url).href
+const TRANSLATE = new URL('../../support/harness/translate-addresses.js', import.meta.url).href
 
 /** Two processes of one group that print regularly that they run, and ignore TERM. */
 const IGNORING_TERM = `

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { createConnector } from '../../../src/client/connector.js'
-import { runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
 
 const SOON_MS = 30_000
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
-import { needs } from '../../needs.js'
-import { PageProject } from '../../page-project.js'
-import { blocksOf } from '../../pages.js'
-import { Cli, MAIN } from '../harness/cli.js'
+import { Cli, MAIN } from '../../support/harness/cli.js'
+import { needs } from '../../support/needs.js'
+import { PageProject } from '../../support/page-project.js'
+import { blocksOf } from '../../support/pages.js'
 
 const GETTING_STARTED = 'docs/use/getting-started.md'
 

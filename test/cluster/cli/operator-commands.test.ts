@@ -5,8 +5,8 @@ import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { readBackup } from '../../../src/cluster/recovery/backup/read.js'
-import { Cli, runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
+import { Cli, runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
 
 const SOON_MS = 20_000
 

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import fc from '../../fast-check.js'
-import type { Passage } from '../harness/history.js'
-import { verify } from '../harness/verify.js'
+import fc from '../../support/fast-check.js'
+import type { Passage } from '../../support/harness/history.js'
+import { verify } from '../../support/harness/verify.js'
 
 let ids = 0
 

@@ -6,8 +6,8 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { saveBackup } from '../../../src/cli/running/backup-file.js'
 import { connect } from '../../../src/client/index.js'
 import { verifyBackup } from '../../../src/cluster/recovery/backup/read.js'
-import { Cli, MAIN } from '../harness/cli.js'
-import { Program } from '../harness/program.js'
+import { Cli, MAIN } from '../../support/harness/cli.js'
+import { Program } from '../../support/harness/program.js'
 
 const ONCE = { ttl: 3_600_000 }
 

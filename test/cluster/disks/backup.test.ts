@@ -8,12 +8,12 @@ import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { firstTokenAt } from '../../../src/machine/cluster/founding.js'
-import { soakTest } from '../../soak.js'
-import { runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
-import { assertNothingLost, Load } from '../harness/load.js'
-import { UnaryError, UnarySession } from '../harness/unary-session.js'
-import { verify } from '../harness/verify.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
+import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
+import { verify } from '../../support/harness/verify.js'
+import { soakTest } from '../../support/soak.js'
 
 const LONG_TTL_MS = 60_000
 const CATCH_UP_MS = 20_000

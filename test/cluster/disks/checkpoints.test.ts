@@ -5,10 +5,10 @@ import { type TestContext, test } from 'node:test'
 import { connectOnlyTo } from '../../../scripts/cluster/client-proxies.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { soakTest } from '../../soak.js'
-import { eventually, within } from '../harness/eventually.js'
-import { assertHeld, hold } from '../harness/held-locks.js'
-import { churn, MIB_BEYOND, SMALL, snapshots } from '../harness/log-growth.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { assertHeld, hold } from '../../support/harness/held-locks.js'
+import { churn, MIB_BEYOND, SMALL, snapshots } from '../../support/harness/log-growth.js'
+import { soakTest } from '../../support/soak.js'
 
 /** More than what is in flight to a follower that does not reply. */
 const MIB_BEYOND_FLIGHT = 24

@@ -5,22 +5,22 @@ import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Lock } from '../../../src/client/index.js'
-import { effort, soakTest } from '../../soak.js'
-import { agree } from '../harness/agreement.js'
-import { runCli } from '../harness/cli.js'
+import { agree } from '../../support/harness/agreement.js'
+import { runCli } from '../../support/harness/cli.js'
 import {
   flipByteOf,
   flipByteOfCheckpoint,
   flipByteOfLog,
   writesAreCounted,
   zeroTailOfLog,
-} from '../harness/damage.js'
-import { eventually } from '../harness/eventually.js'
-import { assertHeld, hold } from '../harness/held-locks.js'
-import { assertNothingLost, Load } from '../harness/load.js'
-import { churn, MIB_BEYOND, SMALL } from '../harness/log-growth.js'
-import { assertLogged } from '../harness/logged.js'
-import { areVoters } from '../harness/voters.js'
+} from '../../support/harness/damage.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { assertHeld, hold } from '../../support/harness/held-locks.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
+import { churn, MIB_BEYOND, SMALL } from '../../support/harness/log-growth.js'
+import { assertLogged } from '../../support/harness/logged.js'
+import { areVoters } from '../../support/harness/voters.js'
+import { effort, soakTest } from '../../support/soak.js'
 
 const TTL_MS = 120_000
 const REPAIR_MS = 60_000

@@ -8,9 +8,9 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { effort, soakTest } from '../../soak.js'
-import { eventually } from '../harness/eventually.js'
-import { areVoters } from '../harness/voters.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { areVoters } from '../../support/harness/voters.js'
+import { effort, soakTest } from '../../support/soak.js'
 
 const ROUNDS = effort(1, 2)
 const LOCKS = 100

@@ -15,10 +15,10 @@ import { LevelRecordStore } from '../../../src/storage/checkpoints/index.js'
 import { LevelSnapshotSource } from '../../../src/storage/checkpoints/snapshot.js'
 import { openLog } from '../../../src/storage/log/index.js'
 import { MemoryDisk } from '../../../src/testing/simulated/memory-disk.js'
-import { IDENTITY, NEW, next, OLD, onDisk, writeTwoDisks } from '../../storage/two-disks.js'
-import { writeCheckpoint } from '../../suites/checkpoint.js'
-import { run, startAt, write } from '../../suites/log-store-suite.js'
-import { put, recover, transfer } from '../../suites/node-disk-suite.js'
+import { writeCheckpoint } from '../../support/suites/checkpoint.js'
+import { run, startAt, write } from '../../support/suites/log-store-suite.js'
+import { put, recover, transfer } from '../../support/suites/node-disk-suite.js'
+import { IDENTITY, NEW, next, OLD, onDisk, writeTwoDisks } from '../../unit/storage/two-disks.js'
 
 /** Fault 19: a crash before and after every step. */
 describe('installing a snapshot', () => {
@@ -103,7 +103,7 @@ describe('installing a snapshot', () => {
   it('leaves the old disk or the new one wherever the process is killed (fault 19)', async () => {
     const script = `
       import { openNodeDisk } from ${JSON.stringify(new URL('../../../src/storage/node-disk/index.js', import.meta.url).href)}
-      import { transfer, recover } from ${JSON.stringify(new URL('../../suites/node-disk-suite.js', import.meta.url).href)}
+      import { transfer, recover } from ${JSON.stringify(new URL('../../support/suites/node-disk-suite.js', import.meta.url).href)}
       const leader = await openNodeDisk(process.argv[1], ${JSON.stringify(IDENTITY)})
       const follower = await openNodeDisk(process.argv[2], ${JSON.stringify(IDENTITY)})
       await recover(leader)

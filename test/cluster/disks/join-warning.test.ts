@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { runCli } from '../harness/cli.js'
+import { runCli } from '../../support/harness/cli.js'
 
 test('a node warns as long as it would create a second cluster on an empty disk', {
   timeout: 120_000,

@@ -6,9 +6,9 @@ import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { soakTest } from '../../soak.js'
-import { eventually } from '../harness/eventually.js'
-import { UnarySession } from '../harness/unary-session.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { UnarySession } from '../../support/harness/unary-session.js'
+import { soakTest } from '../../support/soak.js'
 
 const NOTICED_MS = 20_000
 const LONG_TTL_MS = 60_000

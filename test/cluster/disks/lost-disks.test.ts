@@ -9,11 +9,11 @@ import { EXIT } from '../../../src/cli/exit-codes.js'
 import { type Keeper, type Lock, LockkeeperError } from '../../../src/client/index.js'
 import { restoreBackup } from '../../../src/cluster/recovery/backup/restore.js'
 import { Machine } from '../../../src/machine/machine.js'
-import { writeBackup } from '../../recovery/backup/write-backup.js'
-import { soakTest } from '../../soak.js'
-import { flipByteOf } from '../harness/damage.js'
-import { eventually } from '../harness/eventually.js'
-import { ALL, Site, type SiteOptions, TIMEOUT_MS } from '../harness/site.js'
+import { flipByteOf } from '../../support/harness/damage.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { ALL, Site, type SiteOptions, TIMEOUT_MS } from '../../support/harness/site.js'
+import { soakTest } from '../../support/soak.js'
+import { writeBackup } from '../../unit/cluster/recovery/backup/write-backup.js'
 
 const TTL_MS = 900_000
 const AT_ONCE = ['--found-after', '0']

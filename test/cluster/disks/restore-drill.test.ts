@@ -5,9 +5,9 @@ import { test } from 'node:test'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { blocksOf } from '../../pages.js'
-import { Cli, MAIN } from '../harness/cli.js'
-import { type Ended, Program } from '../harness/program.js'
+import { Cli, MAIN } from '../../support/harness/cli.js'
+import { type Ended, Program } from '../../support/harness/program.js'
+import { blocksOf } from '../../support/pages.js'
 
 const DRILL = blocksOf('docs/operate/backup.md', { heading: 'Practise a restore' })[0]!.code
 

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { runCli } from '../harness/cli.js'
-import { flipByteOf, segmentsIn } from '../harness/damage.js'
-import { assertLogged } from '../harness/logged.js'
+import { runCli } from '../../support/harness/cli.js'
+import { flipByteOf, segmentsIn } from '../../support/harness/damage.js'
+import { assertLogged } from '../../support/harness/logged.js'
 
 const configOf = ({ directory }: LocalCluster, id: number) => join(directory, `node-${id}.yaml`)
 

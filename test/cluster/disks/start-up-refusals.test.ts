@@ -9,8 +9,13 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { parseAddress } from '../../../src/platform/net/address.js'
 import { IDENTITY_FILE, IdentityFile } from '../../../src/storage/node-disk/identity-file.js'
-import { runCli } from '../harness/cli.js'
-import { flipByteOf, flipByteOfCheckpoint, flipByteOfFile, flipByteOfLog } from '../harness/damage.js'
+import { runCli } from '../../support/harness/cli.js'
+import {
+  flipByteOf,
+  flipByteOfCheckpoint,
+  flipByteOfFile,
+  flipByteOfLog,
+} from '../../support/harness/damage.js'
 
 const LOCKS = 1_000
 const LOCKS_AT_ONCE = 50

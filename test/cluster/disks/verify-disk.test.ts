@@ -6,8 +6,8 @@ import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { openReadOnlyCopy } from '../../../src/storage/node-disk/index.js'
-import { runCli } from '../harness/cli.js'
-import { flipByteOf } from '../harness/damage.js'
+import { runCli } from '../../support/harness/cli.js'
+import { flipByteOf } from '../../support/harness/damage.js'
 
 const LOCKS = 100
 

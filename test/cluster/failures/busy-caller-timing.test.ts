@@ -7,9 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Worker } from 'node:worker_threads'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { type ConnectOptions, connect, type Lock, SessionLostError } from '../../../src/client/index.js'
-import { soakTest } from '../../soak.js'
-import { BusyHolder } from '../harness/busy-holder.js'
-import { eventually, within } from '../harness/eventually.js'
+import { BusyHolder } from '../../support/harness/busy-holder.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { soakTest } from '../../support/soak.js'
 
 const TTL_MS = 3_000
 /** Long enough for an election on a busy machine. */

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { eventually } from '../harness/eventually.js'
+import { eventually } from '../../support/harness/eventually.js'
 
-const REFUSE = new URL('../harness/refuse-one-claim.js', import.meta.url).href
+const REFUSE = new URL('../../support/harness/refuse-one-claim.js', import.meta.url).href
 const REFUSED_NAME = 'divergence/refused-by-one'
 const STOP_MS = 20_000
 

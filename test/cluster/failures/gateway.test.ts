@@ -5,9 +5,9 @@ import { connect as dial } from 'node:http2'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { ask, valuesIn } from '../../gateway/admin/operator.js'
-import { eventually } from '../harness/eventually.js'
-import { assertLogged } from '../harness/logged.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { assertLogged } from '../../support/harness/logged.js'
+import { ask, valuesIn } from '../../unit/gateway/admin/operator.js'
 
 const WITHIN_MS = 30_000
 const LEAK_ON_SIGNAL = "process.on('SIGUSR2',()=>globalThis.leak=Buffer.alloc(2e8,1))"

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type LockState } from '../../../src/client/index.js'
-import { runCli } from '../harness/cli.js'
-import { eventually, within } from '../harness/eventually.js'
-import { UnaryError, UnarySession } from '../harness/unary-session.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
 
 const TTL_MS = 4_000
 const SOON_MS = 15_000

@@ -5,8 +5,8 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
 import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
-import { acquire, RawStream } from '../../service/raw-stream.js'
-import { assertNothingLost, Load } from '../harness/load.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
+import { acquire, RawStream } from '../../unit/service/raw-stream.js'
 
 test('an orderly stop of one node after the other fails no request', {
   timeout: 90_000,

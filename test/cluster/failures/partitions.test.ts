@@ -7,10 +7,10 @@ import { BreakableCluster } from '../../../scripts/cluster/breakable-cluster.js'
 import { connectOnlyTo } from '../../../scripts/cluster/client-proxies.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { soakTest } from '../../soak.js'
-import { agree, assertSameLogs } from '../harness/agreement.js'
-import { within } from '../harness/eventually.js'
-import { UnaryError, UnarySession } from '../harness/unary-session.js'
+import { agree, assertSameLogs } from '../../support/harness/agreement.js'
+import { within } from '../../support/harness/eventually.js'
+import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
+import { soakTest } from '../../support/soak.js'
 
 const SOON_MS = 10_000
 /** "About a second" of P10, on a machine that has other things to do as well. */

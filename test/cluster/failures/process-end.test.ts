@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
-import { script } from '../../client/script.js'
-import { Served, until } from '../../client/served.js'
-import { OneNode } from '../../service/one-node.js'
-import { Cli, runCli } from '../harness/cli.js'
-import type { Program } from '../harness/program.js'
+import { Cli, runCli } from '../../support/harness/cli.js'
+import type { Program } from '../../support/harness/program.js'
+import { script } from '../../unit/client/script.js'
+import { Served, until } from '../../unit/client/served.js'
+import { OneNode } from '../../unit/service/one-node.js'
 
 describe('a program that ends', () => {
   const served = new Served()

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
 
 const SOON_MS = 10_000
 

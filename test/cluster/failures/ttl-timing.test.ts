@@ -3,8 +3,8 @@ import { type TestContext, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { within } from '../harness/eventually.js'
-import { UnarySession } from '../harness/unary-session.js'
+import { within } from '../../support/harness/eventually.js'
+import { UnarySession } from '../../support/harness/unary-session.js'
 
 const SESSIONS = 40
 const TTLS_MS = [500, 1_000, 2_000, 4_000]

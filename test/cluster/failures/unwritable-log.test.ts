@@ -9,9 +9,9 @@ import { after, describe, it, type TestContext } from 'node:test'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../../src/client/index.js'
 import { LogOutput } from '../../../src/platform/log/log-output.js'
-import { ask } from '../../gateway/admin/operator.js'
-import { MAIN } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
+import { MAIN } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { ask } from '../../unit/gateway/admin/operator.js'
 
 const root = mkdtempSync(join(tmpdir(), 'lockkeeper-log-'))
 after(() => rmSync(root, { recursive: true }))

@@ -6,11 +6,11 @@ import { after, before, describe, it } from 'node:test'
 import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { LOCKKEEPER, Terminal } from '../../cli/terminal.js'
-import { needs, needsLinux } from '../../needs.js'
-import { runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
-import { Program } from '../harness/program.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { Program } from '../../support/harness/program.js'
+import { needs, needsLinux } from '../../support/needs.js'
+import { LOCKKEEPER, Terminal } from '../../unit/cli/terminal.js'
 
 /** Prints each signal, and works until it gets SIGUSR2. Like RQ, it has a task in another group. */
 const WORKER = `#!${process.execPath}

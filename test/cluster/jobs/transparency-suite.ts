@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { Terminal } from '../../cli/terminal.js'
-import { needs, needsLinux } from '../../needs.js'
-import { effort } from '../../soak.js'
-import { Program } from '../harness/program.js'
+import { Program } from '../../support/harness/program.js'
+import { needs, needsLinux } from '../../support/needs.js'
+import { effort } from '../../support/soak.js'
+import { Terminal } from '../../unit/cli/terminal.js'
 
 const WRAPPERS = ['lock NAME', 'elect NAME me', 'once NAME', 'group join NAME']
 const PROBE = resolve('test/cluster/jobs/probe.sh')

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { LOCKKEEPER, Terminal } from '../../cli/terminal.js'
-import { needs, needsLinux } from '../../needs.js'
+import { needs, needsLinux } from '../../support/needs.js'
+import { LOCKKEEPER, Terminal } from '../../unit/cli/terminal.js'
 import { transparencySuite } from './transparency-suite.js'
 
 // Only `once` stands between the job and its output.

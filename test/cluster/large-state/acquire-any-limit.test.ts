@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import { Machine } from '../../../src/machine/machine.js'
-import { acquireAny, open, RAISE } from '../../machine/commands.js'
+import { acquireAny, open, RAISE } from '../../unit/machine/commands.js'
 
 it('refuses to take free names beyond the claims that a session may have', () => {
   const { claimsPerSessionMax, candidateNamesMax: length } = LIMITS

@@ -3,9 +3,9 @@ import { describe, it } from 'node:test'
 import { AccessRules, ROLE_SETS_MAX } from '../../../src/machine/access/access-rules.js'
 import type { Command } from '../../../src/machine/commands/command.js'
 import { Machine } from '../../../src/machine/machine.js'
-import { largestMapIn } from '../../collections/largest-map.js'
-import { splicesIn } from '../../collections/splices.js'
-import { acquire, open, options, outcome, release } from '../../machine/commands.js'
+import { largestMapIn } from '../../unit/collections/largest-map.js'
+import { splicesIn } from '../../unit/collections/splices.js'
+import { acquire, open, options, outcome, release } from '../../unit/machine/commands.js'
 
 const COUNT = 5_000
 

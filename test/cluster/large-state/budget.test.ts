@@ -12,7 +12,7 @@ import {
   outcome,
   release,
   SHARED,
-} from '../../machine/commands.js'
+} from '../../unit/machine/commands.js'
 
 /** Sessions 1 to 3, and entries that do this much work beyond their commands. */
 function machineWithBudget(workMax: number): CheckedMachine {

@@ -3,9 +3,9 @@ import { describe, it } from 'node:test'
 import { entryBytes, type Message } from '../../../raft/index.js'
 import { encodeCommands } from '../../../src/replica/payload.js'
 import { BATCH_COMMANDS_MAX } from '../../../src/replica/ports/proposal-batch.js'
-import { acquire, open, options, release } from '../../machine/commands.js'
-import { portrait } from '../../machine/portrait.js'
-import { HandDrivenNode } from '../../replica/hand-driven.js'
+import { acquire, open, options, release } from '../../unit/machine/commands.js'
+import { portrait } from '../../unit/machine/portrait.js'
+import { HandDrivenNode } from '../../unit/replica/hand-driven.js'
 
 const CHECKPOINT_BYTES = 4_000
 const ALONE = { checkpointBytes: CHECKPOINT_BYTES }

@@ -2,8 +2,9 @@
  * Prints how many bytes a client adds to the old generation of the heap for one acquire and release. It is a program of its own because the
  * test runner keeps a record of each promise.
  */
-import { World } from '../../client/peer.js'
-import { oldBytesOf } from '../../heap-bytes.js'
+
+import { oldBytesOf } from '../../support/heap-bytes.js'
+import { World } from '../../unit/client/peer.js'
 
 const WORKERS = 64
 const ROUNDS = 1_500

@@ -9,7 +9,7 @@ import { Outgoing } from '../../../src/service/stream/outgoing.js'
 import { testCluster } from '../../../src/testing/index.js'
 import { MemoryDisk } from '../../../src/testing/simulated/memory-disk.js'
 import { SimulatedTransport } from '../../../src/testing/simulated/simulated-transport.js'
-import { allocatedBytes } from '../../heap-bytes.js'
+import { allocatedBytes } from '../../support/heap-bytes.js'
 import { observe } from './observe.js'
 
 // The optimizing compilers remove allocations, at moments that depend on the machine.

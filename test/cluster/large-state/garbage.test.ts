@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Fifo } from '../../../src/collections/fifo.js'
-import { oldBytesOf } from '../../heap-bytes.js'
+import { oldBytesOf } from '../../support/heap-bytes.js'
 
 it('a client that acquires and releases locks leaves little garbage in the old generation', (t) => {
   const program = fileURLToPath(new URL('./client-garbage.js', import.meta.url))

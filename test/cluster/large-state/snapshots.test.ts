@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { PeerItem } from '../../../src/replica/ports/transport.js'
-import { acquire, open } from '../../machine/commands.js'
-import { portrait } from '../../machine/portrait.js'
+import { acquire, open } from '../../unit/machine/commands.js'
+import { portrait } from '../../unit/machine/portrait.js'
 import {
   assertEqual,
   chunks,
@@ -10,7 +10,7 @@ import {
   loseSight,
   TTL_MS,
   withOneLeftBehind,
-} from '../../replica/left-behind.js'
+} from '../../unit/replica/left-behind.js'
 
 describe('a follower that needs compacted entries', () => {
   it('gets the records in chunks, and then continues like any other', async () => {

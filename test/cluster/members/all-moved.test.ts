@@ -4,8 +4,8 @@ import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { Operator } from '../../../src/client/reading/operator.js'
-import { configure } from '../harness/configure.js'
-import { assertLogged } from '../harness/logged.js'
+import { configure } from '../../support/harness/configure.js'
+import { assertLogged } from '../../support/harness/logged.js'
 
 const IDS = [1, 2, 3]
 

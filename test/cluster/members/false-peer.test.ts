@@ -6,8 +6,8 @@ import { encodeHello } from '../../../src/cluster/transport/hello.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { encodeCommands } from '../../../src/replica/payload.js'
 import { IdentityFile, openNodeDisk } from '../../../src/storage/node-disk/index.js'
-import { rawPeer } from '../../transport/raw-peer.js'
-import { assertLogged } from '../harness/logged.js'
+import { assertLogged } from '../../support/harness/logged.js'
+import { rawPeer } from '../../unit/cluster/transport/raw-peer.js'
 
 const FIRST = 1_000_000_000
 const AHEAD = 100

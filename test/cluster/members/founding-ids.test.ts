@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { readdir, rm } from 'node:fs/promises'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { eventually } from '../harness/eventually.js'
-import { UnarySession } from '../harness/unary-session.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { UnarySession } from '../../support/harness/unary-session.js'
 
 const REFUSED_MS = 20_000
 const LONG_TTL_MS = 60_000

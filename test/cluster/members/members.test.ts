@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { createConnector } from '../../../src/client/connector.js'
 import { connect } from '../../../src/client/index.js'
-import { soakTest } from '../../soak.js'
-import { ChangingCluster } from '../harness/changing-cluster.js'
-import { assertNothingLost, Load } from '../harness/load.js'
-import { assertLogged } from '../harness/logged.js'
+import { ChangingCluster } from '../../support/harness/changing-cluster.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
+import { assertLogged } from '../../support/harness/logged.js'
+import { soakTest } from '../../support/soak.js'
 
 const TIMEOUT = { timeout: 120_000 }
 const TTL_MS = 30_000

@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { PROTOCOLS } from '../../../scripts/cluster/protocols/protocols.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
-import { runCli } from '../harness/cli.js'
-import { configure } from '../harness/configure.js'
-import { eventually } from '../harness/eventually.js'
+import { runCli } from '../../support/harness/cli.js'
+import { configure } from '../../support/harness/configure.js'
+import { eventually } from '../../support/harness/eventually.js'
 
 it('the preferred node leads, also after it was killed, and no request fails in a handover', async (t) => {
   await using cluster = await LocalCluster.create({ hasRedis: true, isSecure: true })

@@ -1,10 +1,10 @@
-// runner: soak
+// runner: soak, alone
 
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { ATTACKS } from '../../../scripts/measure/attack/attacks.js'
 import { AttackTarget } from '../../../scripts/measure/attack/target.js'
-import { effort } from '../../soak.js'
+import { effort } from '../../support/soak.js'
 
 // With TLS, the attacks that make thousands of connections take several times as long.
 const { 'many-connections': many, 'closed-connections': closed, ...others } = ATTACKS

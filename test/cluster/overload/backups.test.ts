@@ -8,10 +8,10 @@ import { NODE_LIMITS } from '../../../src/protocol/node-limits.js'
 import { RefusalError } from '../../../src/protocol/refusal.js'
 import { Backups } from '../../../src/service/calls/backups.js'
 import { StateReads } from '../../../src/service/requests/state-reads.js'
-import { HandDrivenNode, open } from '../../replica/hand-driven.js'
-import { anonymousCaller } from '../../service/anonymous-caller.js'
-import { CallError, OneNode, until } from '../../service/one-node.js'
-import { PLAIN_CLAIM } from '../../service/plain.js'
+import { HandDrivenNode, open } from '../../unit/replica/hand-driven.js'
+import { anonymousCaller } from '../../unit/service/anonymous-caller.js'
+import { CallError, OneNode, until } from '../../unit/service/one-node.js'
+import { PLAIN_CLAIM } from '../../unit/service/plain.js'
 
 const SESSIONS = 12_000
 /** With their data, a backup is much larger than the 16 parts that a paused client of gRPC still takes. */

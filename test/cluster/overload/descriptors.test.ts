@@ -5,7 +5,7 @@ import { it } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { hostOf, portOf } from '../../../src/platform/dns/names.js'
-import { eventually } from '../harness/eventually.js'
+import { eventually } from '../../support/harness/eventually.js'
 
 /** When Node.js starts, it opens all files of the program at once, more than 150. */
 const DESCRIPTORS = 256

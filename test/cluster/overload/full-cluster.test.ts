@@ -4,8 +4,8 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { createConnector } from '../../../src/client/connector.js'
 import { connect } from '../../../src/client/index.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
-import { runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
 
 test('a new cluster names the node that holds back its features, and lets an operator without a credential relieve it when it is full', async (t) => {
   await using cluster = await LocalCluster.create({ renewalsPerSecondMax: 100 })

@@ -10,10 +10,10 @@ import { type ConnectOptions, connect, connectWith } from '../../../src/client/i
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
 import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import type { SessionCredentials, WatchResponse } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { type AdminRequest, ask } from '../../gateway/admin/operator.js'
-import { secondsFromNow, TestIssuer } from '../../platform/jwt/issuer.js'
-import { AS_LOCALHOST } from '../../platform/tls/certificates.js'
-import { CallError, OneNode, until } from '../../service/one-node.js'
+import { type AdminRequest, ask } from '../../unit/gateway/admin/operator.js'
+import { secondsFromNow, TestIssuer } from '../../unit/platform/jwt/issuer.js'
+import { AS_LOCALHOST } from '../../unit/platform/tls/certificates.js'
+import { CallError, OneNode, until } from '../../unit/service/one-node.js'
 
 /** An expired token is accepted for ten seconds, because clocks differ: this one for four or five more. */
 const ABOUT_TO_EXPIRE_S = -5

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { connect, type LockkeeperError } from '../../../src/client/index.js'
-import { OneNode, until } from '../../service/one-node.js'
+import { OneNode, until } from '../../unit/service/one-node.js'
 
 describe('the client at a real node', () => {
   let node: OneNode

@@ -7,12 +7,12 @@ import { RefusalError } from '../../../src/protocol/refusal.js'
 import { ANONYMOUS } from '../../../src/service/access/client-identity.js'
 import { Outgoing } from '../../../src/service/stream/outgoing.js'
 import { TOPOLOGIES_PER_STEP } from '../../../src/service/stream/topology-updates.js'
-import { acquire, options } from '../../machine/commands.js'
-import { HandDrivenNode, open } from '../../replica/hand-driven.js'
-import { OneNode, until } from '../../service/one-node.js'
-import { PLAIN_CLAIM } from '../../service/plain.js'
-import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from '../../service/raw-stream.js'
-import { deliver, frameOf, streamByHand } from '../../service/stream-by-hand.js'
+import { acquire, options } from '../../unit/machine/commands.js'
+import { HandDrivenNode, open } from '../../unit/replica/hand-driven.js'
+import { OneNode, until } from '../../unit/service/one-node.js'
+import { PLAIN_CLAIM } from '../../unit/service/plain.js'
+import { CANCEL, helloOf, KEEP_ALIVE, newKey, RawStream } from '../../unit/service/raw-stream.js'
+import { deliver, frameOf, streamByHand } from '../../unit/service/stream-by-hand.js'
 
 /** Refused by the front end itself. Ten bytes, with a reply of about sixty. */
 const REFUSED = { slot: LIMITS.slotsPerSessionMax, seq: 1, operation: CANCEL }

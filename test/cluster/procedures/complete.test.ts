@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { sectionsOf } from '../../pages.js'
+import { sectionsOf } from '../../support/pages.js'
 import { OPERATOR_PAGES } from './operator.js'
 
 const FOLDER = 'test/cluster/procedures'

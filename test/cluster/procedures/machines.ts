@@ -6,14 +6,14 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import { MAIN } from '../harness/cli.js'
-import { Program } from '../harness/program.js'
+import { MAIN } from '../../support/harness/cli.js'
+import { Program } from '../../support/harness/program.js'
 
 const COMMAND_MS_MAX = 120_000
 const DIRECTORIES = ['etc/default', 'etc/systemd/system', 'var/lib/lockkeeper']
 
 /**
- * Replaces the programs that reach other machines or need root. test/deployment has the tests of the real package and unit.
+ * Replaces the programs that reach other machines or need root. test/packaging has the tests of the real package and unit.
  * A failure in the middle of `a && b` or of a loop does not end a script, so failures are also noted in a file.
  */
 const PRELUDE = `

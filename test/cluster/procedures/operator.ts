@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
-import { blocksOf, type CodeBlock, commandsIn, outputPattern, sectionsOf } from '../../pages.js'
-import { eventually } from '../harness/eventually.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { blocksOf, type CodeBlock, commandsIn, outputPattern, sectionsOf } from '../../support/pages.js'
 import { Machines } from './machines.js'
 import { UsingService } from './service.js'
 
-/** The procedures for Kubernetes need its controllers: see `test/deployment/kubernetes`. */
+/** The procedures for Kubernetes need its controllers: see `test/packaging/kubernetes`. */
 export const OPERATOR_PAGES = readdirSync('docs/operate')
   .filter((name) => !name.startsWith('kubernetes'))
   .map((name) => `docs/operate/${name}`)

@@ -5,9 +5,9 @@ import { test } from 'node:test'
 import { addClientCertificate } from '../../../src/cli/certificates/certificates.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, LockkeeperError } from '../../../src/client/index.js'
-import { runCli } from '../harness/cli.js'
-import { eventually } from '../harness/eventually.js'
-import { areVoters } from '../harness/voters.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { areVoters } from '../../support/harness/voters.js'
 
 const WITHIN_MS = 30_000
 

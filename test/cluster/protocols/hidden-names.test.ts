@@ -5,7 +5,7 @@ import { addClientCertificate } from '../../../src/cli/certificates/certificates
 import { EXIT } from '../../../src/cli/exit-codes.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { runCli } from '../harness/cli.js'
+import { runCli } from '../../support/harness/cli.js'
 
 test('no command reports a lock as absent that its client may not read', { timeout: 180_000 }, async () => {
   await using cluster = await LocalCluster.start({ isSecure: true, nodes: 1 })

@@ -17,8 +17,8 @@ import {
 import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
 import { KEY_LIMITS } from '../../../src/protocol/key-calls.js'
-import { runCli } from '../harness/cli.js'
-import { eventually, within } from '../harness/eventually.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually, within } from '../../support/harness/eventually.js'
 
 const WITHIN_MS = 30_000
 const ALLOWED = ['--allow', 'acquire,read,watch:orders/']

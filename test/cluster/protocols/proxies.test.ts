@@ -6,9 +6,9 @@ import { TcpProxy } from '../../../scripts/cluster/tcp-proxy.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { portOf } from '../../../src/platform/dns/names.js'
-import { runCli } from '../harness/cli.js'
-import { configure } from '../harness/configure.js'
-import { eventually, within } from '../harness/eventually.js'
+import { runCli } from '../../support/harness/cli.js'
+import { configure } from '../../support/harness/configure.js'
+import { eventually, within } from '../../support/harness/eventually.js'
 
 const SOON_MS = 40_000
 const OPTIONS = { ttlMs: 120_000, connectTimeoutMs: SOON_MS }

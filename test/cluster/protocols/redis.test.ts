@@ -9,10 +9,10 @@ import { BreakableCluster } from '../../../scripts/cluster/breakable-cluster.js'
 import { freeAddresses, isFree } from '../../../src/cli/local-cluster/free-ports.js'
 import { connect } from '../../../src/client/index.js'
 import { parseAddress } from '../../../src/platform/net/address.js'
-import { RawRedisClient } from '../../gateway/redis/raw-client.js'
-import { Cli, runCli } from '../harness/cli.js'
-import { DevNode } from '../harness/dev-node.js'
-import { eventually } from '../harness/eventually.js'
+import { Cli, runCli } from '../../support/harness/cli.js'
+import { DevNode } from '../../support/harness/dev-node.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { RawRedisClient } from '../../unit/gateway/redis/raw-client.js'
 
 const WITHIN_MS = 30_000
 

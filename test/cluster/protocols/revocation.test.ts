@@ -24,12 +24,12 @@ import { parseAddress } from '../../../src/platform/net/address.js'
 import { ownerOf } from '../../../src/platform/tls/certificate-names.js'
 import { CredentialFiles } from '../../../src/platform/tls/credential-files.js'
 import { AcquireRequest } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { RawRedisClient } from '../../gateway/redis/raw-client.js'
-import { TestIssuer } from '../../platform/jwt/issuer.js'
-import { rawPeer } from '../../transport/raw-peer.js'
-import { runCli } from '../harness/cli.js'
-import { eventually, within } from '../harness/eventually.js'
-import { areVoters } from '../harness/voters.js'
+import { runCli } from '../../support/harness/cli.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { areVoters } from '../../support/harness/voters.js'
+import { rawPeer } from '../../unit/cluster/transport/raw-peer.js'
+import { RawRedisClient } from '../../unit/gateway/redis/raw-client.js'
+import { TestIssuer } from '../../unit/platform/jwt/issuer.js'
 
 const WITHIN_MS = 20_000
 /** A client whose stream is refused tries again for this long, because it may get a new credential. */

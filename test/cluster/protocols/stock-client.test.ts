@@ -4,9 +4,9 @@ import { credentials } from '@grpc/grpc-js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import type { SessionCredentials } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { blocksOf } from '../../pages.js'
-import { PLAIN_CLAIM, PLAIN_RELEASE } from '../../service/plain.js'
-import { ask, type Call, UnaryError } from '../harness/unary-session.js'
+import { ask, type Call, UnaryError } from '../../support/harness/unary-session.js'
+import { blocksOf } from '../../support/pages.js'
+import { PLAIN_CLAIM, PLAIN_RELEASE } from '../../unit/service/plain.js'
 
 const WORKERS = 8
 const KILLS = 4

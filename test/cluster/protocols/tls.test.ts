@@ -20,11 +20,11 @@ import type {
   OpenSessionRequest,
   OpenSessionResponse,
 } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { AS_LOCALHOST } from '../../platform/tls/certificates.js'
-import { soakTest } from '../../soak.js'
-import { rawPeer } from '../../transport/raw-peer.js'
-import { runCli } from '../harness/cli.js'
-import { assertNothingLost, Load } from '../harness/load.js'
+import { runCli } from '../../support/harness/cli.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
+import { soakTest } from '../../support/soak.js'
+import { rawPeer } from '../../unit/cluster/transport/raw-peer.js'
+import { AS_LOCALHOST } from '../../unit/platform/tls/certificates.js'
 
 const ELSEWHERE = { address: '', configIndex: 0, level: 1, disk: 1, lastIndex: 0, foundingId: 0 }
 

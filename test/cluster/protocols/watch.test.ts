@@ -7,11 +7,11 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
 import { LockkeeperClient } from '../../../src/protocol/grpc-client.js'
 import { ChangeKind, type ClaimChange } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { until } from '../../service/one-node.js'
-import { RawWatch } from '../../service/raw-watch.js'
-import { soakTest } from '../../soak.js'
-import { eventually } from '../harness/eventually.js'
-import { churn, SMALL, snapshots } from '../harness/log-growth.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { churn, SMALL, snapshots } from '../../support/harness/log-growth.js'
+import { soakTest } from '../../support/soak.js'
+import { until } from '../../unit/service/one-node.js'
+import { RawWatch } from '../../unit/service/raw-watch.js'
 
 const ROUNDS = 12
 const TTL_MS = 60_000

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { Served } from '../../client/served.js'
 import { BACKUP, readFixture } from '../../releases/format-0/fixtures.js'
+import { Served } from '../../unit/client/served.js'
 
 const MAIN = fileURLToPath(new URL('../../../src/cli/main.js', import.meta.url))
 const lockkeeper = async (...args) => (await promisify(execFile)(process.execPath, [MAIN, ...args])).stdout

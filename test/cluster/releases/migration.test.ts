@@ -12,8 +12,8 @@ import { migrateDirectory } from '../../../src/cluster/format-0/migrate.js'
 import { verifyDisk } from '../../../src/cluster/recovery/verify-disk.js'
 import { openReadOnlyCopy } from '../../../src/storage/node-disk/index.js'
 import { assertAcknowledged, readFixture, writeFiles } from '../../releases/format-0/fixtures.js'
-import { soakTest } from '../../soak.js'
-import { eventually } from '../harness/eventually.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { soakTest } from '../../support/soak.js'
 
 const MAIN = fileURLToPath(new URL('../../../src/cli/main.js', import.meta.url))
 const lockkeeper = (...args) => promisify(execFile)(process.execPath, [MAIN, ...args])

@@ -9,7 +9,7 @@ import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { verifyAuditLog } from '../../../src/service/audit-log/verify.js'
 import { readRecording, releases } from '../../releases/recordings.js'
 import { CLUSTER_ID, type StoredFiles, writeFiles } from '../../releases/stored-files.js'
-import { eventually } from '../harness/eventually.js'
+import { eventually } from '../../support/harness/eventually.js'
 
 for (const release of releases())
   test(`nodes continue with the directories, certificates and audit logs of a killed cluster of ${release}`, {

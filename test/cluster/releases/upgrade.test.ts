@@ -7,12 +7,12 @@ import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { FEATURE_LEVEL } from '../../../src/machine/cluster/feature-level.js'
 import { memberName } from '../../../src/platform/member-id.js'
 import { version } from '../../../src/platform/version.js'
-import { soakTest } from '../../soak.js'
-import { MAIN } from '../harness/cli.js'
-import { eventually, within } from '../harness/eventually.js'
-import { MixedVersionLoad } from '../harness/mixed-version-load.js'
-import { Program } from '../harness/program.js'
-import { needsCommit, PREVIOUS, PREVIOUS_LEVEL, ReleasedBuild } from '../harness/released-build.js'
+import { MAIN } from '../../support/harness/cli.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { MixedVersionLoad } from '../../support/harness/mixed-version-load.js'
+import { Program } from '../../support/harness/program.js'
+import { needsCommit, PREVIOUS, PREVIOUS_LEVEL, ReleasedBuild } from '../../support/harness/released-build.js'
+import { soakTest } from '../../support/soak.js'
 
 const WITHIN_MS = 60_000
 

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { AuditFiles } from '../../../src/service/audit-log/audit-files.js'
 import { recordOf } from '../../../src/service/audit-log/chain.js'
 import { verifyAuditLog } from '../../../src/service/audit-log/verify.js'
-import { NO_SMALL_DISKS, SmallDisk } from '../../cluster/harness/mounts.js'
+import { NO_SMALL_DISKS, SmallDisk } from '../../support/harness/mounts.js'
 
 test('an audit log has each record once after a full disk has room again', {
   skip: NO_SMALL_DISKS,

@@ -6,12 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { BreakableCluster } from '../../../scripts/cluster/breakable-cluster.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { agree, assertSameLogs } from '../../cluster/harness/agreement.js'
-import { eventually, within } from '../../cluster/harness/eventually.js'
-import { assertNothingLost, Load } from '../../cluster/harness/load.js'
-import { Disk, NO_STRACE } from '../../cluster/harness/strace.js'
-import { UnaryError, UnarySession } from '../../cluster/harness/unary-session.js'
-import { soakTest } from '../../soak.js'
+import { agree, assertSameLogs } from '../../support/harness/agreement.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
+import { Disk, NO_STRACE } from '../../support/harness/strace.js'
+import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
+import { soakTest } from '../../support/soak.js'
 
 const SOON_MS = 10_000
 const TTL_MS = 60_000

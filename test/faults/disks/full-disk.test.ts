@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { connectOnlyTo } from '../../../scripts/cluster/client-proxies.js'
 import { connect } from '../../../src/client/index.js'
-import { agree, assertSameLogs } from '../../cluster/harness/agreement.js'
-import { eventually, within } from '../../cluster/harness/eventually.js'
-import { NO_SMALL_DISKS } from '../../cluster/harness/mounts.js'
-import { LOW_MIB, SmallCluster } from '../../cluster/harness/small-cluster.js'
-import { UnaryError, UnarySession } from '../../cluster/harness/unary-session.js'
-import { soakTest } from '../../soak.js'
+import { agree, assertSameLogs } from '../../support/harness/agreement.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { NO_SMALL_DISKS } from '../../support/harness/mounts.js'
+import { LOW_MIB, SmallCluster } from '../../support/harness/small-cluster.js'
+import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
+import { soakTest } from '../../support/soak.js'
 
 const SOON_MS = 10_000
 const EXIT_FATAL = 70

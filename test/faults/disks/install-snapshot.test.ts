@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { FailedDiskError } from '../../../src/replica/ports/disk-errors.js'
-import { next, onDisk, writeTwoDisks } from '../../storage/two-disks.js'
-import { writeCheckpoint } from '../../suites/checkpoint.js'
-import { startAt } from '../../suites/log-store-suite.js'
-import { put } from '../../suites/node-disk-suite.js'
+import { writeCheckpoint } from '../../support/suites/checkpoint.js'
+import { startAt } from '../../support/suites/log-store-suite.js'
+import { put } from '../../support/suites/node-disk-suite.js'
+import { next, onDisk, writeTwoDisks } from '../../unit/storage/two-disks.js'
 
 /** Fault 29 for the stores, on a small file system in memory. */
 it('a snapshot can be installed again after a checkpoint did not fit on the disk, which stays as it was', {

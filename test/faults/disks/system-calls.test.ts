@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ownLocks } from '../../../scripts/measure/bench/load.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { attachStrace, NO_STRACE } from '../../cluster/harness/strace.js'
+import { attachStrace, NO_STRACE } from '../../support/harness/strace.js'
 
 const ROUNDS = 100
 

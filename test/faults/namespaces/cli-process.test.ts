@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
-import { LOCKKEEPER, Terminal } from '../../cli/terminal.js'
-import { Cli, runCli } from '../../cluster/harness/cli.js'
-import { eventually } from '../../cluster/harness/eventually.js'
-import { type Ended, Program } from '../../cluster/harness/program.js'
-import { needs, needsNamespaces } from '../../needs.js'
+import { Cli, runCli } from '../../support/harness/cli.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { type Ended, Program } from '../../support/harness/program.js'
+import { needs, needsNamespaces } from '../../support/needs.js'
+import { LOCKKEEPER, Terminal } from '../../unit/cli/terminal.js'
 
 const SOON_MS = 60_000
 const [CTRL_C, CTRL_Z] = ['\u0003', '\u001a']

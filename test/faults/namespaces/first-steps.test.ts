@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { parse } from 'yaml'
-import { LOCKKEEPER } from '../../cli/terminal.js'
-import { Program } from '../../cluster/harness/program.js'
-import { needs, needsNamespaces } from '../../needs.js'
-import { blocksOf } from '../../pages.js'
+import { Program } from '../../support/harness/program.js'
+import { needs, needsNamespaces } from '../../support/needs.js'
+import { blocksOf } from '../../support/pages.js'
+import { LOCKKEEPER } from '../../unit/cli/terminal.js'
 
 const SET_UP = `
   lockkeeper() { ${LOCKKEEPER} "$@"; }

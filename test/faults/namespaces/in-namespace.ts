@@ -10,10 +10,10 @@ import { createConnector } from '../../../src/client/connector.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
 import { FRESH_MS, KnownName } from '../../../src/platform/dns/known-names.js'
 import { Lookup } from '../../../src/platform/dns/lookup.js'
-import { runCli } from '../../cluster/harness/cli.js'
-import { configure } from '../../cluster/harness/configure.js'
-import { eventually, within } from '../../cluster/harness/eventually.js'
-import { DnsServer } from '../../platform/dns/dns-server.js'
+import { runCli } from '../../support/harness/cli.js'
+import { configure } from '../../support/harness/configure.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { DnsServer } from '../../unit/platform/dns/dns-server.js'
 
 const SOON_MS = 30_000
 const IDS = [1, 2, 3]

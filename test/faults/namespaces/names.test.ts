@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { Program } from '../../cluster/harness/program.js'
+import { Program } from '../../support/harness/program.js'
 
 const SUITE = fileURLToPath(new URL('./in-namespace.js', import.meta.url))
 /** With these options, libc waits for a silent server for minutes. */

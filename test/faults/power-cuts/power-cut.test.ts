@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { agree, assertSameLogs } from '../../cluster/harness/agreement.js'
-import { assertNothingLost, Load } from '../../cluster/harness/load.js'
-import { NO_POWER_DISKS, PowerDisk } from '../../cluster/harness/mounts.js'
+import { agree, assertSameLogs } from '../../support/harness/agreement.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
+import { NO_POWER_DISKS, PowerDisk } from '../../support/harness/mounts.js'
 
 const ALL = 3
 const TTL_MS = 60_000

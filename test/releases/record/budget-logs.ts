@@ -4,8 +4,8 @@
  */
 import type { Command, PolicyRole } from '../../../src/machine/commands/command.js'
 import { DEFAULT_USER_QUOTA } from '../../../src/machine/commands/generated.js'
-import { resize, SHARED } from '../../machine/commands.js'
-import { put, remove } from '../../machine/key-commands.js'
+import { resize, SHARED } from '../../unit/machine/commands.js'
+import { put, remove } from '../../unit/machine/key-commands.js'
 import { DAY_MS, type LogWriter, type RequestWriter, times } from './log-writer.js'
 
 const TTL_MS = 1_000

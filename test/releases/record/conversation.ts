@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createConnection, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { OneNode } from '../../service/one-node.js'
+import { OneNode } from '../../unit/service/one-node.js'
 import type { Exchange } from '../conversation.js'
 import { DAY_MS } from './log-writer.js'
 

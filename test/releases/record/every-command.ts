@@ -1,6 +1,6 @@
 import type { Command } from '../../../src/machine/commands/command.js'
-import { acquireAny, resize, SHARED } from '../../machine/commands.js'
-import { put } from '../../machine/key-commands.js'
+import { acquireAny, resize, SHARED } from '../../unit/machine/commands.js'
+import { put } from '../../unit/machine/key-commands.js'
 import { ADMIN, DAY_MS, type LogWriter, times } from './log-writer.js'
 
 /**

@@ -11,7 +11,7 @@ import type {
 } from '../../../src/machine/commands/command.js'
 import { Machine } from '../../../src/machine/machine.js'
 import { encodeCommands, encodePayload } from '../../../src/replica/payload.js'
-import { acquire, options } from '../../machine/commands.js'
+import { acquire, options } from '../../unit/machine/commands.js'
 import { asRecorded } from '../recordings.js'
 import { applyPayload, type RecordedEntry } from '../replay.js'
 

@@ -4,7 +4,7 @@ import { mock } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { createProgram } from '../../../src/cli/program.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { Cli } from '../../cluster/harness/cli.js'
+import { Cli } from '../../support/harness/cli.js'
 import { keysOf } from './settings.js'
 
 export async function outputsSurface(): Promise<string[]> {

@@ -16,7 +16,7 @@ import { WORKLOADS } from '../../../scripts/measure/bench/peers/workloads.js'
 import { measureTwoBuilds } from '../../../scripts/measure/bench/two-builds.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { socketsTo } from '../../chaos/processes.js'
-import { NO_REDIS } from '../../guards/database-server.js'
+import { NO_REDIS } from '../../compatibility/guards/database-server.js'
 
 const NO_PEERS =
   !['etcd', 'zookeeper'].every((peer) => existsSync(join(PINNED_PEERS, peer, 'installed'))) &&

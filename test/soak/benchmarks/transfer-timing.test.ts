@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
-import { within } from '../../cluster/harness/eventually.js'
+import { within } from '../../support/harness/eventually.js'
 
 const TRIALS = 5
 const KEEPERS = 3

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { residentOf } from '../../../scripts/measure/bench/node-watch.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { churn, SMALL } from '../../cluster/harness/log-growth.js'
+import { churn, SMALL } from '../../support/harness/log-growth.js'
 
 const TTL_MS = 60_000
 /** V8 enlarges its heap until then: by some 25 MiB after the first round. */

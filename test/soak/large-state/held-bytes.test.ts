@@ -3,8 +3,8 @@ import { describe, it } from 'node:test'
 import type { Acquire, Command, Refused } from '../../../src/machine/commands/command.js'
 import { checkMachine } from '../../../src/machine/inspection/invariants.js'
 import { Machine } from '../../../src/machine/machine.js'
-import { heapBytes } from '../../heap-bytes.js'
-import { acquire, machineWith, open, options, outcome, release, SHARED } from '../../machine/commands.js'
+import { heapBytes } from '../../support/heap-bytes.js'
+import { acquire, machineWith, open, options, outcome, release, SHARED } from '../../unit/machine/commands.js'
 
 /** A text of its own, as one that was read from the log. */
 function text(prefix: string, n: number, length = 15): string {

@@ -3,11 +3,11 @@ import { test } from 'node:test'
 import { createConnector } from '../../../src/client/connector.js'
 import { connect } from '../../../src/client/index.js'
 import type { GetStatusResponse } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
-import { ChangingCluster } from '../../cluster/harness/changing-cluster.js'
-import { eventually, within } from '../../cluster/harness/eventually.js'
-import { assertHeld, hold } from '../../cluster/harness/held-locks.js'
-import { churn, MIB_BEYOND, SMALL } from '../../cluster/harness/log-growth.js'
-import { assertLogged } from '../../cluster/harness/logged.js'
+import { ChangingCluster } from '../../support/harness/changing-cluster.js'
+import { eventually, within } from '../../support/harness/eventually.js'
+import { assertHeld, hold } from '../../support/harness/held-locks.js'
+import { churn, MIB_BEYOND, SMALL } from '../../support/harness/log-growth.js'
+import { assertLogged } from '../../support/harness/logged.js'
 
 const TTL_MS = 60_000
 const HELD = 300

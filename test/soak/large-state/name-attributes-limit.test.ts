@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { Suspend } from '../../../src/machine/commands/command.js'
 import { LIMITS } from '../../../src/machine/commands/limits.js'
 import { Machine } from '../../../src/machine/machine.js'
-import { acquire, open, options, outcome, release } from '../../machine/commands.js'
+import { acquire, open, options, outcome, release } from '../../unit/machine/commands.js'
 
 const KEEP_MS = 60_000
 const NAMES = LIMITS.namesPerClaimMax

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { entryBytes } from '../../../raft/index.js'
-import { open } from '../../machine/commands.js'
-import { HandDrivenCluster } from '../../replica/hand-driven-cluster.js'
+import { open } from '../../unit/machine/commands.js'
+import { HandDrivenCluster } from '../../unit/replica/hand-driven-cluster.js'
 import {
   ask,
   assertEqual,
@@ -12,7 +12,7 @@ import {
   sum,
   TTL_MS,
   withOneLeftBehind,
-} from '../../replica/left-behind.js'
+} from '../../unit/replica/left-behind.js'
 
 /** The most that is kept after a snapshot in progress, and what is added until the next checkpoint is written. */
 const KEPT_INTERVALS_MAX = 66

@@ -1,10 +1,12 @@
+// runner: alone, newest-node
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper, type Lock } from '../../../src/client/index.js'
-import { agree } from '../../cluster/harness/agreement.js'
-import { eventually } from '../../cluster/harness/eventually.js'
-import { UnaryError, UnarySession } from '../../cluster/harness/unary-session.js'
+import { agree } from '../../support/harness/agreement.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { UnaryError, UnarySession } from '../../support/harness/unary-session.js'
 
 /** The smallest that docs/operate/requirements.md recommends. */
 const HEAP_MIB = 160

@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect } from '../../../src/client/index.js'
-import { eventually } from '../../cluster/harness/eventually.js'
-import { NO_SMALL_DISKS } from '../../cluster/harness/mounts.js'
-import { LOW_MIB, SmallCluster } from '../../cluster/harness/small-cluster.js'
-import { Disk, NO_STRACE } from '../../cluster/harness/strace.js'
-import { NO_PROMETHEUS, Prometheus } from '../../monitoring/prometheus.js'
+import { NO_PROMETHEUS, Prometheus } from '../../packaging/monitoring/prometheus.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { NO_SMALL_DISKS } from '../../support/harness/mounts.js'
+import { LOW_MIB, SmallCluster } from '../../support/harness/small-cluster.js'
+import { Disk, NO_STRACE } from '../../support/harness/strace.js'
 
 const SOON_MS = 20_000
 

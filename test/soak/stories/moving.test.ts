@@ -3,10 +3,10 @@ import { askAll } from '../../../src/cli/commands/status.js'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { leaderOf, rowsOf } from '../../../src/cli/printing/cluster.js'
 import { createConnector } from '../../../src/client/connector.js'
-import { ChangingCluster } from '../../cluster/harness/changing-cluster.js'
-import { configure } from '../../cluster/harness/configure.js'
-import { eventually } from '../../cluster/harness/eventually.js'
-import { assertNothingLost, Load } from '../../cluster/harness/load.js'
+import { ChangingCluster } from '../../support/harness/changing-cluster.js'
+import { configure } from '../../support/harness/configure.js'
+import { eventually } from '../../support/harness/eventually.js'
+import { assertNothingLost, Load } from '../../support/harness/load.js'
 
 const IDS = [1, 2, 3]
 const SOON_MS = 60_000

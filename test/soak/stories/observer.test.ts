@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type LeaderEvent } from '../../../src/client/index.js'
-import { until } from '../../service/one-node.js'
+import { until } from '../../unit/service/one-node.js'
 
 const KILLS = 4
 const REIGNS_BETWEEN = 5

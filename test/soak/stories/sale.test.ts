@@ -4,7 +4,7 @@ import { NO_BROWSER, startBrowser } from '../../../scripts/build/pictures/browse
 import { rowsOf } from '../../../scripts/demo/command-line.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { SalePage } from '../../../src/cli/sale/sale-page.js'
-import { runCli } from '../../cluster/harness/cli.js'
+import { runCli } from '../../support/harness/cli.js'
 
 const FAST = { stock: 40, buyers: 80, servers: 3, ttlMs: 1_000, pauses: 2, crashes: 1 }
 const SALES_MS_MAX = 60_000

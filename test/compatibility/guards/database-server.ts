@@ -1,0 +1,189 @@
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { chmodSync, chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
+import { reaper } from '../../../src/cli/local-cluster/reaper.js'
+import { until } from '../../unit/service/one-node.js'
+
+/** PostgreSQL refuses to run as root. */
+const NOBODY = 65_534
+const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {}
+const HOST = '127.0.0.1'
+const START_MS_MAX = 120_000
+
+/** The program may be there, but in a directory that only root can read, or without its libraries. */
+function missing(program: string, argument = '--version'): string | false {
+  return spawnSync(program, [argument], user).status === 0 ? false : `needs ${program}`
+}
+
+export const NO_POSTGRES = missing('postgres') || missing('initdb')
+export const NO_PGBOUNCER = NO_POSTGRES || missing('pgbouncer')
+export const NO_MARIADB = missing('mariadbd')
+export const NO_REDIS = missing('redis-server')
+export const NO_S3 = missing('weed', 'version')
+
+/** A real server with an empty database, in a directory of its own. */
+export class DatabaseServer implements AsyncDisposable {
+  readonly url: string
+  /** Bypasses PgBouncer. */
+  directUrl = ''
+  readonly #directory = mkdtempSync(join(tmpdir(), 'lockkeeper-database-'))
+  readonly #processes: { child: ChildProcess; signal: NodeJS.Signals; ended: Promise<unknown> }[] = []
+  #output = ''
+
+  private constructor(url: (directory: string) => string) {
+    this.url = url(this.#directory)
+    if (user.uid !== undefined) chownSync(this.#directory, user.uid, user.gid)
+  }
+
+  static async postgres(): Promise<DatabaseServer> {
+    const [port] = await freePorts(1)
+    const server = new DatabaseServer(() => `postgres://postgres@${HOST}:${port}/postgres`)
+    await server.#startPostgres(port!)
+    return server
+  }
+
+  /** PostgreSQL behind PgBouncer, which changes the server connection with each transaction. */
+  static async pgbouncer(): Promise<DatabaseServer> {
+    const [port, backendPort] = await freePorts(2)
+    const server = new DatabaseServer(() => `postgres://postgres@${HOST}:${port}/postgres`)
+    await server.#startPostgres(backendPort!)
+    server.directUrl = `postgres://postgres@${HOST}:${backendPort}/postgres`
+    const lines = [
+      ...['[databases]', `* = host=${HOST} port=${backendPort} user=postgres`, '[pgbouncer]'],
+      ...[`listen_addr = ${HOST}`, `listen_port = ${port}`, 'unix_socket_dir =', 'auth_type = any'],
+      ...['pool_mode = transaction', 'default_pool_size = 3', 'server_round_robin = 1'],
+    ]
+    const config = server.#write('pgbouncer.ini', lines.join('\n'))
+    await server.#start('pgbouncer', [config], /process up/)
+    return server
+  }
+
+  static async mariadb(): Promise<DatabaseServer> {
+    const [port] = await freePorts(1)
+    const server = new DatabaseServer(() => `mysql://root:root@${HOST}:${port}/shop`)
+    const args = [
+      ...['--no-defaults', `--datadir=${server.#directory}`, '--socket=socket', '--skip-grant-tables'],
+      ...[`--port=${port}`, `--bind-address=${HOST}`, '--skip-name-resolve', '--innodb-use-native-aio=0'],
+      ...['--innodb-log-file-size=8M', '--innodb-flush-log-at-trx-commit=0', `--tmpdir=${server.#directory}`],
+    ]
+    await server.#start('mariadbd', args, /ready for connections/)
+    const mysql = await import('mysql2/promise')
+    const connection = await mysql.createConnection({ host: HOST, port: Number(port), user: 'root' })
+    await connection.query('create database shop')
+    await connection.end()
+    return server
+  }
+
+  static async sqlite(): Promise<DatabaseServer> {
+    return new DatabaseServer((directory) => join(directory, 'shop.db'))
+  }
+
+  /** With `isCluster`, a node of Redis Cluster that has no slots yet. */
+  static async redis(isCluster = false): Promise<DatabaseServer> {
+    const [port, busPort] = await freePorts(2)
+    const server = new DatabaseServer(() => `redis://${HOST}:${port}`)
+    const args = ['--port', port!, '--bind', HOST, '--save', '']
+    if (isCluster)
+      args.push('--cluster-enabled', 'yes', '--cluster-port', busPort!, '--cluster-announce-ip', HOST)
+    await server.#start('redis-server', args, /Ready to accept/)
+    return server
+  }
+
+  /** A bucket of SeaweedFS, which takes requests without a signature. */
+  static async s3(): Promise<DatabaseServer> {
+    const flags = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
+      `-${part}.port`,
+      `-${part}.port.grpc`,
+    ])
+    const ports = await freePorts(flags.length)
+    const server = new DatabaseServer(() => `http://${HOST}:${ports[0]}/shop`)
+    const config = server.#write('s3.json', '{"identities": [{"name": "anonymous", "actions": ["Admin"]}]}')
+    const args = [
+      ...['-logtostderr', 'server', '-s3', '-dir=.', `-ip=${HOST}`, `-ip.bind=${HOST}`, '-master.peers=none'],
+      ...['-master.telemetry=false', '-s3.port.iceberg=0', '-volume.minFreeSpace=0', '-volume.max=100'],
+      ...['-filer.localSocket=filer.sock', '-s3.localSocket=s3.sock', `-s3.config=${config}`],
+      ...flags.map((flag, k) => `${flag}=${ports[k]}`),
+    ]
+    const isPut = (url: string, body: string) =>
+      fetch(url, { method: 'PUT', body }).then(
+        ({ ok }) => ok,
+        () => false,
+      )
+    await server.#start('weed', args, {
+      test: () => isPut(server.url, '').then(() => isPut(`${server.url}/ready`, 'yes')),
+    })
+    return server
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { child, signal, ended } of this.#processes) {
+      child.kill(signal)
+      await ended
+    }
+    // SeaweedFS has no option for the place of these.
+    for (const [socket] of this.#output.matchAll(/\S+\/seaweedfs-\S+\.sock/g)) rmSync(socket, { force: true })
+    rmSync(this.#directory, { recursive: true, force: true })
+  }
+
+  #write(name: string, text: string): string {
+    const path = join(this.#directory, name)
+    writeFileSync(path, text)
+    chmodSync(path, 0o644)
+    return path
+  }
+
+  async #startPostgres(port: string): Promise<void> {
+    const data = join(this.#directory, 'data')
+    const options = ['--username=postgres', '--auth=trust', '--encoding=UTF8', '--locale=C', '--no-sync']
+    const { status, stderr } = spawnSync('initdb', ['-D', data, ...options], {
+      ...user,
+      cwd: this.#directory,
+    })
+    if (status !== 0) throw new Error(`initdb failed: ${stderr}`)
+    const args = [
+      '-D',
+      data,
+      '-p',
+      port,
+      '-h',
+      HOST,
+      '-k',
+      '',
+      '-F',
+      '-c',
+      'deadlock_timeout=50ms',
+      '-c',
+      'max_connections=200',
+    ]
+    // With SIGQUIT, it ends its children and frees its shared memory.
+    await this.#start('postgres', args, /ready to accept connections/, 'SIGQUIT')
+  }
+
+  async #start(
+    program: string,
+    args: string[],
+    ready: { test(output: string): boolean | Promise<boolean> },
+    signal: NodeJS.Signals = 'SIGKILL',
+  ): Promise<void> {
+    const child = spawn(program, args, { ...user, cwd: this.#directory })
+    reaper.watch(child)
+    this.#processes.push({ child, signal, ended: once(child, 'exit') })
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (text) => {
+        this.#output += text
+      })
+    await until(() => child.exitCode !== null || ready.test(this.#output), START_MS_MAX).catch(
+      () => undefined,
+    )
+    if (await ready.test(this.#output)) return
+    await this[Symbol.asyncDispose]()
+    throw new Error(`${program} did not start: ${this.#output}`)
+  }
+}
+
+async function freePorts(count: number): Promise<string[]> {
+  return (await freeAddresses(count)).map((address) => address.split(':')[1]!)
+}

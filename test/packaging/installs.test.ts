@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { after, before, describe, it } from 'node:test'
+import { Program } from '../support/harness/program.js'
+import { needs } from '../support/needs.js'
+import { commandsSuite } from '../unit/cli/commands/commands-suite.js'
+import { TABLE } from '../unit/cli/commands/table.js'
+import { run } from './installing.js'
+import { LocalRegistry } from './local-registry.js'
+
+const PROGRAM = `
+  import { connect } from 'lockkeeper'
+  const keeper = await connect(process.argv[1])
+  console.log(await keeper.withLock('a', (lock) => lock.token))
+  await keeper.close()`
+
+const STORY = /refuses\s+it.*The killed node rejoins.*All processes are stopped/s
+/** scripts/tools installs it. Without it, the Node.js of this machine is next on the PATH. */
+const IMAGE_NODE = resolve('node_modules/.cache/newest-node/bin')
+const WITH_IMAGE_NODE = { PATH: `${IMAGE_NODE}:${process.env.PATH}` }
+
+describe('from a fresh clone', () => {
+  const root = mkdtempSync(join(tmpdir(), 'lockkeeper-installs-'))
+  const origin = join(root, 'origin')
+  const clone = join(root, 'clone')
+  let registry: LocalRegistry
+  let env: NodeJS.ProcessEnv
+  let tarball: string
+
+  function folder(name: string): string {
+    mkdirSync(join(root, name))
+    return join(root, name)
+  }
+
+  function runIn(cwd: string, ...command: readonly string[]): Promise<string> {
+    return run(command, { cwd, env })
+  }
+
+  /** Commits the files of this checkout. The registry packs its packages again, so their checksums are left out. */
+  async function makeOrigin(): Promise<void> {
+    const files = await run(['git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'])
+    for (const file of files.split('\0').filter(existsSync)) cpSync(file, join(origin, file))
+    const lock = readFileSync('package-lock.json', 'utf8')
+    const withoutChecksums = JSON.parse(lock, (key, value) => (key === 'integrity' ? undefined : value))
+    writeFileSync(join(origin, 'package-lock.json'), JSON.stringify(withoutChecksums))
+    const commit = 'git -c user.name=test -c user.email=test@example.test commit -qm test'
+    await runIn(origin, 'sh', '-c', `git init -q && git add -A && ${commit}`)
+  }
+
+  async function assertWorks(command: string, application?: string): Promise<void> {
+    await using node = new Program(command, ['dev', '--port', '0', '--temporary'], { cwd: root })
+    const { text } = await node.line(/is ready/)
+    const [, address = ''] = /clients at (\S+),/.exec(text)!
+    const lock = ['lock', 'a', '--connect', address, '--wait', '1m', '--', 'echo', 'held']
+    assert.equal(await runIn(root, command, ...lock), 'held\n')
+    const page = `http://${/admin at (\S+),/.exec(text)![1]}/`
+    const [, script] = /src="([^"]+\.js)"/.exec(await (await fetch(page)).text())!
+    assert.equal((await fetch(new URL(script!, page))).status, 200)
+    if (application !== undefined) {
+      const token = await runIn(application, 'node', '--input-type=module', '-e', PROGRAM, address)
+      assert.ok(Number(token) > 1, token)
+    }
+    node.signal('SIGTERM')
+    assert.equal((await node.ended()).code, 0)
+  }
+
+  before(async () => {
+    registry = await LocalRegistry.start()
+    const inherited = Object.keys(process.env).filter((name) => /^npm_|^NODE_TEST_CONTEXT$/i.test(name))
+    env = {
+      ...Object.fromEntries(inherited.map((name) => [name, undefined])),
+      npm_config_registry: registry.url,
+      npm_config_noproxy: '127.0.0.1',
+      npm_config_cache: join(root, 'cache'),
+      npm_config_audit: 'false',
+      npm_config_update_notifier: 'false',
+    }
+    await makeOrigin()
+    await runIn(root, 'git', 'clone', '-q', origin, clone)
+    tarball = join(clone, (await runIn(clone, 'npm', 'pack', '--silent')).trim())
+  })
+  after(() => {
+    registry[Symbol.dispose]()
+    rmSync(root, { recursive: true })
+  })
+
+  it('the quickstart plays its story, with at most 160 MB', async (t) => {
+    const story = await runIn(clone, 'scripts/quickstart')
+    assert.match(story, STORY)
+    // If the install script of esbuild has run in this checkout, the registry serves a second copy of its binary.
+    const sizes = await runIn(
+      clone,
+      'du',
+      '-skc',
+      '--exclude=node_modules/esbuild/bin',
+      'node_modules',
+      'dist',
+    )
+    const mb = (Number(/(\d+)\ttotal/.exec(sizes)![1]) * 1024) / 1e6
+    t.diagnostic(`${Math.round(mb)} MB`)
+    assert.ok(mb <= 160, sizes)
+  })
+
+  it('the quickstart plays its story with TLS on the Node.js of the image', {
+    skip: needs(`${IMAGE_NODE}/node`),
+  }, async () => {
+    const options = { cwd: clone, env: { ...env, ...WITH_IMAGE_NODE } }
+    const [, major] = /^ARG BASE=node:(\d+)/m.exec(readFileSync('Dockerfile', 'utf8'))!
+    assert.match(await run(['node', '--version'], options), new RegExp(`^v${major}\\.`))
+    assert.match(await run(['scripts/quickstart', '--secure'], options), STORY)
+  })
+
+  describe('the file of "npm pack", installed in an empty folder', () => {
+    const application = folder('local')
+    const command = join(application, 'node_modules/.bin/lockkeeper')
+    before(() => runIn(application, 'npm', 'install', '--prefix', '.', tarball))
+
+    it('has a server and a client', () => assertWorks(command, application))
+
+    commandsSuite(command, TABLE, WITH_IMAGE_NODE)
+
+    it('has every entry point, for import and for require', async () => {
+      const { exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+      await runIn(application, 'npm', 'install', ...Object.keys(peerDependencies))
+      for (const name of Object.keys(exports).map((path) => join('lockkeeper', path))) {
+        const names = (loaded: string): string => `console.log(Object.keys(${loaded}).sort().join())`
+        const imported = await runIn(
+          application,
+          'node',
+          '--input-type=module',
+          '-e',
+          names(`await import('${name}')`),
+        )
+        const required = await runIn(
+          application,
+          'node',
+          '--no-experimental-require-module',
+          '-e',
+          names(`require('${name}')`),
+        )
+        assert.match(imported, /^\w/, name)
+        assert.equal(required, imported, name)
+      }
+    })
+  })
+
+  it('the file of "npm pack" installs globally', async () => {
+    const prefix = folder('global')
+    await runIn(root, 'npm', 'install', '--global', '--prefix', prefix, tarball)
+    await assertWorks(join(prefix, 'bin/lockkeeper'))
+  })
+
+  it('the repository installs as a dependency', async () => {
+    const application = folder('git')
+    await runIn(application, 'npm', 'install', `git+file://${origin}`)
+    await assertWorks(join(application, 'node_modules/.bin/lockkeeper'), application)
+  })
+
+  it('"npm run pack:client" makes the package lockkeeper-client', async () => {
+    const file = (await runIn(clone, 'npm', 'run', '--silent', 'pack:client')).trim()
+    assert.match(file, /^lockkeeper-client-[\d.]+\.tgz$/)
+    assert.match(await runIn(clone, 'tar', '-tzf', file), /^package\/esm\/index\.js$/m)
+  })
+})

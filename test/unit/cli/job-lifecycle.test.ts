@@ -1,0 +1,153 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { advance } from '../../../src/cli/jobs/lifecycle.js'
+import { initialJobState, type JobEvent, type JobPlan, type JobProcess } from '../../../src/cli/jobs/state.js'
+
+const PROCESSES = {
+  main: { pid: 10, parent: 1, group: 10 },
+  worker: { pid: 11, parent: 10, group: 10 },
+  background: { pid: 12, parent: 10, group: 10, ignored: ['SIGINT'] },
+  task: { pid: 20, parent: 11, group: 20 },
+  daemon: { pid: 30, parent: 10, group: 30 },
+  child: { pid: 31, parent: 30, group: 30 },
+  nested: { pid: 40, parent: 1, group: 40, isNested: true },
+  foreign: { pid: 50, parent: 10, group: 50 },
+}
+
+/** Each story has the processes next to `main`, what happens at which second, and what follows. The lock lasts for 60 s. */
+const STORIES: Record<
+  string,
+  [processes: string, events: string, expected: string, plan?: Partial<JobPlan>]
+> = {
+  'leaves a daemon after any exit code': ['daemon', '1 exit 143', '1 exited'],
+  'waits for brief work in the background': ['worker', '1 exit 0, 2 ends worker', '2 exited'],
+  'ends longer work in the background': [
+    'worker daemon',
+    '1 exit 0',
+    '3 SIGTERM group, 5 SIGKILL group, 6 exited',
+  ],
+  'leaves everything with --leave-running': ['worker', '1 exit 0', '1 exited', { leavesRunning: true }],
+  'leaves other groups to a command that takes its time': [
+    'daemon',
+    '1 signal SIGTERM, 30 ends daemon, 31 exit 0',
+    '1 SIGTERM group, 31 stopped',
+  ],
+  'forwards a later signal, but not a duplicate': [
+    '',
+    '1 signal SIGINT, 1 signal SIGINT, 2 signal SIGINT, 3 exit 0',
+    '1 SIGINT group, 2 SIGINT group, 3 stopped',
+  ],
+  'leaves a task to its worker while that lives': [
+    'worker task',
+    '1 signal SIGTERM, 1 exit 143, 30 ends worker, 40 ends task',
+    '1 SIGTERM group, 30 SIGTERM task, 40 stopped',
+  ],
+  'signals orphans once, and kills them at a further signal': [
+    'daemon child',
+    '1 signal SIGINT, 2 exit 0, 9 signal SIGINT',
+    '1 SIGINT group, 2 SIGINT daemon, 2 SIGINT child, 9 SIGKILL daemon, 9 SIGKILL child, 10 stopped',
+  ],
+  'does not kill workers because of a duplicate': [
+    'worker',
+    '1 signal SIGTERM, 1 exit 143, 1 signal SIGTERM, 9 ends worker',
+    '1 SIGTERM group, 9 stopped',
+  ],
+  'sends SIGTERM to what ignores Ctrl-C': [
+    'worker background',
+    '1 terminal SIGINT, 1 exit 1, 2 ends background, 9 ends worker',
+    '1 SIGTERM background, 9 stopped',
+  ],
+  'kills at the limit of the user': [
+    '',
+    '1 signal SIGTERM',
+    '1 SIGTERM group, 6 SIGKILL group, 7 stopped',
+    { killAfterMs: 5_000 },
+  ],
+  'does not take a reload for a stop': [
+    'daemon',
+    '1 signal SIGHUP, 2 signal SIGUSR1, 30 exit 0',
+    '1 SIGHUP group, 2 SIGUSR1 main, 30 exited',
+    { killAfterMs: 5_000 },
+  ],
+  'stops a worker that survives a hangup': [
+    'worker',
+    '1 signal SIGHUP, 2 exit 1, 9 ends worker',
+    '1 SIGHUP group, 2 SIGTERM group, 9 stopped',
+  ],
+  'ends the rest of a killed command': [
+    'daemon',
+    '1 exit 137 SIGKILL',
+    '1 SIGTERM daemon, 3 SIGKILL daemon, 4 killed',
+  ],
+  'ends everything once after a loss': [
+    'daemon',
+    '1 lost, 2 abandoned, 2 signal SIGTERM',
+    '1 SIGTERM group, 1 SIGTERM daemon, 3 SIGKILL group, 3 SIGKILL daemon, 4 lost',
+  ],
+  'reports a loss whatever the exit code': ['', '1 lost, 2 exit 0', '1 SIGTERM group, 2 lost'],
+  'does not repeat SIGTERM at a loss': [
+    'daemon',
+    '1 signal SIGTERM, 5 lost',
+    '1 SIGTERM group, 5 SIGTERM daemon, 7 SIGKILL group, 7 SIGKILL daemon, 8 lost',
+  ],
+  'ends a draining job at the deadline': [
+    'worker',
+    '1 signal SIGTERM, 1 exit 143',
+    '1 SIGTERM group, 62 SIGKILL group, 63 lost',
+  ],
+  'leaves only SIGTERM to a second wrapper': [
+    'nested',
+    '1 abandoned',
+    '1 SIGTERM group, 3 SIGKILL group, 3 SIGKILL nested, 4 lost',
+  ],
+  'follows renewals': ['', '50 renewed 80', '80 SIGTERM group, 82 SIGKILL group, 83 lost'],
+  'shortens the grace period after a pause': [
+    '',
+    '59 pause 61',
+    '61 SIGTERM group, 62 SIGKILL group, 63 lost',
+  ],
+  'kills at once after a long pause': ['', '1 pause 90', '90 SIGTERM group, 90 SIGKILL group, 91 lost'],
+  'gives up on what it cannot kill': [
+    'foreign',
+    '1 lost, 2 exit 0',
+    '1 SIGTERM group, 1 SIGTERM foreign, 3 SIGKILL foreign, 4 SIGKILL foreign, 5 lost foreign',
+  ],
+}
+
+function play(names: string, events: string, plan: Partial<JobPlan> = {}): string {
+  let alive = Object.entries(PROCESSES)
+    .filter(([id]) => `main ${names}`.includes(id))
+    .map(([id, each]) => ({ id, label: id, ignored: [], isNested: false, ...each }) as JobProcess)
+  const defaults = { mark: '', startedAt: 0, graceMs: 2_000, leavesRunning: false, killAfterMs: undefined }
+  let state = initialJobState({ ...defaults, ...plan }, 60_000)
+  let second = 0
+  const log: string[] = []
+  const handle = (event: JobEvent): void => {
+    const next = advance(state, event, second * 1_000, () => alive)
+    state = JSON.parse(JSON.stringify(next.state))
+    for (const [to, signal] of next.signals) {
+      log.push(`${second} ${signal} ${to === -10 ? 'group' : alive.find(({ pid }) => pid === to)!.id}`)
+      if (signal === 'SIGKILL')
+        alive = alive.filter(({ id, pid, group }) => id === 'foreign' || (pid !== to && group !== -to))
+    }
+  }
+  const happen = ([, type, value, signal = null]: string[]): void => {
+    if (type === 'exit' || type === 'ends')
+      alive = alive.filter(({ id }) => id !== (type === 'exit' ? 'main' : value))
+    if (type === 'exit') handle({ type: 'exited', code: Number(value), signal } as JobEvent)
+    else if (type === 'pause') second = Number(value)
+    else if (type === 'renewed') handle({ type, lostAtMs: Number(value) * 1_000 })
+    else if (type !== 'ends') handle({ type, signal: value } as JobEvent)
+  }
+  handle({ type: 'started', leader: { pid: 10 } })
+  while (state.phase !== 'ended' && ++second < 100) {
+    for (const event of events.split(', ')) if (event.startsWith(`${second} `)) happen(event.split(' '))
+    handle({ type: 'tick' })
+  }
+  return [...log, [second, state.how, ...state.survivors].join(' ')].join(', ')
+}
+
+describe('the lifecycle of a job', () => {
+  for (const [title, [processes, events, expected, plan]] of Object.entries(STORIES))
+    it(title, () => assert.equal(play(processes, events, plan), expected))
+})

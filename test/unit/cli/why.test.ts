@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { whyText } from '../../../src/cli/printing/why.js'
+import { type NameInfo, toNameInfo } from '../../../src/client/reading/info.js'
+import { ClaimMode, type ClaimState } from '../../../src/protocol/lockkeeper/v1/lockkeeper.js'
+import { PLAIN_CLAIM_STATE, PLAIN_NAME_STATE } from '../service/plain.js'
+
+/** By session number. */
+const CLIENTS = ['', 'ada', 'ben', 'cleo']
+
+function name(text: string, holder: number, ...waiters: readonly number[]): NameInfo {
+  const claim = (session: number): ClaimState => ({
+    ...PLAIN_CLAIM_STATE,
+    mode: ClaimMode.EXCLUSIVE,
+    sessionId: session,
+    sessionLabel: CLIENTS[session]!,
+    token: session,
+    elapsedMs: session * 1_000,
+  })
+  return toNameInfo({
+    ...PLAIN_NAME_STATE,
+    name: text,
+    holders: [claim(holder)],
+    holderCount: 1,
+    waiters: waiters.map(claim),
+    waiterCount: waiters.length,
+  })
+}
+
+describe('lockkeeper why', () => {
+  it('follows who waits for whom to the end', () => {
+    assert.equal(
+      whyText('a', [name('a', 1, 3), name('b', 2, 1)]),
+      [
+        '1 request for "a" waits, the first for 3.0s.',
+        '"a" is held by ada for 1.0s, token 1.',
+        '  It has waited for "b" for 1.0s:',
+        '    "b" is held by ben for 2.0s, token 2.',
+      ].join('\n'),
+    )
+  })
+
+  it('ends when two sessions wait for each other', () => {
+    const text = whyText('a', [name('a', 1, 2), name('b', 2, 1)])
+    assert.match(text, /"a" is held by ada .*\n +These clients wait for each other: none continues/)
+  })
+
+  it('leaves out that a client waits for what it holds itself', () => {
+    assert.doesNotMatch(whyText('a', [name('a', 1, 1, 1)]), /It has waited/)
+  })
+
+  it('escapes control characters in names, labels and notes', () => {
+    const held = name('a\u202e', 1)
+    const holders = [{ ...held.holders[0]!, label: 'x\u2066' }]
+    assert.equal(
+      whyText('a\u202e', [{ ...held, holders, suspension: { leftMs: 0, note: '\u200f' } }]),
+      [
+        'Nobody waits for "a\\u{202e}".',
+        'It is granted to nobody now: suspended until it is resumed (\\u{200f}).',
+        '"a\\u{202e}" is held by x\\u{2066} (ada) for 1.0s, token 1.',
+      ].join('\n'),
+    )
+    assert.equal(whyText('c\u202e', []), '"c\\u{202e}" is not in use.')
+  })
+
+  it('says that a name is free', () => {
+    assert.equal(whyText('c', [name('a', 1)]), '"c" is not in use.')
+  })
+})

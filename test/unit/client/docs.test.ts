@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { PageProject } from '../../support/page-project.js'
+import { blocksOf, sectionsOf } from '../../support/pages.js'
+import { script } from './script.js'
+import { Served } from './served.js'
+
+const PAGES = [
+  'use/typescript',
+  'use/times',
+  'use/lost-locks',
+  'use/once',
+  'use/leaders',
+  'use/schedules',
+  'use/semaphores',
+  'use/shutdown',
+  'reference/typescript',
+  'reference/schedules',
+].map((page) => `docs/${page}.md`)
+
+/** What each complete program prints. A service runs until it gets SIGTERM. */
+const PROGRAMS: Readonly<Record<string, { prints: RegExp; isService?: true }>> = {
+  'order.mjs': { prints: /^shipped with token \d+$/ },
+  'long-job.mjs': { prints: /^still mine$/ },
+  'loss.mjs': { prints: /^the lock was lost, but the invoice was sent$/ },
+  'charge.mjs': { prints: /^r-17$/ },
+  'render.mjs': { prints: /^working with permit 0$/ },
+  'leader.mjs': { prints: /^relaying with token \d+$/, isService: true },
+  'payout.mjs': { prints: /^waiting for 02:00$/, isService: true },
+}
+
+describe('the JavaScript of the pages on the client', () => {
+  const served = new Served()
+  for (const { file } of PAGES.flatMap((page) => blocksOf(page))) {
+    if (file === undefined) continue
+    it(`runs ${file} as a program of its own`, async () => {
+      const { prints, isService } = PROGRAMS[file]!
+      using project = new PageProject(...PAGES)
+      await using program = project.start([process.execPath, file], { LOCKKEEPER_ADDRESSES: served.address })
+      await program.line(prints)
+      if (isService) program.signal('SIGTERM')
+      const { code, stderr } = await program.ended()
+      assert.equal(stderr, '')
+      if (!isService) assert.equal(code, 0)
+    })
+  }
+
+  for (const section of PAGES.flatMap(sectionsOf)) {
+    const blocks = section.blocks
+      .filter(({ language, file }) => language === 'js' && file === undefined)
+      .map(({ code }) => code)
+    if (blocks.length === 0) continue
+    it(`runs as shown in "${section.heading}"`, async () => {
+      await using program = script(
+        served.address,
+        `const keeper = await (await import('lockkeeper')).connect(addresses)
+        ${blocks.join('\n')}
+        if (typeof handler === 'function') await handler({ orderId: 1 }).then(() => shared.close())
+        await keeper.close()`,
+      )
+      const { code, stderr } = await program.ended()
+      assert.deepEqual([code, stderr], [0, ''])
+    })
+  }
+})

@@ -1,0 +1,246 @@
+import assert from 'node:assert/strict'
+import { before, describe, it } from 'node:test'
+import type { Keeper } from '../../../src/client/index.js'
+import { World } from './peer.js'
+import { countsOf, Served, until, waiting } from './served.js'
+
+const MINUTE = { ttl: '1m' } as const
+
+describe('once()', () => {
+  const served = new Served()
+  let ann: Keeper
+  let bob: Keeper
+  before(async () => {
+    ann = await served.connect()
+    bob = await served.connect()
+  })
+
+  it('runs the work for the first caller, and gives its result to the others', async () => {
+    let runs = 0
+    let finish = (): void => undefined
+    const work = async (): Promise<object> => {
+      runs++
+      await new Promise<void>((resolve) => {
+        finish = resolve
+      })
+      return { paid: 12, text: 'a \ufffd b\n' }
+    }
+    const first = ann.once('pay/1', work, MINUTE)
+    await until(() => runs === 1)
+    const second = bob.once('pay/1', work, MINUTE)
+    await waiting(ann, 'pay/1', 1)
+    finish()
+    const paid = { paid: 12, text: 'a \ufffd b\n' }
+    assert.deepEqual(await first, paid)
+    assert.deepEqual(await second, paid)
+    assert.deepEqual(await ann.once('pay/1', work, MINUTE), paid)
+    assert.equal(runs, 1)
+    assert.deepEqual(await countsOf(ann, 'pay/1'), [0, 0, 0])
+  })
+
+  it('gives the first caller the same JSON value as later ones, and says so in the type', async () => {
+    const work = () => ({ at: new Date(0), list: [1, undefined], method: () => 1 })
+    for (const keeper of [ann, bob]) {
+      const result: { at: string; list: (number | null)[] } = await keeper.once('json', work, MINUTE)
+      assert.deepEqual(result, { at: '1970-01-01T00:00:00.000Z', list: [1, null] })
+    }
+  })
+
+  it('reports that the result was not stored if the keeper is closed during the work', async () => {
+    const keeper = await served.connect()
+    await assert.rejects(
+      keeper.once('closed', () => keeper.close(), MINUTE),
+      /before the result was stored/,
+    )
+  })
+
+  it('takes a result of a recursive type', async () => {
+    type Tree = string | Tree[] | { [key: string]: Tree }
+    const tree: Tree = await ann.once('tree', (): Tree => [{ a: 'b' }], MINUTE)
+    assert.deepEqual(tree, [{ a: 'b' }])
+  })
+
+  it('stores undefined and null as results', async () => {
+    assert.equal(await ann.once('void', () => undefined, MINUTE), undefined)
+    assert.equal(await bob.once('void', () => assert.fail('done before'), MINUTE), undefined)
+    assert.equal(await ann.once('null', () => null, MINUTE), null)
+    assert.equal(await bob.once('null', () => assert.fail('done before'), MINUTE), null)
+  })
+
+  it('runs the work again when the result’s TTL has passed', async () => {
+    let runs = 0
+    const work = (): number => ++runs
+    assert.equal(await ann.once('short', work, { ttl: 50 }), 1)
+    await until(async () => (await ann.get('short')).storedResult === undefined)
+    assert.equal(await ann.once('short', work, { ttl: 50 }), 2)
+  })
+
+  it('lets the next in the queue run the work if it fails', async () => {
+    let fail = (): void => undefined
+    const first = ann.once(
+      'fails',
+      () =>
+        new Promise((_, reject) => {
+          fail = () => reject(new Error('card declined'))
+        }),
+      MINUTE,
+    )
+    await until(async () => (await bob.get('fails')).holderCount === 1)
+    const second = bob.once('fails', (claim) => claim.token, MINUTE)
+    await waiting(ann, 'fails', 1)
+    fail()
+    await assert.rejects(first, /card declined/)
+    assert.ok((await second) > 0)
+  })
+
+  it('lets the next in the queue run the work if its session is lost, with a greater token', async () => {
+    const lost = await served.connect({ ttlMs: 1_000 })
+    let finish = (_made: string): void => undefined
+    let lostToken = 0
+    const first = lost.once(
+      'crash',
+      ({ token }) => {
+        lostToken = token
+        return new Promise<string>((resolve) => {
+          finish = resolve
+        })
+      },
+      MINUTE,
+    )
+    await until(() => lostToken > 0)
+    const second = bob.once('crash', ({ token }) => `by ${token}`, MINUTE)
+    await waiting(ann, 'crash', 1)
+    await ann.forceRelease('crash')
+    const made = await second
+    assert.ok(Number(made.slice(3)) > lostToken)
+    finish('too late')
+    await assert.rejects(first, { name: 'LockLostError', token: lostToken })
+    assert.equal(await ann.once('crash', () => 'again', MINUTE), made)
+  })
+
+  it('refuses another fingerprint for the same key, before and after the work is done', async () => {
+    let finish = (): void => undefined
+    const conflict = { name: 'RefusedError', code: 'CONFLICT' }
+    const other = () => bob.once('print', () => 'other', { ...MINUTE, fingerprint: 'b' })
+    const doing = ann.once(
+      'print',
+      () =>
+        new Promise<void>((resolve) => {
+          finish = resolve
+        }),
+      { ...MINUTE, fingerprint: 'a' },
+    )
+    await until(async () => (await bob.get('print')).holderCount === 1)
+    await assert.rejects(other(), conflict)
+    finish()
+    await doing
+    await assert.rejects(other(), conflict)
+    await assert.rejects(bob.lock('print'), conflict)
+  })
+
+  it('says that the work is done if its result is too large or not JSON, and does not run it again', async () => {
+    const limit = { name: 'RefusedError', code: 'LIMIT' }
+    const cases = { large: ['x'.repeat(20_000), limit], big: [1n, { name: 'TypeError' }] } as const
+    for (const [key, [result, error]] of Object.entries(cases)) {
+      await assert.rejects(
+        ann.once(key, () => result, MINUTE),
+        { ...error, outcome: 'done', result },
+      )
+      assert.deepEqual(await countsOf(bob, key), [0, 0, 0])
+      const again = bob.once(key, () => assert.fail('done before'), MINUTE)
+      await assert.rejects(again, { name: 'NoResultError', code: 'NO_RESULT', outcome: 'done' })
+    }
+  })
+
+  it('stops waiting at the limit, or with the signal', async () => {
+    await using _held = await ann.lock('elsewhere')
+    let finish = (): void => undefined
+    const doing = ann.once(
+      'slow',
+      () =>
+        new Promise<void>((resolve) => {
+          finish = resolve
+        }),
+      MINUTE,
+    )
+    await until(async () => (await bob.get('slow')).holderCount === 1)
+    const never = (): never => assert.fail('must not run')
+    await assert.rejects(bob.once('slow', never, { ...MINUTE, waitMs: 20 }), { code: 'TIMEOUT' })
+    const leave = new AbortController()
+    const left = bob.once('slow', never, { ...MINUTE, signal: leave.signal })
+    await waiting(ann, 'slow', 1)
+    leave.abort()
+    await assert.rejects(left, { name: 'AbortError' })
+    await waiting(ann, 'slow', 0)
+    finish()
+    await doing
+  })
+
+  it('refuses invalid options', async () => {
+    const never = (): never => assert.fail('must not run')
+    const invalid = { name: 'RefusedError', code: 'INVALID' }
+    await assert.rejects(ann.once('x', never, { ttl: 0 }), invalid)
+    await assert.rejects(ann.once('x', never, { ttl: Number.NaN }), invalid)
+    await assert.rejects(ann.once('x', never, { ttl: '32d' }), invalid)
+    await assert.rejects(ann.once('', never, MINUTE), invalid)
+    await assert.rejects(ann.once('x', never, { ...MINUTE, fingerprint: 7 as unknown as string }), invalid)
+  })
+})
+
+describe('once() when replies get lost', () => {
+  it('acquires again if the result’s TTL has passed before the reply arrived', async () => {
+    const world = new World()
+    const keeper = await world.connect()
+    const doing = keeper.once('key', () => 'done', MINUTE)
+    await world.clock.turn()
+    const first = world.link.last('acquire')
+    world.link.refuse(first, 'STALE_REQUEST')
+    await world.clock.turn()
+    const second = world.link.last('acquire')
+    assert.notDeepEqual([second.slot, second.seq], [first.slot, first.seq])
+    world.link.grant(second, 7)
+    await world.clock.turn()
+    world.link.answer(world.link.last('release'), { $case: 'release', value: {} })
+    assert.equal(await doing, 'done')
+  })
+})
+
+describe('once() with a full cluster at feature level 1', () => {
+  async function start(work: () => unknown) {
+    const world = new World()
+    const doing = (await world.connect()).once('key', work, MINUTE)
+    doing.catch(() => undefined)
+    const last = async (operation: 'acquire' | 'release' | 'update') => {
+      await world.clock.turn()
+      return world.link.last(operation)
+    }
+    return { world, doing, last }
+  }
+
+  it('starts no work without room for a marker', async () => {
+    const { world, doing, last } = await start(() => assert.fail('must not run'))
+    const reserving = await last('acquire')
+    assert.ok(reserving.operation.value.data.length >= '(unknown)'.length)
+    world.link.refuse(reserving, 'LIMIT')
+    world.link.grant(await last('acquire'), 7)
+    world.link.answer(await last('release'), { $case: 'release', value: {} })
+    await assert.rejects(doing, { code: 'LIMIT', outcome: 'notDone' })
+  })
+
+  it('trades its reservation for a marker, and keeps the key until that is stored', async () => {
+    const { world, doing, last } = await start(() => 'paid')
+    world.link.grant(await last('acquire'), 7)
+    const results = []
+    for (const isRefused of [true, true, true, false]) {
+      const release = await last('release')
+      results.push(release.operation.value.result)
+      if (isRefused) world.link.refuse(release, 'LIMIT')
+      else world.link.answer(release, { $case: 'release', value: {} })
+      await world.clock.turn()
+      if (results.length === 2) await world.clock.pass(200)
+    }
+    assert.deepEqual(results, ['"paid"', '(done)', '"paid"', '(done)'])
+    assert.equal((await last('update')).operation.value.data, '')
+    assert.equal(await doing, 'paid')
+  })
+})
