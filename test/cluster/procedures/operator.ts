@@ -5,7 +5,7 @@ import { blocksOf, type CodeBlock, commandsIn, outputPattern, sectionsOf } from 
 import { Machines } from './machines.js'
 import { UsingService } from './service.js'
 
-/** The procedures for Kubernetes need its controllers: see `test/packaging/kubernetes`. */
+/** The procedures for Kubernetes need its controllers: see `test/soak/kubernetes`. */
 export const OPERATOR_PAGES = readdirSync('docs/operate')
   .filter((name) => !name.startsWith('kubernetes'))
   .map((name) => `docs/operate/${name}`)

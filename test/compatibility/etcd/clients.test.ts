@@ -6,12 +6,12 @@ import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { createConnector } from '../../../src/client/connector.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
+import { etcd, untilReady } from '../../soak/migrating/old-systems.js'
 import { Cli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import type { Program } from '../../support/harness/program.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
-import { etcd, untilReady } from '../migrating/old-systems.js'
 import {
   buildGo,
   CURRENT_ETCDCTL,

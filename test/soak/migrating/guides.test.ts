@@ -6,13 +6,13 @@ import { after, before, describe, it } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ScheduledRun } from '../../../src/client/index.js'
 import { testCluster } from '../../../src/testing/index.js'
+import { NO_POSTGRES, NO_REDIS } from '../../compatibility/guards/database-server.js'
 import { MAIN } from '../../support/harness/cli.js'
 import { DevNode } from '../../support/harness/dev-node.js'
 import { needs } from '../../support/needs.js'
 import { PageProject } from '../../support/page-project.js'
 import { withSubpages } from '../../support/pages.js'
 import { soakTest } from '../../support/soak.js'
-import { NO_POSTGRES, NO_REDIS } from '../guards/database-server.js'
 import {
   CLASS_PATH,
   consul,

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { initCertificates } from '../../src/cli/certificates/certificates.js'
-import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { runLocked } from '../../src/client/index.js'
-import { Program } from '../support/harness/program.js'
+import { initCertificates } from '../../../src/cli/certificates/certificates.js'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { runLocked } from '../../../src/client/index.js'
+import { Program } from '../../support/harness/program.js'
 
 const TOOLS = resolve('test/packaging/tools/node_modules')
 const CLIENT = resolve('dist/packages/client/esm')

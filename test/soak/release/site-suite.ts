@@ -4,9 +4,9 @@ import type { Server } from 'node:http'
 import { after, before, describe, it } from 'node:test'
 import express from 'express'
 import type { Browser, Page } from 'playwright-core'
-import { NO_BROWSER, startBrowser } from '../../scripts/build/pictures/browser.js'
-import { TOOLS } from '../../scripts/publishing/release.js'
-import { run } from './installing.js'
+import { NO_BROWSER, startBrowser } from '../../../scripts/build/pictures/browser.js'
+import { TOOLS } from '../../../scripts/publishing/release.js'
+import { run } from '../../packaging/installing.js'
 import { QUESTIONS } from './questions.js'
 
 /** `folder` has the site of the manual. */

@@ -48,12 +48,12 @@ async function nodeBehind(balancer: string, cluster: LocalCluster) {
 it('the libraries of docs/use/jetcd.md, behind HAProxy', {
   skip:
     needs('haproxy') ||
-    (!existsSync(`${JARS}/installed`) && 'needs the libraries of test/compatibility/jetcd/install'),
+    (!existsSync(`${JARS}/installed`) && 'needs the libraries of test/soak/jetcd/install'),
   timeout: 500_000,
 }, async (t) => {
   using project = new PageProject('docs/use/jetcd.md')
   const classPath = ['-cp', `${project.directory}:${JARS}/*`]
-  const sources = [...project.files.keys(), resolve('test/compatibility/jetcd/programs/Holders.java')]
+  const sources = [...project.files.keys(), resolve('test/soak/jetcd/programs/Holders.java')]
   await project.run('javac', `-J${QUICK_START}`, '-proc:none', ...classPath, '-d', '.', ...sources)
   await using cluster = await LocalCluster.start({ hasRedis: true })
   await cluster.settled()

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs'
 import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
+import { DatabaseServer } from '../../compatibility/guards/database-server.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { needs } from '../../support/needs.js'
 import type { PageProject } from '../../support/page-project.js'
-import { DatabaseServer } from '../guards/database-server.js'
 
 /** As Debian installs them. That of ZooKeeper refers to the others that it needs, among them Jackson. */
 const JARS = ['zookeeper', 'curator-client', 'curator-framework', 'curator-recipes', 'guava'].map(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { lockkeeperNodes, redisPair } from '../../../scripts/measure/double-grants/stores.js'
 import { countDoubleGrants } from '../../../scripts/measure/double-grants/story.js'
-import { NO_REDIS } from '../guards/database-server.js'
+import { NO_REDIS } from '../../compatibility/guards/database-server.js'
 
 const CUT_OFF_MS = 1_000
 

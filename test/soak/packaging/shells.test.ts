@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { runCli } from '../support/harness/cli.js'
-import { needs } from '../support/needs.js'
-import { LOCKKEEPER, Terminal } from '../unit/cli/terminal.js'
+import { runCli } from '../../support/harness/cli.js'
+import { needs } from '../../support/needs.js'
+import { LOCKKEEPER, Terminal } from '../../unit/cli/terminal.js'
 
 it('completes in fish', { skip: needs('fish') }, async () => {
   const { stdout: script } = await runCli(['completion', 'fish'])

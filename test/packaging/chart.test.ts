@@ -16,10 +16,10 @@ import { PodDisruptionBudget } from 'kubernetes-models/policy/v1'
 import { Role, RoleBinding } from 'kubernetes-models/rbac.authorization.k8s.io/v1'
 import { ConfigMap, Service, ServiceAccount } from 'kubernetes-models/v1'
 import { parseAllDocuments } from 'yaml'
-import { loadCluster } from '../../../src/platform/config/config.js'
-import { nodeName } from '../../../src/platform/tls/certificate-names.js'
-import { readText } from '../../repository/tidy/files.js'
-import { needs } from '../../support/needs.js'
+import { loadCluster } from '../../src/platform/config/config.js'
+import { nodeName } from '../../src/platform/tls/certificate-names.js'
+import { readText } from '../repository/tidy/files.js'
+import { needs } from '../support/needs.js'
 
 const MODELS = {
   StatefulSet,

@@ -3,12 +3,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { copyRuntimeModules } from '../../scripts/publishing/runtime-modules.js'
-import { freeAddresses } from '../../src/cli/local-cluster/free-ports.js'
-import { version } from '../../src/platform/version.js'
-import { Program } from '../support/harness/program.js'
-import { needs, needsNamespaces } from '../support/needs.js'
-import { run } from './installing.js'
+import { copyRuntimeModules } from '../../../scripts/publishing/runtime-modules.js'
+import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
+import { version } from '../../../src/platform/version.js'
+import { run } from '../../packaging/installing.js'
+import { Program } from '../../support/harness/program.js'
+import { needs, needsNamespaces } from '../../support/needs.js'
 
 /** In place of an image from a registry: Node.js and npm of this machine, and a few programs, with their libraries. */
 const MAKE_BASE = `

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { runtimeWarning } from '../../scripts/publishing/archive.js'
-import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
-import { shell } from '../clients/tools.js'
-import { transparencySuite } from '../cluster/jobs/transparency-suite.js'
+import { runtimeWarning } from '../../../scripts/publishing/archive.js'
+import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
+import { shell } from '../../clients/tools.js'
+import { transparencySuite } from '../../cluster/jobs/transparency-suite.js'
 
 /** `lockkeeper` is the launcher in an unpacked archive. */
 export function archiveSuite(lockkeeper: string): void {
