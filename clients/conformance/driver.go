@@ -6,6 +6,8 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -25,14 +27,19 @@ type command struct {
 	TTLMs, ConnectTimeoutMs, WaitMs, MinHoldMs, LockDelayMs   int
 	Token                                                     uint64
 	Shared, Try, Pauses, Fails, AtMostOnce, Strict, AfterDone bool
+	Owner                                                     string
+	MaxHoldMs, Priority                                       int
+	Lazy, Reports, Reentrant                                  bool
 	Result                                                    any
 }
 
 var (
-	keeper                *lockkeeper.Keeper
-	locks, cancels, pools sync.Map
-	proceed               = make(chan struct{})
-	output                = make(chan map[string]any)
+	keeper         *lockkeeper.Keeper
+	cancels, pools sync.Map
+	locksMu        sync.Mutex
+	locks          = map[uint64][]*lockkeeper.Lock{}
+	proceed        = make(chan struct{})
+	output         = make(chan map[string]any)
 )
 
 func main() {
@@ -82,12 +89,30 @@ func kindOf(err error) string {
 
 func emit(event string) { output <- map[string]any{"event": event} }
 
+// reporter prints the lines of the library as events.
+type reporter struct{ slog.Handler }
+
+func (reporter) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
+
+func (reporter) Handle(_ context.Context, record slog.Record) error {
+	text := "report " + record.Message
+	for attribute := range record.Attrs {
+		text += fmt.Sprint(" ", attribute)
+	}
+	emit(text)
+	return nil
+}
+
 func ms(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
 func (c command) perform(ctx context.Context) (_ any, err error) {
 	switch c.Op {
 	case "connect":
-		keeper, err = lockkeeper.Connect(ctx, lockkeeper.Config{Addresses: c.Addresses, TTL: ms(c.TTLMs), ConnectTimeout: ms(c.ConnectTimeoutMs)})
+		config := lockkeeper.Config{Addresses: c.Addresses, TTL: ms(c.TTLMs), ConnectTimeout: ms(c.ConnectTimeoutMs), Lazy: c.Lazy}
+		if c.Reports {
+			config.Logger = slog.New(reporter{})
+		}
+		keeper, err = lockkeeper.Connect(ctx, config)
 	case "close":
 		err = keeper.Close()
 	case "cancel":
@@ -110,14 +135,17 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 	case "unsetCapacity":
 		err = keeper.UnsetCapacity(ctx, c.Name)
 	case "permits":
-		return keep(keeper.Semaphore(c.Name, c.Capacity).Acquire(ctx, c.Permits))
+		return keep(keeper.Semaphore(c.Name, c.Capacity).Acquire(ctx, c.Permits, c.limits()...))
 	case "campaign":
-		return keep(keeper.Election(c.Name).Campaign(ctx, c.Value))
+		return keep(keeper.Election(c.Name).Campaign(ctx, c.Value, c.limits()...))
 	case "join":
 		return keep(keeper.Group(c.Name).Join(ctx, c.Value))
 	case "release":
-		c.lock().Release()
-		return c.lock().State(), nil
+		lock := c.takeLock()
+		lock.Release()
+		return lock.State(), nil
+	case "progress":
+		err = c.lock().ReportProgress()
 	case "state":
 		return c.lock().State(), nil
 	case "permitNumbers":
@@ -138,10 +166,13 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 	case "lead":
 		err = keeper.Election(c.Name).Lead(ctx, c.Value, func(term context.Context, _ *lockkeeper.Lock) error {
 			emit("term begins")
+			if c.Pauses {
+				<-proceed
+			}
 			<-term.Done()
 			emit("term ends")
 			return term.Err()
-		})
+		}, c.limits()...)
 	case "once":
 		result, err := c.once(ctx)
 		if c.JSON != "" && err == nil {
@@ -167,8 +198,15 @@ func (c command) perform(ctx context.Context) (_ any, err error) {
 	return nil, err
 }
 
+func (c command) limits() []lockkeeper.Option {
+	return []lockkeeper.Option{lockkeeper.MaxHold(ms(c.MaxHoldMs)), lockkeeper.LockDelay(ms(c.LockDelayMs))}
+}
+
 func (c command) acquire(ctx context.Context) (*lockkeeper.Lock, error) {
-	options := []lockkeeper.Option{lockkeeper.Also(c.Also...), lockkeeper.MinHold(ms(c.MinHoldMs))}
+	options := append(c.limits(), lockkeeper.Also(c.Also...), lockkeeper.MinHold(ms(c.MinHoldMs)), lockkeeper.Owner(c.Owner), lockkeeper.Priority(c.Priority))
+	if c.Reentrant {
+		options = append(options, lockkeeper.Reentrant())
+	}
 	if c.Shared {
 		options = append(options, lockkeeper.Shared())
 	}
@@ -221,7 +259,9 @@ func keep(lock *lockkeeper.Lock, err error) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	locks.Store(lock.Token(), lock)
+	locksMu.Lock()
+	defer locksMu.Unlock()
+	locks[lock.Token()] = append(locks[lock.Token()], lock)
 	context.AfterFunc(lock.Context(), func() {
 		if cause := context.Cause(lock.Context()); errors.Is(cause, lockkeeper.ErrLost) {
 			emit("lost " + cause.Error())
@@ -231,8 +271,19 @@ func keep(lock *lockkeeper.Lock, err error) (any, error) {
 }
 
 func (c command) lock() *lockkeeper.Lock {
-	lock, _ := locks.Load(c.Token)
-	return lock.(*lockkeeper.Lock)
+	locksMu.Lock()
+	defer locksMu.Unlock()
+	handles := locks[c.Token]
+	return handles[len(handles)-1]
+}
+
+// takeLock returns the newest handle of the token, and forgets it unless it is the only one.
+func (c command) takeLock() *lockkeeper.Lock {
+	locksMu.Lock()
+	defer locksMu.Unlock()
+	handles := locks[c.Token]
+	locks[c.Token] = handles[:max(1, len(handles)-1)]
+	return handles[len(handles)-1]
 }
 
 func valueOf(leader *lockkeeper.Holder) string {
@@ -251,7 +302,7 @@ func valuesOf(members []lockkeeper.Holder) []string {
 }
 
 func (c command) once(ctx context.Context) (any, error) {
-	options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, AtMostOnce: c.AtMostOnce, Strict: c.Strict, LockDelay: ms(c.LockDelayMs)}
+	options := lockkeeper.OnceOptions{TTL: time.Hour, Fingerprint: c.Fingerprint, AtMostOnce: c.AtMostOnce, Strict: c.Strict, LockDelay: ms(c.LockDelayMs), MaxHold: ms(c.MaxHoldMs)}
 	return lockkeeper.Once(ctx, keeper, c.Name, options, func(ctx context.Context, lock *lockkeeper.Lock) (any, error) {
 		keep(lock, nil)
 		if c.URL != "" {

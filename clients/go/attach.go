@@ -1,9 +1,11 @@
 package lockkeeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -27,12 +29,12 @@ type link struct {
 func (s *session) stayAttached() {
 	attempts, lastAt := 0, now()
 	for s.ctx.Err() == nil {
-		s.mu.Lock()
-		address, isForLeader := "", !s.needsNode()
-		if !isForLeader || s.route.untriedLeader(s.link.node) != "" {
-			address = s.route.next(s.link)
-		}
-		s.mu.Unlock()
+		address, isForLeader := "", false
+		s.locked(func() {
+			if isForLeader = !s.needsNode(); !isForLeader || s.route.untriedLeader(s.link.node) != "" {
+				address = s.route.next(s.link)
+			}
+		})
 		if address == "" {
 			select {
 			case <-s.ctx.Done():
@@ -45,7 +47,7 @@ func (s *session) stayAttached() {
 		}
 		if err := s.attach(address, s.attemptTimeout(attempts), isForLeader); err != nil && s.ctx.Err() == nil {
 			s.failedAt(address, err)
-			s.config.Logger.Info("lockkeeper: can't use a node", "address", address, "error", err)
+			s.keeper.reports.add(slog.LevelInfo, "can't use a node", "address", address, "error", err)
 		}
 		sleep(s.ctx, backoff(attempts))
 		attempts, lastAt = attempts+1, now()
@@ -59,15 +61,16 @@ func (s *session) attemptTimeout(attempts int) time.Duration {
 }
 
 // attach opens or resumes the session at a node. The old link stays in use until then, so a move interrupts nothing.
-func (s *session) attach(address string, timeout time.Duration, isForLeader bool) (err error) {
+func (s *session) attach(address string, timeout time.Duration, isForLeader bool) error {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, timeout, fmt.Errorf("no reply within %v", timeout))
 	defer cancel()
 	c, err := s.keeper.dial(ctx, address)
 	if err != nil {
 		return err
 	}
+	isWelcomed := false
 	defer func() {
-		if err != nil {
+		if !isWelcomed {
 			c.close(errEnded)
 		}
 	}()
@@ -89,7 +92,9 @@ func (s *session) attach(address string, timeout time.Duration, isForLeader bool
 		}
 	}
 	l := &link{call: stream, address: address, node: first.Welcome.NodeId, since: now()}
-	return s.welcomed(l, &first, sentAt, isForLeader)
+	err = s.welcomed(l, &first, sentAt, isForLeader)
+	isWelcomed = err == nil
+	return err
 }
 
 func (s *session) hello() *wire.ClientHello {
@@ -124,6 +129,7 @@ func (s *session) welcomed(l *link, first *wire.AttachResponse, sentAt time.Dura
 		l.connection.close(errEnded)
 		return nil
 	}
+	l.connection.history = cmp.Or(welcome.Topology.GetFoundingId(), s.key)
 	s.setLink(l)
 	clear(s.route.problems)
 	s.route.learn(welcome.Topology, l)
@@ -135,21 +141,19 @@ func (s *session) welcomed(l *link, first *wire.AttachResponse, sentAt time.Dura
 
 // listen handles the frames of a link until it breaks or is replaced.
 func (s *session) listen(l *link) {
-	for {
+	for isInUse := true; isInUse; {
 		var response wire.AttachResponse
 		err := l.receive(s.ctx, &response)
-		s.mu.Lock()
-		if s.isOver() || s.link != l {
-			s.mu.Unlock()
-			return
-		}
-		if err == nil {
-			s.handle(&response)
-		} else {
-			s.route.problems[l.address] = err
-			s.setLink(nil)
-		}
-		s.mu.Unlock()
+		s.locked(func() {
+			switch isInUse = !s.isOver() && s.link == l; {
+			case !isInUse:
+			case err == nil:
+				s.handle(&response)
+			default:
+				s.route.problems[l.address] = err
+				s.setLink(nil)
+			}
+		})
 	}
 }
 
@@ -176,18 +180,19 @@ func (s *session) checkRivals(address string, node *wire.Welcome, timeout time.D
 	if len(members) != 1 {
 		return nil
 	}
-	s.mu.Lock()
-	others := slices.DeleteFunc(s.route.all(), func(a string) bool { return a == address || a == members[0].ClientAddress })
-	s.mu.Unlock()
+	var others []string
+	s.locked(func() {
+		others = slices.DeleteFunc(s.route.all(), func(a string) bool { return a == address || a == members[0].ClientAddress })
+	})
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	rivals := make(chan string, len(others))
 	for _, other := range others {
 		s.keeper.spawn(func() {
+			defer func() { rivals <- other }()
 			if !s.isRival(ctx, other, node) {
 				other = ""
 			}
-			rivals <- other
 		})
 	}
 	for range others {

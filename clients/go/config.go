@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -28,8 +27,12 @@ type Config struct {
 	Token func(context.Context) (string, error)
 	// Label shows operators which client this is. The default has the program, the host and the process id.
 	Label string
-	// Logger gets failures that the client handles by itself. By default nothing is logged.
+	// Logger gets failures that the client handles by itself, and the causes of long waits. Without one, only a
+	// wait for oneself and work that outlives its lock are reported, to [slog.Default].
 	Logger *slog.Logger
+	// Lazy lets [Connect] return at once, so that a program can start while the cluster is down. The first call
+	// that needs the cluster connects.
+	Lazy bool
 }
 
 // complete fills in the defaults, and checks the result.
@@ -40,7 +43,6 @@ func (c *Config) complete() error {
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 5*time.Second)
 	c.TLS = cmp.Or(c.TLS, os.Getenv("LOCKKEEPER_TLS"))
 	c.Label = cmp.Or(c.Label, fmt.Sprintf("%.40s@%.64s:%d", filepath.Base(os.Args[0]), host, os.Getpid()))
-	c.Logger = cmp.Or(c.Logger, slog.New(slog.NewTextHandler(io.Discard, nil)))
 	if c.Token == nil {
 		c.Token = environmentToken()
 	}

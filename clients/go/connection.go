@@ -41,6 +41,8 @@ type connection struct {
 	ctx           context.Context // ends with the connection
 	cancel        context.CancelCauseFunc
 	hasOutput     wakeup
+	// history is the same for two connections only if the revisions of one mean the same at the other.
+	history uint64
 
 	mu       sync.Mutex
 	output   []frame

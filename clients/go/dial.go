@@ -48,9 +48,14 @@ func (k *Keeper) dial(ctx context.Context, address string) (*connection, error) 
 		return nil, err
 	}
 	c := newConnection(socket, authorization)
+	k.carry(c, stream)
+	return c, nil
+}
+
+// carry reads and writes the frames of a connection until it ends.
+func (k *Keeper) carry(c *connection, stream io.ReadWriter) {
 	k.spawn(func() { c.close(c.readFrom(stream)) })
 	k.spawn(func() { c.close(c.writeTo(stream)) })
-	return c, nil
 }
 
 func dialFirst(ctx context.Context, endpoints []string) (socket net.Conn, err error) {

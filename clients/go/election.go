@@ -3,7 +3,9 @@ package lockkeeper
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
+	"log/slog"
 
 	"lockkeeper/internal/wire"
 )
@@ -20,7 +22,7 @@ func (k *Keeper) Election(name string) *Election { return &Election{k, name} }
 // Campaign waits until this program leads, as [Keeper.Lock] waits for a lock. Release the leadership to resign.
 func (e *Election) Campaign(ctx context.Context, value string, options ...Option) (*Lock, error) {
 	claim := &wire.AcquireRequest{Names: []string{e.name}, Mode: wire.ClaimMode_CLAIM_MODE_EXCLUSIVE, Data: value}
-	return e.keeper.hold(ctx, claim, options)
+	return e.keeper.hold(ctx, claim, terms{isCandidate: true}, options)
 }
 
 // Lead calls work each time this program becomes the leader. The work must return when its context ends.
@@ -29,6 +31,7 @@ func (e *Election) Campaign(ctx context.Context, value string, options ...Option
 // If the work returns while this program leads, Lead resigns and returns the work's error. It also returns
 // when ctx ends, the keeper is closed, or the cluster refuses the campaign.
 func (e *Election) Lead(ctx context.Context, value string, work func(context.Context, *Lock) error, options ...Option) error {
+	var failing *cadence // It is set after a campaign that has failed.
 	for failures := 0; ; failures++ {
 		leadership, err := e.Campaign(ctx, value, options...)
 		if err == nil {
@@ -39,7 +42,16 @@ func (e *Election) Lead(ctx context.Context, value string, work func(context.Con
 		} else if ctx.Err() != nil || !(errors.Is(err, ErrUnavailable) || errors.Is(err, ErrLost)) {
 			return err
 		}
-		e.keeper.config.Logger.Warn("lockkeeper: campaigning again", "election", e.name, "error", err)
+		if reports := &e.keeper.reports; leadership != nil || failing == nil {
+			reports.add(slog.LevelWarn, "campaigning again", "election", e.name, "error", err)
+		} else if failing.isDue(e.keeper.config.TTL) {
+			reports.add(slog.LevelWarn, fmt.Sprintf("the campaign for %q keeps failing: %v", e.name, err))
+		}
+		if leadership != nil {
+			failing = nil
+		} else if failing == nil {
+			failing = &cadence{}
+		}
 		if !sleep(ctx, backoff(failures)) {
 			return ended(ctx)
 		}

@@ -16,6 +16,8 @@ var (
 	ErrLocked = errors.New("held by somebody else")
 	// ErrLost means that somebody else may hold the lock now, or soon. Stop the work.
 	ErrLost = errors.New("the lock is lost")
+	// ErrMaxHold means that a lock was lost because of [MaxHold]. Such an error matches [ErrLost] too.
+	ErrMaxHold = errors.New("it was held for longer than its maximum hold")
 	// ErrReleased means that this program has released the lock.
 	ErrReleased = errors.New("the lock is released")
 	// ErrUnavailable means that no node served the call in time, or that the session ended first.
@@ -33,6 +35,7 @@ type Code string
 const (
 	ErrInvalid          Code = "INVALID"
 	ErrConflict         Code = "CONFLICT"
+	ErrDeadlock         Code = "DEADLOCK"
 	ErrLimit            Code = "LIMIT"
 	ErrUnauthenticated  Code = "UNAUTHENTICATED"
 	ErrPermissionDenied Code = "PERMISSION_DENIED"

@@ -21,7 +21,7 @@ func (k *Keeper) Group(name string) *Group { return &Group{k, name} }
 // Join joins at once, with a value that others can read. Release the membership to leave.
 func (g *Group) Join(ctx context.Context, value string, options ...Option) (*Lock, error) {
 	claim := &wire.AcquireRequest{Names: []string{g.name}, Mode: wire.ClaimMode_CLAIM_MODE_MEMBER, Data: value}
-	return g.keeper.hold(ctx, claim, options)
+	return g.keeper.hold(ctx, claim, terms{}, options)
 }
 
 // Members returns the members in the order in which they joined.

@@ -10,6 +10,9 @@ package lockkeeper
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
 	"sync"
 )
 
@@ -21,13 +24,14 @@ type Keeper struct {
 	cancel     context.CancelFunc
 	goroutines sync.WaitGroup
 	closing    sync.Once
+	reports    reports
 
 	mu      sync.Mutex
 	route   route
-	current *session
+	current *session // is nil before the first use
 }
 
-// Connect opens a session. The context limits only the connecting.
+// Connect opens a session, unless [Config.Lazy] is set. The context limits only the connecting.
 func Connect(ctx context.Context, config Config) (*Keeper, error) {
 	if err := config.complete(); err != nil {
 		return nil, err
@@ -38,6 +42,10 @@ func Connect(ctx context.Context, config Config) (*Keeper, error) {
 	}
 	k := &Keeper{config: config, route: route{seeds: seeds, triedAt: map[string]int{}, problems: map[string]error{}}}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
+	k.reports.logger = config.Logger
+	if config.Lazy {
+		return k, nil
+	}
 	if _, err := k.connection(ctx); err != nil {
 		k.Close()
 		return nil, err
@@ -53,8 +61,11 @@ func (k *Keeper) Close() error {
 		k.mu.Lock()
 		k.cancel()
 		k.mu.Unlock()
-		k.current.close()
+		if k.current != nil {
+			k.current.close()
+		}
 		k.goroutines.Wait()
+		k.reports.flush()
 	})
 	return nil
 }
@@ -98,6 +109,24 @@ func (k *Keeper) spawn(task func()) {
 	k.goroutines.Add(1)
 	go func() {
 		defer k.goroutines.Done()
-		task()
+		k.guard(task)
 	}()
+}
+
+// guard runs a task of the client's own. If it panics, the session can't be trusted to renew or to notice a loss,
+// so its locks and waits end, and it expires in the cluster. The task must unlock mu with defer.
+func (k *Keeper) guard(task func()) {
+	hasReturned := false
+	defer func() {
+		if hasReturned {
+			return
+		}
+		reason := fmt.Sprint("a goroutine of the client has panicked: ", recover())
+		k.reports.add(slog.LevelError, reason, "stack", string(debug.Stack()))
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.current.lose(reason)
+	}()
+	task()
+	hasReturned = true
 }

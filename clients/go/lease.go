@@ -10,11 +10,10 @@ type lease struct {
 	sentAt time.Duration // when the newest acknowledged renewal was sent
 }
 
-// deadline leaves a margin for late timers, and for clocks that run at different rates.
-func (l *lease) deadline() time.Duration {
-	margin := min(max(50*time.Millisecond, l.ttl/20), l.ttl/3)
-	return l.sentAt + l.ttl - margin
-}
+// margin allows for late timers, and for clocks that run at different rates.
+func (l *lease) margin() time.Duration { return min(max(50*time.Millisecond, l.ttl/20), l.ttl/3) }
+
+func (l *lease) deadline() time.Duration { return l.sentAt + l.ttl - l.margin() }
 
 // renewAt is never far away, because renewals also show that the node is alive.
 func (l *lease) renewAt() time.Duration { return l.sentAt + min(l.ttl/3, 5*time.Second) }

@@ -25,21 +25,8 @@ const (
 
 // Lock is something that was granted: a lock, permits, a leadership or a membership.
 type Lock struct {
-	session *session
-	claim   *wire.AcquireRequest // is nil after TryLockAny
-	names   []string
-	token   uint64
-	permits []uint32
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	// requested is closed under session.mu.
-	requested chan struct{}
-
-	// session.mu guards these.
-	final           State
-	cause           error
-	cooldownOnClose time.Duration
-	releaseRequest  *wire.ClaimNotice
+	grant
+	*handle
 }
 
 // Names returns the names that are held, sorted.
@@ -54,14 +41,17 @@ func (l *Lock) PermitNumbers() []uint32 { return slices.Clone(l.permits) }
 // Context is cancelled when the lock is lost or released; [context.Cause] says why. That is before anybody
 // else is granted the lock, unless this process was stopped or an operator took the lock by force.
 // It has the values of the context in which the lock was acquired, but not its deadline.
-func (l *Lock) Context() context.Context { return l.ctx }
+func (l *Lock) Context() context.Context {
+	l.hasLentContext.Store(true)
+	return l.ctx
+}
 
 // State asks the clock, so it is right even if this process has just been frozen.
 func (l *Lock) State() State {
 	l.session.mu.Lock()
 	defer l.session.mu.Unlock()
 	state := l.session.lease.state()
-	if l.session.isOver() || l.final != "" {
+	if !l.isLive() {
 		return l.final
 	}
 	return state
@@ -117,45 +107,19 @@ func (l *Lock) Release() error {
 func (l *Lock) releaseIfHeld() *request {
 	l.session.mu.Lock()
 	defer l.session.mu.Unlock()
-	if l.session.isOver() || l.final != "" {
+	if !l.isLive() {
 		return nil
 	}
 	return l.release(&wire.ReleaseRequest{})
 }
 
-// bind returns a context that ends with ctx, and with the lock.
+// bind returns a context for work that ends with ctx, and with the lock. Call the function when the work has returned.
 func (l *Lock) bind(ctx context.Context) (context.Context, func()) {
 	bound, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(l.ctx, func() { cancel(context.Cause(l.ctx)) })
 	return bound, func() {
+		l.isWorking.Store(false)
 		stop()
 		cancel(errReleased)
-	}
-}
-
-var errReleased = notDone(ErrReleased)
-
-// release, correctIfLost, lose and end need session.mu.
-func (l *Lock) release(effects *wire.ReleaseRequest) *request {
-	l.end(Released, errReleased)
-	effects.Token = l.token
-	return l.session.submit(releaseOf(effects))
-}
-
-func (l *Lock) correctIfLost(releaseErr error) {
-	if errors.Is(releaseErr, Code("NOT_HELD")) {
-		l.final, l.cause = Lost, failure(NotDone, "%w: %w", releaseErr, ErrLost)
-	}
-}
-
-func (l *Lock) lose(reason string) {
-	l.end(Lost, failure(NotDone, "%w: %q with token %d: %s", ErrLost, l.names, l.token, reason))
-}
-
-func (l *Lock) end(state State, cause error) {
-	if l.final == "" {
-		l.final, l.cause = state, cause
-		l.cancel(cause)
-		delete(l.session.locks, l.token)
 	}
 }

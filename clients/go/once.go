@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -37,6 +38,9 @@ type OnceOptions struct {
 	// Strict lets work that has begun run again only if it has returned [DidNothing]. If it fails otherwise, panics
 	// or dies, others get [ErrNoResult] with the outcome [Unknown].
 	Strict bool
+	// MaxHold limits the work as the option [MaxHold] limits a lock. After the limit, no result is stored: a strict
+	// key is unknown, and any other is run again by the next caller.
+	MaxHold time.Duration
 }
 
 // Once runs work unless it has been done for this key. The first caller runs it, callers that come meanwhile
@@ -62,7 +66,7 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 
 	hasReturned := false
 	defer func() {
-		if !hasReturned {
+		if !hasReturned && t.endWork() == nil {
 			t.fail(ctx, options.AtMostOnce)
 		}
 	}()
@@ -70,6 +74,12 @@ func Once[T any](ctx context.Context, k *Keeper, key string, options OnceOptions
 	defer end()
 	value, err := work(working, t.lock)
 	hasReturned = true
+	switch overrun := errors.Unwrap(t.endWork()); {
+	case overrun != nil && err == nil:
+		return value, failure(Done, "the work for %q is done, but its result is not stored, because %w", key, overrun)
+	case overrun != nil:
+		return none, &Error{Outcome: Unknown, Err: errors.Join(workFailure(ctx, err), overrun), fromWork: !options.AtMostOnce, fromOnce: true}
+	}
 	if err != nil {
 		isInterrupted := working.Err() != nil || t.lock.Err() != nil || mayHaveLostReply(err)
 		return none, t.failWith(ctx, workFailure(ctx, err), isInterrupted)

@@ -2,6 +2,7 @@ package lockkeeper
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"lockkeeper/internal/wire"
@@ -18,51 +19,84 @@ const queuedMax = 1024
 func (l *Lock) ReleaseNoWait() error {
 	s := l.session
 	s.mu.Lock()
-	if !s.isOver() && l.final == "" && len(s.queued) < queuedMax {
-		l.release(&wire.ReleaseRequest{}).queued = l
-		s.queued[l] = make(chan struct{})
+	if l.isLive() && len(s.queued) < queuedMax {
+		l.release(&wire.ReleaseRequest{}).queued = l.handle
+		s.queued[l.handle] = make(chan struct{})
 	}
 	s.mu.Unlock()
 	return l.Release()
 }
 
 // dequeue handles the result of a queued release.
-func (s *session) dequeue(l *Lock, err error) {
+func (s *session) dequeue(l *handle, err error) {
 	l.correctIfLost(err)
 	close(s.queued[l])
 	delete(s.queued, l)
 }
 
-// awaitQueued waits for the queued releases that message must not pass, or until ctx ends. It unlocks mu meanwhile.
-func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest) error {
-	var ahead []chan struct{}
+// awaitQueued waits for the releases that message must not pass, or until ctx ends. It unlocks mu meanwhile.
+func (s *session) awaitQueued(ctx context.Context, message *wire.NumberedRequest, t terms) error {
+	if s == nil || s.ctx.Err() != nil {
+		return nil
+	}
+	ahead := s.overrunsAhead(message)
 	for lock, answered := range s.queued {
 		if mustFollow(message, lock) {
 			ahead = append(ahead, answered)
 		}
 	}
-	for _, answered := range ahead {
-		s.mu.Unlock()
-		select {
-		case <-answered:
-		case <-ctx.Done():
-		case <-s.keeper.ctx.Done():
-		}
-		s.mu.Lock()
-		if ctx.Err() != nil {
-			return s.gaveUp(ctx)
+	if len(ahead) == 0 {
+		return nil
+	}
+	standIn := &request{terms: t, claim: message.GetAcquire(), since: now(), isPostponed: true, refusal: errReleaseAhead}
+	s.heldBack[standIn] = struct{}{}
+	defer func() {
+		standIn.isResolved = true
+		delete(s.heldBack, standIn)
+	}()
+	// Another limit may pass meanwhile.
+	for ; len(ahead) > 0 && s.ctx.Err() == nil && s.keeper.ctx.Err() == nil; ahead = s.overrunsAhead(message) {
+		for _, answered := range ahead {
+			s.mu.Unlock()
+			select {
+			case <-answered:
+			case <-ctx.Done():
+			case <-s.ctx.Done():
+			case <-s.keeper.ctx.Done():
+			}
+			s.mu.Lock()
+			if ctx.Err() != nil {
+				return s.gaveUp(ctx)
+			}
 		}
 	}
 	return nil
 }
 
+var errReleaseAhead = errors.New("it has not accepted an earlier release of this program")
+
+// overrunsAhead keeps an owner from taking a lost claim again, and from a deadlock with it.
+func (s *session) overrunsAhead(message *wire.NumberedRequest) (ahead []chan struct{}) {
+	if owner := message.GetAcquire().GetOwner(); owner != "" {
+		for h := range s.overruns {
+			if h.owner == owner {
+				ahead = append(ahead, h.freed)
+			}
+		}
+	}
+	return ahead
+}
+
 // mustFollow is needed because a request passes a release that has to be repeated, after BUSY or a failover.
 // Most acquires then just wait in the queue of the name, so they are sent at once.
-func mustFollow(message *wire.NumberedRequest, released *Lock) bool {
+func mustFollow(message *wire.NumberedRequest, released *handle) bool {
 	names := message.GetAcquireAny().GetNames()
 	if wanted := message.GetAcquire(); wanted != nil {
+		if wanted.Owner != "" && wanted.Owner == released.owner { // It could be refused with DEADLOCK.
+			return true
+		}
 		isAlike := wanted.Mode == released.claim.GetMode() && wanted.Capacity == released.claim.GetCapacity()
-		if isAlike && !wanted.IfAvailable && wanted.Mode != wire.ClaimMode_CLAIM_MODE_MEMBER {
+		if isAlike && wanted.Owner == "" && !wanted.IfAvailable && wanted.Mode != wire.ClaimMode_CLAIM_MODE_MEMBER {
 			return false
 		}
 		names = wanted.Names

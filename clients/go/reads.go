@@ -74,7 +74,11 @@ func (k *Keeper) list(ctx context.Context, name string, role wire.ClaimRole) ([]
 // watch passes on the state of a name and then its changes, from one node after another, until handle returns false.
 func (k *Keeper) watch(ctx context.Context, name string, handle func(*wire.WatchResponse) bool) error {
 	request := &wire.WatchRequest{Name: name}
+	var history uint64
 	return k.read(ctx, func(c *connection) error {
+		if c.history != history { // A cluster that has replaced the old one would accept its revision.
+			history, request.AfterRevision = c.history, nil
+		}
 		stream, err := c.open("Watch", request)
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"lockkeeper/internal/wire"
 )
@@ -13,10 +14,16 @@ const acquiresMax = 64_512
 
 // request is sent again with the same slot and seq until it is answered. The cluster performs it once.
 type request struct {
+	terms
 	message     *wire.NumberedRequest
+	claim       *wire.AcquireRequest // stays when the acquire is withdrawn
+	since       time.Duration
+	refusal     error // is why the request was last postponed
+	refusedAt   time.Duration
+	hold        *hold
 	encoded     []byte
 	values      context.Context // the caller's, for the context of a lock
-	queued      *Lock           // is set for a release that no caller waits for
+	queued      *handle         // is set for a release that no caller waits for
 	order       uint64
 	isPostponed bool
 	isResolved  bool
@@ -80,7 +87,7 @@ func releaseOf(release *wire.ReleaseRequest) *wire.NumberedRequest {
 
 // submit returns a request that gets exactly one result, at the latest when the session ends.
 func (s *session) submit(message *wire.NumberedRequest) *request {
-	r := &request{message: message, done: make(chan result, 1)}
+	r := &request{message: message, claim: message.GetAcquire(), since: now(), done: make(chan result, 1)}
 	err := context.Cause(s.ctx)
 	if r.acquires() && len(s.slots.pending) >= acquiresMax {
 		err = failure(NotDone, "%w: a keeper may have %d requests in progress; try again later", ErrLimit, acquiresMax)
@@ -135,21 +142,28 @@ func (s *session) resend(isDue func(*request) bool) {
 }
 
 func (s *session) settle(reply *wire.NumberedReply, refusal error) {
+	if h := s.holds[reply.GetAcquire().GetToken()]; h != nil {
+		s.checkLimit(h) // It withdraws a reentrant acquire whose grant comes too late.
+	}
 	r := s.slots.pending[reply.Slot]
 	switch {
 	case r == nil || r.message.Seq != reply.Seq: // The reply is a repeated one.
+		return
 	case refusal != nil && codeOf(refusal).isTransient():
-		r.isPostponed = true
+		r.isPostponed, r.refusal, r.refusedAt = true, refusal, now()
+		return
 	case r.message.GetCancel() != nil && reply.GetCancel() == nil: // It answers the withdrawn acquire.
+		return
 	case reply.GetAcquire() != nil:
-		s.slots.give(reply.Slot)
-		r.resolve(s.granted(r, r.message.GetAcquire().Names, reply.GetAcquire()))
+		r.resolve(s.granted(r, r.claim.Names, reply.GetAcquire()))
 	case reply.GetAcquireAny() != nil:
-		s.slots.give(reply.Slot)
 		r.resolve(result{locks: s.grantedAny(r, reply.GetAcquireAny())})
 	default:
-		s.slots.give(reply.Slot)
 		r.resolve(result{err: refusal})
+	}
+	s.slots.give(reply.Slot) // Until here, the end of the session would resolve the request.
+	if r.hold != nil {
+		s.answered(r.hold, r, refusal)
 	}
 }
 
@@ -164,20 +178,23 @@ func (s *session) grantedAny(r *request, reply *wire.AcquireAnyResponse) (locks 
 	return locks
 }
 
-func (s *session) granted(r *request, names []string, grant *wire.AcquireResponse) result {
-	if grant.StoredResult != nil {
-		return result{stored: grant.StoredResult}
+func (s *session) granted(r *request, names []string, reply *wire.AcquireResponse) result {
+	if reply.StoredResult != nil {
+		return result{stored: reply.StoredResult}
 	}
-	lock := &Lock{session: s, claim: r.message.GetAcquire(), names: names, token: grant.Token, permits: grant.PermitNumbers, requested: make(chan struct{})}
-	lock.ctx, lock.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
-	s.locks[lock.token] = lock
+	l := s.newHandle(r, grant{names, reply.Token, reply.PermitNumbers})
 	for _, notice := range s.notices {
-		if notice.Token == lock.token {
+		if notice.Token == l.token {
 			s.applyNotice(notice)
 		}
 	}
-	if lock.cause != nil {
-		return result{err: lock.cause}
+	if l.cause != nil {
+		return result{err: l.cause}
 	}
-	return result{lock: lock}
+	// A member keeps nobody out, so a program may well join and forget the handle.
+	if s.config.Logger != nil && r.claim.GetMode() != wire.ClaimMode_CLAIM_MODE_MEMBER {
+		return result{lock: l.watched()}
+	}
+	l.unwatched = Lock{l.grant, l}
+	return result{lock: &l.unwatched}
 }

@@ -39,7 +39,7 @@ func (k *Keeper) resize(ctx context.Context, resize *wire.ResizeRequest) error {
 	}
 	ctx, cancel := k.limit(ctx)
 	defer cancel()
-	err := k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Resize{Resize: resize}}).err
+	err := k.perform(ctx, &wire.NumberedRequest{Operation: &wire.NumberedRequest_Resize{Resize: resize}}, terms{}).err
 	// Only a refusal proves that the cluster has not performed it.
 	if err == nil || (codeOf(err) != "" && !errors.Is(err, ctx.Err())) {
 		return err
@@ -67,5 +67,5 @@ func (s *Semaphore) acquire(ctx context.Context, n int, ifAvailable bool, option
 		Permits:     uint32(n),
 		Capacity:    uint32(s.capacity),
 		IfAvailable: ifAvailable,
-	}, options)
+	}, terms{}, options)
 }

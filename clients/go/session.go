@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
+	"iter"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +18,8 @@ const (
 	// silenceMax is how long a node may leave a request unanswered before a renewal tests it.
 	silenceMax = 500 * time.Millisecond
 	noticesMax = 1024
+	// limitPrecision lets one tick end all holds whose limits pass close together.
+	limitPrecision = 5 * time.Millisecond
 )
 
 // session holds the locks, and renews itself until it is lost or closed. It takes requests before it is open.
@@ -26,6 +30,7 @@ type session struct {
 	ctx       context.Context // ends with the session
 	cancel    context.CancelCauseFunc
 	checkLink wakeup
+	checkTime wakeup
 
 	mu              *sync.Mutex // the keeper's
 	route           *route
@@ -35,11 +40,15 @@ type session struct {
 	link            *link
 	linkChanged     chan struct{}
 	slots           slots
-	ownSeq          uint64 // numbers the requests of slot 0: renewals and the closing
-	locks           map[uint64]*Lock
-	queued          map[*Lock]chan struct{} // each is closed when the release is answered
-	unsure          chan struct{}           // is closed while renewals are late
-	notices         []*wire.ClaimNotice     // a repeated reply may grant what has been taken by force since
+	ownSeq          uint64             // numbers the requests of slot 0: renewals and the closing
+	locks           map[uint64]*handle // has the newest handle of each token
+	holds           map[uint64]*hold
+	overruns        map[*hold]struct{}    // have passed their limit, and are not yet freed
+	heldBack        map[*request]struct{} // stand for acquires that wait for a release before they are sent
+	longWaits       longWaits
+	queued          map[*handle]chan struct{} // each is closed when the release is answered
+	unsure          chan struct{}             // is closed while renewals are late
+	notices         []*wire.ClaimNotice       // a repeated reply may grant what has been taken by force since
 	wasTokenRefused bool
 	isClosing       bool
 }
@@ -53,11 +62,15 @@ func startSession(k *Keeper) *session {
 		keeper: k, config: &k.config, mu: &k.mu, route: &k.route,
 		key:         max(1, binary.BigEndian.Uint64(random[:])>>11),
 		checkLink:   newWakeup(),
+		checkTime:   newWakeup(),
 		linkChanged: make(chan struct{}),
 		unsure:      make(chan struct{}),
 		slots:       slots{pending: map[uint32]*request{}},
-		locks:       map[uint64]*Lock{},
-		queued:      map[*Lock]chan struct{}{},
+		locks:       map[uint64]*handle{},
+		holds:       map[uint64]*hold{},
+		overruns:    map[*hold]struct{}{},
+		heldBack:    map[*request]struct{}{},
+		queued:      map[*handle]chan struct{}{},
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	k.spawn(s.stayAttached)
@@ -65,21 +78,50 @@ func startSession(k *Keeper) *session {
 	return s
 }
 
+// locked also unlocks after a panic, so that [Keeper.guard] can end the session.
+func (s *session) locked(step func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	step()
+}
+
+// handlesOf yields the handles of a token, the newest first. The loop may end the one that it gets.
+func (s *session) handlesOf(token uint64) iter.Seq[*handle] {
+	return func(yield func(*handle) bool) {
+		for l := s.locks[token]; l != nil && yield(l); l = l.older {
+		}
+	}
+}
+
 // keepTime does everything that depends on time. It ticks, because timers stop while the machine is suspended.
 func (s *session) keepTime() {
 	openBy := now() + s.config.ConnectTimeout
-	interval := min(s.config.TTL/20, 250*time.Millisecond)
-	for pause := interval; sleep(s.ctx, pause); {
-		s.mu.Lock()
-		if s.id != 0 {
-			s.tick()
-			pause = min(interval, s.lease.deadline()-now())
-		} else if now() >= openBy {
-			s.finish(s.outage())
+	interval := s.tickInterval()
+	for pause := interval; ; {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-s.checkTime:
+		case <-time.After(pause):
 		}
-		s.mu.Unlock()
+		s.locked(func() {
+			if s.id != 0 {
+				s.tick()
+			} else if now() >= openBy {
+				s.finish(s.outage())
+			}
+			if s.isOver() {
+				return
+			}
+			s.checkWaits()
+			if s.id != 0 {
+				pause = min(interval, s.lease.deadline()-now(), max(s.checkLimits(), limitPrecision))
+			}
+		})
 	}
 }
+
+func (s *session) tickInterval() time.Duration { return min(s.config.TTL/20, 250*time.Millisecond) }
 
 func (s *session) tick() {
 	s.updateUnsure()
@@ -166,13 +208,14 @@ func (s *session) handleReply(reply *wire.NumberedReply) {
 }
 
 func (s *session) applyNotice(notice *wire.ClaimNotice) {
-	switch lock := s.locks[notice.Token]; {
-	case lock == nil:
-	case notice.Kind == wire.NoticeKind_NOTICE_KIND_LOST:
-		lock.lose(strings.TrimSuffix("it was taken by force: "+notice.Note, ": "))
-	case notice.Kind == wire.NoticeKind_NOTICE_KIND_RELEASE_REQUESTED && lock.releaseRequest == nil:
-		lock.releaseRequest = notice
-		close(lock.requested)
+	for lock := range s.handlesOf(notice.Token) {
+		switch {
+		case notice.Kind == wire.NoticeKind_NOTICE_KIND_LOST:
+			lock.lose(errors.New(strings.TrimSuffix("it was taken by force: "+notice.Note, ": ")))
+		case notice.Kind == wire.NoticeKind_NOTICE_KIND_RELEASE_REQUESTED && lock.releaseRequest == nil:
+			lock.releaseRequest = notice
+			close(lock.requested)
+		}
 	}
 }
 
@@ -203,8 +246,10 @@ func (s *session) outage() error {
 }
 
 func (s *session) lose(reason string) {
-	for _, lock := range s.locks {
-		lock.lose(reason)
+	for token := range s.locks {
+		for lock := range s.handlesOf(token) {
+			lock.lose(errors.New(reason))
+		}
 	}
 	s.finish(failure(NotDone, "%w: the session is lost: %s", ErrUnavailable, reason))
 }
@@ -230,10 +275,15 @@ func (s *session) close() {
 	if s.isOver() || s.id == 0 {
 		s.finish(closed)
 	}
-	for _, lock := range s.locks {
-		lock.end(Released, closed)
-		if lock.cooldownOnClose > 0 {
-			s.submit(releaseOf(&wire.ReleaseRequest{Token: lock.token, CooldownMs: milliseconds(lock.cooldownOnClose)}))
+	if s.ctx.Err() == nil {
+		s.checkLimits()
+	}
+	for token := range s.locks {
+		for lock := range s.handlesOf(token) {
+			lock.end(Released, closed)
+			if lock.cooldownOnClose > 0 {
+				s.submit(releaseOf(&wire.ReleaseRequest{Token: token, CooldownMs: milliseconds(lock.cooldownOnClose)}))
+			}
 		}
 	}
 	for _, r := range s.slots.pending {
@@ -253,7 +303,7 @@ func (s *session) close() {
 
 // closeIfDrained lets releases finish first, because they may carry a result or a cooldown.
 func (s *session) closeIfDrained() {
-	if s.isClosing && len(s.slots.pending) == 0 && s.link != nil && !s.link.isRefusing && s.link.renewalAt == 0 {
+	if s.isClosing && len(s.slots.pending) == 0 && len(s.overruns) == 0 && s.link != nil && !s.link.isRefusing && s.link.renewalAt == 0 {
 		s.sendOwn(&wire.NumberedRequest{Operation: &wire.NumberedRequest_CloseSession{}})
 	}
 }

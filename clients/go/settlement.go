@@ -24,7 +24,7 @@ func (t *turn) mayRerun(ctx context.Context, marker *wire.StoredResult) bool {
 func (t *turn) lookUp(ctx context.Context, name, fingerprint string) *wire.StoredResult {
 	ctx, cancel := t.keeper.limit(ctx)
 	defer cancel()
-	got := t.keeper.acquire(ctx, &wire.AcquireRequest{Names: []string{name}, Mode: wire.ClaimMode_CLAIM_MODE_ONCE, Fingerprint: fingerprint, IfAvailable: true})
+	got := t.keeper.acquire(ctx, &wire.AcquireRequest{Names: []string{name}, Mode: wire.ClaimMode_CLAIM_MODE_ONCE, Fingerprint: fingerprint, IfAvailable: true}, terms{})
 	if got.lock != nil {
 		got.lock.Release()
 	}

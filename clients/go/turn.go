@@ -30,6 +30,7 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 	if err := cmp.Or(
 		checkDuration("the TTL of the result", t.TTL, time.Millisecond, keptMax),
 		checkDuration("the lock delay", t.LockDelay, 0, keptMax),
+		checkMaxHold(t.MaxHold),
 	); err != nil {
 		return nil, err
 	}
@@ -52,18 +53,34 @@ func (t *turn) take(ctx context.Context) (*wire.StoredResult, error) {
 		t.fail(ctx, false)
 		return t.settled(ctx), nil
 	}
-	err := cmp.Or(got.err, t.lock.checkStart(ctx))
-	if err != nil {
+	if got.err == nil {
+		got.err = t.lock.begin(ctx, t.running)
+	}
+	if got.err != nil {
 		t.fail(ctx, false)
 	}
-	return nil, err
+	return nil, got.err
+}
+
+// endWork stops the timer of MaxHold. If the limit has passed, it returns the loss: the key and its mark are being
+// released then, and nothing may be stored.
+func (t *turn) endWork() error {
+	t.lock.isWorking.Store(false)
+	if t.lock.hold == nil {
+		return nil
+	}
+	t.keeper.mu.Lock()
+	defer t.keeper.mu.Unlock()
+	t.lock.isLive()
+	t.lock.maxHold = 0
+	return t.lock.hold.overrun
 }
 
 func (t *turn) reserve(ctx context.Context) result {
 	// At feature level 1, only this data reserves the room for a marker.
-	got := t.acquire(ctx, &wire.AcquireRequest{Data: "(running)", LockDelayMs: milliseconds(t.LockDelay)})
+	got := t.acquire(ctx, &wire.AcquireRequest{Data: "(running)", LockDelayMs: milliseconds(t.LockDelay)}, t.MaxHold)
 	if errors.Is(got.err, ErrLimit) { // A result that is already stored needs no room.
-		if plain := t.acquire(ctx, &wire.AcquireRequest{}); plain.lock != nil {
+		if plain := t.acquire(ctx, &wire.AcquireRequest{}, 0); plain.lock != nil {
 			plain.lock.Release()
 		} else {
 			got = plain
@@ -72,14 +89,14 @@ func (t *turn) reserve(ctx context.Context) result {
 	return got
 }
 
-func (t *turn) acquire(ctx context.Context, claim *wire.AcquireRequest) result {
+func (t *turn) acquire(ctx context.Context, claim *wire.AcquireRequest, maxHold time.Duration) result {
 	claim.Names, claim.Mode, claim.Fingerprint = []string{t.key}, wire.ClaimMode_CLAIM_MODE_ONCE, t.Fingerprint
 	if t.rerunOf != 0 {
 		claim.Names, claim.Fingerprint = []string{t.key + "#settled"}, settlement
 	}
 	for failures := 0; ; failures++ {
 		// The request is stale if its reply, a stored result, was lost and has expired since.
-		if got := t.keeper.acquire(ctx, claim); codeOf(got.err) != "STALE_REQUEST" {
+		if got := t.keeper.acquire(ctx, claim, terms{maxHold: maxHold}); codeOf(got.err) != "STALE_REQUEST" {
 			return got
 		}
 		if !sleep(ctx, backoff(failures)) {
@@ -142,11 +159,12 @@ func (t *turn) finish(ctx context.Context, data string) bool {
 		stored <- false
 	} else {
 		k.spawn(func() {
-			isStored := t.store(data)
+			isStored := false
+			defer func() { stored <- isStored }()
+			isStored = t.store(data)
 			if isStored || k.ctx.Err() == nil { // Otherwise Close leaves the mark in cooldown.
 				t.unmark()
 			}
-			stored <- isStored
 		})
 	}
 	k.mu.Unlock()
@@ -173,7 +191,7 @@ func (t *turn) store(data string) bool {
 	lock, tokens := t.lock, []uint64{}
 	for failures := 0; ; failures++ {
 		if lock == nil {
-			got := t.acquire(ctx, &wire.AcquireRequest{Priority: 255, LockDelayMs: milliseconds(t.LockDelay)})
+			got := t.acquire(ctx, &wire.AcquireRequest{Priority: 255, LockDelayMs: milliseconds(t.LockDelay)}, 0)
 			if got.stored != nil || errors.Is(got.err, ErrConflict) {
 				// The token is one of ours if only the reply to the release was lost.
 				return slices.Contains(tokens, got.stored.GetToken())
@@ -204,9 +222,9 @@ func (t *turn) store(data string) bool {
 
 // releaseWith stores data, or a marker if the cluster has no room for it.
 func (t *turn) releaseWith(lock *Lock, data string) error {
-	t.keeper.mu.Lock()
-	r := lock.release(&wire.ReleaseRequest{Result: data, ResultTtlMs: milliseconds(t.TTL)})
-	t.keeper.mu.Unlock()
+	var r *request
+	release := func() { r = lock.release(&wire.ReleaseRequest{Result: data, ResultTtlMs: milliseconds(t.TTL)}) }
+	lock.session.locked(release)
 	if err := (<-r.done).err; !errors.Is(err, ErrLimit) {
 		return err
 	}
@@ -214,9 +232,9 @@ func (t *turn) releaseWith(lock *Lock, data string) error {
 		data = markerDone
 	}
 	freeReservation := &wire.NumberedRequest_Update{Update: &wire.UpdateRequest{Token: lock.token}}
-	t.keeper.mu.Lock()
-	lock.session.submit(&wire.NumberedRequest{Operation: freeReservation})
-	r = lock.release(&wire.ReleaseRequest{Result: data, ResultTtlMs: milliseconds(t.TTL)})
-	t.keeper.mu.Unlock()
+	lock.session.locked(func() {
+		lock.session.submit(&wire.NumberedRequest{Operation: freeReservation})
+		release()
+	})
 	return (<-r.done).err
 }

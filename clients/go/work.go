@@ -31,7 +31,7 @@ func (k *Keeper) WithLock(ctx context.Context, name string, work func(context.Co
 // serve calls work under the lock, and releases it.
 func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) error) error {
 	defer lock.Release()
-	if err := lock.checkStart(ctx); err != nil {
+	if err := lock.begin(ctx, nil); err != nil {
 		return err
 	}
 	working, end := lock.bind(ctx)
@@ -42,12 +42,22 @@ func serve(ctx context.Context, lock *Lock, work func(context.Context, *Lock) er
 	return nil
 }
 
-// checkStart is needed because a grant can race the end of ctx.
-func (l *Lock) checkStart(ctx context.Context) error {
+// begin is called just before work, because a grant can race the end of ctx. The mark of a strict [Once] shares
+// the fate of the lock only from then on.
+func (l *Lock) begin(ctx context.Context, mark *Lock) error {
 	if ctx.Err() != nil {
 		return ended(ctx)
 	}
-	return l.Err()
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	if !l.isLive() {
+		return l.cause
+	}
+	l.isWorking.Store(true)
+	if l.hold != nil && mark != nil {
+		l.hold.mark = mark.handle
+	}
+	return nil
 }
 
 // workFailure hides the cause of ctx if the work has returned it, and it describes another call.

@@ -3452,6 +3452,94 @@ func (x *Refusal) GetRetryAfterMs() uint64 {
 	return 0
 }
 
+type GetNameRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetNameRequest) Reset() {
+	*x = GetNameRequest{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetNameRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetNameRequest) ProtoMessage() {}
+
+func (x *GetNameRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetNameRequest.ProtoReflect.Descriptor instead.
+func (*GetNameRequest) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *GetNameRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type GetNameResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          *NameState             `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetNameResponse) Reset() {
+	*x = GetNameResponse{}
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetNameResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetNameResponse) ProtoMessage() {}
+
+func (x *GetNameResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetNameResponse.ProtoReflect.Descriptor instead.
+func (*GetNameResponse) Descriptor() ([]byte, []int) {
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *GetNameResponse) GetName() *NameState {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
 type ListClaimsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3464,7 +3552,7 @@ type ListClaimsRequest struct {
 
 func (x *ListClaimsRequest) Reset() {
 	*x = ListClaimsRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3476,7 +3564,7 @@ func (x *ListClaimsRequest) String() string {
 func (*ListClaimsRequest) ProtoMessage() {}
 
 func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[38]
+	mi := &file_lockkeeper__wire_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3489,7 +3577,7 @@ func (x *ListClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ListClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{38}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListClaimsRequest) GetName() string {
@@ -3530,7 +3618,7 @@ type ListClaimsResponse struct {
 
 func (x *ListClaimsResponse) Reset() {
 	*x = ListClaimsResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3542,7 +3630,7 @@ func (x *ListClaimsResponse) String() string {
 func (*ListClaimsResponse) ProtoMessage() {}
 
 func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[39]
+	mi := &file_lockkeeper__wire_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3555,7 +3643,7 @@ func (x *ListClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ListClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{39}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListClaimsResponse) GetClaims() []*ClaimState {
@@ -3583,7 +3671,7 @@ type ResultUsage struct {
 
 func (x *ResultUsage) Reset() {
 	*x = ResultUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3595,7 +3683,7 @@ func (x *ResultUsage) String() string {
 func (*ResultUsage) ProtoMessage() {}
 
 func (x *ResultUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[40]
+	mi := &file_lockkeeper__wire_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3608,7 +3696,7 @@ func (x *ResultUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultUsage.ProtoReflect.Descriptor instead.
 func (*ResultUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{40}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ResultUsage) GetCount() uint32 {
@@ -3655,7 +3743,7 @@ type NameState struct {
 
 func (x *NameState) Reset() {
 	*x = NameState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3667,7 +3755,7 @@ func (x *NameState) String() string {
 func (*NameState) ProtoMessage() {}
 
 func (x *NameState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[41]
+	mi := &file_lockkeeper__wire_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3680,7 +3768,7 @@ func (x *NameState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameState.ProtoReflect.Descriptor instead.
 func (*NameState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{41}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NameState) GetName() string {
@@ -3814,7 +3902,7 @@ type ClaimState struct {
 
 func (x *ClaimState) Reset() {
 	*x = ClaimState{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3826,7 +3914,7 @@ func (x *ClaimState) String() string {
 func (*ClaimState) ProtoMessage() {}
 
 func (x *ClaimState) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[42]
+	mi := &file_lockkeeper__wire_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3839,7 +3927,7 @@ func (x *ClaimState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimState.ProtoReflect.Descriptor instead.
 func (*ClaimState) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{42}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ClaimState) GetId() uint64 {
@@ -3978,7 +4066,7 @@ type NameSuspension struct {
 
 func (x *NameSuspension) Reset() {
 	*x = NameSuspension{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3990,7 +4078,7 @@ func (x *NameSuspension) String() string {
 func (*NameSuspension) ProtoMessage() {}
 
 func (x *NameSuspension) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[43]
+	mi := &file_lockkeeper__wire_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4003,7 +4091,7 @@ func (x *NameSuspension) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameSuspension.ProtoReflect.Descriptor instead.
 func (*NameSuspension) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{43}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *NameSuspension) GetLeftMs() uint64 {
@@ -4033,7 +4121,7 @@ type NameIntervention struct {
 
 func (x *NameIntervention) Reset() {
 	*x = NameIntervention{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4045,7 +4133,7 @@ func (x *NameIntervention) String() string {
 func (*NameIntervention) ProtoMessage() {}
 
 func (x *NameIntervention) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[44]
+	mi := &file_lockkeeper__wire_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4058,7 +4146,7 @@ func (x *NameIntervention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameIntervention.ProtoReflect.Descriptor instead.
 func (*NameIntervention) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{44}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *NameIntervention) GetKind() InterventionKind {
@@ -4111,7 +4199,7 @@ type NameUsage struct {
 
 func (x *NameUsage) Reset() {
 	*x = NameUsage{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4123,7 +4211,7 @@ func (x *NameUsage) String() string {
 func (*NameUsage) ProtoMessage() {}
 
 func (x *NameUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[45]
+	mi := &file_lockkeeper__wire_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4136,7 +4224,7 @@ func (x *NameUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NameUsage.ProtoReflect.Descriptor instead.
 func (*NameUsage) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{45}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *NameUsage) GetGrants() uint64 {
@@ -4198,7 +4286,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4210,7 +4298,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[46]
+	mi := &file_lockkeeper__wire_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4223,7 +4311,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{46}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WatchRequest) GetName() string {
@@ -4251,7 +4339,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4263,7 +4351,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[47]
+	mi := &file_lockkeeper__wire_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4276,7 +4364,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{47}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WatchResponse) GetState() *NameState {
@@ -4312,7 +4400,7 @@ type ClaimChange struct {
 
 func (x *ClaimChange) Reset() {
 	*x = ClaimChange{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4324,7 +4412,7 @@ func (x *ClaimChange) String() string {
 func (*ClaimChange) ProtoMessage() {}
 
 func (x *ClaimChange) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[48]
+	mi := &file_lockkeeper__wire_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4337,7 +4425,7 @@ func (x *ClaimChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimChange.ProtoReflect.Descriptor instead.
 func (*ClaimChange) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{48}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ClaimChange) GetRevision() uint64 {
@@ -4379,7 +4467,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4479,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[49]
+	mi := &file_lockkeeper__wire_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4492,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{49}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Topology) GetLeaderId() uint32 {
@@ -4440,7 +4528,7 @@ type TopologyMember struct {
 
 func (x *TopologyMember) Reset() {
 	*x = TopologyMember{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4452,7 +4540,7 @@ func (x *TopologyMember) String() string {
 func (*TopologyMember) ProtoMessage() {}
 
 func (x *TopologyMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[50]
+	mi := &file_lockkeeper__wire_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4465,7 +4553,7 @@ func (x *TopologyMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopologyMember.ProtoReflect.Descriptor instead.
 func (*TopologyMember) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{50}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *TopologyMember) GetId() uint32 {
@@ -4504,7 +4592,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4516,7 +4604,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[51]
+	mi := &file_lockkeeper__wire_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4529,7 +4617,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{51}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
 }
 
 type GetStatusResponse struct {
@@ -4561,7 +4649,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4573,7 +4661,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[52]
+	mi := &file_lockkeeper__wire_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4586,7 +4674,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{52}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *GetStatusResponse) GetClusterId() string {
@@ -4747,7 +4835,7 @@ type ResourceReserve struct {
 
 func (x *ResourceReserve) Reset() {
 	*x = ResourceReserve{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4759,7 +4847,7 @@ func (x *ResourceReserve) String() string {
 func (*ResourceReserve) ProtoMessage() {}
 
 func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[53]
+	mi := &file_lockkeeper__wire_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4772,7 +4860,7 @@ func (x *ResourceReserve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceReserve.ProtoReflect.Descriptor instead.
 func (*ResourceReserve) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{53}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ResourceReserve) GetResource() ResourceKind {
@@ -4816,7 +4904,7 @@ type PortStatus struct {
 
 func (x *PortStatus) Reset() {
 	*x = PortStatus{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +4916,7 @@ func (x *PortStatus) String() string {
 func (*PortStatus) ProtoMessage() {}
 
 func (x *PortStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[54]
+	mi := &file_lockkeeper__wire_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +4929,7 @@ func (x *PortStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PortStatus.ProtoReflect.Descriptor instead.
 func (*PortStatus) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{54}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PortStatus) GetConnections() uint32 {
@@ -4940,7 +5028,7 @@ type CallStart struct {
 
 func (x *CallStart) Reset() {
 	*x = CallStart{}
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5040,7 @@ func (x *CallStart) String() string {
 func (*CallStart) ProtoMessage() {}
 
 func (x *CallStart) ProtoReflect() protoreflect.Message {
-	mi := &file_lockkeeper__wire_proto_msgTypes[55]
+	mi := &file_lockkeeper__wire_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5053,7 @@ func (x *CallStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallStart.ProtoReflect.Descriptor instead.
 func (*CallStart) Descriptor() ([]byte, []int) {
-	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{55}
+	return file_lockkeeper__wire_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CallStart) GetMethod() string {
@@ -5206,7 +5294,11 @@ const file_lockkeeper__wire_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12%\n" +
 	"\x0eleader_address\x18\x03 \x01(\tR\rleaderAddress\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\x04R\x05limit\x12$\n" +
-	"\x0eretry_after_ms\x18\x05 \x01(\x04R\fretryAfterMs\"\x8a\x01\n" +
+	"\x0eretry_after_ms\x18\x05 \x01(\x04R\fretryAfterMs\"$\n" +
+	"\x0eGetNameRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"A\n" +
+	"\x0fGetNameResponse\x12.\n" +
+	"\x04name\x18\x01 \x01(\v2\x1a.lockkeeper.wire.NameStateR\x04name\"\x8a\x01\n" +
 	"\x11ListClaimsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1a.lockkeeper.wire.ClaimRoleR\x04role\x12\x14\n" +
@@ -5455,7 +5547,7 @@ func file_lockkeeper__wire_proto_rawDescGZIP() []byte {
 }
 
 var file_lockkeeper__wire_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_lockkeeper__wire_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_lockkeeper__wire_proto_goTypes = []any{
 	(NoticeKind)(0),                // 0: lockkeeper.wire.NoticeKind
 	(ClaimMode)(0),                 // 1: lockkeeper.wire.ClaimMode
@@ -5505,24 +5597,26 @@ var file_lockkeeper__wire_proto_goTypes = []any{
 	(*NumberedReply)(nil),          // 45: lockkeeper.wire.NumberedReply
 	(*SessionEnded)(nil),           // 46: lockkeeper.wire.SessionEnded
 	(*Refusal)(nil),                // 47: lockkeeper.wire.Refusal
-	(*ListClaimsRequest)(nil),      // 48: lockkeeper.wire.ListClaimsRequest
-	(*ListClaimsResponse)(nil),     // 49: lockkeeper.wire.ListClaimsResponse
-	(*ResultUsage)(nil),            // 50: lockkeeper.wire.ResultUsage
-	(*NameState)(nil),              // 51: lockkeeper.wire.NameState
-	(*ClaimState)(nil),             // 52: lockkeeper.wire.ClaimState
-	(*NameSuspension)(nil),         // 53: lockkeeper.wire.NameSuspension
-	(*NameIntervention)(nil),       // 54: lockkeeper.wire.NameIntervention
-	(*NameUsage)(nil),              // 55: lockkeeper.wire.NameUsage
-	(*WatchRequest)(nil),           // 56: lockkeeper.wire.WatchRequest
-	(*WatchResponse)(nil),          // 57: lockkeeper.wire.WatchResponse
-	(*ClaimChange)(nil),            // 58: lockkeeper.wire.ClaimChange
-	(*Topology)(nil),               // 59: lockkeeper.wire.Topology
-	(*TopologyMember)(nil),         // 60: lockkeeper.wire.TopologyMember
-	(*GetStatusRequest)(nil),       // 61: lockkeeper.wire.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 62: lockkeeper.wire.GetStatusResponse
-	(*ResourceReserve)(nil),        // 63: lockkeeper.wire.ResourceReserve
-	(*PortStatus)(nil),             // 64: lockkeeper.wire.PortStatus
-	(*CallStart)(nil),              // 65: lockkeeper.wire.CallStart
+	(*GetNameRequest)(nil),         // 48: lockkeeper.wire.GetNameRequest
+	(*GetNameResponse)(nil),        // 49: lockkeeper.wire.GetNameResponse
+	(*ListClaimsRequest)(nil),      // 50: lockkeeper.wire.ListClaimsRequest
+	(*ListClaimsResponse)(nil),     // 51: lockkeeper.wire.ListClaimsResponse
+	(*ResultUsage)(nil),            // 52: lockkeeper.wire.ResultUsage
+	(*NameState)(nil),              // 53: lockkeeper.wire.NameState
+	(*ClaimState)(nil),             // 54: lockkeeper.wire.ClaimState
+	(*NameSuspension)(nil),         // 55: lockkeeper.wire.NameSuspension
+	(*NameIntervention)(nil),       // 56: lockkeeper.wire.NameIntervention
+	(*NameUsage)(nil),              // 57: lockkeeper.wire.NameUsage
+	(*WatchRequest)(nil),           // 58: lockkeeper.wire.WatchRequest
+	(*WatchResponse)(nil),          // 59: lockkeeper.wire.WatchResponse
+	(*ClaimChange)(nil),            // 60: lockkeeper.wire.ClaimChange
+	(*Topology)(nil),               // 61: lockkeeper.wire.Topology
+	(*TopologyMember)(nil),         // 62: lockkeeper.wire.TopologyMember
+	(*GetStatusRequest)(nil),       // 63: lockkeeper.wire.GetStatusRequest
+	(*GetStatusResponse)(nil),      // 64: lockkeeper.wire.GetStatusResponse
+	(*ResourceReserve)(nil),        // 65: lockkeeper.wire.ResourceReserve
+	(*PortStatus)(nil),             // 66: lockkeeper.wire.PortStatus
+	(*CallStart)(nil),              // 67: lockkeeper.wire.CallStart
 }
 var file_lockkeeper__wire_proto_depIdxs = []int32{
 	10, // 0: lockkeeper.wire.KeepAliveRequest.session:type_name -> lockkeeper.wire.SessionCredentials
@@ -5561,11 +5655,11 @@ var file_lockkeeper__wire_proto_depIdxs = []int32{
 	38, // 33: lockkeeper.wire.NumberedRequest.resize:type_name -> lockkeeper.wire.ResizeRequest
 	44, // 34: lockkeeper.wire.AttachResponse.welcome:type_name -> lockkeeper.wire.Welcome
 	45, // 35: lockkeeper.wire.AttachResponse.replies:type_name -> lockkeeper.wire.NumberedReply
-	59, // 36: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
+	61, // 36: lockkeeper.wire.AttachResponse.topology:type_name -> lockkeeper.wire.Topology
 	46, // 37: lockkeeper.wire.AttachResponse.session_ended:type_name -> lockkeeper.wire.SessionEnded
 	15, // 38: lockkeeper.wire.AttachResponse.notices:type_name -> lockkeeper.wire.ClaimNotice
 	10, // 39: lockkeeper.wire.Welcome.session:type_name -> lockkeeper.wire.SessionCredentials
-	59, // 40: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
+	61, // 40: lockkeeper.wire.Welcome.topology:type_name -> lockkeeper.wire.Topology
 	47, // 41: lockkeeper.wire.NumberedReply.refusal:type_name -> lockkeeper.wire.Refusal
 	17, // 42: lockkeeper.wire.NumberedReply.acquire:type_name -> lockkeeper.wire.AcquireResponse
 	23, // 43: lockkeeper.wire.NumberedReply.release:type_name -> lockkeeper.wire.ReleaseResponse
@@ -5582,35 +5676,36 @@ var file_lockkeeper__wire_proto_depIdxs = []int32{
 	39, // 54: lockkeeper.wire.NumberedReply.resize:type_name -> lockkeeper.wire.ResizeResponse
 	2,  // 55: lockkeeper.wire.SessionEnded.reason:type_name -> lockkeeper.wire.SessionEndReason
 	3,  // 56: lockkeeper.wire.Refusal.code:type_name -> lockkeeper.wire.RefusalCode
-	4,  // 57: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
-	52, // 58: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
-	52, // 59: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
-	52, // 60: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
-	52, // 61: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
-	53, // 62: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
-	21, // 63: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
-	54, // 64: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
-	55, // 65: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
-	1,  // 66: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
-	5,  // 67: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
-	51, // 68: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
-	58, // 69: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
-	6,  // 70: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
-	52, // 71: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
-	7,  // 72: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
-	60, // 73: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
-	8,  // 74: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
-	59, // 75: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
-	63, // 76: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
-	64, // 77: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
-	64, // 78: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
-	50, // 79: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
-	9,  // 80: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
-	81, // [81:81] is the sub-list for method output_type
-	81, // [81:81] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	53, // 57: lockkeeper.wire.GetNameResponse.name:type_name -> lockkeeper.wire.NameState
+	4,  // 58: lockkeeper.wire.ListClaimsRequest.role:type_name -> lockkeeper.wire.ClaimRole
+	54, // 59: lockkeeper.wire.ListClaimsResponse.claims:type_name -> lockkeeper.wire.ClaimState
+	54, // 60: lockkeeper.wire.NameState.holders:type_name -> lockkeeper.wire.ClaimState
+	54, // 61: lockkeeper.wire.NameState.waiters:type_name -> lockkeeper.wire.ClaimState
+	54, // 62: lockkeeper.wire.NameState.members:type_name -> lockkeeper.wire.ClaimState
+	55, // 63: lockkeeper.wire.NameState.suspension:type_name -> lockkeeper.wire.NameSuspension
+	21, // 64: lockkeeper.wire.NameState.stored_result:type_name -> lockkeeper.wire.StoredResult
+	56, // 65: lockkeeper.wire.NameState.interventions:type_name -> lockkeeper.wire.NameIntervention
+	57, // 66: lockkeeper.wire.NameState.usage:type_name -> lockkeeper.wire.NameUsage
+	1,  // 67: lockkeeper.wire.ClaimState.mode:type_name -> lockkeeper.wire.ClaimMode
+	5,  // 68: lockkeeper.wire.NameIntervention.kind:type_name -> lockkeeper.wire.InterventionKind
+	53, // 69: lockkeeper.wire.WatchResponse.state:type_name -> lockkeeper.wire.NameState
+	60, // 70: lockkeeper.wire.WatchResponse.changes:type_name -> lockkeeper.wire.ClaimChange
+	6,  // 71: lockkeeper.wire.ClaimChange.kind:type_name -> lockkeeper.wire.ChangeKind
+	54, // 72: lockkeeper.wire.ClaimChange.claim:type_name -> lockkeeper.wire.ClaimState
+	7,  // 73: lockkeeper.wire.ClaimChange.reason:type_name -> lockkeeper.wire.LeaveReason
+	62, // 74: lockkeeper.wire.Topology.members:type_name -> lockkeeper.wire.TopologyMember
+	8,  // 75: lockkeeper.wire.GetStatusResponse.role:type_name -> lockkeeper.wire.NodeRole
+	61, // 76: lockkeeper.wire.GetStatusResponse.topology:type_name -> lockkeeper.wire.Topology
+	65, // 77: lockkeeper.wire.GetStatusResponse.reserves:type_name -> lockkeeper.wire.ResourceReserve
+	66, // 78: lockkeeper.wire.GetStatusResponse.client_port:type_name -> lockkeeper.wire.PortStatus
+	66, // 79: lockkeeper.wire.GetStatusResponse.peer_port:type_name -> lockkeeper.wire.PortStatus
+	52, // 80: lockkeeper.wire.GetStatusResponse.results:type_name -> lockkeeper.wire.ResultUsage
+	9,  // 81: lockkeeper.wire.ResourceReserve.resource:type_name -> lockkeeper.wire.ResourceKind
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_lockkeeper__wire_proto_init() }
@@ -5650,18 +5745,18 @@ func file_lockkeeper__wire_proto_init() {
 		(*NumberedReply_AcquireAny)(nil),
 		(*NumberedReply_Resize)(nil),
 	}
-	file_lockkeeper__wire_proto_msgTypes[41].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[42].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[46].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[49].OneofWrappers = []any{}
-	file_lockkeeper__wire_proto_msgTypes[52].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[43].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[44].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[48].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[51].OneofWrappers = []any{}
+	file_lockkeeper__wire_proto_msgTypes[54].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockkeeper__wire_proto_rawDesc), len(file_lockkeeper__wire_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   56,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

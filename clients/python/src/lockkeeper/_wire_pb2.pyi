@@ -624,6 +624,18 @@ class Refusal(_message.Message):
     retry_after_ms: int
     def __init__(self, code: _Optional[_Union[RefusalCode, str]] = ..., message: _Optional[str] = ..., leader_address: _Optional[str] = ..., limit: _Optional[int] = ..., retry_after_ms: _Optional[int] = ...) -> None: ...
 
+class GetNameRequest(_message.Message):
+    __slots__ = ("name",)
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    def __init__(self, name: _Optional[str] = ...) -> None: ...
+
+class GetNameResponse(_message.Message):
+    __slots__ = ("name",)
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    name: NameState
+    def __init__(self, name: _Optional[_Union[NameState, _Mapping]] = ...) -> None: ...
+
 class ListClaimsRequest(_message.Message):
     __slots__ = ("name", "role", "after", "page_size")
     NAME_FIELD_NUMBER: _ClassVar[int]

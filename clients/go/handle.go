@@ -1,0 +1,125 @@
+package lockkeeper
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"lockkeeper/internal/wire"
+)
+
+type grant struct {
+	names   []string
+	token   uint64
+	permits []uint32
+}
+
+// handle is the session's side of a [Lock]. Its methods need session.mu.
+type handle struct {
+	grant
+	session   *session
+	claim     *wire.AcquireRequest // is nil after TryLockAny
+	owner     string
+	lockDelay time.Duration
+	grantedAt time.Duration
+	ctx       context.Context
+	cancel    context.CancelCauseFunc
+	// requested is closed under session.mu.
+	requested chan struct{}
+	// unwatched saves an allocation if no logger would be told that the Lock was dropped.
+	unwatched      Lock
+	isWorking      atomic.Bool // is true while work runs that the client has called
+	hasLentContext atomic.Bool
+
+	// session.mu guards these.
+	hold            *hold
+	older           *handle // is the next handle of a reentrant lock
+	maxHold         time.Duration
+	progressAt      time.Duration
+	final           State
+	cause           error
+	cooldownOnClose time.Duration
+	releaseRequest  *wire.ClaimNotice
+}
+
+func (s *session) newHandle(r *request, g grant) *handle {
+	wanted, at := r.message.GetAcquireAny(), now()
+	l := &handle{
+		grant: g, session: s, claim: r.claim, older: s.locks[g.token],
+		owner:     cmp.Or(r.claim.GetOwner(), wanted.GetOwner()),
+		lockDelay: time.Duration(cmp.Or(r.claim.GetLockDelayMs(), wanted.GetLockDelayMs())) * time.Millisecond,
+		grantedAt: at, progressAt: at, maxHold: r.maxHold,
+		requested: make(chan struct{}),
+	}
+	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(r.values))
+	s.locks[l.token] = l
+	if l.owner != "" || l.maxHold > 0 {
+		l.hold = s.holdOf(l)
+	}
+	if l.maxHold > 0 && l.maxHold < s.tickInterval() {
+		s.checkTime.notify()
+	}
+	return l
+}
+
+// isLive asks the clock, because a timer may be late.
+func (l *handle) isLive() bool {
+	if l.session.isOver() || l.final != "" {
+		return false
+	}
+	if l.hold != nil {
+		l.session.checkLimit(l.hold)
+	}
+	return l.final == ""
+}
+
+var errReleased = notDone(ErrReleased)
+
+func (l *handle) release(effects *wire.ReleaseRequest) *request {
+	l.end(Released, errReleased)
+	effects.Token = l.token
+	r := l.session.submit(releaseOf(effects))
+	if l.hold != nil {
+		l.hold.await(r)
+	}
+	return r
+}
+
+func (l *handle) correctIfLost(releaseErr error) {
+	if errors.Is(releaseErr, Code("NOT_HELD")) {
+		l.final, l.cause = Lost, failure(NotDone, "%w: %w", releaseErr, ErrLost)
+	}
+}
+
+func (l *handle) lose(reason error) {
+	l.end(Lost, lossOf(l.names, l.token, reason))
+	if l.isWorking.Load() {
+		l.reportIfStillWorking(reason)
+	}
+}
+
+func lossOf(names []string, token uint64, reason error) error {
+	return failure(NotDone, "%w: %q with token %d: %w", ErrLost, names, token, reason)
+}
+
+func (l *handle) end(state State, cause error) {
+	if l.final != "" {
+		return
+	}
+	l.final, l.cause = state, cause
+	l.cancel(cause)
+	locks := l.session.locks
+	switch newer := locks[l.token]; {
+	case newer != l:
+		for newer.older != l {
+			newer = newer.older
+		}
+		newer.older = l.older
+	case l.older != nil:
+		locks[l.token] = l.older
+	default:
+		delete(locks, l.token)
+	}
+}

@@ -1,0 +1,147 @@
+package lockkeeper
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"lockkeeper/internal/wire"
+)
+
+// hold is what the handles of one token share. Only a claim with an owner or a maximum hold has one.
+// It lasts until the last release is answered, and session.mu guards it.
+type hold struct {
+	token     uint64
+	names     []string
+	owner     string
+	lockDelay time.Duration
+	// mark is the second lock of a strict [Once], which ends with this one at the limit.
+	mark *handle
+	// unanswered counts the requests in progress that change how often the claim is held.
+	unanswered int
+	// overrun is the cause of the loss once a limit has passed. From then on, owed counts the releases that are
+	// yet to be sent, and freed is closed when all are answered.
+	overrun    error
+	owed       int
+	freed      chan struct{}
+	wasRefused bool
+}
+
+// ReportProgress restarts the timer of [MaxHold], so that work keeps its lock for as long as it makes progress.
+// It returns what [Lock.Err] returns, and does nothing else without a limit.
+func (l *Lock) ReportProgress() error {
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	if !l.isLive() {
+		return l.cause
+	}
+	for each := range l.session.handlesOf(l.token) {
+		each.progressAt = now()
+	}
+	return nil
+}
+
+// holdOf returns the hold of the handle's token, and begins it if this is the first handle.
+func (s *session) holdOf(l *handle) *hold {
+	if s.holds[l.token] == nil {
+		s.holds[l.token] = &hold{token: l.token, names: l.names, owner: l.owner, lockDelay: l.lockDelay}
+	}
+	return s.holds[l.token]
+}
+
+// isReenteredBy reports whether the cluster may answer wanted with the token of this hold.
+func (h *hold) isReenteredBy(wanted *wire.AcquireRequest) bool {
+	return wanted.GetReentrant() && wanted.Owner == h.owner &&
+		!slices.ContainsFunc(wanted.Names, func(name string) bool { return !slices.Contains(h.names, name) })
+}
+
+// checkLimits returns how long it is until the next maximum hold passes.
+func (s *session) checkLimits() time.Duration {
+	next := time.Duration(math.MaxInt64)
+	for _, h := range s.holds {
+		next = min(next, s.checkLimit(h))
+		s.advance(h)
+	}
+	return next
+}
+
+// checkLimit ends the hold if the limit of one of its handles has passed. Otherwise it returns the time that is left.
+func (s *session) checkLimit(h *hold) time.Duration {
+	left := time.Duration(math.MaxInt64)
+	for l := range s.handlesOf(h.token) {
+		if l.maxHold == 0 {
+			continue
+		}
+		if left = min(left, l.progressAt+l.maxHold-now()); left <= 0 {
+			reason := fmt.Errorf("%w of %v", ErrMaxHold, l.maxHold)
+			s.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("%s was lost: %v", quoted(h.names), reason))
+			s.endOverrun(h, reason)
+			return math.MaxInt64
+		}
+	}
+	return left
+}
+
+// endOverrun loses all handles of the hold, also those whose grant is on its way, and frees the claim.
+func (s *session) endOverrun(h *hold, reason error) {
+	h.overrun, h.freed = lossOf(h.names, h.token, reason), make(chan struct{})
+	s.overruns[h] = struct{}{}
+	for l := range s.handlesOf(h.token) {
+		l.lose(reason)
+		h.owed++
+	}
+	if h.owner != "" {
+		for _, r := range s.slots.pending {
+			if r.hold == nil && h.isReenteredBy(r.claim) {
+				h.await(r)
+				s.withdraw(r, h.overrun)
+			}
+		}
+	}
+	if h.mark != nil && h.mark.final == "" {
+		s.endOverrun(s.holdOf(h.mark), reason)
+	}
+	s.advance(h)
+}
+
+func (h *hold) await(r *request) {
+	r.hold = h
+	h.unanswered++
+}
+
+// advance sends the releases that are owed, or forgets a hold that has ended. Only the last release of a claim
+// starts a cooldown, so these wait for each request that has none and could be performed after them.
+func (s *session) advance(h *hold) {
+	switch {
+	case h.unanswered > 0:
+	case h.owed > 0:
+		cooldown := milliseconds(min(s.lease.margin()+h.lockDelay, keptMax))
+		for ; h.owed > 0; h.owed-- {
+			h.await(s.submit(releaseOf(&wire.ReleaseRequest{Token: h.token, CooldownMs: cooldown})))
+		}
+	case s.locks[h.token] == nil:
+		delete(s.holds, h.token)
+		if _, isOverrun := s.overruns[h]; isOverrun {
+			delete(s.overruns, h)
+			close(h.freed)
+		}
+	}
+}
+
+// answered counts the reply to a request of the hold. If the cluster has no room for a cooldown, the claim is still
+// held, and the next tick releases it again.
+func (s *session) answered(h *hold, r *request, refusal error) {
+	h.unanswered--
+	if h.overrun == nil || r.message.GetRelease().GetCooldownMs() == 0 || !errors.Is(refusal, ErrLimit) {
+		s.advance(h)
+		return
+	}
+	h.owed++
+	if !h.wasRefused {
+		h.wasRefused = true
+		s.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("%s stays taken until the cluster accepts its release: %v", quoted(h.names), refusal))
+	}
+}

@@ -1,0 +1,162 @@
+package lockkeeper
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"lockkeeper/internal/wire"
+)
+
+// longWaits reports why acquires have waited for more than a TTL. session.mu guards it.
+type longWaits struct {
+	byName    map[string]*longWait
+	checkAt   time.Duration
+	isReading bool
+}
+
+// longWait lasts for as long as any acquire has waited long for its name.
+type longWait struct {
+	cadence
+	isDenied bool
+	// request speaks for all that wait: it is the oldest, and a candidate only if all are.
+	request *request
+}
+
+// checkWaits starts one read for each name whose report is due.
+func (s *session) checkWaits() {
+	waits := &s.longWaits
+	if waits.isReading || now() < waits.checkAt {
+		return
+	}
+	waits.checkAt = now() + min(s.config.TTL/10, time.Second)
+	before, due := waits.byName, map[string]*longWait{}
+	waits.byName = map[string]*longWait{}
+	for name, r := range s.oldestWaits() {
+		wait := cmp.Or(before[name], &longWait{})
+		wait.request, waits.byName[name] = r, wait
+		if wait.isDue(s.config.TTL) {
+			due[name] = wait
+		}
+	}
+	if len(due) > 0 {
+		waits.isReading = true
+		s.keeper.spawn(func() { s.reportWaits(due) })
+	}
+}
+
+func (s *session) oldestWaits() map[string]*request {
+	oldest, longBefore := map[string]*request{}, now()-s.config.TTL
+	consider := func(r *request) {
+		if r.claim == nil || r.isResolved || r.since > longBefore {
+			return
+		}
+		for _, name := range r.claim.Names {
+			other := oldest[name]
+			if other == nil || (other.isCandidate && !r.isCandidate) || (other.isCandidate == r.isCandidate && r.since < other.since) {
+				oldest[name] = r
+			}
+		}
+	}
+	for _, r := range s.slots.pending {
+		consider(r)
+	}
+	for r := range s.heldBack {
+		consider(r)
+	}
+	return oldest
+}
+
+// reportWaits reads one name after the other, and no more once the cluster has failed to reply.
+func (s *session) reportWaits(due map[string]*longWait) {
+	defer s.locked(func() { s.longWaits.isReading = false })
+	var own map[string][]*handle
+	s.locked(func() { own = s.handlesOn(due) })
+	var outage error
+	for name, wait := range due {
+		r := wait.request
+		older := slices.DeleteFunc(own[name], func(l *handle) bool { return l.grantedAt > r.since })
+		if s.config.Logger == nil && len(older) == 0 {
+			continue // Only a wait for oneself is reported without a logger.
+		}
+		var state *wire.NameState
+		if !wait.isDenied && outage == nil {
+			var err error
+			if state, err = s.readName(name); errors.Is(err, ErrPermissionDenied) {
+				wait.isDenied = true
+			} else {
+				outage = err
+			}
+		}
+		s.locked(func() {
+			if !r.isResolved && !s.isOver() {
+				s.reportWait(name, wait, older, state, outage)
+			}
+		})
+	}
+}
+
+func (s *session) handlesOn(names map[string]*longWait) map[string][]*handle {
+	own := map[string][]*handle{}
+	for token := range s.locks {
+		var first *handle
+		for first = range s.handlesOf(token) {
+		}
+		for _, name := range first.names {
+			if names[name] != nil && first.claim.GetMode() != wire.ClaimMode_CLAIM_MODE_MEMBER {
+				own[name] = append(own[name], first)
+			}
+		}
+	}
+	return own
+}
+
+func (s *session) readName(name string) (*wire.NameState, error) {
+	var c *connection
+	var err error
+	s.locked(func() {
+		if s.link != nil {
+			c = s.link.connection
+		} else {
+			err = errors.New(s.route.describe())
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	timeout := min(s.config.TTL/3, s.config.ConnectTimeout)
+	ctx, cancel := context.WithTimeoutCause(s.ctx, timeout, fmt.Errorf("no reply within %v", rounded(timeout)))
+	defer cancel()
+	var response wire.GetNameResponse
+	err = c.unary(ctx, "GetName", &wire.GetNameRequest{Name: name}, &response)
+	return response.Name, err
+}
+
+// reportWait gets the handles on the name that are older than the wait. The state is nil if it could not be read.
+func (s *session) reportWait(name string, wait *longWait, older []*handle, state *wire.NameState, outage error) {
+	r, reports := wait.request, &s.keeper.reports
+	head := fmt.Sprintf("still waiting for %q after %v: ", name, rounded(now()-r.since))
+	older = slices.DeleteFunc(older, func(l *handle) bool { return s.locks[l.token] == nil })
+	isStandby := r.isCandidate && len(state.GetHolders()) > 0 && state.Holders[0].SessionId != s.id
+	switch self := waitForOneself(r.claim, older, state, s.id); {
+	case self != "":
+		reports.always(head + self)
+	case isStandby:
+	case r.refusal != nil && (r.isPostponed || now()-r.refusedAt < 2*s.tickInterval()):
+		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, r.refusal))
+	case wait.isDenied && r.isCandidate: // It is probably a standby.
+		reports.add(slog.LevelInfo, head+"this client may not read the name")
+	case wait.isDenied:
+		reports.add(slog.LevelWarn, head+"this client may not read the name")
+	case state == nil:
+		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, outage))
+	default:
+		if cause := obstacle(r.claim, state, s.id); cause != "" {
+			reports.add(slog.LevelWarn, head+cause)
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package lockkeeper
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	reportsMax        = 4096
+	reportIntervalMax = time.Hour
+	flushTimeout      = time.Second
+)
+
+// reports passes lines to the program's logger in a goroutine of its own, because a logger may block or panic.
+type reports struct {
+	logger *slog.Logger // is nil if the program has none
+
+	mu      sync.Mutex
+	waiting []func()
+	drained chan struct{} // is nil while the goroutine does not run
+}
+
+func (r *reports) add(level slog.Level, text string, args ...any) {
+	if r.logger != nil {
+		r.queue(func() { r.logger.Log(context.Background(), level, "lockkeeper: "+text, args...) })
+	}
+}
+
+// always also warns a program that has no logger.
+func (r *reports) always(text string) {
+	if r.logger != nil {
+		r.add(slog.LevelWarn, text)
+	} else {
+		r.queue(func() { slog.Warn("lockkeeper: " + text) })
+	}
+}
+
+// queue drops the line if the logger is far behind.
+func (r *reports) queue(write func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.waiting) < reportsMax {
+		r.waiting = append(r.waiting, write)
+	}
+	if r.drained == nil {
+		r.drained = make(chan struct{})
+		go r.drain()
+	}
+}
+
+func (r *reports) drain() {
+	for write := r.next(); write != nil; write = r.next() {
+		func() {
+			defer func() { _ = recover() }() // A broken logger has nowhere to report to.
+			write()
+		}()
+	}
+}
+
+func (r *reports) next() (write func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.waiting) == 0 {
+		close(r.drained)
+		r.waiting, r.drained = nil, nil
+		return nil
+	}
+	write, r.waiting = r.waiting[0], r.waiting[1:]
+	return write
+}
+
+func (r *reports) flush() {
+	r.mu.Lock()
+	drained := r.drained
+	r.mu.Unlock()
+	if drained != nil {
+		select {
+		case <-drained:
+		case <-time.After(flushTimeout):
+		}
+	}
+}
+
+// cadence spaces the reports of one trouble. The first is due at once.
+type cadence struct{ nextAt, interval time.Duration }
+
+// isDue begins the next interval if it returns true. The intervals double from twice the TTL.
+func (c *cadence) isDue(ttl time.Duration) bool {
+	if now() < c.nextAt {
+		return false
+	}
+	c.interval = min(2*max(c.interval, ttl), reportIntervalMax)
+	c.nextAt = now() + c.interval
+	return true
+}
+
+// reportIfStillWorking warns if the work under a lock that was just lost has not returned one TTL later.
+func (l *handle) reportIfStillWorking(reason error) {
+	k, lostAt := l.session.keeper, now()
+	time.AfterFunc(k.config.TTL, func() {
+		k.guard(func() {
+			if l.isWorking.Load() {
+				k.reports.always(fmt.Sprintf("the work for %s still runs %v after its lock was lost: %v", quoted(l.names), rounded(now()-lostAt), reason))
+			}
+		})
+	})
+}
+
+// watched returns a Lock to which the session has no reference, so that the collector can tell when it is dropped.
+func (l *handle) watched() *Lock {
+	lock := &Lock{l.grant, l}
+	runtime.SetFinalizer(lock, func(dropped *Lock) { dropped.session.keeper.guard(dropped.reportDropped) })
+	return lock
+}
+
+// reportDropped spares a program that has taken the lock's context, because it may hold the lock through that.
+func (l *handle) reportDropped() {
+	l.session.mu.Lock()
+	defer l.session.mu.Unlock()
+	if l.isLive() && !l.hasLentContext.Load() {
+		l.session.keeper.reports.add(slog.LevelWarn, fmt.Sprintf("the handle of %s was dropped while it was held; the lock stays held until the keeper is closed", quoted(l.names)))
+	}
+}
+
+func quoted(names []string) string {
+	each := make([]string, len(names))
+	for i, name := range names {
+		each[i] = strconv.Quote(name)
+	}
+	return strings.Join(each, ", ")
+}
+
+func rounded(d time.Duration) time.Duration {
+	if d < 10*time.Second {
+		return d.Round(10 * time.Millisecond)
+	}
+	return d.Round(time.Second)
+}
