@@ -4,6 +4,7 @@ import { LOG_LEVELS, type LogLevel } from '../platform/debugging.js'
 import { srvNameOf } from '../platform/dns/names.js'
 import { addressProblem, plainAddresses } from '../platform/input/addresses.js'
 import { unquoted } from '../platform/input/text.js'
+import type { JobFlags } from './jobs/supervisors.js'
 import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 
 /** Options that several commands have. */
@@ -100,11 +101,8 @@ export function logLevelOption(level: LogLevel): Option {
 }
 
 /** How long to wait for a lock, and how it is held. */
-export interface HoldFlags {
-  readonly ttl: number
+export interface HoldFlags extends JobFlags {
   readonly label?: string
-  readonly leaveRunning?: boolean
-  readonly killAfter?: number
 }
 
 export function waitOption(): Option {
@@ -127,6 +125,13 @@ export function leaveRunningOption(): Option {
 export function killAfterOption(): Option {
   const description = 'kill the command and its workers this long after a signal to stop (default: no limit)'
   return new Option('--kill-after <duration>', description).argParser(duration(1, LIMITS.waitMsMax))
+}
+
+export function signalAllOption(): Option {
+  return new Option(
+    '--signal-all',
+    'send the first signal to stop to every process of the job, not only to its group',
+  )
 }
 
 export function labelOption(): Option {

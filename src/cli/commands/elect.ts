@@ -7,6 +7,7 @@ import {
   killAfterOption,
   labelOption,
   leaveRunningOption,
+  signalAllOption,
   ttlOption,
   waitOption,
 } from '../options.js'
@@ -51,14 +52,15 @@ export function addElect(program: Command): void {
     .addOption(labelOption())
     .addOption(leaveRunningOption())
     .addOption(killAfterOption())
+    .addOption(signalAllOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, value: string, command: string[], options: ElectFlags, self: Command) => {
-      const { wait: waitMs, ttl: ttlMs, label = command[0] ?? '' } = options
+      const { wait: waitMs, label = command[0] ?? '' } = options
       const request = {
         ...options,
         addresses: addressesOf(self),
-        ttlMs,
+        command,
         waitMs,
         target: `the election "${name}"`,
       }

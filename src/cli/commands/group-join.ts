@@ -7,6 +7,7 @@ import {
   killAfterOption,
   labelOption,
   leaveRunningOption,
+  signalAllOption,
   ttlOption,
 } from '../options.js'
 import { validData, validName } from '../parsers.js'
@@ -43,11 +44,12 @@ export function addGroupJoin(parent: Command): void {
     .addOption(labelOption())
     .addOption(leaveRunningOption())
     .addOption(killAfterOption())
+    .addOption(signalAllOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, command: string[], options: JoinFlags, self: Command) => {
-      const { data = '', ttl: ttlMs, label = command[0] ?? '' } = options
-      const request = { ...options, addresses: addressesOf(self), ttlMs, target: `"${name}"` }
+      const { data = '', label = command[0] ?? '' } = options
+      const request = { ...options, addresses: addressesOf(self), command, target: `"${name}"` }
       process.exitCode = await withSession(request, async (session) => {
         const group = session.keeper.group(name)
         const membership = await group.join(data, { label, signal: session.waiting.signal })

@@ -12,6 +12,7 @@ import {
   killAfterOption,
   labelOption,
   leaveRunningOption,
+  signalAllOption,
   ttlOption,
   waitOption,
 } from '../options.js'
@@ -45,7 +46,8 @@ refuse every token that is smaller than the greatest it has seen.
 
 SIGINT, SIGTERM, SIGHUP and SIGQUIT are forwarded once to the command's process
 group. It may take its time to stop, and keeps the lock until its last worker
-has ended. When only workers are left, another signal kills them.
+has ended. A second signal to stop also reaches its other process groups, such
+as that of timeout. When only workers are left, another signal kills them.
 
 If the lock is lost, the command and all its descendants are sent one SIGTERM,
 and SIGKILL before another client can be granted the lock. This also happens if
@@ -60,7 +62,8 @@ token on. See docs/use/scripts.md.
 
 When the command ends by itself, what it has left in its process group gets two
 more seconds under the lock, and is then ended and named. Daemons that have left
-the group go on, and with --leave-running everything does.
+the group go on, and with --leave-running everything does. After the exit codes
+137 and 143, only processes that have made a new session go on.
 
 On Linux, the command gets the terminal, so sudo and ssh can ask for a password,
 unless stdin or stderr is redirected or stdout is a pipe. If all output is
@@ -137,6 +140,7 @@ export function addLock(program: Command): void {
     .addOption(labelOption())
     .addOption(leaveRunningOption())
     .addOption(killAfterOption())
+    .addOption(signalAllOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(lockAndRun)
@@ -156,7 +160,7 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
   const request = {
     ...options,
     addresses: addressesOf(self),
-    ttlMs: options.ttl,
+    command,
     waitMs: options.wait,
     target,
   }

@@ -14,6 +14,7 @@ import {
   killAfterOption,
   labelOption,
   leaveRunningOption,
+  signalAllOption,
   ttlOption,
   waitOption,
 } from '../options.js'
@@ -96,11 +97,12 @@ export function addOnce(program: Command): void {
     .addOption(labelOption())
     .addOption(leaveRunningOption())
     .addOption(killAfterOption())
+    .addOption(signalAllOption())
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (key: string, command: string[], options: OnceFlags, self: Command) => {
-      const { ttl: ttlMs, wait: waitMs } = options
-      const request = { ...options, addresses: addressesOf(self), ttlMs, waitMs, target: `"${key}"` }
+      const { wait: waitMs } = options
+      const request = { ...options, addresses: addressesOf(self), command, waitMs, target: `"${key}"` }
       const output = new OutputCopy(OUTPUT_BYTES_MAX)
       // The outcome is recorded first, whatever happens to our own output.
       const running = withSession(request, (session) => runOnce(session, key, command, options, output))

@@ -44,7 +44,14 @@ export async function runWhileHeld(
   const allowTerminalStop = onTerminalStop(() => printWhileHeld(NOT_STOPPED))
   printReleaseRequests(held)
   let hasNamedWorkers = false
-  const onState = ({ awaited }: JobState): void => {
+  let hasNamedMissed = false
+  const onState = ({ awaited, missed = [] }: JobState): void => {
+    if (missed.length > 0 && !hasNamedMissed) {
+      hasNamedMissed = true
+      printWhileHeld(
+        `keeping the lock while the command stops. The signal has not reached ${missed.join(', ')}. Another signal goes there too`,
+      )
+    }
     if (awaited === undefined || hasNamedWorkers) return
     hasNamedWorkers = true
     printWhileHeld(
@@ -68,7 +75,7 @@ function printWhileHeld(message: string): void {
   writeInBackground(process.stderr.fd, Buffer.from(errorText(message))).catch(() => {})
 }
 
-function report({ how, signal, cutOff, survivors }: JobEnding, held: JobLocks): void {
+function report({ how, code, signal, cutOff, survivors, spared = [] }: JobEnding, held: JobLocks): void {
   // The user's shell would report a crash, but it sees only our exit code.
   const hasCrashed = how === 'killed' || CRASH_SIGNALS.includes(signal ?? '')
   if (hasCrashed && process.stderr.isTTY) printError(`the command was ended by ${signal}`)
@@ -76,12 +83,17 @@ function report({ how, signal, cutOff, survivors }: JobEnding, held: JobLocks): 
   const messages = {
     lost: `${lossText(held)}${survivors.length === 0 ? '; the command was stopped' : ''}`,
     exited: `ended what still ran ${formatDuration(LINGER_MS)} after the command: ${ended}. Wait for it in the command, or add --leave-running`,
+    stepKilled: `the exit code ${code} stands for a signal, so the rest of the job was ended: ${ended}`,
     stopped: `killed what had not stopped yet: ${ended}`,
     killed: `the command was killed, so the rest of the job was ended: ${ended}`,
   }
   if (how === 'lost' || ended !== '') printError(messages[how])
   if (survivors.length > 0)
     printError(`could not stop ${survivors.join(', ')}. That goes on without the lock, so stop it yourself`)
+  if (spared.length > 0)
+    printError(
+      `left running without the lock: ${spared.join(', ')}. If that is intended, add --leave-running`,
+    )
 }
 
 function explainNotFound(code: number, [program = '']: readonly string[]): void {

@@ -46,7 +46,7 @@ export class JobProcesses {
     const found = members
       // Zombies stay forever if PID 1 does not collect them.
       .filter(({ isZombie, pid }) => !isZombie && pid !== leader?.listener)
-      .map((each) => toJobProcess(each, nested.has(each)))
+      .map((each) => toJobProcess(each, nested.has(each), leader))
     if (root === undefined || all.some(({ group }) => group === root)) return found
     if (sendSignal(-root, 0)) return [...found, hiddenGroup(root)]
     this.#isLeaderGone = !all.some(({ pid, session }) => pid === root || session === root)
@@ -74,15 +74,34 @@ function idOf({ pid, startedAt }: ListedProcess): string {
   return `${pid}@${startedAt}`
 }
 
-function toJobProcess(listed: ListedProcess, isNested: boolean): JobProcess {
-  const { pid, parent, group, name, ignored } = listed
-  return { id: idOf(listed), pid, parent, group, label: `${name} (pid ${pid})`, ignored, isNested }
+function toJobProcess(listed: ListedProcess, isNested: boolean, leader: JobLeader | undefined): JobProcess {
+  const { pid, parent, group, session, name, ignored } = listed
+  const hasLeftSession = group !== leader?.pid && session !== (leader?.session ?? leader?.pid)
+  return {
+    id: idOf(listed),
+    pid,
+    parent,
+    group,
+    label: `${name} (pid ${pid})`,
+    ignored,
+    isNested,
+    hasLeftSession,
+  }
 }
 
 /** Stands for the members of a group that the system does not list. */
 function hiddenGroup(group: number): JobProcess {
   const label = `process group ${group}`
-  return { id: label, pid: -group, parent: 0, group, label, ignored: [], isNested: false }
+  return {
+    id: label,
+    pid: -group,
+    parent: 0,
+    group,
+    label,
+    ignored: [],
+    isNested: false,
+    hasLeftSession: false,
+  }
 }
 
 /** Returns whether there was a process to signal. */

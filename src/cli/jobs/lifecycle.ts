@@ -8,6 +8,7 @@
  * Each phase after `running` leads to `ended` as soon as no process is left.
  */
 import { exitCodeOfSignal } from '../exit-codes.js'
+import { missedByTerminal, orphansIn, withoutDaemons } from './reach.js'
 import type { JobEvent, JobProcess, JobState } from './state.js'
 
 /** How long work in the background may go on after its command has ended by itself. */
@@ -16,11 +17,14 @@ export const LINGER_MS = 2_000
 const REACTION_MS = 10_000
 /** `timeout` signals both its child and its group, so one request can arrive twice within this time. */
 const DUPLICATE_MS = 100
-/** For this long, workers drain without a message, and another signal does not kill them. */
+/** For this long, workers drain without a message, and another request to stop does no more than the first. */
 const QUIET_MS = 500
+/** Processes that a request to stop has missed are named after this time. */
+const MISSED_MS = 3_000
 /** A process that outlives SIGKILL for this long belongs to another user, or hangs in the kernel. */
 const KILL_MS = 2_000
 const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGTERM']
+const STEP_KILLED_CODES = [exitCodeOfSignal('SIGKILL'), exitCodeOfSignal('SIGTERM')]
 
 /** As for kill(2), a negative pid stands for a group. */
 type SignalOrder = readonly [pid: number, signal: NodeJS.Signals]
@@ -61,8 +65,7 @@ class JobStep {
         this.#onSignal(event.signal)
         break
       case 'terminal':
-        this.#record(this.#group, event.signal)
-        state.lastSignal = { signal: event.signal, atMs: this.nowMs }
+        this.#onTerminalSignal(event.signal)
         break
       case 'exited':
         state.hasExited = true
@@ -98,9 +101,35 @@ class JobStep {
     }
     if (signal === lastSignal?.signal && sinceMs < DUPLICATE_MS) return
     state.lastSignal = { signal, atMs: nowMs }
-    this.#send(this.#group, signal)
-    if (signal !== 'SIGHUP') state.stop ??= state.lastSignal
+    if (signal !== 'SIGHUP' && this.#isRepeated(state.stop?.atMs)) this.#insist(signal)
+    else this.#send(state.signalsAll ? this.#reachable : this.#group, signal)
+    if (signal !== 'SIGHUP' && state.stop === undefined) {
+      state.stop = state.lastSignal
+      delete state.missed
+    }
     if (phase === 'lingering') this.#drain()
+  }
+
+  /** A shell makes its background processes ignore SIGINT, so they get SIGTERM, unless the command itself has chosen to ignore it. */
+  #insist(signal: NodeJS.Signals): void {
+    const main = this.#all.find(({ pid }) => pid === this.state.leader?.pid)
+    const deaf = this.#reachable.filter(({ ignored }) => ignored.includes(signal))
+    this.#send(this.#reachable, signal)
+    if (main === undefined || !deaf.includes(main)) this.#send(deaf, 'SIGTERM')
+  }
+
+  #onTerminalSignal(signal: NodeJS.Signals): void {
+    const { state, nowMs } = this
+    this.#record(this.#group, signal)
+    state.lastSignal = { signal, atMs: nowMs }
+    if (signal === 'SIGHUP' || state.phase !== 'running') return
+    if (state.signalsAll || this.#isRepeated(state.interruptedAtMs))
+      for (const each of this.#missedByTerminal) this.#sendOrTerminate(each, signal)
+    state.interruptedAtMs ??= nowMs
+  }
+
+  #isRepeated(firstAtMs: number | undefined): boolean {
+    return firstAtMs !== undefined && this.nowMs - firstAtMs >= QUIET_MS
   }
 
   #onExit(code: number, signal: NodeJS.Signals | null): void {
@@ -113,7 +142,11 @@ class JobStep {
       // Nobody has asked for this end, so nobody would send a further signal.
       state.how = 'killed'
       this.#endLeftovers()
-    } else this.#enter(state.leavesRunning ? 'ended' : 'lingering', LINGER_MS)
+    } else if (state.leavesRunning) state.phase = 'ended'
+    else {
+      if (STEP_KILLED_CODES.includes(code)) state.how = 'stepKilled'
+      this.#enter('lingering', LINGER_MS)
+    }
   }
 
   #onTick(): void {
@@ -121,12 +154,27 @@ class JobStep {
     if (nowMs >= state.lostAtMs) this.#lose()
     const limitMs = (state.stop?.atMs ?? Infinity) + (state.killAfterMs ?? Infinity)
     if (nowMs >= limitMs && state.phase !== 'killing') this.#cutShort()
-    if (state.phase === 'running') return
+    if (state.phase === 'running') return this.#noteMissed()
     if (this.#remaining.length === 0) this.#end()
     else if (nowMs >= state.untilMs) this.#onPhaseTimeout()
     if (state.phase === 'draining') this.#signalOrphans()
     // This is repeated for processes that were started between the search and the signal.
     if (state.phase === 'killing') this.#send(this.#remaining, 'SIGKILL')
+  }
+
+  #noteMissed(): void {
+    const { state } = this
+    const askedAtMs = state.stop?.atMs ?? state.interruptedAtMs ?? Infinity
+    if (state.missed !== undefined || this.nowMs < askedAtMs + MISSED_MS) return
+    const { stop, received, leader } = state
+    // The main group may have started further processes to clean up.
+    const others =
+      stop === undefined
+        ? this.#missedByTerminal
+        : this.#reachable.filter(
+            ({ group, ignored }) => group !== leader?.pid || ignored.includes(stop.signal),
+          )
+    state.missed = labelsOf(others.filter(({ id }) => !(id in received)))
   }
 
   #onPhaseTimeout(): void {
@@ -143,21 +191,13 @@ class JobStep {
     this.#enter('draining', QUIET_MS)
   }
 
-  /** A worker without a parent is treated like the main process: its group gets the signal, and other groups are left to it. */
   #signalOrphans(): void {
     const { received, stop } = this.state
-    const byPid = new Map(this.#all.map((each) => [each.pid, each]))
-    const isDue = ({ id, parent, group, isNested }: JobProcess): boolean => {
-      if (isNested || id in received) return false
-      const above = byPid.get(parent)
-      return above === undefined || (above.group === group && isDue(above))
-    }
-    for (const each of this.#all.filter(isDue))
-      this.#send([each], each.ignored.includes(stop!.signal) ? 'SIGTERM' : stop!.signal)
+    for (const each of orphansIn(this.#all, received)) this.#sendOrTerminate(each, stop!.signal)
   }
 
   #cutShort(): void {
-    if (this.state.how === 'exited') this.state.how = 'stopped'
+    if (this.state.how === 'exited' || this.state.how === 'stepKilled') this.state.how = 'stopped'
     this.state.cutOff = labelsOf(this.#remaining)
     this.#enter('killing', KILL_MS)
   }
@@ -187,6 +227,7 @@ class JobStep {
     // A wrapper that was frozen just before the start still starts the command when it continues.
     if (state.leader === undefined && !state.isAbandoned) return
     state.survivors = labelsOf(this.#remaining)
+    state.spared = labelsOf(this.#spared)
     state.phase = 'ended'
   }
 
@@ -195,7 +236,11 @@ class JobStep {
     this.state.untilMs = this.nowMs + forMs
   }
 
-  /** If the whole main group is meant, one call signals it, so that no process escapes by a fork. */
+  #sendOrTerminate(target: JobProcess, signal: NodeJS.Signals): void {
+    this.#send([target], target.ignored.includes(signal) ? 'SIGTERM' : signal)
+  }
+
+  /** One call signals the main group if all of it is among the targets, so that no process escapes by a fork. */
   #send(targets: readonly JobProcess[], signal: NodeJS.Signals): void {
     const group = this.#group
     const isWhole = group.length > 0 && group.every((each) => targets.includes(each))
@@ -222,9 +267,27 @@ class JobStep {
     return this.#all.filter(({ group }) => group === this.state.leader?.pid)
   }
 
-  /** After a normal end, daemons that have left the group go on. */
+  /** A second wrapper within the job passes signals on to its own job. */
+  get #reachable(): readonly JobProcess[] {
+    return this.#all.filter(({ isNested, group }) => !isNested || group === this.state.leader?.pid)
+  }
+
+  get #missedByTerminal(): readonly JobProcess[] {
+    return this.state.leader === undefined ? [] : missedByTerminal(this.#all, this.state.leader.pid)
+  }
+
+  /** These must end before the lock is released. */
   get #remaining(): readonly JobProcess[] {
-    return this.state.how === 'exited' ? this.#group : this.#all
+    const { how } = this.state
+    if (how === 'exited') return this.#group
+    return how === 'stepKilled' ? withoutDaemons(this.#all) : this.#all
+  }
+
+  /** A daemon is expected to outlive a command that ends normally, so it is not named then. */
+  get #spared(): readonly JobProcess[] {
+    const remaining = this.#remaining
+    const named = this.state.how === 'exited' ? withoutDaemons(this.#all) : this.#all
+    return named.filter((each) => !remaining.includes(each))
   }
 }
 

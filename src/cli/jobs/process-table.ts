@@ -13,7 +13,7 @@ export interface ListedProcess {
   readonly startedAt: number
   /** It has exited, and its parent has not collected its exit code. */
   readonly isZombie: boolean
-  /** Which of SIGINT and SIGQUIT it ignores, where the system says it. */
+  /** Which of SIGINT, SIGQUIT and SIGTSTP it ignores, where the system says it. */
   readonly ignored: readonly NodeJS.Signals[]
 }
 
@@ -55,7 +55,7 @@ export function processStat(pid: number | 'self'): ProcessStat | undefined {
     startedAt: Number(startedAt),
     // The state is that of the first thread, and others may still run.
     isZombie: state === 'Z' && threads === '1',
-    ignored: (['SIGINT', 'SIGQUIT'] as const).filter(
+    ignored: (['SIGINT', 'SIGQUIT', 'SIGTSTP'] as const).filter(
       (signal) => Number(ignoredMask) & (1 << (constants.signals[signal] - 1)),
     ),
     hasTerminal: terminal !== '0',

@@ -4,13 +4,10 @@ import { EXIT } from '../exit-codes.js'
 import type { CliSession } from '../running/session.js'
 import { environmentOfJob } from './environment.js'
 import type { JobLocks } from './job-locks.js'
-import { newMark } from './job-processes.js'
-import { graceMs } from './margin.js'
 import type { OutputCopy } from './output.js'
-import { processStat } from './process-table.js'
 import { startJob } from './start.js'
-import { initialJobState, type JobState } from './state.js'
-import { JobSupervisor } from './supervisor.js'
+import type { JobState } from './state.js'
+import type { JobSupervisor } from './supervisor.js'
 
 const POLL_MS = 100
 /** How long to wait for the exit of a main process that could not be stopped. */
@@ -18,7 +15,7 @@ const EXIT_MS = 1_000
 /** These are forwarded too, but do not ask a job to stop. */
 const OTHER_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH'] as const
 
-export interface JobEnding extends Pick<JobState, 'how' | 'cutOff' | 'survivors'> {
+export interface JobEnding extends Pick<JobState, 'how' | 'cutOff' | 'survivors' | 'spared'> {
   readonly code: number
   /** The signal that has ended the main process. */
   readonly signal: NodeJS.Signals | null
@@ -28,28 +25,23 @@ export interface JobEnding extends Pick<JobState, 'how' | 'cutOff' | 'survivors'
 export async function runJob(
   held: JobLocks,
   command: readonly string[],
-  { ttlMs, signals, leavesRunning, killAfterMs }: CliSession,
+  { signals, supervisors }: CliSession,
   { output, onState }: { output: OutputCopy | undefined; onState(state: JobState): void },
 ): Promise<JobEnding> {
-  const startedAt = processStat('self')?.startedAt ?? 0
-  const plan = { mark: newMark(), startedAt, graceMs: graceMs(ttlMs), leavesRunning, killAfterMs }
-  let supervisor!: JobSupervisor
-  const ended = new Promise<JobState>((resolve) => {
-    const initial = initialJobState(plan, hostMs(systemClock) + held.remainingMs)
-    supervisor = new JobSupervisor(initial, (state) =>
-      state.phase === 'ended' ? resolve(state) : onState(state),
-    )
-  })
-  const renewals = reportRenewals(held, supervisor)
   const early: NodeJS.Signals[] = signals.interrupted.aborted ? ['SIGTERM'] : []
   let forward = (signal: NodeJS.Signals): void => void early.push(signal)
   signals.to((signal) => forward(signal))
   // These listeners stay, so that a late signal does not prevent the release.
   for (const signal of OTHER_SIGNALS) process.on(signal, () => forward(signal))
+  const supervisor = await supervisors.take()
+  const ended = new Promise<JobState>((resolve) => {
+    supervisor.follow((state) => (state.phase === 'ended' ? resolve(state) : onState(state)))
+  })
+  const renewals = reportRenewals(held, supervisor)
   try {
     const { leader, exited } = await startJob({
       command,
-      env: { ...environmentOfJob(held), [plan.mark]: '1' },
+      env: { ...environmentOfJob(held), [supervisor.mark]: '1' },
       output,
       assertHeld: () => held.assertHeld(),
       onTerminalSignal: (signal) => supervisor.notify({ type: 'terminal', signal }),
@@ -72,6 +64,7 @@ export async function runJob(
     }
   } finally {
     renewals.cancel()
+    supervisor.dismiss()
   }
 }
 

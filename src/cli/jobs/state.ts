@@ -12,11 +12,15 @@ export interface JobPlan {
   readonly leavesRunning: boolean
   /** The user's limit for the time from a request to stop to SIGKILL. */
   readonly killAfterMs: number | undefined
+  /** The first request to stop goes to every process, not only to the main group. */
+  readonly signalsAll: boolean
 }
 
 /** The main process, which leads a group of its own. In a terminal, two helpers accompany it: see terminal.ts. */
 export interface JobLeader {
   readonly pid: number
+  /** It is given if the job shares the session of the terminal. Otherwise the main process leads one. */
+  readonly session?: number
   readonly shell?: number
   readonly listener?: number
 }
@@ -32,6 +36,8 @@ export interface JobProcess {
   readonly ignored: readonly NodeJS.Signals[]
   /** It runs under a second lock within the job, whose wrapper passes signals on to it. */
   readonly isNested: boolean
+  /** It or an ancestor has made a new session, as a daemon does. */
+  readonly hasLeftSession: boolean
 }
 
 export interface JobExit {
@@ -65,21 +71,28 @@ export interface JobState extends JobPlan {
   untilMs: number
   /** Without another renewal, the lock counts as lost at this time. */
   lostAtMs: number
-  how: 'exited' | 'stopped' | 'killed' | 'lost'
+  /** `stepKilled` means that the exit code was 137 or 143, as a script returns it when a signal has ended one of its steps. */
+  how: 'exited' | 'stepKilled' | 'stopped' | 'killed' | 'lost'
   leader?: JobLeader
   hasExited?: true
   isAbandoned?: true
   /** The first request to stop. */
   stop?: TimedSignal
   lastSignal?: TimedSignal
+  /** The time of the first Ctrl-C, which the command may survive. */
+  interruptedAtMs?: number
   /** The signal that has asked a process to stop, by the `id` of the process. */
   readonly received: Record<string, NodeJS.Signals>
+  /** The processes that the first request to stop has missed, and that still worked some seconds later. */
+  missed?: string[]
   /** The workers that are slow to drain. */
   awaited?: string[]
   /** The processes that were ended although the lock was still held. */
   cutOff: string[]
   /** The processes that could not be stopped. */
   survivors: string[]
+  /** The processes that are left alone, and of which the user is warned. */
+  spared?: string[]
 }
 
 export function initialJobState(plan: JobPlan, lostAtMs: number): JobState {

@@ -112,6 +112,7 @@ export function followForegroundJob(
 ): Promise<{ leader: JobLeader; exited: Promise<JobExit> }> {
   const report = shell.stdio[reportFd] as Socket
   const closed = new Promise((resolve) => report.on('error', () => {}).once('close', resolve))
+  const { session } = processStat('self')!
   let hasMessage = false
   const exited = shellExited.then(async ({ code, signal }) => {
     report.end('\n')
@@ -125,7 +126,10 @@ export function followForegroundJob(
       .on('line', (line) => {
         const [word, pid, listener] = line.split(' ')
         if (word === 'started')
-          resolve({ leader: { pid: Number(pid), shell: shell.pid!, listener: Number(listener) }, exited })
+          resolve({
+            leader: { pid: Number(pid), session, shell: shell.pid!, listener: Number(listener) },
+            exited,
+          })
         else if (line in constants.signals) onSignal(line as NodeJS.Signals)
         else hasMessage = line !== 'continued'
       })

@@ -2,27 +2,24 @@ import { hostname, userInfo } from 'node:os'
 import { connect, type Keeper } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
 import { lostMarginMs } from '../jobs/margin.js'
+import { type JobFlags, Supervisors } from '../jobs/supervisors.js'
 import { SignalForwarder } from './signals.js'
 
-export interface SessionRequest {
+export interface SessionRequest extends JobFlags {
   readonly addresses: readonly string[]
-  readonly ttlMs: number
+  /** It is empty if there is none to run. */
+  readonly command: readonly string[]
   /** Limit of the whole wait, for a node and in the queue. Without it, only the search for a node is limited. */
   readonly waitMs?: number | undefined
   /** What is waited for, in messages. */
   readonly target: string
-  readonly leaveRunning?: boolean | undefined
-  readonly killAfter?: number | undefined
 }
 
 /** A session with the cluster while a command of ours runs. */
 export interface CliSession {
   readonly keeper: Keeper
   readonly ttlMs: number
-  /** After a normal end of the command, its work in the background is left alone. */
-  readonly leavesRunning: boolean
-  /** How long a command may take to stop after a signal. */
-  readonly killAfterMs: number | undefined
+  readonly supervisors: Supervisors
   readonly signals: SignalForwarder
   /** Options for each wait: for the rest of the time, and until a signal. */
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
@@ -37,12 +34,15 @@ const CONNECT_MS_USUAL = 1_000
 
 /** Resolves with what `use` does. Rejects with a `CliError` after a signal, or as the client does. */
 export async function withSession<T>(
-  { addresses, ttlMs, waitMs, target, leaveRunning: leavesRunning = false, killAfter }: SessionRequest,
+  request: SessionRequest,
   use: (session: CliSession) => Promise<T>,
 ): Promise<T> {
+  const { addresses, command, ttl: ttlMs, waitMs, target } = request
+  using supervisors = new Supervisors(request)
   const signals = new SignalForwarder(target)
   const { interrupted: signal } = signals
   try {
+    if (command.length > 0) supervisors.prepare()
     const beganMs = systemClock.nowMs()
     const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
     const label = sessionLabel()
@@ -51,7 +51,7 @@ export async function withSession<T>(
     const tookMs = Math.round(systemClock.nowMs() - beganMs)
     const leftMs = waitMs === undefined || tookMs < CONNECT_MS_USUAL ? waitMs : Math.max(0, waitMs - tookMs)
     const waiting = leftMs === undefined ? { signal } : { signal, waitMs: leftMs }
-    return await use({ keeper, ttlMs, leavesRunning, killAfterMs: killAfter, signals, waiting })
+    return await use({ keeper, ttlMs, supervisors, signals, waiting })
   } catch (error) {
     signal.throwIfAborted()
     throw error

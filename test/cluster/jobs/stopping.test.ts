@@ -1,8 +1,11 @@
+// runner: soak
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { realpathSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
 import { after, before, describe, it } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 import { processStat } from '../../../src/cli/jobs/process-table.js'
 import { LocalCluster } from '../../../src/cli/local-cluster/local-cluster.js'
 import { connect, type Keeper } from '../../../src/client/index.js'
@@ -10,6 +13,7 @@ import { runCli } from '../../support/harness/cli.js'
 import { eventually } from '../../support/harness/eventually.js'
 import { Program } from '../../support/harness/program.js'
 import { needs, needsLinux } from '../../support/needs.js'
+import { soakTest } from '../../support/soak.js'
 import { LOCKKEEPER, Terminal } from '../../unit/cli/terminal.js'
 
 /** Prints each signal, and works until it gets SIGUSR2. Like RQ, it has a task in another group. */
@@ -19,6 +23,8 @@ const task = require('child_process').spawn('cat', { detached: true })
 process.on('SIGUSR2', () => process.exit())
 setTimeout(process.exit, 100_000)
 console.log('works', process.pid, task.pid)`
+/** A step in a process group of its own. */
+const STEP = 'timeout 100 sh -c "echo works \\$\\$; exec sleep 100"'
 const CTRL_C = '\u0003'
 const runs = (pid: number): boolean => processStat(pid)?.isZombie === false
 const signalsIn = (text: string): string[] => text.match(/SIG[A-Z]+/g) ?? []
@@ -102,6 +108,89 @@ describe('a job', { skip: needsLinux('/proc') || needs('script', 'pgrep'), concu
     await runCli(['force-release', job.name])
     const { code, stdout } = await job.cli.ended()
     assert.deepEqual([code, signalsIn(stdout)], [74, ['SIGTERM']])
+  })
+
+  it('is named if a signal misses its step, and is stopped by the second', async () => {
+    await using job = await start(`bash -c 'trap "exit 143" TERM; ${STEP}'`)
+    job.cli.signal('SIGTERM')
+    await eventually('it is named', 30_000, () => job.cli.stderr.includes(`(pid ${job.pid})`) || undefined)
+    job.cli.signal('SIGTERM')
+    const { code, stderr } = await job.cli.ended()
+    assert.deepEqual([code, runs(job.pid), stderr.match(/has not reached/g)?.length], [143, false, 1])
+  })
+
+  it('is stopped in all its groups by one signal with --signal-all', async () => {
+    await using job = await start(`bash -c 'trap "exit 143" TERM; ${STEP} | cat'`, '--signal-all')
+    job.cli.signal('SIGTERM')
+    assert.deepEqual([(await job.cli.ended()).code, runs(job.pid)], [143, false])
+  })
+
+  soakTest('is stopped by a second Ctrl-C if the first misses its step', async () => {
+    using terminal = new Terminal(`trap : INT; lk lock job${++names} -- bash -c '${STEP}; :'; echo "code $?"`)
+    await terminal.shows(/works/)
+    terminal.type(CTRL_C)
+    await terminal.shows(/has not reached/)
+    terminal.type(CTRL_C)
+    await terminal.shows(/code \d+/)
+  })
+
+  soakTest('keeps the background work of an interactive shell through Ctrl-C', async () => {
+    using terminal = new Terminal(`PS1=ready: lk lock job${++names} -- bash --norc`)
+    terminal.type('sleep 100 & echo "pid $!"\n')
+    const pid = Number((await terminal.shows(/pid (\d+).*ready:/s))[1])
+    for (const _ of [1, 2, 3]) {
+      terminal.type(CTRL_C)
+      await setTimeout(700)
+    }
+    assert.equal(runs(pid), true)
+    process.kill(pid)
+  })
+
+  it('loses the worker of a killed step, but neither its daemon nor other programs of the terminal', async () => {
+    const script = `setsid sleep 100 & echo "daemon $!"; ${STEP} & read line; exit 137`
+    const other = '(sleep 0.5; exec timeout 100 sleep 100) & echo "other $!"'
+    using terminal = new Terminal(`${other}; lk lock job${++names} -- sh -c '${script}'; echo "code $?"; cat`)
+    const pidOf = async (word: string) => Number((await terminal.shows(new RegExp(`${word} (\\d+)\\n`)))[1])
+    const pids = await Promise.all(['works', 'daemon', 'other'].map(pidOf))
+    terminal.type('\n')
+    await terminal.shows(new RegExp(`ended: .*pid ${pids[0]}.*left running.*pid ${pids[1]}.*code 137`, 's'))
+    assert.deepEqual(pids.map(runs), [false, true, true])
+    for (const pid of pids.slice(1)) process.kill(pid)
+  })
+
+  function copyOfProduct(): string {
+    const folder = mkdtempSync(join(cluster.directory, 'product-'))
+    for (const path of ['package.json', 'dist/programs', 'dist/src/cli/main.js'])
+      cpSync(path, join(folder, path), { recursive: true })
+    symlinkSync(resolve('node_modules'), join(folder, 'node_modules'))
+    return folder
+  }
+
+  it('is still guarded if the product is removed while it waits', async () => {
+    const folder = copyOfProduct()
+    const first = await keeper.lock('removed')
+    const args = [join(folder, 'dist/src/cli/main.js'), 'lock', 'removed', '--', 'sh', '-c', `${STEP}; :`]
+    await using cli = new Program(process.execPath, args)
+    await eventually('it waits', 30_000, async () => (await keeper.get('removed')).waiters[0])
+    await eventually('its supervisor runs', 30_000, () =>
+      processStat(cli.childPid)?.name === 'job-supervisor' ? true : undefined,
+    )
+    rmSync(folder, { recursive: true })
+    await first.release()
+    const pid = Number((await cli.line(/^works/)).text.split(' ')[1])
+    cli.signal('SIGKILL')
+    await eventually('the step ends', 30_000, () => !runs(pid) || undefined)
+  })
+
+  it('does not start without a supervisor, so that strict work can run later', async () => {
+    const folder = copyOfProduct()
+    rmSync(join(folder, relative('.', fileURLToPath(import.meta.resolve('#job-supervisor')))))
+    const args = ['once', 'unguarded', '--strict', '--', 'echo', 'ran']
+    await using cli = new Program(process.execPath, [join(folder, 'dist/src/cli/main.js'), ...args])
+    const { code, stdout, stderr } = await cli.ended()
+    assert.deepEqual([code, stdout], [126, ''], stderr)
+    assert.match(stderr, /its supervisor cannot run/)
+    assert.equal((await runCli(args)).stdout, 'ran\n')
   })
 
   it('is killed and named after --kill-after', async () => {

@@ -8,9 +8,11 @@ const PROCESSES = {
   worker: { pid: 11, parent: 10, group: 10 },
   background: { pid: 12, parent: 10, group: 10, ignored: ['SIGINT'] },
   task: { pid: 20, parent: 11, group: 20 },
-  daemon: { pid: 30, parent: 10, group: 30 },
-  child: { pid: 31, parent: 30, group: 30 },
-  nested: { pid: 40, parent: 1, group: 40, isNested: true },
+  daemon: { pid: 30, parent: 10, group: 30, hasLeftSession: true },
+  child: { pid: 31, parent: 30, group: 30, hasLeftSession: true },
+  nested: { pid: 40, parent: 1, group: 40, isNested: true, hasLeftSession: true },
+  shell: { pid: 60, parent: 10, group: 10, ignored: ['SIGTSTP'] },
+  editor: { pid: 61, parent: 60, group: 61 },
   foreign: { pid: 50, parent: 10, group: 50 },
 }
 
@@ -19,7 +21,52 @@ const STORIES: Record<
   string,
   [processes: string, events: string, expected: string, plan?: Partial<JobPlan>]
 > = {
-  'leaves a daemon after any exit code': ['daemon', '1 exit 143', '1 exited'],
+  'leaves a daemon after a normal end': ['daemon', '1 exit 1', '1 exited'],
+  'names a task that outlives a normal end': ['task', '1 exit 1', '1 exited spared task'],
+  'ends the task of a killed step, and names a daemon': [
+    'task daemon',
+    '1 exit 137',
+    '3 SIGTERM task, 5 SIGKILL task, 6 stepKilled spared daemon',
+  ],
+  'lets a killed step flush its output': ['worker', '1 exit 143, 2 ends worker', '2 stepKilled'],
+  'waits for a second lock within a killed step': ['nested', '1 exit 137', '5 SIGKILL nested, 6 stepKilled'],
+  'leaves the task of a killed step with --leave-running': [
+    'task',
+    '1 exit 137',
+    '1 exited',
+    { leavesRunning: true },
+  ],
+  'names what the first request has missed, and reaches it with the second': [
+    'task nested',
+    '1 signal SIGTERM, 9 signal SIGTERM, 10 ends task, 10 ends nested, 10 exit 143',
+    '1 SIGTERM group, 9 SIGTERM group, 9 SIGTERM task, 10 stopped missed task',
+  ],
+  'takes two signals in quick succession for one request': [
+    'task',
+    '1 signal SIGINT, 1 signal SIGTERM, 2 ends task, 2 exit 143',
+    '1 SIGINT group, 1 SIGTERM group, 2 stopped',
+  ],
+  'sends SIGTERM to what ignores the second request': [
+    'background',
+    '1 signal SIGINT, 2 signal SIGINT, 3 ends background, 3 exit 1',
+    '1 SIGINT group, 2 SIGINT group, 2 SIGTERM background, 3 stopped',
+  ],
+  'reaches every process at once with --signal-all': [
+    'daemon',
+    '1 signal SIGTERM, 2 exit 143, 9 ends daemon',
+    '1 SIGTERM group, 1 SIGTERM daemon, 9 stopped',
+    { signalsAll: true },
+  ],
+  'does not take a second reload for a second request': [
+    'daemon',
+    '1 signal SIGHUP, 5 signal SIGHUP, 30 exit 0',
+    '1 SIGHUP group, 5 SIGHUP group, 30 exited',
+  ],
+  'passes a second Ctrl-C on, but not to the jobs of an interactive shell': [
+    'worker task shell editor',
+    '1 terminal SIGINT, 9 terminal SIGINT, 10 ends task, 20 ends worker, 20 ends shell, 20 ends editor, 30 exit 0',
+    '9 SIGINT task, 30 exited missed task',
+  ],
   'waits for brief work in the background': ['worker', '1 exit 0, 2 ends worker', '2 exited'],
   'ends longer work in the background': [
     'worker daemon',
@@ -30,7 +77,7 @@ const STORIES: Record<
   'leaves other groups to a command that takes its time': [
     'daemon',
     '1 signal SIGTERM, 30 ends daemon, 31 exit 0',
-    '1 SIGTERM group, 31 stopped',
+    '1 SIGTERM group, 31 stopped missed daemon',
   ],
   'forwards a later signal, but not a duplicate': [
     '',
@@ -88,7 +135,7 @@ const STORIES: Record<
   'does not repeat SIGTERM at a loss': [
     'daemon',
     '1 signal SIGTERM, 5 lost',
-    '1 SIGTERM group, 5 SIGTERM daemon, 7 SIGKILL group, 7 SIGKILL daemon, 8 lost',
+    '1 SIGTERM group, 5 SIGTERM daemon, 7 SIGKILL group, 7 SIGKILL daemon, 8 lost missed daemon',
   ],
   'ends a draining job at the deadline': [
     'worker',
@@ -117,8 +164,18 @@ const STORIES: Record<
 function play(names: string, events: string, plan: Partial<JobPlan> = {}): string {
   let alive = Object.entries(PROCESSES)
     .filter(([id]) => `main ${names}`.includes(id))
-    .map(([id, each]) => ({ id, label: id, ignored: [], isNested: false, ...each }) as JobProcess)
-  const defaults = { mark: '', startedAt: 0, graceMs: 2_000, leavesRunning: false, killAfterMs: undefined }
+    .map(
+      ([id, each]) =>
+        ({ id, label: id, ignored: [], isNested: false, hasLeftSession: false, ...each }) as JobProcess,
+    )
+  const defaults = {
+    mark: '',
+    startedAt: 0,
+    graceMs: 2_000,
+    leavesRunning: false,
+    killAfterMs: undefined,
+    signalsAll: false,
+  }
   let state = initialJobState({ ...defaults, ...plan }, 60_000)
   let second = 0
   const log: string[] = []
@@ -144,7 +201,10 @@ function play(names: string, events: string, plan: Partial<JobPlan> = {}): strin
     for (const event of events.split(', ')) if (event.startsWith(`${second} `)) happen(event.split(' '))
     handle({ type: 'tick' })
   }
-  return [...log, [second, state.how, ...state.survivors].join(' ')].join(', ')
+  const named = (['missed', 'spared'] as const).flatMap((key) =>
+    state[key]?.length ? [key, ...state[key]] : [],
+  )
+  return [...log, [second, state.how, ...state.survivors, ...named].join(' ')].join(', ')
 }
 
 describe('the lifecycle of a job', () => {
