@@ -2,7 +2,9 @@
 
 import asyncio
 import json
+import logging
 import sys
+from contextlib import suppress
 
 import lockkeeper
 from lockkeeper import aio, guard
@@ -18,7 +20,16 @@ KINDS = {
 
 
 def send(**message):
-    print(json.dumps(message), flush=True)
+    print(json.dumps(message) + "\n", end="", flush=True)  # One write keeps the lines of two threads apart.
+
+
+class Reporter(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        send(event=f"report {record.getMessage()}")
+
+
+def limits(c: dict) -> dict:
+    return {"max_hold": c.get("maxHoldMs", 0) / 1000 or None, "lock_delay": c.get("lockDelayMs", 0) / 1000}
 
 
 def value_of(leader):
@@ -42,11 +53,14 @@ class Driver:
             send(id=command["id"], error={"kind": kind, "outcome": lockkeeper.outcome_of(error), "message": str(error)})
 
     async def perform(self, c):
-        name, lock = c.get("name"), self.locks.get(c.get("token"))
+        name, lock = c.get("name"), self.locks.get(c.get("token"), [None])[-1]
         match c["op"]:
             case "connect":
                 times = {"ttl": c["ttlMs"] / 1000, "connect_timeout": c["connectTimeoutMs"] / 1000}
-                self.keeper = await aio.connect(c["addresses"], **times)
+                if c.get("reports"):
+                    logging.getLogger("lockkeeper").addHandler(Reporter())
+                    logging.getLogger("lockkeeper").setLevel(logging.INFO)
+                self.keeper = await aio.connect(c["addresses"], lazy=c.get("lazy", False), **times)
             case "close":
                 await self.keeper.close()
             case "cancel":
@@ -55,7 +69,8 @@ class Driver:
                 self.proceed.set()
             case "lock":
                 names, timeout = [name, *c.get("also", [])], 0 if c.get("try") else c.get("waitMs", 0) / 1000 or None
-                options = {"shared": c.get("shared"), "min_hold": c.get("minHoldMs", 0) / 1000}
+                options = {"shared": c.get("shared"), "min_hold": c.get("minHoldMs", 0) / 1000, **limits(c)}
+                options |= {key: c[key] for key in ("owner", "reentrant", "priority") if key in c}
                 return self.keep(await self.keeper.lock(names, timeout=timeout, **options))
             case "cycle":
                 return [await self.cycle(c) for _ in range(c["count"])]
@@ -73,14 +88,18 @@ class Driver:
             case "unsetCapacity":
                 await self.keeper.unset_capacity(name)
             case "permits":
-                return self.keep(await self.keeper.semaphore(name, c["capacity"]).acquire(c["permits"]))
+                return self.keep(await self.keeper.semaphore(name, c["capacity"]).acquire(c["permits"], **limits(c)))
             case "campaign":
-                return self.keep(await self.keeper.election(name).campaign(c["value"]))
+                return self.keep(await self.keeper.election(name).campaign(c["value"], **limits(c)))
             case "join":
                 return self.keep(await self.keeper.group(name).join(c["value"]))
             case "release":
+                if len(self.locks[lock.token]) > 1:
+                    self.locks[lock.token].pop()
                 await lock.release()
                 return lock.state
+            case "progress":
+                lock.report_progress()
             case "state":
                 return lock.state
             case "permitNumbers":
@@ -93,10 +112,11 @@ class Driver:
                 async for leader in self.keeper.election(name).observe():
                     send(event=f"leader {value_of(leader)}")
             case "lead":
-                await self.keeper.election(name).lead(self.serve, c["value"])
+                await self.keeper.election(name).lead(lambda term: self.serve(c, term), c["value"], **limits(c))
             case "once":
                 options = {"fingerprint": c.get("fingerprint", ""), "at_most_once": c.get("atMostOnce")}
                 options |= {"strict": c.get("strict"), "lock_delay": c.get("lockDelayMs", 0) / 1000 or None}
+                options["max_hold"] = limits(c)["max_hold"]
                 result = await self.keeper.once(name, lambda lock: self.work_once(c, lock), ttl=3600, **options)
                 return json.dumps(result) if "json" in c else result
             case "increment":
@@ -105,7 +125,7 @@ class Driver:
                 raise ValueError(op)
 
     def keep(self, lock):
-        self.locks[lock.token] = lock
+        self.locks.setdefault(lock.token, []).append(lock)
         lock.on_lost(lambda error: lock.state == "lost" and send(event=f"lost {error}"))
         return lock.token
 
@@ -120,10 +140,14 @@ class Driver:
             await self.work(c)
         return lock.token
 
-    async def serve(self, _):
+    async def serve(self, c, leadership):
         send(event="term begins")
         try:
-            await asyncio.Future()
+            while c.get("pauses") and not self.proceed.is_set():
+                with suppress(asyncio.CancelledError):
+                    await self.proceed.wait()
+            if leadership.state != "lost":
+                await asyncio.Future()
         finally:
             send(event="term ends")
 

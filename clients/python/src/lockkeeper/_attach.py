@@ -10,8 +10,9 @@ from . import _wire_pb2 as wire
 from ._connection import dial
 from ._errors import SESSION_OVER, TRANSIENT, LockkeeperError, UnavailableError
 from ._lease import now
+from ._reports import log_soon
 from ._route import Link
-from ._waiting import backoff, log_soon, within
+from ._waiting import backoff, within
 
 if TYPE_CHECKING:
     from ._session import Session

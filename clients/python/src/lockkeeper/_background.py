@@ -10,17 +10,22 @@ import asyncio
 import contextvars
 import os
 import sys
+import time
 from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import closing, suppress
-from typing import Any, Generic, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar
 
 from ._errors import UnavailableError
 from ._gil import RenewalPriority
 from ._lease import now
+from ._reports import report_always
 from ._selector import Selector
-from ._threads import AsyncWakeup, Wakeup, start_native_thread, thread_id
+from ._threads import AsyncWakeup, Wakeup, start_native_thread, thread_id, unpatched
 from ._waiting import spawn
+
+if TYPE_CHECKING:
+    from ._session import Session
 
 T = TypeVar("T")
 
@@ -30,6 +35,7 @@ _CALLS_PER_TURN = 32
 _PROBES_MAX = 8
 _PROBE_INTERVAL = 0.5
 _PROBE_INTERVAL_MAX = 4
+_PAUSE_AFTER_FAILURE = 0.05
 
 
 class StalledError(UnavailableError):
@@ -47,10 +53,13 @@ class Worker:
         self.priority = RenewalPriority()
         self.thread_id = 0
         self.turns = 0
+        self.sessions: set[Session] = set()
+        self.failures = 0
+        self._failure: BaseException | None = None
         self._pid = os.getpid()
         self._waiting: deque[Callable[[], object]] = deque()
         self._loop = _Loop(Selector(self.priority.report))
-        self._loop.set_exception_handler(self._log)
+        self._loop.set_exception_handler(self._handle_exception)
         start_native_thread(self._run)
 
     def call_soon(self, callback: Callable[[], object]) -> None:
@@ -63,11 +72,41 @@ class Worker:
     def _run(self) -> None:
         self.thread_id = thread_id()
         with closing(self._loop):
-            self._loop.run_forever()
+            while True:
+                try:
+                    if self._failure:
+                        unpatched(time.__name__, "sleep")(_PAUSE_AFTER_FAILURE)
+                        self._loop.call_soon(self._recover)
+                    self._loop.run_forever()
+                    if not self._failure:
+                        return
+                except Exception as error:
+                    self._failure = error
 
-    def _log(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        if self._pid == os.getpid():  # A forked child finalizes the pending tasks of its parent.
+    def _handle_exception(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if self._pid != os.getpid():  # A forked child finalizes the pending tasks of its parent.
+            return
+        error = context.get("exception")
+        if isinstance(error, MemoryError) or (error and ("handle" in context or "task" in context)):
+            self._failure = error
+            loop.stop()
+        else:
             loop.default_exception_handler(context)
+
+    def _recover(self) -> None:
+        """Ends all sessions, because the step that has failed may have been a renewal, a grant or a release.
+
+        If this fails too, as it may while memory is short, it is repeated.
+        """
+        if not self._failure:
+            return
+        reason = f"the background thread of the client has failed with {self._failure!r}"
+        for session in list(self.sessions):
+            session.lose(reason)
+        self._loop.call_soon(self._run_some)
+        report_always(reason)
+        self._failure = None
+        self.failures += 1
 
     def _enqueue(self, callback: Callable[[], object]) -> None:
         if not self._waiting:
@@ -77,7 +116,8 @@ class Worker:
     def _run_some(self) -> None:
         self.turns += 1
         for _ in range(min(len(self._waiting), _CALLS_PER_TURN)):
-            self._loop.call_soon(self._waiting.popleft())
+            self._loop.call_soon(self._waiting[0])
+            self._waiting.popleft()
         if self._waiting:
             self._loop.call_soon(self._run_some)
 
@@ -171,6 +211,7 @@ class Job(Generic[T]):
         """Starts the job, and yields how long to wait for `notify` until there is a result or a problem."""
         try:
             self._worker = thread = worker()
+            failures = thread.failures
             thread.call_soon(lambda: self._begin(notify))
             if thread.thread_id == thread_id():
                 raise UnavailableError("a finalizer that runs in the background thread can only release and close")
@@ -182,6 +223,8 @@ class Job(Generic[T]):
                 yield _PROBE_INTERVAL if probes else interval
                 if self._task and self._task.done():
                     return
+                if thread.failures != failures and self._task is None:
+                    raise StalledError("the background thread of the client has failed; try again")
                 probes = probes + 1 if thread.turns == turns else 0
                 interval = min(2 * interval, _PROBE_INTERVAL_MAX)
             raise StalledError("the background thread does not run; look for a finalizer that blocks it")

@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import inspect
-import itertools
 import os
 import sys
 import time
@@ -11,13 +10,15 @@ from typing import Any, TypeVar
 
 from . import _wire_pb2 as wire
 from ._background import StalledError
+from ._campaign import Campaign
 from ._claim import Claim
 from ._core import Core
-from ._errors import InvalidError, LockTimeoutError, log
+from ._errors import InvalidError, LockTimeoutError
 from ._input import (
     Duration,
     Names,
     any_request,
+    checked_max_hold,
     checked_name,
     claim_request,
     permits_request,
@@ -30,7 +31,6 @@ from ._reads import Holder, LeaderWatch, MemberWatch, holders
 from ._results import Codec
 from ._settings import Settings, Token
 from ._threads import Wakeup
-from ._waiting import backoff
 
 T = TypeVar("T")
 
@@ -46,6 +46,7 @@ def connect(
     token: Token | None = None,
     label: str | None = None,
     pause_for_renewals: bool = True,
+    lazy: bool = False,
 ) -> Keeper:
     """Opens a session with a cluster. All durations are seconds or a `timedelta`.
 
@@ -60,9 +61,10 @@ def connect(
         label: Shows operators which client this is. The default has the program, the host and the process id.
         pause_for_renewals: After a long C call has delayed a renewal, the client pauses the main thread, and a
             thread that checks a lock, for up to half a second. With False, a series of such calls can lose the locks.
+        lazy: Returns at once, so that a program can start while the cluster is down. The first call connects.
     """
     core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label, pause_for_renewals))
-    if _is_uwsgi_master():
+    if lazy or _is_uwsgi_master():
         return Keeper(core)
     try:
         core.connect().block()
@@ -128,21 +130,31 @@ class Keeper:
         label: str = "",
         min_hold: Duration = 0,
         wait_for_release: bool = True,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        reentrant: bool = False,
+        priority: int = 0,
     ) -> Lock:
         """Waits for one name, or for several at once. After an exception, nothing is held and nothing waits.
 
         Args:
-            timeout: When to raise `LockTimeoutError`. Locks are not reentrant: a holder would wait for itself.
+            timeout: When to raise `LockTimeoutError`. Without `reentrant`, a holder would wait for itself.
             shared: Lets other shared holders have the lock at the same time, as readers do.
             lock_delay: Keeps everybody out for this long if this holder is lost.
             label: Shows operators what the lock is needed for.
             min_hold: Keeps everybody out until this long after the grant, even if the lock is released earlier.
             wait_for_release: With False, a `with` block ends when the release is queued, and reports only a loss that
                 is known by then. The keeper repeats the release until it is answered. `release()` is not affected.
+            max_hold: The lock is lost, with `MaxHoldError`, this long after the grant or the last `report_progress()`.
+                The name is freed for others after the lock delay.
+            owner: Names the task that the lock is for. If that task would wait for itself, directly or through other
+                owners, the call is refused with the code "DEADLOCK".
+            reentrant: Grants the lock at once, with the same token, if `owner` holds it already. Release each `Lock`.
+            priority: Passes waiters with a lower one. It is from 0 to 255.
         """
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
-        request = claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold)
-        return Lock(self._core.hold(request).block(), wait_for_release)
+        request = claim_request(names, mode, timeout, lock_delay, label, "", min_hold, owner, reentrant, priority)
+        return Lock(self._core.hold(request, checked_max_hold(max_hold)).block(), wait_for_release)
 
     def try_lock(
         self,
@@ -153,6 +165,10 @@ class Keeper:
         label: str = "",
         min_hold: Duration = 0,
         wait_for_release: bool = True,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        reentrant: bool = False,
+        priority: int = 0,
     ) -> Lock | None:
         """Returns None instead of waiting."""
         try:
@@ -164,18 +180,32 @@ class Keeper:
                 label=label,
                 min_hold=min_hold,
                 wait_for_release=wait_for_release,
+                max_hold=max_hold,
+                owner=owner,
+                reentrant=reentrant,
+                priority=priority,
             )
         except LockTimeoutError:
             return None
 
     def try_lock_any(
-        self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = "", wait_for_release: bool = True
+        self,
+        names: Names,
+        count: int = 1,
+        *,
+        lock_delay: Duration = 0,
+        label: str = "",
+        wait_for_release: bool = True,
+        max_hold: Duration | None = None,
+        owner: str = "",
     ) -> list[Lock]:
         """Locks the first `count` of up to 128 names that are free now, each with a `Lock` of its own.
 
         It returns fewer, or none, if fewer are free. It never waits in a queue, and passes no waiter.
         """
-        claims = self._core.hold_any(any_request(names, count, lock_delay, label)).block()
+        claims = self._core.hold_any(
+            any_request(names, count, lock_delay, label, owner), checked_max_hold(max_hold)
+        ).block()
         return [Lock(claim, wait_for_release) for claim in claims]
 
     def semaphore(self, name: str, capacity: int) -> Semaphore:
@@ -211,6 +241,7 @@ class Keeper:
         at_most_once: bool = False,
         strict: bool = False,
         codec: Codec | None = None,
+        max_hold: Duration | None = None,
     ) -> Any:
         """Runs `work` unless it has been done for this key. All callers get its result, through JSON of at most 16 KiB.
 
@@ -227,10 +258,12 @@ class Keeper:
             strict: Work that has begun runs again only if it has raised `NotDoneError`. If it fails otherwise, or
                 this caller is lost or closed, others get `NoResultError`.
             codec: Converts a result that JSON does not have, such as a `Decimal`.
+            max_hold: Limits the work as it limits a lock. After the limit, no result is stored: a strict key is
+                unknown, and any other is run again by the next caller.
         """
         if inspect.iscoroutinefunction(work):
             raise InvalidError(_NEEDS_AIO)
-        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec)
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec, max_hold)
         claim = turn.take().block()
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)
@@ -260,10 +293,20 @@ class Semaphore:
     def __init__(self, core: Core, name: str, capacity: int) -> None:
         self._core, self.name, self.capacity = core, name, capacity
 
-    def acquire(self, permits: int = 1, *, timeout: Duration | None = None, wait_for_release: bool = True) -> Lock:
+    def acquire(
+        self,
+        permits: int = 1,
+        *,
+        timeout: Duration | None = None,
+        wait_for_release: bool = True,
+        lock_delay: Duration = 0,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        priority: int = 0,
+    ) -> Lock:
         """Waits for permits, as `Keeper.lock` waits for a lock."""
-        request = permits_request(self.name, self.capacity, permits, timeout)
-        return Lock(self._core.hold(request).block(), wait_for_release)
+        request = permits_request(self.name, self.capacity, permits, timeout, lock_delay, owner, priority)
+        return Lock(self._core.hold(request, checked_max_hold(max_hold)).block(), wait_for_release)
 
 
 class Election:
@@ -272,23 +315,43 @@ class Election:
     def __init__(self, core: Core, name: str) -> None:
         self._core, self.name = core, name
 
-    def campaign(self, value: str = "", *, timeout: Duration | None = None, lock_delay: Duration = 0) -> Lock:
+    def campaign(
+        self,
+        value: str = "",
+        *,
+        timeout: Duration | None = None,
+        lock_delay: Duration = 0,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        priority: int = 0,
+    ) -> Lock:
         """Waits until this program leads. Release the leadership to resign."""
-        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, timeout, lock_delay, value=value)
-        return Lock(self._core.hold(request).block())
+        request = claim_request(
+            self.name, wire.CLAIM_MODE_EXCLUSIVE, timeout, lock_delay, value=value, owner=owner, priority=priority
+        )
+        return Lock(self._core.hold(request, checked_max_hold(max_hold), is_candidate=True).block())
 
-    def lead(self, work: Callable[[Lock], T], value: str = "", *, lock_delay: Duration = 0) -> T:
+    def lead(
+        self,
+        work: Callable[[Lock], T],
+        value: str = "",
+        *,
+        lock_delay: Duration = 0,
+        max_hold: Duration | None = None,
+        priority: int = 0,
+    ) -> T:
         """Calls `work` each time this program becomes the leader. The work must end when its leadership does.
 
         After a loss, this campaigns again, through outages of any length. If the work returns or raises while this
         program leads, this resigns and does the same.
         """
-        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value)
-        failures = itertools.count()
+        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value, priority=priority)
+        campaign = Campaign(self._core, request, checked_max_hold(max_hold))
         while True:
             try:
-                leadership = Lock(self._core.campaign(request).block())
-            except StalledError:
+                leadership = Lock(campaign.win().block())
+            except StalledError as stall:
+                campaign.stalled(stall)
                 continue
             results: list[T] = []
             try:
@@ -296,8 +359,7 @@ class Election:
                     results.append(_run(work, leadership))
             except Exception as error:
                 if leadership.state == "lost":
-                    log.warning("campaigning again for %r: %r", self.name, error)
-                    time.sleep(backoff(next(failures)))
+                    time.sleep(campaign.lost(leadership._claim, error))
                     continue
                 if not results:  # To close the keeper is an orderly way to make the work return.
                     raise

@@ -4,18 +4,21 @@ import asyncio
 import logging
 import math
 import os
+import weakref
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, NamedTuple
 
 from . import _wire_pb2 as wire
+from ._background import call_soon
 from ._caller import caller, is_in_signal_handler, is_task_of_release
-from ._errors import LockkeeperError, LockLostError, Outcome
-from ._lease import State
+from ._errors import LockkeeperError, LockLostError, MaxHoldError, Outcome
+from ._lease import State, now
+from ._reports import duration, log_soon, quoted, report_always, report_leak
 from ._requests import Request
-from ._waiting import log_soon
 
 if TYPE_CHECKING:
+    from ._hold import Hold
     from ._session import Session
 
 
@@ -23,6 +26,7 @@ class _End(NamedTuple):
     state: State
     reason: str
     is_unexpected: bool = False
+    error: type[LockLostError] = LockLostError
 
 
 _EXPIRED = _End("lost", "no renewal was acknowledged in time")
@@ -35,13 +39,28 @@ _blocks: ContextVar[tuple[Claim, ...]] = ContextVar("lockkeeper.blocks", default
 class Claim:
     """Something that a session holds. Any thread may read it and end it. Only the background thread releases it."""
 
-    def __init__(self, session: Session, names: Iterable[str], grant: wire.AcquireResponse) -> None:
+    def __init__(
+        self,
+        session: Session,
+        names: Iterable[str],
+        grant: wire.AcquireResponse,
+        wanted: wire.AcquireRequest | wire.AcquireAnyRequest,
+        max_hold: float,
+    ) -> None:
         self.session = session
         self.names = tuple(names)
         self.token = grant.token
         self.permit_numbers = tuple(grant.permit_numbers)
         self.kind = (wire.CLAIM_MODE_EXCLUSIVE, 0)
         """The mode and the capacity."""
+        self.owner, self.lock_delay_ms = wanted.owner, wanted.lock_delay_ms
+        self.hold: Hold | None = None
+        self.max_hold = max_hold
+        self.granted_at = self._progress_at = now()
+        self.lock: weakref.ref[object] | None = None
+        """The application's handle. A finalizer would swallow a KeyboardInterrupt, so the session looks instead."""
+        self.is_working = False
+        """True while the work of `once` runs."""
         self.release: Request | None = None
         self.cooldown_on_close_ms = 0
         self.release_note: str | None = None
@@ -63,6 +82,7 @@ class Claim:
         if self.is_inherited:
             return "lost"
         self.session.priority.give_way()
+        self._check_limit()
         by_clock = self.session.lease.state()
         return self._ends[0].state if self._ends else by_clock
 
@@ -75,16 +95,28 @@ class Claim:
         """True if the claim has ended, and its holder has not caused that."""
         return self.state == "lost" or any(end.is_unexpected for end in self._ends[:1])
 
+    @property
+    def limit_at(self) -> float:
+        return self._progress_at + self.max_hold if self.max_hold and not self._ends else math.inf
+
+    def report_progress(self) -> None:
+        self.assert_held()
+        for claim in self.hold.claims if self.hold else ():
+            claim._progress_at = now()
+
     def changes_at(self) -> float:
         """Returns when time alone changes the state next, which is never once the claim has ended."""
         lease = self.session.lease
-        return {"held": lease.unsure_at, "unsure": lease.deadline}.get(self.state, math.inf)
+        at = {"held": lease.unsure_at, "unsure": lease.deadline}.get(self.state, math.inf)
+        return min(at, self.hold.limit_at()) if self.hold and at < math.inf else at
 
     def loss(self, outcome: Outcome = "not done") -> LockLostError:
+        end, names = self._end(), ", ".join(map(repr, self.names))
+        return end.error(f"{names} with token {self.token} is no longer held: {end.reason}", outcome=outcome)
+
+    def _end(self) -> _End:
         end = _INHERITED if self.is_inherited else next(iter(self._ends), _EXPIRED)
-        reason = f"{end.reason}; {self.session.route.describe()}" if end is _EXPIRED else end.reason
-        names = ", ".join(map(repr, self.names))
-        return LockLostError(f"{names} with token {self.token} is no longer held: {reason}", outcome=outcome)
+        return end._replace(reason=f"{end.reason}; {self.session.route.describe()}") if end is _EXPIRED else end
 
     def assert_held(self) -> None:
         if self.has_ended:
@@ -104,10 +136,46 @@ class Claim:
         return self.listening == caller() and not is_in_signal_handler()
 
     def end(self, state: State, reason: str, *, is_unexpected: bool = False) -> None:
+        self._check_limit()
         if not self._ends and not self.is_inherited:
             is_too_late = state == "released" and self.session.lease.state() == "lost"
-            self._ends.append(_EXPIRED if is_too_late else _End(state, reason, is_unexpected))
-            self._notify()
+            self._add_end(_EXPIRED if is_too_late else _End(state, reason, is_unexpected))
+
+    def end_overrun(self) -> None:
+        if self.hold and not self._ends:
+            self._add_end(_End("lost", self.hold.overrun, error=MaxHoldError))
+
+    def _check_limit(self) -> None:
+        if self.hold and not self._ends and not self.is_inherited and self.hold.is_overrun():
+            self.end_overrun()
+
+    def _add_end(self, end: _End) -> None:
+        self._ends.append(end)
+        self._notify()
+        if self._ends[0] is end and end.state == "lost":
+            self._watch_work()
+
+    def _watch_work(self) -> None:
+        """Warns if a block or the work of `once` has not ended one TTL after the loss."""
+        if not (self.is_in_block or self.is_working):
+            return
+        lost_at, reason = now(), self._end().reason
+
+        def check() -> None:
+            if self.is_in_block or self.is_working:
+                work, late = f"the work for {quoted(*self.names)}", duration(now() - lost_at)
+                report_always(f"{work} still runs {late} after its lock was lost: {reason}")
+
+        call_soon(lambda: asyncio.get_running_loop().call_later(self.session.settings.ttl, check))
+
+    def report_if_dropped(self) -> None:
+        """Spares a member, which keeps nobody out, and a program that holds the lock through its listeners."""
+        if self.lock is None or self.lock() is not None:
+            return
+        self.lock = None
+        if not (self._ends or self.wakeups or self.kind[0] in (wire.CLAIM_MODE_MEMBER, wire.CLAIM_MODE_ONCE)):
+            dropped = f"the handle of {quoted(*self.names)} was dropped while it was held"
+            report_leak(f"{dropped}; the lock stays held until the keeper is closed")
 
     def warn_of_release_by_other_task(self) -> None:
         """A task inherits the context of a block, and asyncio does not show whether that block awaits it."""
@@ -125,12 +193,12 @@ class Claim:
 
     def release_with(self, effects: wire.ReleaseRequest) -> Request:
         self.end("released", "it was released")
-        self.session.claims.pop(self.token, None)
+        self.session.claims.remove(self)
         effects.token = self.token
         return self.session.requests.submit(wire.NumberedRequest(release=effects))
 
     def release_soon(self) -> Request | None:
-        if self.is_inherited or self.session.is_over() or self.token not in self.session.claims:
+        if self.is_inherited or self.session.is_over() or not self.session.claims.remove(self):
             return None
         self.release = self.release_with(wire.ReleaseRequest())
         self.release.outcome.add_done_callback(lambda outcome: self._check_release(outcome.result()))
@@ -147,9 +215,12 @@ class Claim:
 
     def _correct_to_lost(self, reason: str) -> None:
         """The cluster has ended the claim before any release arrived."""
-        self.session.claims.pop(self.token, None)
+        self.session.claims.remove(self)
+        was_held = not self._ends
         self._ends.insert(0, _End("lost", reason))
         self._notify()
+        if was_held:
+            self._watch_work()
 
     def _notify(self) -> None:
         for wake in self.wakeups.copy():

@@ -38,7 +38,7 @@ async def dial(settings: Settings, address: str) -> Connection:
             lambda: (settings.authorization(), settings.load_tls(), resolve(address))
         )
     except Exception as error:
-        raise UnavailableError(str(error)) from error
+        raise UnavailableError(str(error) or repr(error)) from error
     problem = "the name has no address"
     for host, port in endpoints:
         try:
@@ -47,7 +47,7 @@ async def dial(settings: Settings, address: str) -> Connection:
             )
         except ssl.SSLError as error:
             problem = f"TLS failed ({error}); check that the port uses TLS, and that ca.crt has its authority"
-        except OSError as error:
+        except (OSError, ValueError) as error:
             problem = f"{type(error).__name__}: {error}"
         else:
             await connection.handshake()
@@ -66,6 +66,8 @@ class Connection(asyncio.Protocol):
         self._numbers = itertools.count(1)
         self._end: LockkeeperError | None = None
         self.calls: dict[int, Call] = {}
+        self.history = 0
+        """Is the same for two connections only if the revisions of one mean the same at the other."""
 
     async def handshake(self) -> None:
         try:

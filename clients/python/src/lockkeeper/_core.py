@@ -1,8 +1,6 @@
 from __future__ import annotations
 
 import asyncio
-import itertools
-import logging
 import os
 from collections.abc import Coroutine
 from typing import Any, NoReturn
@@ -10,12 +8,12 @@ from typing import Any, NoReturn
 from . import _wire_pb2 as wire
 from ._background import Job, ignore
 from ._claim import Claim
-from ._errors import ClosedError, LockLostError, UnavailableError
+from ._errors import ClosedError, UnavailableError
 from ._exit import unclosed
 from ._route import Route
 from ._session import Session
 from ._settings import Settings
-from ._waiting import backoff, log_soon, spawn
+from ._waiting import spawn
 
 
 class Core:
@@ -43,17 +41,17 @@ class Core:
 
         return Job(attached)
 
-    def hold(self, request: wire.AcquireRequest) -> Job[Claim]:
-        return Job(lambda: self.acquire(request), Claim.release_soon)
+    def hold(self, request: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False) -> Job[Claim]:
+        return Job(lambda: self.acquire(request, max_hold, is_candidate=is_candidate), Claim.release_soon)
 
-    async def acquire(self, request: wire.AcquireRequest) -> Claim:
-        claim = await self.session().acquire(request)
+    async def acquire(self, request: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False) -> Claim:
+        claim = await self.session().acquire(request, max_hold, is_candidate=is_candidate)
         assert isinstance(claim, Claim), "only work that is done once has a stored result"
         return claim
 
-    def hold_any(self, request: wire.AcquireAnyRequest) -> Job[list[Claim]]:
+    def hold_any(self, request: wire.AcquireAnyRequest, max_hold: float) -> Job[list[Claim]]:
         async def acquire() -> list[Claim]:
-            return await self.session().acquire_any(request)
+            return await self.session().acquire_any(request, max_hold)
 
         return Job(acquire, lambda claims: [claim.release_soon() for claim in claims])
 
@@ -66,24 +64,10 @@ class Core:
 
         return Job(resize, fallback=unknown)
 
-    def campaign(self, request: wire.AcquireRequest) -> Job[Claim]:
-        """Is like `hold`, but continues through outages of any length."""
-
-        async def win() -> Claim:
-            failures = itertools.count()
-            while True:
-                try:
-                    return await self.acquire(request)
-                except (UnavailableError, LockLostError) as error:
-                    log_soon(logging.WARNING, "campaigning again for %r: %s", request.names[0], error)
-                await asyncio.sleep(backoff(next(failures)))
-
-        return Job(win, Claim.release_soon)
-
     def close(self, *, is_exiting: bool = False) -> Job[object]:
         """Ends the locks in the calling thread, so that their holders know before the cluster does."""
         if not is_exiting and (session := self._sessions.get(os.getpid())):
-            for claim in session.claims.copy().values():
+            for claim in session.claims.all():
                 claim.end("released", "the keeper is closed", is_unexpected=not claim.is_called_by_holder())
 
         def start() -> Coroutine[Any, Any, object]:

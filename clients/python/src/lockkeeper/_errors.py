@@ -83,6 +83,10 @@ class LockLostError(LockkeeperError):
     """Somebody else may hold the lock now, or soon. Stop the work."""
 
 
+class MaxHoldError(LockLostError):
+    """The lock is lost because it was held for longer than its `max_hold`."""
+
+
 class StaleTokenError(LockLostError):
     """Nothing was written, because a later holder of the lock has used the database."""
 

@@ -55,10 +55,15 @@ def _checked_names(names: Names, most: int) -> list[str]:
     return unique
 
 
-def _checked_count(what: str, count: int, most: int) -> int:
-    if type(count) is not int or not 1 <= count <= most:
-        raise InvalidError(f"{what} is {count!r}; give a whole number from 1 to {most}")
+def _checked_count(what: str, count: int, most: int, least: int = 1) -> int:
+    if type(count) is not int or not least <= count <= most:
+        raise InvalidError(f"{what} is {count!r}; give a whole number from {least} to {most}")
     return count
+
+
+def checked_max_hold(max_hold: Duration | None) -> float:
+    """Returns seconds, or 0 for no limit."""
+    return 0 if max_hold is None else to_ms("max_hold", max_hold, 0.001, KEPT_MAX) / 1000
 
 
 def claim_request(
@@ -69,9 +74,12 @@ def claim_request(
     label: str = "",
     value: str = "",
     min_hold: Duration = 0,
+    owner: str = "",
+    reentrant: bool = False,
+    priority: int = 0,
 ) -> wire.AcquireRequest:
     wait_ms = None if timeout is None else to_ms("timeout", timeout, 0, DAY)
-    return wire.AcquireRequest(
+    request = wire.AcquireRequest(
         names=_checked_names(names, 64),
         mode=mode,
         wait_ms=wait_ms,
@@ -81,22 +89,29 @@ def claim_request(
         min_hold_ms=to_ms("min_hold", min_hold, 0, KEPT_MAX),
         data=checked_text("the value", value, 16_384),
     )
+    if (owner, reentrant, priority) != ("", False, 0):
+        request.owner, request.reentrant = checked_text("the owner", owner, 256), bool(reentrant)
+        request.priority = _checked_count("priority", priority, 255, least=0)
+    return request
 
 
-def permits_request(name: str, capacity: int, permits: int, timeout: Duration | None) -> wire.AcquireRequest:
+def permits_request(
+    name: str, capacity: int, permits: int, timeout: Duration | None, lock_delay: Duration, owner: str, priority: int
+) -> wire.AcquireRequest:
     if not (type(permits) is type(capacity) is int and 1 <= permits <= capacity <= 65_536):
         raise InvalidError(f"can't take {permits!r} of {capacity!r} permits; give 1 <= permits <= capacity <= 65536")
-    request = claim_request([name], wire.CLAIM_MODE_PERMITS, timeout)
+    request = claim_request([name], wire.CLAIM_MODE_PERMITS, timeout, lock_delay, owner=owner, priority=priority)
     request.permits, request.capacity = permits, capacity
     return request
 
 
-def any_request(names: Names, count: int, lock_delay: Duration, label: str) -> wire.AcquireAnyRequest:
+def any_request(names: Names, count: int, lock_delay: Duration, label: str, owner: str) -> wire.AcquireAnyRequest:
     request = wire.AcquireAnyRequest(
         names=_checked_names(names, 128),
         count=_checked_count("count", count, 128),
         lock_delay_ms=to_ms("lock_delay", lock_delay, 0, KEPT_MAX),
         label=checked_text("the label", label, 256),
+        owner=checked_text("the owner", owner, 256),
     )
     if request.ByteSize() > _REQUEST_BYTES_MAX:
         raise InvalidError(f"the request has {request.ByteSize()} bytes; use fewer names, or shorter ones")

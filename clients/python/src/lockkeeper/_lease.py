@@ -30,9 +30,13 @@ class Lease:
         self._is_lost = False
 
     @property
+    def margin(self) -> float:
+        """Allows for late timers, and for clocks that run at different rates."""
+        return min(max(0.05, self._ttl / 20), self._ttl / 3)
+
+    @property
     def deadline(self) -> float:
-        """Leaves a margin for late timers, and for clocks that run at different rates."""
-        return self._sent_at + self._ttl - min(max(0.05, self._ttl / 20), self._ttl / 3)
+        return self._sent_at + self._ttl - self.margin
 
     @property
     def renew_at(self) -> float:

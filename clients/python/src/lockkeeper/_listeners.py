@@ -8,14 +8,19 @@ import inspect
 import math
 import os
 import threading
+import time
 from collections import deque
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 
 from ._claim import Claim
 from ._lease import now
+from ._reports import report_always
 from ._threads import Wakeup, call_in
-from ._waiting import spawn
+from ._waiting import spawn_callback
+
+_PAUSE_AFTER_FAILURE = 0.05
 
 
 class Listener:
@@ -46,7 +51,7 @@ def listen_in_loop(listener: Listener) -> None:
         if (at := listener.claim.changes_at()) < math.inf:
             timer = loop.call_later(at - now(), check)
         if listener.is_due() and inspect.isawaitable(started := listener.callback()):
-            spawn(_finish(started))
+            spawn_callback(_finish(started))
 
     listener.claim.wakeups.add(partial(call_in, loop, check))
     loop.call_soon(check)
@@ -58,7 +63,7 @@ def listen_in_thread(listener: Listener) -> None:
     if dispatcher is new:
         try:
             _thread.start_new_thread(new.run, ())  # Under gevent, a Thread would fail at its end in a forked child.
-        except RuntimeError:
+        except (RuntimeError, MemoryError):
             del _dispatchers[os.getpid()]
             raise
     listener.claim.wakeups.add(partial(dispatcher.check_soon, listener))
@@ -81,14 +86,23 @@ class _Dispatcher:
             self._wakeup.notify()
 
     def run(self) -> None:
-        self._wakeup = Wakeup()
         while self._pid == os.getpid():  # A greenlet survives a fork.
-            if now() >= self._next_at:
-                self._unchecked.extend(self._held)
-                self._next_at = math.inf
-            while self._unchecked:
-                self._check(self._unchecked.popleft())
-            self._wakeup.wait(self._next_at - now() if self._held else None)
+            try:
+                self._turn()
+            except Exception as error:
+                with suppress(MemoryError):
+                    report_always(f"the thread that calls the listeners of locks goes on after {error!r}")
+                time.sleep(_PAUSE_AFTER_FAILURE)
+
+    def _turn(self) -> None:
+        self._wakeup = self._wakeup or Wakeup()
+        if now() >= self._next_at:
+            self._unchecked.extend(self._held)
+            self._next_at = math.inf
+        while self._unchecked:
+            self._check(self._unchecked[0])  # After a failure, it is checked again.
+            self._unchecked.popleft()
+        self._wakeup.wait(self._next_at - now() if self._held else None)
 
     def _check(self, listener: Listener) -> None:
         at = listener.claim.changes_at()
@@ -97,7 +111,7 @@ class _Dispatcher:
         if listener.is_due():
             try:
                 threading.Thread(target=_call, args=[listener], name="lockkeeper-callback", daemon=True).start()
-            except RuntimeError:  # The interpreter is exiting.
+            except (RuntimeError, MemoryError):  # The interpreter is exiting, or has no room for a thread.
                 _call(listener)
 
 

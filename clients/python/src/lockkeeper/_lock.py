@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import math
+import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 
@@ -19,6 +20,7 @@ class BaseLock(ABC):
 
     def __init__(self, claim: Claim, wait_for_release: bool = True) -> None:
         self._claim = claim
+        claim.lock = weakref.ref(self)
         self._wait_for_release = wait_for_release
 
     @property
@@ -43,6 +45,10 @@ class BaseLock(ABC):
     def assert_held(self) -> None:
         """Raises `LockLostError` if the lock is lost or released."""
         self._claim.assert_held()
+
+    def report_progress(self) -> None:
+        """Restarts the timer of `max_hold`. It raises as `assert_held` does, and does nothing else without a limit."""
+        self._claim.report_progress()
 
     def on_lost(self, callback: Callable[[LockLostError], object]) -> None:
         """Calls `callback` when the lock is lost or is ended by another part of the program, or soon if it was.

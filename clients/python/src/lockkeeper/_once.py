@@ -17,12 +17,13 @@ from ._errors import (
     LockkeeperError,
     LockLostError,
     LockTimeoutError,
+    MaxHoldError,
     NoResultError,
     NotDoneError,
     RefusedError,
 )
 from ._failures import Failures, declares_not_done, raised_by_work
-from ._input import KEPT_MAX, Duration, checked_text, claim_request, to_ms
+from ._input import KEPT_MAX, Duration, checked_max_hold, checked_text, claim_request, to_ms
 from ._lease import now
 from ._results import DONE, UNKNOWN, Codec, decode, encode
 from ._waiting import backoff, spawn
@@ -47,6 +48,7 @@ class Turn:
         at_most_once: bool,
         strict: bool,
         codec: Codec | None,
+        max_hold: Duration | None,
     ) -> None:
         if not isinstance(codec, Codec | None):
             raise InvalidError(f"the codec is {codec!r}; give a lockkeeper.Codec")
@@ -56,6 +58,7 @@ class Turn:
         self._at_most_once = at_most_once or strict
         self._strict = strict
         self._codec = codec
+        self._max_hold = checked_max_hold(max_hold)
         self._failures = Failures()
         delay = core.settings.ttl if lock_delay is None else lock_delay
         self._request = claim_request([key], wire.CLAIM_MODE_ONCE, timeout, delay)
@@ -69,12 +72,28 @@ class Turn:
 
     def begin(self, claim: Claim) -> None:
         """The caller may have been held up since the grant."""
+        claim.is_working = True
         if claim.has_ended:
+            claim.is_working = False
             call_soon(lambda: self._give_up(claim))
             raise claim.loss()
+        if claim.hold:
+            claim.hold.mark = self._running
+
+    def _end_work(self, claim: Claim) -> str:
+        """Stops the timer of `max_hold`. If the limit has passed, this returns why nothing may be stored."""
+        claim.is_working = False
+        if claim.hold is None or claim.is_inherited:
+            return ""
+        claim.hold.is_overrun()
+        claim.max_hold = 0
+        return claim.hold.overrun
 
     def succeed(self, claim: Claim, result: object) -> Job[Callable[[], Any]]:
         """The job returns a function that reports the result, so that the codec runs in the caller's thread."""
+        if overrun := self._end_work(claim):
+            message = f"the work for {self._key!r} is done, but its result is not stored, because {overrun}"
+            raise MaxHoldError(message, outcome="done", result=result)
         was_lost, problem = claim.state == "lost", None
         try:
             data = encode(result, self._codec)
@@ -100,7 +119,8 @@ class Turn:
 
     def fail(self, claim: Claim, error: BaseException) -> Job[object]:
         """Lets the next caller run the work, unless it may have taken effect."""
-        is_unknown = self._is_unknown(claim, error)
+        is_overrun = bool(self._end_work(claim))
+        is_unknown = self._is_unknown(claim, error) or (is_overrun and self._at_most_once)
         raised_by_work(error)
         if isinstance(error, NotDoneError):
             error._has_left_once = True
@@ -108,6 +128,8 @@ class Turn:
             error.outcome = error._step_outcome = "unknown"
 
         def start() -> Coroutine[Any, Any, object]:
+            if is_overrun:  # The session releases the key and its mark.
+                return asyncio.sleep(0)
             if is_unknown:
                 # After a loss, this can take as long as the outage. The running mark keeps others out meanwhile.
                 timeout = 0 if self._running and claim.state == "lost" else _STORE_TIMEOUT
@@ -171,7 +193,8 @@ class Turn:
 
     async def _reserve(self) -> Claim | wire.StoredResult:
         try:
-            got = await self._acquire(data="(running)")  # At feature level 1, this reserves the room for a marker.
+            # At feature level 1, the data reserves the room for a marker.
+            got = await self._acquire(self._max_hold, data="(running)")
         except RefusedError as error:
             if error.code != "LIMIT":
                 raise
@@ -181,14 +204,14 @@ class Turn:
                 raise
         return got
 
-    async def _acquire(self, **changes: object) -> Claim | wire.StoredResult:
+    async def _acquire(self, max_hold: float = 0, /, **changes: object) -> Claim | wire.StoredResult:
         request = copy.deepcopy(self._request)
         for field, value in changes.items():
             setattr(request, field, value)
         failures = itertools.count()
         while True:
             try:
-                return await self._core.session().acquire(request)
+                return await self._core.session().acquire(request, max_hold)
             except RefusedError as error:
                 # The request is stale if its reply, a stored result, was lost and has expired since.
                 if error.code != "STALE_REQUEST":

@@ -40,9 +40,10 @@ class QueuedReleases:
         names = set(wanted.names or message.acquire_any.names or [message.resize.name])
         ahead = []
         for claim, held_back in self._claims.copy().items():
-            would_wait = not wanted.if_available and (wanted.mode, wanted.capacity) == claim.kind
+            would_wait = not (wanted.if_available or wanted.owner) and (wanted.mode, wanted.capacity) == claim.kind
             is_in_the_way = not would_wait and not names.isdisjoint(claim.names)
-            if claim.release and (is_in_the_way or names & held_back):
+            could_deadlock = wanted.owner and wanted.owner == claim.owner
+            if claim.release and (is_in_the_way or could_deadlock or names & held_back):
                 held_back.update(names)
                 ahead.append(claim.release.outcome)
         return ahead

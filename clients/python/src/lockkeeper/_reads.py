@@ -77,6 +77,7 @@ class _Watch(ABC, Generic[T]):
         self._core = core
         self._request = wire.WatchRequest(name=name)
         self._call: Call | None = None
+        self._history = 0
 
     def next(self) -> Job[list[T]]:
         return Job(lambda: _read(self._core, self._receive))
@@ -91,6 +92,10 @@ class _Watch(ABC, Generic[T]):
 
     async def _receive(self, connection: Connection) -> list[T]:
         if self._call is None or self._call.connection is not connection:
+            if connection.history != self._history:
+                # A cluster that has replaced the old one would accept its revision.
+                self._history = connection.history
+                self._request.ClearField("after_revision")
             self._call = connection.open("Watch", self._request)
         call = self._call
         try:

@@ -3,20 +3,28 @@ from __future__ import annotations
 import asyncio
 import copy
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from . import _wire_pb2 as wire
 from ._errors import TRANSIENT, LockkeeperError, RefusedError
+from ._lease import now
 
 # This leaves some of a session's 65,536 slots for releases.
 _ACQUIRES_MAX = 64_512
 
 
-@dataclass
+@dataclass(eq=False)
 class Request:
     message: wire.NumberedRequest
     outcome: asyncio.Future[wire.NumberedReply | LockkeeperError]
+    wanted: wire.AcquireRequest | None = None
+    """It stays when the acquire is withdrawn."""
+    is_candidate: bool = False
+    since: float = field(default_factory=now)
     is_postponed: bool = False
+    refusal: str = ""
+    """Why the request was last postponed."""
+    refused_at: float = 0
 
     @property
     def acquires(self) -> bool:
@@ -37,8 +45,9 @@ class Request:
 class Requests:
     """Sends each request again with the same slot and seq until it is answered. The cluster performs it once."""
 
-    def __init__(self, send: Callable[[wire.NumberedRequest], None]) -> None:
+    def __init__(self, send: Callable[[wire.NumberedRequest], None], release: Callable[[int], None]) -> None:
         self._send = send
+        self._release = release
         self._free: list[tuple[int, int]] = []
         self._end: LockkeeperError | None = None
         self.pending: dict[int, Request] = {}
@@ -64,18 +73,18 @@ class Requests:
             self._send(request.message)
         elif isinstance(reply := request.outcome.result(), wire.NumberedReply):
             for token in filter(None, [reply.acquire.token, *(grant.token for grant in reply.acquire_any.grants)]):
-                self.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=token)))
+                self._release(token)
 
     def settle(self, reply: wire.NumberedReply, refusal: RefusedError | None) -> None:
         request = self.pending.get(reply.slot)
         if request is None or request.message.seq != reply.seq:
             return
         if refusal and refusal.code in TRANSIENT:
-            request.is_postponed = True
+            request.is_postponed, request.refusal, request.refused_at = True, str(refusal), now()
         elif request.message.HasField("cancel") == reply.HasField("cancel"):  # Ignore replies to a withdrawn acquire.
+            request.resolve(refusal or reply)
             del self.pending[reply.slot]
             self._free.append((reply.slot, reply.seq + 1))
-            request.resolve(refusal or reply)
 
     def resend(self, *, only_postponed: bool = False) -> None:
         for request in self.pending.values():

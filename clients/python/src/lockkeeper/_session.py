@@ -4,7 +4,7 @@ import asyncio
 import copy
 import logging
 import secrets
-from collections.abc import Iterable
+from typing import Any
 
 from . import _wire_pb2 as wire
 from ._attach import stay_attached
@@ -20,12 +20,15 @@ from ._errors import (
     UnavailableError,
     refused,
 )
+from ._hold import Claims
 from ._lease import Lease, now
+from ._long_waits import LongWaits
 from ._queued import QueuedReleases
-from ._requests import Requests
+from ._reports import log_soon
+from ._requests import Request, Requests
 from ._route import Link, Route
 from ._settings import Settings
-from ._waiting import log_soon, spawn
+from ._waiting import spawn
 
 _CLOSE_TIMEOUT = 2
 # A renewal tests a node that leaves a request unanswered for this long.
@@ -33,6 +36,8 @@ _SILENCE_MAX = 0.5
 # The cluster enforces a timeout. The client gives up by itself this much later.
 _TIMEOUT_GRACE = 1
 _NOTICES_MAX = 1024
+# One tick ends all holds whose limits pass this close together.
+_LIMIT_PRECISION = 0.005
 
 
 class Session:
@@ -42,12 +47,15 @@ class Session:
         self.settings = settings
         self.route = route
         self.lease = Lease(0, 0)
-        self.priority = worker().priority
+        self._worker = worker()
+        self.priority = self._worker.priority
         self.link: Link | None = None
         self.check_link = asyncio.Event()
-        self.requests = Requests(self._send)
+        self.claims = Claims(self)
+        self.requests = Requests(self._send, self.claims.release_unclaimed)
         self.queued = QueuedReleases()
-        self.claims: dict[int, Claim] = {}
+        self._long_waits = LongWaits(self)
+        self._tick_interval = min(settings.ttl / 20, 0.25)
         self._credentials = wire.SessionCredentials(key=1 + secrets.randbelow(2**53 - 1))
         self._cluster_id = ""
         self._own_seq = 0  # Slot 0 has the renewals and the closing.
@@ -55,17 +63,20 @@ class Session:
         self._link_changed = asyncio.Event()
         self._closing: ClosedError | None = None
         self._end: asyncio.Future[LockkeeperError] = asyncio.get_running_loop().create_future()
-        self._tasks = [spawn(stay_attached(self)), spawn(self._keep_time())]
+        self._tasks = [spawn(stay_attached(self)), spawn(self._keep_time()), spawn(self._report_troubles())]
+        self._worker.sessions.add(self)
 
     # Calls
 
-    async def acquire(self, wanted: wire.AcquireRequest) -> Claim | wire.StoredResult:
+    async def acquire(
+        self, wanted: wire.AcquireRequest, max_hold: float = 0, *, is_candidate: bool = False
+    ) -> Claim | wire.StoredResult:
         """After an error or a cancellation, nothing is held and nothing waits."""
         limit = wanted.wait_ms / 1000 + _TIMEOUT_GRACE if wanted.wait_ms else None
         if wanted.if_available:
             limit = self.settings.connect_timeout
         try:
-            grant = (await self._perform(wire.NumberedRequest(acquire=wanted), limit)).acquire
+            grant = (await self._perform(wire.NumberedRequest(acquire=wanted), limit, wanted, is_candidate)).acquire
         except LockkeeperError as error:
             if error.code != "TIMEOUT":
                 raise
@@ -73,17 +84,19 @@ class Session:
             raise LockTimeoutError(late, code=error.code) from None
         if grant.HasField("stored_result"):
             return grant.stored_result
-        claim = self._granted(wanted.names, grant)
+        claim = self._granted(Claim(self, wanted.names, grant, wanted, max_hold))
         claim.kind = (wanted.mode, wanted.capacity)
         claim.assert_held()
         return claim
 
-    async def acquire_any(self, wanted: wire.AcquireAnyRequest) -> list[Claim]:
+    async def acquire_any(self, wanted: wire.AcquireAnyRequest, max_hold: float) -> list[Claim]:
         """Leaves out the locks that were lost before the reply arrived."""
         reply = await self._perform(wire.NumberedRequest(acquire_any=wanted), self.settings.connect_timeout)
         claims = [
-            self._granted([wanted.names[grant.index]], wire.AcquireResponse(token=grant.token))
-            for grant in reply.acquire_any.grants
+            self._granted(
+                Claim(self, [wanted.names[each.index]], wire.AcquireResponse(token=each.token), wanted, max_hold)
+            )
+            for each in reply.acquire_any.grants
         ]
         return [claim for claim in claims if not claim.has_ended]
 
@@ -93,17 +106,21 @@ class Session:
         except (UnavailableError, ClosedError) as error:
             raise type(error)(str(error), outcome="unknown") from None
 
-    async def _perform(self, message: wire.NumberedRequest, timeout: float | None) -> wire.NumberedReply:
+    async def _perform(
+        self,
+        message: wire.NumberedRequest,
+        timeout: float | None,
+        wanted: wire.AcquireRequest | None = None,
+        is_candidate: bool = False,
+    ) -> wire.NumberedReply:
         """Withdraws the request after the timeout or a cancellation."""
-        if ahead := self.queued.ahead_of(message):
+        ahead = self.queued.ahead_of(message)
+        while ahead := ahead + self.claims.ahead_of(message):  # Another limit may pass during the wait.
             began = now()
-            _, unanswered = await asyncio.wait(ahead, timeout=timeout)
-            self._assert_usable()
-            if unanswered:
-                raise self.route.outage()
-            if timeout is not None:
-                timeout -= now() - began
+            await self._hold_back(ahead, timeout, wanted)
+            ahead, timeout = [], None if timeout is None else timeout - (now() - began)
         request = self.requests.submit(message)
+        request.wanted, request.is_candidate = wanted, is_candidate
         try:
             await asyncio.wait([request.outcome], timeout=timeout)
             if not request.outcome.done():
@@ -113,10 +130,27 @@ class Session:
             raise
         return await request.reply()
 
-    def _granted(self, names: Iterable[str], grant: wire.AcquireResponse) -> Claim:
+    async def _hold_back(
+        self, releases: list[asyncio.Future[Any]], timeout: float | None, wanted: wire.AcquireRequest | None
+    ) -> None:
+        stand_in = Request(wire.NumberedRequest(), asyncio.get_running_loop().create_future(), wanted)
+        stand_in.is_postponed, stand_in.refusal = True, "it has not accepted an earlier release of this program"
+        self._long_waits.held_back.add(stand_in)
+        try:
+            _, unanswered = await asyncio.wait(releases, timeout=timeout)
+        finally:
+            stand_in.outcome.cancel()
+            self._long_waits.held_back.remove(stand_in)
         self._assert_usable()
-        claim = self.claims[grant.token] = Claim(self, names, grant)
-        if notice := self._notices.pop(grant.token, None):
+        if unanswered:
+            raise self.route.outage()
+
+    def _granted(self, claim: Claim) -> Claim:
+        self._assert_usable()
+        self.claims.add(claim)
+        if 0 < claim.max_hold < self._tick_interval:
+            asyncio.get_running_loop().call_later(claim.max_hold, lambda: claim.state)
+        if notice := self._notices.get(claim.token):
             claim.handle(notice)
         return claim
 
@@ -133,6 +167,10 @@ class Session:
             raise copy.copy(self._closing or self._end.result())
 
     # The link
+
+    @property
+    def id(self) -> int:
+        return self._credentials.id
 
     @property
     def is_open(self) -> bool:
@@ -166,6 +204,7 @@ class Session:
         return link.renewal_at is not None and now() - link.renewal_at > timeout
 
     def use(self, link: Link, first: wire.AttachResponse) -> None:
+        link.call.connection.history = first.welcome.topology.founding_id or self._credentials.key
         self._set_link(link)
         self.route.problems.clear()
         self.route.learn(first.welcome.topology, link)
@@ -210,12 +249,12 @@ class Session:
             self._handle_reply(link, reply)
         if response.HasField("session_ended"):
             self.lose("the cluster has ended the session")
-        self._close_if_drained()
+        self.close_if_drained()
 
     def _handle_notice(self, notice: wire.ClaimNotice) -> None:
-        if claim := self.claims.get(notice.token):
+        for claim in self.claims.of(notice.token):
             claim.handle(notice)
-        elif notice.kind == wire.NOTICE_KIND_LOST or notice.token not in self._notices:
+        if notice.kind == wire.NOTICE_KIND_LOST or notice.token not in self._notices:
             self._notices[notice.token] = notice
             if len(self._notices) > _NOTICES_MAX:
                 del self._notices[next(iter(self._notices))]
@@ -245,7 +284,16 @@ class Session:
             elif not self.is_open and now() >= open_by:
                 self.finish(self.route.outage())
             deadline = self.lease.deadline if self.is_open else open_by
-            await asyncio.sleep(min(self.settings.ttl / 20, 0.25, deadline - now()))
+            self.claims.forget_idle()
+            until_limit = max(self.claims.check_limits() - now(), _LIMIT_PRECISION)
+            await asyncio.sleep(min(self._tick_interval, deadline - now(), until_limit))
+
+    async def _report_troubles(self) -> None:
+        while True:
+            await asyncio.sleep(min(self.settings.ttl / 10, 1))
+            self._long_waits.check()
+            for claim in self.claims.all():
+                claim.report_if_dropped()
 
     def _tick(self, link: Link) -> None:
         is_silent = link.silent_since is not None and now() - link.silent_since > _SILENCE_MAX
@@ -262,7 +310,7 @@ class Session:
         return self._end.done()
 
     def lose(self, reason: str) -> None:
-        claims = list(self.claims.values())
+        claims = self.claims.all()
         for claim in claims:
             claim.end("lost", reason)
         self.finish(self._closing or UnavailableError(f"the session is lost: {reason}"))
@@ -270,33 +318,37 @@ class Session:
             log_soon(logging.WARNING, "the session and its locks are lost: %s", reason)
 
     def finish(self, cause: LockkeeperError) -> None:
+        """May be repeated, so that a failure halfway leaves no call waiting."""
         if not self._end.done():
             self._end.set_result(cause)
-            self.priority.leases.discard(self.lease)
-            self.claims.clear()
-            self._set_link(None)
-            self.requests.finish(cause)
-            for task in self._tasks:
-                task.cancel()
+        self.priority.leases.discard(self.lease)
+        self.claims.clear()
+        self._set_link(None)
+        self.requests.finish(self._end.result())
+        for task in (*self._tasks, *self.claims.freeing.values()):
+            task.cancel()
+        self._worker.sessions.discard(self)
 
     async def close(self) -> None:
         """If the cluster does not confirm the end in time, the session expires there."""
         self._closing = closed = ClosedError("the keeper is closed")
         if self.is_open and not self.is_over():
-            for claim in list(self.claims.values()):
+            for claim in self.claims.all():
                 claim.end("released", str(closed))
+            self.claims.check_limits()
+            for claim in self.claims.all():
                 if claim.cooldown_on_close_ms:
                     claim.release_with(wire.ReleaseRequest(cooldown_ms=claim.cooldown_on_close_ms))
             self.claims.clear()
             for request in list(self.requests.pending.values()):
                 if request.acquires:
                     self.requests.withdraw(request, closed)
-            self._close_if_drained()
+            self.close_if_drained()
             await asyncio.wait([self._end], timeout=_CLOSE_TIMEOUT)
         self.finish(closed)
 
-    def _close_if_drained(self) -> None:
+    def close_if_drained(self) -> None:
         """Lets releases finish first, because they may carry a result or a cooldown."""
-        link = self.link
-        if self._closing and not self.requests.pending and link and link.renewal_at is None and not link.is_refusing:
+        link, is_drained = self.link, not self.requests.pending and not self.claims.freeing
+        if self._closing and is_drained and link and link.renewal_at is None and not link.is_refusing:
             self._send_own(link, wire.NumberedRequest(close_session=wire.CloseSessionRequest()))

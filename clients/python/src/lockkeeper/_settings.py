@@ -56,7 +56,7 @@ class Settings:
         try:
             token = unquote(self._token if isinstance(self._token, str) else self._token())
         except Exception as error:
-            raise UnavailableError(f"there is no token: {error}") from error
+            raise UnavailableError(f"there is no token: {str(error) or repr(error)}") from error
         token = unquote(re.sub(r"(?i)^(authorization:\s*)?bearer\s+", "", token))
         if len(token) > 8192 or not re.fullmatch(r"[\w.~+/-]+=*", token, re.ASCII):
             raise UnavailableError("the token is empty, exceeds 8 KiB, or has invalid characters")

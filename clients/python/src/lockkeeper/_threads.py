@@ -47,6 +47,13 @@ def start_native_thread(work: Callable[[], object]) -> None:
     unpatched(_thread.__name__, "start_new_thread")(run, ())
 
 
+def start_or_run(work: Callable[[], object]) -> None:
+    try:
+        start_native_thread(work)
+    except RuntimeError:  # The interpreter is shutting down.
+        work()
+
+
 class Wakeup:
     """Wakes the thread or greenlet that has created it.
 

@@ -5,8 +5,8 @@ import random
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
-from ._errors import UnavailableError, log
-from ._threads import call_in, start_native_thread
+from ._errors import LockkeeperError, UnavailableError
+from ._threads import call_in, start_or_run
 
 T = TypeVar("T")
 
@@ -15,10 +15,25 @@ _tasks: set[asyncio.Task[Any]] = set()
 
 
 def spawn(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    """Starts a task of the background thread. The worker learns at once if it fails in a way that is not foreseen."""
+    task = asyncio.create_task(work)
+    _tasks.add(task)
+    task.add_done_callback(_finished)
+    return task
+
+
+def _finished(task: asyncio.Task[Any]) -> None:
+    _tasks.discard(task)
+    error = None if task.cancelled() else task.exception()
+    if error is not None and not isinstance(error, LockkeeperError):
+        task.get_loop().call_exception_handler({"message": "a task has failed", "exception": error, "task": task})
+
+
+def spawn_callback(work: Coroutine[Any, Any, object]) -> None:
+    """Starts a task in the application's loop, which reports its exception as usual."""
     task = asyncio.create_task(work)
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
-    return task
 
 
 def backoff(failures: int) -> float:
@@ -38,19 +53,6 @@ async def within(seconds: float, work: Coroutine[Any, Any, T]) -> T:
         task.cancel()
 
 
-def _start_thread(work: Callable[[], object]) -> None:
-    try:
-        start_native_thread(work)
-    except RuntimeError:  # The interpreter is shutting down.
-        work()
-
-
-def log_soon(level: int, message: str, *args: object) -> None:
-    """Keeps the application's log handlers, which take mutexes and may block, out of the background thread."""
-    if level >= log.getEffectiveLevel():
-        _start_thread(lambda: log.log(level, message, *args))
-
-
 async def in_thread(work: Callable[[], T]) -> T:
     """Unlike `asyncio.to_thread`, this still works when the main thread has ended, and does not delay the exit."""
     loop, done = asyncio.get_running_loop(), asyncio.Event()
@@ -63,7 +65,7 @@ async def in_thread(work: Callable[[], T]) -> T:
             outcome.append(error)
         call_in(loop, done.set)
 
-    _start_thread(run)
+    start_or_run(run)
     await done.wait()
     if isinstance(result := outcome.pop(), Exception):
         raise result

@@ -8,23 +8,24 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import itertools
 import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import closing, suppress
 from typing import Any, TypeVar
 
 from . import _wire_pb2 as wire
-from ._background import StalledError
+from ._background import Job, StalledError
 from ._block import AsyncBlock
+from ._campaign import Campaign
 from ._claim import Claim
 from ._core import Core
 from ._entering import Entering
-from ._errors import LockLostError, LockTimeoutError, log
+from ._errors import LockLostError, LockTimeoutError
 from ._input import (
     Duration,
     Names,
     any_request,
+    checked_max_hold,
     checked_name,
     claim_request,
     permits_request,
@@ -37,7 +38,6 @@ from ._reads import Holder, LeaderWatch, MemberWatch, holders
 from ._results import Codec
 from ._settings import Settings, Token
 from ._threads import AsyncWakeup
-from ._waiting import backoff
 
 __all__ = ["Election", "Group", "Keeper", "Lock", "Semaphore", "connect"]
 
@@ -53,13 +53,15 @@ def connect(
     token: Token | None = None,
     label: str | None = None,
     pause_for_renewals: bool = True,
+    lazy: bool = False,
 ) -> Entering[Keeper]:
     """Opens a session, with `await` or `async with`. See `lockkeeper.connect`."""
 
     async def connected() -> Keeper:
         core = Core(Settings(addresses, ttl, connect_timeout, tls, token, label, pause_for_renewals))
         try:
-            await core.connect().wait()
+            if not lazy:
+                await core.connect().wait()
         except BaseException as error:
             await core.close().clean_up(error)
             raise
@@ -108,9 +110,9 @@ class Lock(BaseLock):
         listen_in_loop(listener)
 
 
-def _hold(core: Core, request: wire.AcquireRequest, wait_for_release: bool = True) -> Entering[Lock]:
+def _hold(acquiring: Job[Claim], wait_for_release: bool = True) -> Entering[Lock]:
     async def granted() -> Lock:
-        lock = Lock(await core.hold(request).wait(), wait_for_release)
+        lock = Lock(await acquiring.wait(), wait_for_release)
         lock.assert_held()  # The loop may have been blocked since the grant.
         return lock
 
@@ -133,11 +135,15 @@ class Keeper:
         label: str = "",
         min_hold: Duration = 0,
         wait_for_release: bool = True,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        reentrant: bool = False,
+        priority: int = 0,
     ) -> Entering[Lock]:
         """Waits for the lock. After an exception or a cancellation, nothing is held and nothing waits."""
         mode = wire.CLAIM_MODE_SHARED if shared else wire.CLAIM_MODE_EXCLUSIVE
-        request = claim_request(names, mode, timeout, lock_delay, label, min_hold=min_hold)
-        return _hold(self._core, request, wait_for_release)
+        request = claim_request(names, mode, timeout, lock_delay, label, "", min_hold, owner, reentrant, priority)
+        return _hold(self._core.hold(request, checked_max_hold(max_hold)), wait_for_release)
 
     async def try_lock(
         self,
@@ -148,6 +154,10 @@ class Keeper:
         label: str = "",
         min_hold: Duration = 0,
         wait_for_release: bool = True,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        reentrant: bool = False,
+        priority: int = 0,
     ) -> Lock | None:
         """Returns None instead of waiting."""
         try:
@@ -159,15 +169,29 @@ class Keeper:
                 label=label,
                 min_hold=min_hold,
                 wait_for_release=wait_for_release,
+                max_hold=max_hold,
+                owner=owner,
+                reentrant=reentrant,
+                priority=priority,
             )
         except LockTimeoutError:
             return None
 
     async def try_lock_any(
-        self, names: Names, count: int = 1, *, lock_delay: Duration = 0, label: str = "", wait_for_release: bool = True
+        self,
+        names: Names,
+        count: int = 1,
+        *,
+        lock_delay: Duration = 0,
+        label: str = "",
+        wait_for_release: bool = True,
+        max_hold: Duration | None = None,
+        owner: str = "",
     ) -> list[Lock]:
         """Locks the first `count` names that are free now. After an exception or a cancellation, none is held."""
-        claims = await self._core.hold_any(any_request(names, count, lock_delay, label)).wait()
+        claims = await self._core.hold_any(
+            any_request(names, count, lock_delay, label, owner), checked_max_hold(max_hold)
+        ).wait()
         # The loop may have been blocked since the grant.
         return [Lock(claim, wait_for_release) for claim in claims if not claim.has_ended]
 
@@ -198,9 +222,10 @@ class Keeper:
         at_most_once: bool = False,
         strict: bool = False,
         codec: Codec | None = None,
+        max_hold: Duration | None = None,
     ) -> Any:
         """See `lockkeeper.Keeper.once`. A loss does not cancel the work, so that its result can still be stored."""
-        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec)
+        turn = Turn(self._core, key, ttl, fingerprint, timeout, lock_delay, at_most_once, strict, codec, max_hold)
         claim = await turn.take().wait()
         if not isinstance(claim, Claim):
             return turn.decode(claim.data)
@@ -232,9 +257,18 @@ class Semaphore:
         self._core, self.name, self.capacity = core, name, capacity
 
     def acquire(
-        self, permits: int = 1, *, timeout: Duration | None = None, wait_for_release: bool = True
+        self,
+        permits: int = 1,
+        *,
+        timeout: Duration | None = None,
+        wait_for_release: bool = True,
+        lock_delay: Duration = 0,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        priority: int = 0,
     ) -> Entering[Lock]:
-        return _hold(self._core, permits_request(self.name, self.capacity, permits, timeout), wait_for_release)
+        request = permits_request(self.name, self.capacity, permits, timeout, lock_delay, owner, priority)
+        return _hold(self._core.hold(request, checked_max_hold(max_hold)), wait_for_release)
 
 
 class Election:
@@ -243,25 +277,43 @@ class Election:
     def __init__(self, core: Core, name: str) -> None:
         self._core, self.name = core, name
 
-    def campaign(self, value: str = "", *, timeout: Duration | None = None, lock_delay: Duration = 0) -> Entering[Lock]:
-        return _hold(self._core, claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, timeout, lock_delay, value=value))
+    def campaign(
+        self,
+        value: str = "",
+        *,
+        timeout: Duration | None = None,
+        lock_delay: Duration = 0,
+        max_hold: Duration | None = None,
+        owner: str = "",
+        priority: int = 0,
+    ) -> Entering[Lock]:
+        request = claim_request(
+            self.name, wire.CLAIM_MODE_EXCLUSIVE, timeout, lock_delay, value=value, owner=owner, priority=priority
+        )
+        return _hold(self._core.hold(request, checked_max_hold(max_hold), is_candidate=True))
 
-    async def lead(self, work: Callable[[Lock], Awaitable[T]], value: str = "", *, lock_delay: Duration = 0) -> T:
+    async def lead(
+        self,
+        work: Callable[[Lock], Awaitable[T]],
+        value: str = "",
+        *,
+        lock_delay: Duration = 0,
+        max_hold: Duration | None = None,
+        priority: int = 0,
+    ) -> T:
         """Calls `work` each time this program becomes the leader, and cancels it when the leadership is lost."""
-        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value)
-        failures = itertools.count()
+        request = claim_request(self.name, wire.CLAIM_MODE_EXCLUSIVE, None, lock_delay, value=value, priority=priority)
+        campaign = Campaign(self._core, request, checked_max_hold(max_hold))
         while True:
             try:
-                leadership = Lock(await self._core.campaign(request).wait())
-            except StalledError:
+                leadership = Lock(await campaign.win().wait())
+            except StalledError as stall:
+                campaign.stalled(stall)
                 continue
             term = await _serve(leadership, work)
             if leadership.state != "lost":
                 return term.result()
-            log.warning(
-                "campaigning again for %r: %r", self.name, "cancelled" if term.cancelled() else term.exception()
-            )
-            await asyncio.sleep(backoff(next(failures)))
+            await asyncio.sleep(campaign.lost(leadership._claim, None if term.cancelled() else term.exception()))
 
     async def leader(self) -> Holder | None:
         return next(iter(await holders(self._core, self.name, wire.CLAIM_ROLE_HOLDER).wait()), None)
@@ -300,7 +352,7 @@ class Group:
         self._core, self.name = core, name
 
     def join(self, value: str = "") -> Entering[Lock]:
-        return _hold(self._core, claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value))
+        return _hold(self._core.hold(claim_request(self.name, wire.CLAIM_MODE_MEMBER, value=value)))
 
     async def members(self) -> list[Holder]:
         return await holders(self._core, self.name, wire.CLAIM_ROLE_MEMBER).wait()

@@ -1,0 +1,174 @@
+"""The claims of a session by token, and the maximum hold."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import math
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from . import _wire_pb2 as wire
+from ._background import call_soon
+from ._errors import LockkeeperError, MaxHoldError
+from ._input import KEPT_MAX
+from ._lease import now
+from ._reports import Cadence, duration, quoted, report
+from ._requests import Request
+from ._waiting import backoff, spawn
+
+if TYPE_CHECKING:
+    from ._claim import Claim
+    from ._session import Session
+
+
+class Hold:
+    """What the claims of one token share. Only a claim with an owner or a maximum hold has one."""
+
+    def __init__(self, first: Claim) -> None:
+        self.session, self.token, self.names = first.session, first.token, first.names
+        self.owner, self.lock_delay_ms = first.owner, first.lock_delay_ms
+        self.claims: tuple[Claim, ...] = ()
+        """Those that the background thread has not released."""
+        self.mark: Claim | None = None
+        """The second lock of a strict `once`, which ends with this one at the limit."""
+        self.overrun = ""
+        """The reason for the loss, once a limit has passed."""
+        self.was_idle = False
+
+    def limit_at(self) -> float:
+        return min((claim.limit_at for claim in self.claims), default=math.inf)
+
+    def is_overrun(self) -> bool:
+        """Asks the clock, because a timer may be late. Any thread may call this."""
+        for claim in self.claims:
+            if not self.overrun and now() >= claim.limit_at and self.session.lease.state() != "lost":
+                self.overrun = f"it was held for longer than its maximum hold of {duration(claim.max_hold)}"
+                call_soon(lambda: self.session.claims.enforce(self))
+        return bool(self.overrun)
+
+    def is_changed_by(self, request: Request) -> bool:
+        """True if the request may change how often the claim is held."""
+        if wanted := request.wanted:
+            return wanted.reentrant and wanted.owner == self.owner and set(wanted.names) <= set(self.names)
+        return request.message.release.token == self.token
+
+
+class Claims:
+    """The claims that a session has not released. Only the background thread changes them."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._plain: dict[int, Claim] = {}
+        self._holds: dict[int, Hold] = {}
+        self.freeing: dict[Hold, asyncio.Task[None]] = {}
+        """The holds whose limit has passed, until the cluster has confirmed their end."""
+
+    def all(self) -> list[Claim]:
+        """Any thread may call this."""
+        return [*self._plain.copy().values(), *(each for hold in self._holds.copy().values() for each in hold.claims)]
+
+    def of(self, token: int) -> tuple[Claim, ...]:
+        if hold := self._holds.get(token):
+            return hold.claims
+        return (self._plain[token],) if token in self._plain else ()
+
+    def add(self, claim: Claim) -> None:
+        if not (claim.owner or claim.max_hold):
+            self._plain[claim.token] = claim
+        elif (hold := self._hold_of(claim)) in self.freeing:
+            claim.end_overrun()
+        else:
+            hold.claims += (claim,)
+
+    def _hold_of(self, claim: Claim) -> Hold:
+        claim.hold = self._holds.get(claim.token) or self._holds.setdefault(claim.token, Hold(claim))
+        return claim.hold
+
+    def remove(self, claim: Claim) -> bool:
+        """Returns False if the claim needs no release, or no longer."""
+        hold = claim.hold
+        if hold is None:
+            return self._plain.pop(claim.token, None) is not None
+        self.enforce(hold)
+        before, hold.claims = hold.claims, tuple(each for each in hold.claims if each is not claim)
+        return claim in before
+
+    def clear(self) -> None:
+        self._plain.clear()
+        for hold in self._holds.values():
+            hold.claims = ()
+
+    def release_unclaimed(self, token: int) -> None:
+        """Releases a grant that has come for a caller who has left."""
+        if self._holds.get(token) not in self.freeing:
+            self._session.requests.submit(wire.NumberedRequest(release=wire.ReleaseRequest(token=token)))
+
+    def ahead_of(self, message: wire.NumberedRequest) -> list[asyncio.Future[Any]]:
+        """Keeps an owner from taking a lost claim again, and from a deadlock with it."""
+        return [task for hold, task in self.freeing.items() if hold.owner and hold.owner == message.acquire.owner]
+
+    def check_limits(self) -> float:
+        """Returns when the next limit passes."""
+        holds = list(self._holds.values())
+        for hold in holds:
+            self.enforce(hold)
+        return min((hold.limit_at() for hold in holds), default=math.inf)
+
+    def forget_idle(self) -> None:
+        """A hold outlasts its last release by a tick, because a reentrant grant may be about to join it."""
+        if not self._holds:
+            return
+        releasing = {request.message.release.token for request in self._session.requests.pending.values()}
+        for token, hold in list(self._holds.items()):
+            is_idle = not hold.claims and token not in releasing and hold not in self.freeing
+            if is_idle and hold.was_idle:
+                del self._holds[token]
+            hold.was_idle = is_idle
+
+    def enforce(self, hold: Hold) -> None:
+        if hold.claims and hold.is_overrun():
+            report(f"{quoted(*hold.names)} was lost: {hold.overrun}")
+            self._end(hold)
+
+    def _end(self, hold: Hold) -> None:
+        for claim in hold.claims:
+            claim.end_overrun()
+        hold.claims = ()
+        self.freeing[hold] = spawn(self._free(hold))
+        if (mark := hold.mark) and self._plain.pop(mark.token, None):
+            marked = self._hold_of(mark)
+            marked.claims, marked.overrun = (mark,), hold.overrun
+            self._end(marked)
+
+    async def _free(self, hold: Hold) -> None:
+        """Only the last release of a claim starts a cooldown, so these wait for each request that could pass them."""
+        session, rounds = self._session, itertools.count()
+        while hold.owner and (others := list(filter(hold.is_changed_by, session.requests.pending.values()))):
+            for request in others:
+                if request.acquires:
+                    loss = MaxHoldError(f"{quoted(*hold.names)} is no longer held: {hold.overrun}")
+                    session.requests.withdraw(request, loss)
+            await asyncio.sleep(backoff(next(rounds)))
+        with suppress(LockkeeperError):  # The claim is no longer held, or the session is over.
+            await self._release(hold)
+            while hold.owner:  # It may be held several times.
+                await self._release(hold)
+        del self.freeing[hold]
+        session.close_if_drained()
+
+    async def _release(self, hold: Hold) -> None:
+        """Keeps trying while the cluster has no room for a cooldown."""
+        session = self._session
+        cooldown_ms = min(math.ceil(session.lease.margin * 1000) + hold.lock_delay_ms, KEPT_MAX * 1000)
+        release, cadence = wire.ReleaseRequest(token=hold.token, cooldown_ms=cooldown_ms), Cadence(session.settings.ttl)
+        for failures in itertools.count():
+            try:
+                await session.requests.submit(wire.NumberedRequest(release=release)).reply()
+                return
+            except LockkeeperError as error:
+                if error.code != "LIMIT" or session.is_over():
+                    raise
+                if cadence.is_due():
+                    report(f"{quoted(*hold.names)} stays taken until the cluster accepts its release: {error}")
+            await asyncio.sleep(backoff(failures))

@@ -1,0 +1,102 @@
+"""Reports why acquires have waited for more than a TTL."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from . import _wire_pb2 as wire
+from ._errors import LockkeeperError, UnavailableError
+from ._lease import now
+from ._obstacles import obstacle, wait_for_oneself
+from ._reports import Cadence, duration, is_heard, quoted, report, report_always
+from ._requests import Request
+from ._waiting import spawn, within
+
+if TYPE_CHECKING:
+    from ._claim import Claim
+    from ._session import Session
+
+# A postponed request is sent again at each tick, so a refusal that is older than this has not been repeated.
+_REFUSAL_AGE_MAX = 0.5
+
+
+class _Wait(Cadence):
+    """Lasts for as long as any acquire has waited long for its name."""
+
+    is_denied = False
+
+
+class LongWaits:
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._waits: dict[str, _Wait] = {}
+        self._reading: asyncio.Task[None] | None = None
+        self.held_back: set[Request] = set()
+        """These stand for acquires that wait for a release before they are sent."""
+
+    def check(self) -> None:
+        """Starts one read for each name whose report is due."""
+        if self._reading and not self._reading.done():
+            return
+        oldest = self._oldest()
+        self._waits = {name: self._waits.get(name) or _Wait(self._session.settings.ttl) for name in oldest}
+        if due := {name: request for name, request in oldest.items() if self._waits[name].is_due()}:
+            self._reading = spawn(self._report_all(due))
+
+    def _oldest(self) -> dict[str, Request]:
+        """One request speaks for all that wait for a name. It is a candidate only if all are."""
+        long_before = now() - self._session.settings.ttl
+        requests = (*self._session.requests.pending.values(), *self.held_back)
+        long = [each for each in requests if each.since <= long_before and not each.outcome.done()]
+        long.sort(key=lambda each: (each.is_candidate, each.since), reverse=True)
+        return {name: request for request in long if request.wanted for name in request.wanted.names}
+
+    async def _report_all(self, due: dict[str, Request]) -> None:
+        """Reads one name after the other, and no more once the cluster has failed to reply."""
+        older: dict[str, dict[int, Claim]] = defaultdict(dict)
+        for claim in self._session.claims.all():
+            for name in due.keys() & claim.names:
+                if claim.granted_at <= due[name].since and claim.kind[0] != wire.CLAIM_MODE_MEMBER:
+                    older[name].setdefault(claim.token, claim)
+        outage = ""
+        for name, request in due.items():
+            if not older[name] and not is_heard():
+                continue  # Only a wait for oneself is reported without logging.
+            wait, state = self._waits[name], wire.NameState()
+            try:
+                if not wait.is_denied and not outage:
+                    state = await self._read(name)
+            except LockkeeperError as error:
+                wait.is_denied = error.code == "PERMISSION_DENIED"
+                outage = "" if wait.is_denied else str(error)
+            if not request.outcome.done():
+                own = [claim for claim in older[name].values() if self._session.claims.of(claim.token)]
+                self._report(name, request, own, state, outage)
+
+    async def _read(self, name: str) -> wire.NameState:
+        link, settings = self._session.link, self._session.settings
+        if link is None:
+            raise UnavailableError(self._session.route.describe())
+        reading = link.call.connection.unary("GetName", wire.GetNameRequest(name=name), wire.GetNameResponse)
+        return (await within(min(settings.ttl / 3, settings.connect_timeout), reading)).name
+
+    def _report(self, name: str, request: Request, own: list[Claim], state: wire.NameState, outage: str) -> None:
+        assert request.wanted
+        session = self._session.id
+        head = f"still waiting for {quoted(name)} after {duration(now() - request.since)}: "
+        if cause := wait_for_oneself(request.wanted, own, state, session):
+            report_always(head + cause)
+        elif request.is_candidate and state.holders and state.holders[0].session_id != session:
+            pass  # It is a healthy standby.
+        elif request.refusal and (request.is_postponed or now() - request.refused_at < _REFUSAL_AGE_MAX):
+            report(f"{head}the cluster does not reply: {request.refusal}")
+        elif self._waits[name].is_denied:
+            level = logging.INFO if request.is_candidate else logging.WARNING  # A candidate is probably a standby.
+            report(f"{head}this client may not read the name", level)
+        elif outage:
+            report(f"{head}the cluster does not reply: {outage}")
+        elif cause := obstacle(request.wanted, state, session):
+            report(head + cause)

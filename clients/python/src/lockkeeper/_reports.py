@@ -1,0 +1,114 @@
+"""Writes to the logger in a thread of its own, because the application's handlers take mutexes and may block."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import warnings
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+
+from ._errors import log
+from ._lease import now
+from ._threads import start_or_run
+
+_LINES_MAX = 4096
+_INTERVAL_MAX = 3600
+
+
+class _Writer:
+    """Has no mutex, because finalizers and signal handlers report too. Its thread ends when no line is left."""
+
+    def __init__(self) -> None:
+        self._lines: deque[Callable[[], object]] = deque(maxlen=_LINES_MAX)
+        self._turn = [True]
+
+    def add(self, write: Callable[[], object]) -> None:
+        self._lines.append(write)
+        if self._take_turn():
+            try:
+                start_or_run(self._drain)
+            except BaseException:
+                self._turn[:] = [True]
+                raise
+
+    def _take_turn(self) -> bool:
+        with suppress(IndexError):
+            return self._turn.pop()
+        return False
+
+    def _drain(self) -> None:
+        try:
+            while self._lines:
+                with suppress(Exception):  # A broken handler has nowhere to report to.
+                    self._lines.popleft()()
+        finally:
+            self._turn[:] = [True]
+        if self._lines:  # One has come just now.
+            self.add(lambda: None)
+
+
+# The key is the process id, because a forked child has neither the thread nor the lines of its parent.
+_writers: dict[int, _Writer] = {}
+
+
+def _write_soon(write: Callable[[], object]) -> None:
+    with suppress(MemoryError):
+        (_writers.get(os.getpid()) or _writers.setdefault(os.getpid(), _Writer())).add(write)
+
+
+def log_soon(level: int, message: str, *args: object) -> None:
+    """Python prints a warning even if the program has configured no logging."""
+    if level >= log.getEffectiveLevel():
+        _write_soon(lambda: log.log(level, message, *args))
+
+
+def is_heard() -> bool:
+    return log.hasHandlers() and log.getEffectiveLevel() <= logging.WARNING
+
+
+def report(text: str, level: int = logging.WARNING) -> None:
+    """Says nothing to a program that has configured no logging."""
+    if log.hasHandlers():
+        log_soon(level, text)
+
+
+def report_always(text: str) -> None:
+    log_soon(logging.WARNING, text)
+
+
+def report_leak(text: str) -> None:
+    """Without logging, this is a `ResourceWarning`, as for a file that was not closed."""
+    if log.hasHandlers():
+        report(text)
+    else:
+        _write_soon(lambda: warnings.warn(text, ResourceWarning, stacklevel=1))
+
+
+class Cadence:
+    """Spaces the reports of one trouble. The first is due at once, and the intervals double from twice the TTL."""
+
+    def __init__(self, ttl: float) -> None:
+        self._interval = ttl
+        self._next_at = 0.0
+
+    def is_due(self) -> bool:
+        """Begins the next interval if it returns True."""
+        if now() < self._next_at:
+            return False
+        self._interval = min(2 * self._interval, _INTERVAL_MAX)
+        self._next_at = now() + self._interval
+        return True
+
+
+def quoted(*names: str) -> str:
+    return ", ".join(json.dumps(name, ensure_ascii=False) for name in names)
+
+
+def duration(seconds: float) -> str:
+    for unit, size in (("d", 86_400), ("h", 3600), ("min", 60)):
+        if seconds >= 2 * size:
+            return f"{round(seconds / size, 1):g} {unit}"
+    return f"{round(seconds, 3 if seconds < 1 else 1):g} s"
