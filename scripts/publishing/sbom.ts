@@ -42,7 +42,7 @@ export function writeSboms({ out, version, home }: ReleasePlan): void {
     readFileSync('clients/java/client/pom.xml', 'utf8'),
   )!
   write(`lockkeeper-java-${version}`, jarOf(mavenGroupOf(home), 'lockkeeper-client', version, 'Apache-2.0'), [
-    jarOf('com.google.protobuf', 'protobuf-javalite', protobuf, 'BSD-3-Clause'),
+    jarOf('com.google.protobuf', 'protobuf-java', protobuf, 'BSD-3-Clause'),
   ])
 }
 

@@ -14,9 +14,10 @@
   </properties>
 
   <dependencies>
+    <!-- The lite runtime needs sun.misc.Unsafe, which Java is removing. -->
     <dependency>
       <groupId>com.google.protobuf</groupId>
-      <artifactId>protobuf-javalite</artifactId>
+      <artifactId>protobuf-java</artifactId>
       <version>${protobuf.version}</version>
     </dependency>
   </dependencies>
@@ -29,7 +30,6 @@
         <version>3.10.3</version>
         <configuration>
           <protocVersion>${protobuf.version}</protocVersion>
-          <liteOnly>true</liteOnly>
           <sourceDirectories>
             <directory>${project.basedir}/../../../src/protocol</directory>
           </sourceDirectories>
@@ -77,6 +77,36 @@
           <execution>
             <goals>
               <goal>shade</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
+      <!-- The descriptor describes the shaded jar, so javac cannot check it. -->
+      <plugin>
+        <groupId>org.moditect</groupId>
+        <artifactId>moditect-maven-plugin</artifactId>
+        <version>1.3.0.Final</version>
+        <configuration>
+          <overwriteExistingFiles>true</overwriteExistingFiles>
+          <jvmVersion>base</jvmVersion>
+          <module>
+            <moduleInfoSource>
+              module lockkeeper.client {
+                requires transitive java.sql;
+                requires java.logging;
+                exports lockkeeper;
+                exports lockkeeper.jdbc;
+                exports lockkeeper.testing;
+                exports lockkeeper.internal to lockkeeper.spring;
+              }
+            </moduleInfoSource>
+          </module>
+        </configuration>
+        <executions>
+          <execution>
+            <phase>package</phase>
+            <goals>
+              <goal>add-module-info</goal>
             </goals>
           </execution>
         </executions>

@@ -86,7 +86,7 @@ export function javaSuite(release: string, addresses: () => string): void {
     for (const jar of jars) {
       const entries = await run(`jar --list --file ${jar}`)
       assert.match(entries, wanted[basename(jar)]!)
-      assert.doesNotMatch(entries, /^(?!lockkeeper\/).*\.class$|^lockkeeper\/v1\/./m)
+      assert.doesNotMatch(entries, /^(?!lockkeeper\/|module-info).*\.class$|^lockkeeper\/v1\/./m)
     }
     const client = jars.find((jar) => jar.endsWith(`client-${version}.jar`))
     assert.match(

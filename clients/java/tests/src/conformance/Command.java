@@ -30,4 +30,10 @@ record Command(
     JsonElement result,
     String json,
     String fingerprint,
-    long lockDelayMs) {}
+    long lockDelayMs,
+    long maxHoldMs,
+    String owner,
+    boolean reentrant,
+    int priority,
+    boolean lazy,
+    boolean reports) {}

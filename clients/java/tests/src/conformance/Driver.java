@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.time.Duration;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -17,10 +18,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
 import lockkeeper.Claim;
+import lockkeeper.Election;
 import lockkeeper.ErrorCode;
 import lockkeeper.Held;
 import lockkeeper.Keeper;
@@ -52,7 +55,7 @@ public final class Driver {
           "other");
 
   private final Map<Integer, Thread> calls = new ConcurrentHashMap<>();
-  private final Map<Long, Held> locks = new ConcurrentHashMap<>();
+  private final Map<Long, Deque<Held>> locks = new ConcurrentHashMap<>();
   private final Map<String, PostgresGuard> guards = new ConcurrentHashMap<>();
   private final CountDownLatch proceed = new CountDownLatch(1);
   private volatile Keeper keeper;
@@ -87,11 +90,12 @@ public final class Driver {
   }
 
   private Object perform(Command c) throws InterruptedException, TimeoutException {
-    var held = locks.get(c.token());
+    var held = handleOf(c);
     return switch (c.op()) {
       case "lock" -> keep(lock(c));
-      case "permits" -> keep(keeper.acquire(Claim.permits(c.name(), c.permits(), c.capacity())));
-      case "campaign" -> keep(keeper.election(c.name()).campaign(c.value()));
+      case "permits" ->
+          keep(keeper.acquire(withOptions(c, Claim.permits(c.name(), c.permits(), c.capacity()))));
+      case "campaign" -> keep(election(c).campaign(c.value()));
       case "join" -> keep(keeper.group(c.name()).join(c.value()));
       case "release" -> words(held.release());
       case "state" -> words(held.state());
@@ -108,13 +112,8 @@ public final class Driver {
 
   private void act(Command c, Held held) throws InterruptedException {
     switch (c.op()) {
-      case "connect" ->
-          keeper =
-              Keeper.settings()
-                  .addresses(c.addresses())
-                  .ttl(Duration.ofMillis(c.ttlMs()))
-                  .connectTimeout(Duration.ofMillis(c.connectTimeoutMs()))
-                  .connect();
+      case "connect" -> connect(c);
+      case "progress" -> held.reportProgress();
       case "close" -> keeper.close();
       case "cancel" -> Optional.ofNullable(calls.get(c.call())).ifPresent(Thread::interrupt);
       case "proceed" -> proceed.countDown();
@@ -128,10 +127,43 @@ public final class Driver {
           keeper
               .group(c.name())
               .observe(members -> event("members " + String.join(",", values(members))));
-      case "lead" -> keeper.election(c.name()).lead(c.value(), leadership -> serve());
+      case "lead" -> election(c).lead(c.value(), leadership -> serve(c));
       case "increment" -> increment(c, held);
       default -> throw new UnsupportedOperationException(c.op());
     }
+  }
+
+  private void connect(Command c) throws InterruptedException {
+    if (c.reports()) Log.listen(text -> event("report " + text));
+    keeper =
+        Keeper.settings()
+            .addresses(c.addresses())
+            .ttl(Duration.ofMillis(c.ttlMs()))
+            .connectTimeout(Duration.ofMillis(c.connectTimeoutMs()))
+            .lazy(c.lazy())
+            .connect();
+  }
+
+  /** Returns the newest handle of the token that has not been released, or else the oldest. */
+  private Held handleOf(Command c) {
+    var handles = locks.get(c.token());
+    if (handles == null) return null;
+    return c.op().equals("release") && handles.size() > 1 ? handles.pop() : handles.peek();
+  }
+
+  private static Claim withOptions(Command c, Claim plain) {
+    var claim =
+        plain
+            .withLockDelay(Duration.ofMillis(c.lockDelayMs()))
+            .withOwner(Objects.toString(c.owner(), ""))
+            .withPriority(c.priority());
+    if (c.maxHoldMs() > 0) claim = claim.withMaxHold(Duration.ofMillis(c.maxHoldMs()));
+    return c.reentrant() ? claim.reentrant() : claim;
+  }
+
+  private Election election(Command c) {
+    var election = keeper.election(c.name()).withLockDelay(Duration.ofMillis(c.lockDelayMs()));
+    return c.maxHoldMs() > 0 ? election.withMaxHold(Duration.ofMillis(c.maxHoldMs())) : election;
   }
 
   private Held lock(Command c) throws InterruptedException, TimeoutException {
@@ -139,7 +171,7 @@ public final class Driver {
         Stream.concat(Stream.of(c.name()), Stream.ofNullable(c.also()).flatMap(List::stream))
             .toArray(String[]::new);
     var claim =
-        (c.shared() ? Claim.shared(names) : Claim.exclusive(names))
+        withOptions(c, c.shared() ? Claim.shared(names) : Claim.exclusive(names))
             .withMinHold(Duration.ofMillis(c.minHoldMs()));
     if (!c.isTry() && c.waitMs() == 0) return keeper.acquire(claim);
     return keeper
@@ -150,6 +182,7 @@ public final class Driver {
   private Object once(Command c) throws InterruptedException {
     var once = keeper.once(c.name(), HOUR).withFingerprint(Objects.toString(c.fingerprint(), ""));
     if (c.lockDelayMs() > 0) once = once.withLockDelay(Duration.ofMillis(c.lockDelayMs()));
+    if (c.maxHoldMs() > 0) once = once.withMaxHold(Duration.ofMillis(c.maxHoldMs()));
     var json =
         once.runJson(
             held -> {
@@ -196,17 +229,25 @@ public final class Driver {
     if (c.fails()) throw new IllegalStateException("the work has failed");
   }
 
-  private static void serve() throws InterruptedException {
+  private void serve(Command c) throws InterruptedException {
     event("term begins");
+    boolean wasInterrupted = false;
     try {
-      Thread.sleep(Long.MAX_VALUE);
+      while (c.pauses() && proceed.getCount() > 0) {
+        try {
+          proceed.await();
+        } catch (InterruptedException loss) {
+          wasInterrupted = true;
+        }
+      }
+      if (!wasInterrupted) Thread.sleep(Long.MAX_VALUE);
     } finally {
       event("term ends");
     }
   }
 
   private long keep(Held held) {
-    locks.put(held.token(), held);
+    locks.computeIfAbsent(held.token(), token -> new ConcurrentLinkedDeque<>()).push(held);
     held.onLost(
         error -> {
           if (held.state() == Held.State.LOST) event("lost " + error.getMessage());

@@ -23,6 +23,7 @@ import lockkeeper.ErrorCode;
 import lockkeeper.Keeper;
 import lockkeeper.LockkeeperException;
 import lockkeeper.Outcome;
+import lockkeeper.Settings;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -30,8 +31,12 @@ import org.junit.jupiter.api.Timeout;
 class KeeperTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 
+  static Settings settings() {
+    return Keeper.settings().ttl(MINUTE).connectTimeout(MINUTE);
+  }
+
   static Keeper connect() throws InterruptedException {
-    return Keeper.settings().ttl(MINUTE).connectTimeout(MINUTE).connect();
+    return settings().connect();
   }
 
   /** The TTL is short, because the test will wait for its end. */
@@ -150,6 +155,7 @@ class KeeperTest {
                           .lead(
                               "",
                               held -> {
+                                Thread.currentThread().setName("leader");
                                 leads.countDown();
                                 assertThrows(
                                     InterruptedException.class, () -> Thread.sleep(Long.MAX_VALUE));
@@ -195,6 +201,37 @@ class KeeperTest {
       assertEquals(
           Optional.of(large),
           assertThrows(LockkeeperException.class, () -> once.run(key -> large)).result());
+    }
+  }
+
+  @Test
+  void storesOnlyJsonThatEveryLanguageCanParse() throws Exception {
+    try (var keeper = connect()) {
+      for (var json :
+          List.of(
+              " {\"a\": [1, -0.5e+3, {}, [], null], \"\": {\"b\": \"\\u00e9\"}} ",
+              "[".repeat(8_000) + "]".repeat(8_000),
+              '"' + "\\n".repeat(8_000) + '"'))
+        assertEquals(json, keeper.once(newName(), MINUTE).runJson(key -> json));
+      for (var json :
+          List.of(
+              "{anything}",
+              "[1,]",
+              "[1 2]",
+              "{\"a\"}",
+              "{1:2}",
+              "[}",
+              "01",
+              "\"\\x\"",
+              "[] []",
+              "\"a\nb\"",
+              "{\"a\":1,}",
+              "[[]",
+              " ")) {
+        var once = keeper.once(newName(), MINUTE);
+        var error = assertThrows(LockkeeperException.class, () -> once.runJson(key -> json), json);
+        assertEquals(Outcome.DONE, error.outcome());
+      }
     }
   }
 

@@ -52,7 +52,8 @@ final class Attacher implements Runnable {
       isAdopted = session.adopt(attachment, isToLeader);
       return true;
     } catch (RuntimeException error) {
-      route.onFailed(address, error.getMessage() + route.token.describeFailure());
+      var cause = error instanceof LockkeeperException ? error.getMessage() : error.toString();
+      route.onFailed(address, cause + route.token.describeFailure());
       // An open session may outlast the cause, such as a file of tokens that is being replaced.
       if (!session.isOpen()
           && error instanceof LockkeeperException own

@@ -45,10 +45,13 @@ final class Call<T> implements AutoCloseable {
   }
 
   T next(long limitMs) throws InterruptedException {
-    var response = responses.poll(limitMs, MILLISECONDS);
-    if (response == null)
-      throw LockkeeperException.unavailable(connection.address + " has not replied in time");
-    return response.get();
+    for (long leftMs = limitMs; ; leftMs -= Waits.POLL_MS) {
+      boolean wasClosed = connection.isClosed();
+      var response = responses.poll(Math.min(leftMs, Waits.POLL_MS), MILLISECONDS);
+      if (response != null) return response.get();
+      if (wasClosed || leftMs <= Waits.POLL_MS)
+        throw LockkeeperException.unavailable(connection.address + " has not replied in time");
+    }
   }
 
   void resume() {

@@ -11,9 +11,15 @@ import lockkeeper.v1.ClaimMode;
  */
 public final class Claim {
   final AcquireRequest request;
+  final LocalOptions options;
 
   private Claim(AcquireRequest.Builder request) {
+    this(request, LocalOptions.NONE);
+  }
+
+  private Claim(AcquireRequest.Builder request, LocalOptions options) {
     this.request = request.build();
+    this.options = options;
   }
 
   /** Asks for up to 64 names, which are granted at once and to nobody else. */
@@ -40,22 +46,76 @@ public final class Claim {
    * earlier.
    */
   public Claim withMinHold(Duration time) {
-    return new Claim(
+    return with(
         request.toBuilder()
             .setMinHoldMs(Arguments.millis("the minimum hold", time, 0, Arguments.DELAY_MS_MAX)));
   }
 
   /** Returns a claim that keeps everybody out for this long if its holder is lost. */
   public Claim withLockDelay(Duration time) {
-    return new Claim(
+    return with(
         request.toBuilder()
             .setLockDelayMs(Arguments.millis("the lock delay", time, 0, Arguments.DELAY_MS_MAX)));
   }
 
-  static Claim withValue(ClaimMode mode, String name, String value) {
+  /**
+   * Returns a claim that is lost when it has been held for this long since its grant, or since the
+   * last {@link Held#reportProgress}. The client then frees its names after the lock delay.
+   */
+  public Claim withMaxHold(Duration time) {
+    return new Claim(request.toBuilder(), options.withMaxHold(time));
+  }
+
+  /**
+   * Returns a claim for this task of the keeper. If its tasks would wait for each other in a
+   * circle, the claim is refused with {@link ErrorCode#DEADLOCK}.
+   */
+  public Claim withOwner(String owner) {
+    return with(
+        request.toBuilder()
+            .setOwner(Arguments.line("the owner", owner, Arguments.LABEL_BYTES_MAX)));
+  }
+
+  /**
+   * Returns a claim that is granted at once, with the same token, if its owner holds the names
+   * already. They are free when all these handles are released. It needs {@link #withOwner}.
+   */
+  public Claim reentrant() {
+    return with(request.toBuilder().setReentrant(true));
+  }
+
+  /** Returns a claim that is granted before those with a lower priority: from 0 to 255. */
+  public Claim withPriority(int priority) {
+    if (priority < 0 || priority > 255)
+      throw Arguments.invalid("the priority is " + priority + "; it must be from 0 to 255");
+    return with(request.toBuilder().setPriority(priority));
+  }
+
+  /**
+   * Returns a claim for a scheduled job. If {@link Keeper#tryAcquire} does not get it, the client
+   * logs why the run is skipped, unless another host has just taken its turn.
+   */
+  public Claim withSkipReports() {
     return new Claim(
-        requestFor(mode, name)
-            .setData(Arguments.text("the value", value, Arguments.DATA_BYTES_MAX)));
+        request.toBuilder(), new LocalOptions(options.maxHoldMs(), options.isCampaign(), true));
+  }
+
+  static Claim campaign(String name) {
+    return new Claim(
+        requestFor(ClaimMode.CLAIM_MODE_EXCLUSIVE, name), new LocalOptions(0, true, false));
+  }
+
+  static Claim member(String name) {
+    return new Claim(requestFor(ClaimMode.CLAIM_MODE_MEMBER, name));
+  }
+
+  Claim withValue(String value) {
+    return with(
+        request.toBuilder().setData(Arguments.text("the value", value, Arguments.DATA_BYTES_MAX)));
+  }
+
+  private Claim with(AcquireRequest.Builder changed) {
+    return new Claim(changed, options);
   }
 
   static AcquireRequest.Builder requestFor(ClaimMode mode, String... names) {

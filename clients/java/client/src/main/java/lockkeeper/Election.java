@@ -1,9 +1,11 @@
 package lockkeeper;
 
+import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import lockkeeper.internal.Reports;
 import lockkeeper.v1.ChangeKind;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.ClaimRole;
@@ -19,15 +21,35 @@ public final class Election {
 
   private final Keeper keeper;
   private final Reads reads;
+  private final Claim claim;
 
-  Election(Keeper keeper, String name) {
+  Election(Keeper keeper, Claim claim) {
     this.keeper = keeper;
-    reads = new Reads(keeper, name);
+    this.claim = claim;
+    reads = new Reads(keeper, claim.request.getNames(0));
+  }
+
+  /**
+   * Returns an election whose leader is lost when it has reported no progress for this long: see
+   * {@link Claim#withMaxHold}.
+   */
+  public Election withMaxHold(Duration time) {
+    return new Election(keeper, claim.withMaxHold(time));
+  }
+
+  /** Returns an election in which nobody leads for this long after this program was lost. */
+  public Election withLockDelay(Duration time) {
+    return new Election(keeper, claim.withLockDelay(time));
+  }
+
+  /** Returns an election in which this program passes the candidates with a lower priority. */
+  public Election withPriority(int priority) {
+    return new Election(keeper, claim.withPriority(priority));
   }
 
   /** Waits until this program leads. The others can read the value, such as its address. */
   public Held campaign(String value) throws InterruptedException {
-    return keeper.acquire(Claim.withValue(ClaimMode.CLAIM_MODE_EXCLUSIVE, reads.name(), value));
+    return keeper.acquire(claim.withValue(value));
   }
 
   /**
@@ -82,47 +104,63 @@ public final class Election {
   }
 
   private Held campaignThroughOutages(String value) throws InterruptedException {
-    for (int failures = 0; ; failures++) {
+    var failures = new Failures("the campaign for", reads.name(), keeper.settings.ttlMs());
+    while (true) {
+      long beganMs = BootClock.nowMs();
       try {
         return campaign(value);
       } catch (LockkeeperException error) {
         if (error.code() != ErrorCode.UNAVAILABLE && error.code() != ErrorCode.LOCK_LOST)
           throw error;
-        Thread.sleep(Waits.pauseMs(failures));
+        // An attempt that has lasted this long has had a healthy session.
+        long failingMs = keeper.settings.connectTimeoutMs() + 2 * keeper.settings.ttlMs();
+        if (BootClock.nowMs() - beganMs > failingMs) failures.reset();
+        failures.pauseAfter(error);
       }
     }
   }
 
   /**
    * Returns false if the leadership has ended first. With a thread for the term, a loss is never
-   * taken for the caller's interrupt.
+   * taken for the caller's interrupt. Stopping the term needs no memory.
    */
   @SuppressWarnings("Interruption") // The contract of a term includes it.
   private boolean serve(Held leadership, Term term) throws InterruptedException {
-    var failure = new CompletableFuture<Throwable>();
+    var grant = leadership.grant;
+    var failure = new AtomicReference<Throwable>();
+    grant.supervisor = Thread.currentThread();
+    grant.isWorking = true;
     var thread =
         keeper.threads.start(
             "term",
             () -> {
               try {
                 term.serve(leadership);
-                failure.complete(null);
               } catch (Throwable error) {
-                failure.complete(error);
+                failure.set(error);
+              } finally {
+                grant.isWorking = false;
+                LockSupport.unpark(grant.supervisor);
               }
             });
     try {
-      Waits.isDone(CompletableFuture.anyOf(failure, leadership.revoked), Waits.FOREVER_MS);
+      while (grant.isWorking && !grant.isRevoked()) {
+        LockSupport.parkNanos(Waits.POLL_MS * 1_000_000);
+        if (Thread.interrupted()) throw new InterruptedException();
+      }
     } finally {
       thread.interrupt();
-      Waits.isDoneDespiteInterrupts(failure, Waits.FOREVER_MS);
+      Threads.join(thread, Waits.FOREVER_MS);
+      grant.supervisor = null;
     }
-    if (leadership.isRevoked()) return false;
-    if (failure.join() == null) return true;
+    var error = failure.get();
+    if (grant.isRevoked()) {
+      if (error != null && !(error instanceof InterruptedException))
+        Reports.inform("the lost term for " + grant.quotedNames() + " has ended with " + error);
+      return false;
+    }
+    if (error == null) return true;
     throw new LockkeeperException(
-        ErrorCode.WORK_FAILED,
-        Outcome.UNKNOWN,
-        "the term has failed: " + failure.join(),
-        failure.join());
+        ErrorCode.WORK_FAILED, Outcome.UNKNOWN, "the term has failed: " + error, error);
   }
 }

@@ -25,5 +25,7 @@ public enum ErrorCode {
   /** A step of the guard has failed in the database. */
   DATABASE,
   /** The program has closed the keeper. */
-  CLOSED
+  CLOSED,
+  /** The owner of the claim would wait for itself. Release what it holds, and start over. */
+  DEADLOCK
 }

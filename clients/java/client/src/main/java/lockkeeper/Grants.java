@@ -1,10 +1,12 @@
 package lockkeeper;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import lockkeeper.internal.Reports;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.AcquireResponse;
 import lockkeeper.v1.ClaimNotice;
@@ -13,7 +15,7 @@ import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.RefusalCode;
 import lockkeeper.v1.StoredResult;
 
-/** Acquires the claims of a session, and keeps their handles. The session's monitor guards it. */
+/** Acquires the claims of a session, and keeps their grants. The session's monitor guards it. */
 final class Grants {
   private static final int EARLY_NOTICES_MAX = 4_096;
 
@@ -24,21 +26,32 @@ final class Grants {
   record Reply(Held held, StoredResult stored) {}
 
   private final Session session;
-  private final Map<Long, Held> byToken = new HashMap<>();
+
+  /** This has the newest grant of each token, which leads to the older ones. */
+  private final Map<Long, Grant> byToken = new HashMap<>();
 
   /** The reply to an acquire can be repeated after a notice about its token. */
   private final Map<Long, ClaimNotice> earlyNotices = new LinkedHashMap<>();
 
   private boolean isClosing;
+  private long dropCheckMs;
 
   Grants(Session session) {
     this.session = session;
   }
 
   /** Leaves no claim unless it returns one. */
-  Reply acquire(AcquireRequest wanted, long limitMs) throws InterruptedException {
-    Requests.Request request;
-    CompletableFuture<Reply> reply;
+  Reply acquire(AcquireRequest wanted, LocalOptions options, long limitMs)
+      throws InterruptedException {
+    try {
+      return await(submit(wanted, options), limitMs);
+    } catch (Error error) {
+      // Nobody would release the claim.
+      throw session.fail(error);
+    }
+  }
+
+  Requests.Request submit(AcquireRequest wanted, LocalOptions options) {
     synchronized (session) {
       if (isClosing) throw LockkeeperException.closed();
       if (session.isOver()) throw session.ended.join().forCaller();
@@ -46,67 +59,138 @@ final class Grants {
         throw new LockkeeperException(
             ErrorCode.LIMIT, ACQUIRES_MAX + " requests are in progress; use another keeper");
       }
-      request = session.requests.submit(NumberedRequest.newBuilder().setAcquire(wanted));
-      reply = request.reply.thenApply(answer -> onAcquired(wanted, answer.getAcquire()));
+      var request =
+          session.requests.submit(
+              NumberedRequest.newBuilder().setAcquire(wanted), session.maxHolds.gateFor(wanted));
+      request.acquire = wanted;
+      request.isCampaign = options.isCampaign();
+      request.sinceMs = BootClock.nowMs();
+      request.granted =
+          request.reply.thenApply(answer -> onAcquired(wanted, options, answer.getAcquire()));
+      return request;
     }
+  }
+
+  private Reply await(Requests.Request request, long limitMs) throws InterruptedException {
     try {
-      if (!Waits.isDone(session.wakeups.of(reply), limitMs))
-        cancel(request, "no reply within " + limitMs + " ms" + session.route.describeFailures());
-      var result = Waits.result(reply, 0);
-      if (result.held() != null) result.held().assertHeld();
-      return result;
+      if (!session.await(session.wakeups.of(request.granted), limitMs)) giveUp(request, limitMs);
     } catch (InterruptedException interrupt) {
       cancel(request, "the caller was interrupted");
+      var reply = request.granted;
       if (!reply.isCompletedExceptionally() && reply.join().held() != null)
         reply.join().held().release();
       throw interrupt;
+    }
+    return resultOf(request);
+  }
+
+  /** Returns the outcome of an acquire that has its reply, or has failed. */
+  static Reply resultOf(Requests.Request request) {
+    try {
+      var result = Waits.resultNow(request.granted);
+      if (result.held() != null) result.held().assertHeld();
+      return result;
     } catch (LockkeeperException error) {
       if (error.is(RefusalCode.REFUSAL_CODE_TIMEOUT)) return new Reply(null, null);
       throw error;
     }
   }
 
+  void giveUp(Requests.Request request, long limitMs) {
+    cancel(request, "no reply within " + limitMs + " ms" + session.route.describeFailures());
+  }
+
   /** Afterwards the request has its reply or has failed, whichever came first. */
-  private void cancel(Requests.Request request, String reason) {
+  void cancel(Requests.Request request, String reason) {
     synchronized (session) {
       session.requests.cancel(request, LockkeeperException.unavailable(reason));
     }
   }
 
-  private Reply onAcquired(AcquireRequest wanted, AcquireResponse response) {
-    if (response.hasStoredResult()) return new Reply(null, response.getStoredResult());
-    var held = new Held(session, wanted, response);
-    byToken.put(held.token(), held);
-    var notice = earlyNotices.remove(held.token());
-    if (notice != null) onNotice(notice);
-    return new Reply(held, null);
+  private Reply onAcquired(AcquireRequest wanted, LocalOptions options, AcquireResponse response) {
+    try {
+      if (response.hasStoredResult()) return new Reply(null, response.getStoredResult());
+      var grant = new Grant(session, wanted, response, options.maxHoldMs());
+      grant.older = byToken.put(grant.token(), grant);
+      if (grant.older != null) {
+        grant.lockDelayMs = Math.max(grant.lockDelayMs, grant.older.lockDelayMs);
+        grant.cooldownMs = grant.older.cooldownMs;
+      }
+      session.maxHolds.onChanged(grant, true);
+      var notice = earlyNotices.get(grant.token());
+      if (notice != null) tell(grant, notice);
+      return new Reply(grant.newHandle(), null);
+    } catch (Error error) {
+      throw session.fail(error);
+    }
   }
 
   void onNotice(ClaimNotice notice) {
-    var held = byToken.get(notice.getToken());
     boolean isLoss = notice.getKind() == NoticeKind.NOTICE_KIND_LOST;
-    if (held == null) {
-      earlyNotices.merge(notice.getToken(), notice, (earlier, later) -> isLoss ? later : earlier);
-      if (earlyNotices.size() > EARLY_NOTICES_MAX)
-        earlyNotices.remove(earlyNotices.keySet().iterator().next());
-    } else if (isLoss) {
-      held.lose(
+    earlyNotices.merge(notice.getToken(), notice, (earlier, later) -> isLoss ? later : earlier);
+    if (earlyNotices.size() > EARLY_NOTICES_MAX)
+      earlyNotices.remove(earlyNotices.keySet().iterator().next());
+    for (var grant : withToken(notice.getToken())) tell(grant, notice);
+  }
+
+  private static void tell(Grant grant, ClaimNotice notice) {
+    if (notice.getKind() == NoticeKind.NOTICE_KIND_LOST) {
+      grant.lose(
           "it was taken by force" + (notice.getNote().isEmpty() ? "" : ": " + notice.getNote()));
     } else if (notice.getKind() == NoticeKind.NOTICE_KIND_RELEASE_REQUESTED) {
-      held.releaseRequested.complete(notice.getNote());
+      if (grant.releaseNote == null) grant.releaseNote = notice.getNote();
+      grant.releaseRequested.fire();
     }
   }
 
   void onUnsure() {
-    for (var held : byToken.values()) held.unsure.complete(null);
+    for (var grant : all()) grant.unsure.fire();
   }
 
-  void forget(Held held) {
-    byToken.remove(held.token());
+  /** Returns the newest grant first. */
+  List<Grant> withToken(long token) {
+    List<Grant> grants = new ArrayList<>();
+    for (var grant = byToken.get(token); grant != null; grant = grant.older) grants.add(grant);
+    return grants;
+  }
+
+  List<Grant> all() {
+    List<Grant> grants = new ArrayList<>(byToken.size());
+    for (var newest : byToken.values()) {
+      for (var grant = newest; grant != null; grant = grant.older) grants.add(grant);
+    }
+    return grants;
+  }
+
+  void forget(Grant grant) {
+    Long token = grant.token();
+    if (!(grant.older == null && byToken.remove(token, grant))) {
+      byToken.replace(token, grant, grant.older);
+      for (var other = byToken.get(token); other != null; other = other.older) {
+        if (grant.equals(other.older)) other.older = grant.older;
+        other.cooldownMs = Math.max(other.cooldownMs, grant.cooldownMs);
+      }
+    }
+    session.maxHolds.onChanged(grant, false);
+  }
+
+  void reportDropped(long nowMs) {
+    if (nowMs < dropCheckMs) return;
+    dropCheckMs = nowMs + Math.min(1_000, session.settings.ttlMs());
+    for (var grant : all()) {
+      if (!grant.checkDropped()) continue;
+      session.threads.reporter.execute(
+          () ->
+              Reports.inform(
+                  "the handle of "
+                      + grant.quotedNames()
+                      + " was dropped while it was held; it stays held until the keeper is"
+                      + " closed"));
+    }
   }
 
   void loseAll(String reason) {
-    for (var held : List.copyOf(byToken.values())) held.lose(reason);
+    for (var grant : all()) grant.lose(reason);
   }
 
   /**
@@ -116,9 +200,24 @@ final class Grants {
   CompletableFuture<Void> releaseAll() {
     synchronized (session) {
       isClosing = true;
-      if (!session.isOver()) session.requests.cancelAcquires(LockkeeperException.closed());
-      for (var held : List.copyOf(byToken.values())) held.onClosing();
-      return session.requests.allAnswered();
+      if (!session.isOver()) {
+        session.requests.cancelAcquires(LockkeeperException.closed());
+        session.maxHolds.expireDue(BootClock.nowMs());
+      }
+      for (long token : List.copyOf(byToken.keySet())) {
+        var grants = withToken(token);
+        long cooldownMs = 0;
+        for (var grant : grants)
+          cooldownMs = Math.max(cooldownMs, Math.max(grant.cooldownMs, grant.cooldownAtCloseMs));
+        for (var grant : grants) {
+          if (cooldownMs > 0) {
+            var unused = grant.release(cooldownMs);
+          }
+          grant.revoke("its keeper was closed");
+        }
+      }
+      return CompletableFuture.allOf(
+          session.requests.allAnswered(), session.maxHolds.allReleased());
     }
   }
 }

@@ -3,7 +3,6 @@ package lockkeeper;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.ClaimRole;
 
 /**
@@ -20,7 +19,7 @@ public final class Group {
 
   /** Joins with a value that the others can read, such as an address. */
   public Held join(String value) throws InterruptedException {
-    return keeper.acquire(Claim.withValue(ClaimMode.CLAIM_MODE_MEMBER, reads.name(), value));
+    return keeper.acquire(Claim.member(reads.name()).withValue(value));
   }
 
   /** Returns the members in the order of their arrival. */

@@ -1,21 +1,20 @@
 package lockkeeper;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
-import lockkeeper.v1.AcquireRequest;
-import lockkeeper.v1.AcquireResponse;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.NumberedReply;
-import lockkeeper.v1.NumberedRequest;
 import lockkeeper.v1.ReleaseRequest;
 
 /**
  * A lock, some permits, a leadership or a membership. The handle owns it, and not a thread: any
- * thread may use and release it, and acquiring the same lock again waits. Each listener runs at
- * most once, in a thread of its own.
+ * thread may use and release it, and acquiring the same lock again waits, unless the claim is
+ * reentrant. Each listener runs at most once, in a thread of its own.
  */
 public final class Held implements AutoCloseable {
   /** Says whether a handle still protects its names. */
@@ -30,35 +29,23 @@ public final class Held implements AutoCloseable {
     RELEASED
   }
 
-  final CompletableFuture<Void> unsure = new CompletableFuture<>();
-  final CompletableFuture<String> releaseRequested = new CompletableFuture<>();
-
-  /** It completes if the claim ends without a release: by a loss, or with its keeper. */
-  final CompletableFuture<String> revoked = new CompletableFuture<>();
-
+  final Grant grant;
   private final Session session;
-  private final AcquireRequest request;
-  private final AcquireResponse grant;
-  private CompletableFuture<NumberedReply> released;
-  private volatile boolean hasEnded;
-  private boolean isLost;
-  private long cooldownAtCloseMs;
   private volatile boolean isEndReported;
 
-  Held(Session session, AcquireRequest request, AcquireResponse grant) {
-    this.session = session;
-    this.request = request;
+  Held(Grant grant) {
     this.grant = grant;
+    session = grant.session;
   }
 
   /** Returns the fencing token, which is greater than all that the cluster has granted before. */
   public long token() {
-    return grant.getToken();
+    return grant.token();
   }
 
   /** Returns the names that were granted. */
   public List<String> names() {
-    return request.getNamesList();
+    return grant.request.getNamesList();
   }
 
   /**
@@ -66,27 +53,26 @@ public final class Held implements AutoCloseable {
    * semaphore.
    */
   public List<Integer> permitNumbers() {
-    return grant.getPermitNumbersList();
+    return grant.response.getPermitNumbersList();
   }
 
   /** Returns true for a shared lock and a membership, whose tokens cannot fence writes. */
   public boolean isShared() {
-    return request.getMode() == ClaimMode.CLAIM_MODE_SHARED
-        || request.getMode() == ClaimMode.CLAIM_MODE_MEMBER;
+    return grant.request.getMode() == ClaimMode.CLAIM_MODE_SHARED
+        || grant.request.getMode() == ClaimMode.CLAIM_MODE_MEMBER;
   }
 
   /** Returns the state. It reads the clock, so it is right even just after a long pause. */
   public State state() {
     synchronized (session) {
-      if (session.isOver() || hasEnded) return isLost ? State.LOST : State.RELEASED;
+      if (!grant.isHeld()) return grant.isLost ? State.LOST : State.RELEASED;
       return session.isUnsure() ? State.UNSURE : State.HELD;
     }
   }
 
   /** Returns true if the state is {@code HELD} or {@code UNSURE}. */
   public boolean isHeld() {
-    // This takes no monitor, and a listener of the loss may run before the handle has ended.
-    return !session.isOver() && !hasEnded && !revoked.isDone();
+    return grant.isHeld();
   }
 
   /**
@@ -94,13 +80,24 @@ public final class Held implements AutoCloseable {
    * that it prevents.
    */
   public void assertHeld() {
-    if (!isHeld()) throw error(Outcome.NOT_DONE);
+    if (!isHeld()) throw grant.error(Outcome.NOT_DONE);
+  }
+
+  /**
+   * Restarts the timer of the maximum hold, if there is one. It sends no request, and throws like
+   * {@link #assertHeld} if it is too late.
+   */
+  public void reportProgress() {
+    synchronized (session) {
+      assertHeld();
+      session.maxHolds.onProgress(grant);
+    }
   }
 
   /** Calls the listener when the names are lost, or the keeper is closed while they are held. */
   public void onLost(Consumer<LockkeeperException> listener) {
     Arguments.present("the listener", listener);
-    listen(revoked, reason -> listener.accept(error(Outcome.UNKNOWN)));
+    listen(grant.lost, () -> listener.accept(grant.error(Outcome.UNKNOWN)));
   }
 
   /**
@@ -109,12 +106,13 @@ public final class Held implements AutoCloseable {
    */
   public void onUnsure(Runnable listener) {
     Arguments.present("the listener", listener);
-    listen(unsure, nothing -> listener.run());
+    listen(grant.unsure, listener);
   }
 
   /** Calls the listener with the note of somebody who asks this holder to release. */
   public void onReleaseRequested(Consumer<String> listener) {
-    listen(releaseRequested, Arguments.present("the listener", listener));
+    Arguments.present("the listener", listener);
+    listen(grant.releaseRequested, () -> listener.accept(grant.releaseNote));
   }
 
   /**
@@ -137,8 +135,12 @@ public final class Held implements AutoCloseable {
     if (cooldownMs == 0 || !isHeld()) return release();
     CompletableFuture<NumberedReply> reply;
     synchronized (session) {
-      reply = sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
-      released = reply.exceptionallyCompose(refusal -> submit(ReleaseRequest.newBuilder()));
+      reply = grant.sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
+      // After the maximum hold, the release that is on its way must remain the last.
+      if (!grant.isLost) {
+        grant.released =
+            reply.exceptionallyCompose(refusal -> grant.submit(ReleaseRequest.newBuilder()));
+      }
     }
     if (release() == State.LOST) return State.LOST;
     var cause =
@@ -152,6 +154,16 @@ public final class Held implements AutoCloseable {
     throw new LockkeeperException(failure.code(), Outcome.UNKNOWN, message, failure);
   }
 
+  /** Is like {@link #release()}, but returns at once. */
+  public CompletableFuture<State> releaseAsync() {
+    isEndReported = true;
+    return grant
+        .release(0)
+        .handle((reply, failure) -> true)
+        .completeOnTimeout(false, session.settings.ttlMs(), MILLISECONDS)
+        .thenApplyAsync(isAnswered -> state());
+  }
+
   /**
    * Keeps everybody out for this long if the keeper is closed while the names are held, which
    * starts no lock delay. Throws {@link ErrorCode#LOCK_LOST} if it is too late for that.
@@ -159,7 +171,7 @@ public final class Held implements AutoCloseable {
   public void coolDownAtClose(Duration cooldown) {
     synchronized (session) {
       assertHeld();
-      cooldownAtCloseMs = cooldownMs(cooldown);
+      grant.cooldownAtCloseMs = cooldownMs(cooldown);
     }
   }
 
@@ -171,89 +183,27 @@ public final class Held implements AutoCloseable {
   public void close() {
     if (isEndReported) return;
     release();
-    if (revoked.isDone()) throw error(Outcome.UNKNOWN);
+    if (grant.revocation != null) throw grant.error(Outcome.UNKNOWN);
   }
 
   @Override
   public String toString() {
-    return String.join(", ", names()) + " with token " + token();
-  }
-
-  boolean isRevoked() {
-    synchronized (session) {
-      return !isHeld() && revoked.isDone();
-    }
+    return grant.toString();
   }
 
   State releaseWithCooldown(long cooldownMs) {
-    CompletableFuture<NumberedReply> reply;
-    synchronized (session) {
-      reply =
-          released != null
-              ? released
-              : sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
-    }
+    var reply = grant.release(cooldownMs);
     Waits.isDoneDespiteInterrupts(session.wakeups.of(reply), session.settings.ttlMs());
     return state();
-  }
-
-  /**
-   * Fails with {@code LOCK_LOST} if the handle has ended, or the cluster no longer has the claim.
-   */
-  CompletableFuture<NumberedReply> sendRelease(ReleaseRequest.Builder release) {
-    synchronized (session) {
-      if (!isHeld()) return CompletableFuture.failedFuture(error(Outcome.NOT_DONE));
-      end();
-      released =
-          submit(release)
-              .whenComplete(
-                  (reply, failure) -> {
-                    if (!(failure instanceof LockkeeperException refusal)) return;
-                    if (refusal.code() == ErrorCode.LOCK_LOST) {
-                      lose(refusal.getMessage());
-                    } else if (release.getResultTtlMs() > 0) {
-                      // The cluster has refused the result, and the claim must not stay without a
-                      // handle.
-                      released = submit(ReleaseRequest.newBuilder());
-                    }
-                  });
-      return released;
-    }
-  }
-
-  void onClosing() {
-    if (cooldownAtCloseMs > 0)
-      released = sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownAtCloseMs));
-    revoked.complete("its keeper was closed");
-    end();
-  }
-
-  void lose(String reason) {
-    isLost = true;
-    revoked.complete(reason);
-    end();
   }
 
   private static long cooldownMs(Duration cooldown) {
     return Arguments.millis("the cooldown", cooldown, 0, Arguments.DELAY_MS_MAX);
   }
 
-  private void end() {
-    session.grants.forget(this);
-    hasEnded = true;
-  }
-
-  private CompletableFuture<NumberedReply> submit(ReleaseRequest.Builder release) {
-    return session.submit(NumberedRequest.newBuilder().setRelease(release.setToken(token())));
-  }
-
-  private <T> void listen(CompletableFuture<T> event, Consumer<T> listener) {
-    var unused =
-        event.thenAccept(value -> session.threads.startListener(() -> listener.accept(value)));
-  }
-
-  private LockkeeperException error(Outcome outcome) {
-    var message = this + " is no longer held: " + revoked.getNow("it was released");
-    return new LockkeeperException(ErrorCode.LOCK_LOST, outcome, message, null);
+  private void listen(Listeners event, Runnable listener) {
+    synchronized (session) {
+      event.add(listener);
+    }
   }
 }

@@ -6,20 +6,59 @@ import java.util.regex.Pattern;
 
 /** Writes and reads the little JSON that stored results need. */
 final class Json {
+  private static final String VALUE = "sv{[";
   private static final Pattern ESCAPE = Pattern.compile("\\\\(u\\p{XDigit}{4}|[\"\\\\/bfnrt])");
   private static final Pattern SPECIAL = Pattern.compile("[\"\\\\\\x00-\\x1f]");
 
   /** Nodes take U+FFFD for broken UTF-8, and half of a surrogate pair has no UTF-8. */
   private static final Pattern UNSENDABLE = Pattern.compile("[\\x{fffd}\\p{Cs}]");
 
-  private static final Pattern VALUE =
+  /** The quantifiers are possessive, so that a long string needs no stack. */
+  private static final Pattern TOKEN =
+      Pattern.compile(
+          "[ \\t\\r"
+              + "\\n"
+              + "]*+(?:([\\[\\]{}:,])"
+              + "|(\"(?:[^\"\\\\\\x00-\\x1f]++|\\\\[\"\\\\/bfnrt]|\\\\u\\p{XDigit}{4})*+\")|true|false|null|-?(?:0|[1-9]\\d*+)(?:\\.\\d++)?(?:[eE][-+]?\\d++)?)["
+              + " \\t\\r"
+              + "\\n"
+              + "]*+");
+
+  private static final Pattern PLAUSIBLE =
       Pattern.compile("(?s)\\{.*}|\\[.*]|\".*\"|true|false|null|-?\\d+(\\.\\d+)?([eE][-+]?\\d+)?");
 
   private Json() {}
 
-  /** Tells JSON from a marker or a text without quotes. It does not look inside of a value. */
+  /** Tells a stored result from a marker. It also accepts what a less strict client has stored. */
   static boolean isPlausible(String json) {
-    return VALUE.matcher(json.strip()).matches();
+    return PLAUSIBLE.matcher(json.strip()).matches();
+  }
+
+  /** Returns whether the text is one JSON value, which every language can parse. */
+  static boolean isValid(String json) {
+    var open = new StringBuilder();
+    // These are the kinds of token that may come next: s is a string, and v any other scalar.
+    var expected = VALUE;
+    var tokens = TOKEN.matcher(json);
+    for (int at = 0; at < json.length(); at = tokens.end()) {
+      if (!tokens.region(at, json.length()).lookingAt()) return false;
+      char kind =
+          tokens.start(1) >= 0 ? json.charAt(tokens.start(1)) : tokens.start(2) >= 0 ? 's' : 'v';
+      if (expected.indexOf(kind) < 0) return false;
+      if (kind == '{' || kind == '[') open.append(kind);
+      if (kind == '}' || kind == ']') open.setLength(open.length() - 1);
+      boolean isKey = kind == 's' && expected.indexOf('v') < 0;
+      boolean isInObject = !open.isEmpty() && open.charAt(open.length() - 1) == '{';
+      expected =
+          switch (kind) {
+            case '{' -> "s}";
+            case '[' -> VALUE + "]";
+            case ':' -> VALUE;
+            case ',' -> isInObject ? "s" : VALUE;
+            default -> isKey ? ":" : open.isEmpty() ? "" : isInObject ? ",}" : ",]";
+          };
+    }
+    return expected.isEmpty();
   }
 
   static String quote(String text) {

@@ -2,6 +2,9 @@ package lockkeeper;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ClaimMode;
 import lockkeeper.v1.RefusalCode;
@@ -15,14 +18,29 @@ import lockkeeper.v1.RefusalCode;
  * failures are a {@link LockkeeperException}.
  */
 public final class Keeper implements AutoCloseable {
+  /** Work under a lock that has a result. It runs in the caller's thread. */
+  @FunctionalInterface
+  public interface Work<T, E extends Exception> {
+    /** Returns the result. The lock is released afterwards. */
+    T run(Held lock) throws E;
+  }
+
+  /** Work under a lock that has no result. It runs in the caller's thread. */
+  @FunctionalInterface
+  public interface Action<E extends Exception> {
+    /** Does the work. The lock is released afterwards. */
+    void run(Held lock) throws E;
+  }
+
   final Settings.Chosen settings;
   final Threads threads = new Threads();
   private final Object monitor = new Object();
   private final Route route;
+  private final Skips skips = new Skips();
   private Session session;
   private boolean isClosed;
 
-  private Keeper(Settings.Chosen settings) {
+  Keeper(Settings.Chosen settings) {
     this.settings = settings;
     route = new Route(settings, threads);
   }
@@ -47,8 +65,12 @@ public final class Keeper implements AutoCloseable {
     try {
       Waits.result(keeper.session().connection(), Waits.FOREVER_MS);
       return keeper;
-    } catch (InterruptedException | RuntimeException error) {
-      keeper.close();
+    } catch (InterruptedException | RuntimeException | Error error) {
+      try {
+        keeper.close();
+      } catch (RuntimeException | Error second) {
+        if (!second.equals(error)) error.addSuppressed(second);
+      }
       throw error;
     }
   }
@@ -73,7 +95,7 @@ public final class Keeper implements AutoCloseable {
    * first.
    */
   public Held acquire(Claim claim) throws InterruptedException {
-    return send(Arguments.present("the claim", claim).request).held();
+    return send(Arguments.present("the claim", claim).request, claim.options).held();
   }
 
   /** Takes the claim if it can be granted now. */
@@ -86,17 +108,100 @@ public final class Keeper implements AutoCloseable {
    * outage throws.
    */
   public Optional<Held> tryAcquire(Claim claim, Duration wait) throws InterruptedException {
+    var held = send(limited(claim, wait), claim.options).held();
+    if (held == null && claim.options.reportsSkips()) skips.onSkipped(session(), claim.request);
+    return Optional.ofNullable(held);
+  }
+
+  /** Runs the work under an exclusive lock: see {@link #withLock(Claim, Work)}. */
+  public <T, E extends Exception> T withLock(String name, Work<T, E> work)
+      throws E, InterruptedException {
+    return withLock(Claim.exclusive(name), work);
+  }
+
+  /**
+   * Waits for the claim, runs the work, and releases. What the work throws is thrown as it is.
+   * Otherwise this throws {@link ErrorCode#LOCK_LOST} if the lock was lost during the work.
+   */
+  public <T, E extends Exception> T withLock(Claim claim, Work<T, E> work)
+      throws E, InterruptedException {
+    Arguments.present("the work", work);
+    try (var held = acquire(claim)) {
+      held.grant.isWorking = true;
+      try {
+        held.assertHeld();
+        return work.run(held);
+      } finally {
+        held.grant.isWorking = false;
+      }
+    }
+  }
+
+  /** Is like {@link #withLock(String, Work)}, for work without a result. */
+  public <E extends Exception> void runWithLock(String name, Action<E> work)
+      throws E, InterruptedException {
+    runWithLock(Claim.exclusive(name), work);
+  }
+
+  /** Is like {@link #withLock(Claim, Work)}, for work without a result. */
+  public <E extends Exception> void runWithLock(Claim claim, Action<E> work)
+      throws E, InterruptedException {
+    Arguments.present("the work", work);
+    this.<Void, E>withLock(
+        claim,
+        held -> {
+          work.run(held);
+          return null;
+        });
+  }
+
+  /**
+   * Is like {@link #acquire}, but returns at once. If you complete this very future first, as with
+   * {@code cancel} or {@code orTimeout}, nothing stays held. The futures that you derive from it do
+   * not pass that on.
+   */
+  public CompletableFuture<Held> acquireAsync(Claim claim) {
+    return AsyncAcquire.start(
+        this, Arguments.present("the claim", claim).request, claim.options, held -> held);
+  }
+
+  /** Is like {@link #tryAcquire(Claim, Duration)}, and returns as {@link #acquireAsync} does. */
+  public CompletableFuture<Optional<Held>> tryAcquireAsync(Claim claim, Duration wait) {
+    return AsyncAcquire.start(this, limited(claim, wait), claim.options, Optional::ofNullable);
+  }
+
+  /**
+   * Holds the claim until the stage that the work returns has completed. Cancelling the result ends
+   * the wait for the claim, but work that has begun keeps it to its end.
+   */
+  public <T> CompletableFuture<T> withLockAsync(
+      Claim claim, Function<Held, ? extends CompletionStage<T>> work) {
+    Arguments.present("the work", work);
+    return AsyncAcquire.runUnder(acquireAsync(claim), work);
+  }
+
+  /** Returns how long locks survive without a renewal. */
+  public Duration ttl() {
+    return Duration.ofMillis(settings.ttlMs());
+  }
+
+  /**
+   * Returns when the keeper has a session that is being renewed, and opens one if it has none.
+   * Throws {@link ErrorCode#UNAVAILABLE} if that takes longer than this.
+   */
+  public void awaitConnected(Duration wait) throws InterruptedException {
     long waitMs = Arguments.millis("the wait", wait, 0, Arguments.DAY_MS);
-    var request =
-        Arguments.present("the claim", claim).request.toBuilder()
-            .setWaitMs(waitMs)
-            .setIfAvailable(waitMs == 0);
-    return Optional.ofNullable(send(request.build()).held());
+    var current = session();
+    boolean isConnected = Waits.isDone(current.connection(), waitMs);
+    if (current.isOver()) throw current.ended.join().forCaller();
+    if (!isConnected || current.isUnsure())
+      throw LockkeeperException.unavailable(
+          "no node has replied in time" + route.describeFailures());
   }
 
   /** Returns the election of this name. */
   public Election election(String name) {
-    return new Election(this, Arguments.name(name));
+    return new Election(this, Claim.campaign(name));
   }
 
   /** Returns the group of this name. */
@@ -114,7 +219,8 @@ public final class Keeper implements AutoCloseable {
         key,
         Arguments.millis("the time to keep the result", keepFor, 1, Arguments.DELAY_MS_MAX),
         "",
-        settings.ttlMs());
+        settings.ttlMs(),
+        LocalOptions.NONE);
   }
 
   /** Releases everything, and ends the keeper's threads. Stop the work under its locks first. */
@@ -125,18 +231,33 @@ public final class Keeper implements AutoCloseable {
       isClosed = true;
       last = session;
     }
-    last.close();
+    if (last != null) last.close();
     threads.awaitEnd("", settings.connectTimeoutMs());
   }
 
-  Grants.Reply send(AcquireRequest request) throws InterruptedException {
-    // The cluster ends a limited wait. The client gives up by itself only if that reply is missing.
+  private static AcquireRequest limited(Claim claim, Duration wait) {
+    long waitMs = Arguments.millis("the wait", wait, 0, Arguments.DAY_MS);
+    return Arguments.present("the claim", claim).request.toBuilder()
+        .setWaitMs(waitMs)
+        .setIfAvailable(waitMs == 0)
+        .build();
+  }
+
+  /** The cluster ends a limited wait. The client gives up only if that reply is missing. */
+  long limitMs(AcquireRequest request) {
     boolean isLimited = request.getIfAvailable() || request.getWaitMs() > 0;
-    long limitMs = isLimited ? request.getWaitMs() + settings.connectTimeoutMs() : Waits.FOREVER_MS;
+    return isLimited ? request.getWaitMs() + settings.connectTimeoutMs() : Waits.FOREVER_MS;
+  }
+
+  Grants.Reply send(AcquireRequest request) throws InterruptedException {
+    return send(request, LocalOptions.NONE);
+  }
+
+  Grants.Reply send(AcquireRequest request, LocalOptions options) throws InterruptedException {
     while (true) {
       if (Thread.interrupted()) throw new InterruptedException();
       try {
-        return session().grants.acquire(request, limitMs);
+        return session().grants.acquire(request, options, limitMs(request));
       } catch (LockkeeperException error) {
         // The stored result that was the reply has expired.
         if (request.getMode() != ClaimMode.CLAIM_MODE_ONCE
@@ -149,8 +270,9 @@ public final class Keeper implements AutoCloseable {
     synchronized (monitor) {
       if (isClosed) throw LockkeeperException.closed();
       if (session == null || session.isOver()) {
-        session = new Session(settings, route, threads);
-        session.start();
+        var next = new Session(settings, route, threads);
+        next.start();
+        session = next;
       }
       return session;
     }

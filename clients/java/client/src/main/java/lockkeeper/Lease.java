@@ -26,6 +26,11 @@ final class Lease {
   }
 
   boolean isOver(long nowMs) {
-    return nowMs >= sentMs + ttlMs - Math.min(ttlMs / 3, Math.max(50, ttlMs / 20));
+    return nowMs >= sentMs + ttlMs - marginMs(ttlMs);
+  }
+
+  /** A holder learns of a loss this long before the cluster can grant its names to another. */
+  static long marginMs(long ttlMs) {
+    return Math.min(ttlMs / 3, Math.max(50, ttlMs / 20));
   }
 }

@@ -15,6 +15,7 @@ public final class LockkeeperException extends RuntimeException {
   private final Outcome outcome;
   private RefusalCode refusal = RefusalCode.REFUSAL_CODE_UNSPECIFIED;
   private String result;
+  private boolean isMaxHoldExceeded;
 
   /** Creates an error, for example for a guard of your own. The cause may be null. */
   public LockkeeperException(ErrorCode code, Outcome outcome, String message, Throwable cause) {
@@ -42,11 +43,22 @@ public final class LockkeeperException extends RuntimeException {
     return Optional.ofNullable(result);
   }
 
+  /** Returns true if the lock was lost because it has reached its maximum hold. */
+  public boolean isMaxHoldExceeded() {
+    return isMaxHoldExceeded;
+  }
+
+  LockkeeperException withMaxHoldExceeded(boolean isExceeded) {
+    isMaxHoldExceeded = isExceeded;
+    return this;
+  }
+
   static LockkeeperException of(Refusal refusal) {
     var code =
         switch (refusal.getCode()) {
           case REFUSAL_CODE_INVALID -> ErrorCode.INVALID;
           case REFUSAL_CODE_CONFLICT -> ErrorCode.CONFLICT;
+          case REFUSAL_CODE_DEADLOCK -> ErrorCode.DEADLOCK;
           case REFUSAL_CODE_LIMIT -> ErrorCode.LIMIT;
           case REFUSAL_CODE_UNAUTHENTICATED -> ErrorCode.UNAUTHENTICATED;
           case REFUSAL_CODE_PERMISSION_DENIED -> ErrorCode.PERMISSION_DENIED;
@@ -67,6 +79,11 @@ public final class LockkeeperException extends RuntimeException {
 
   static LockkeeperException unavailable(String message) {
     return new LockkeeperException(ErrorCode.UNAVAILABLE, message);
+  }
+
+  static LockkeeperException broken(Throwable cause) {
+    return new LockkeeperException(
+        ErrorCode.UNAVAILABLE, Outcome.NOT_DONE, "the client has failed: " + cause, cause);
   }
 
   static LockkeeperException closed() {
@@ -95,6 +112,6 @@ public final class LockkeeperException extends RuntimeException {
   LockkeeperException forCaller() {
     var copy = new LockkeeperException(code, outcome, getMessage(), getCause());
     copy.refusal = refusal;
-    return copy;
+    return copy.withMaxHoldExceeded(isMaxHoldExceeded);
   }
 }

@@ -54,7 +54,7 @@ final class Lookup<T> {
     try {
       last = task.call();
       failure = null;
-    } catch (Exception error) {
+    } catch (Exception | Error error) {
       failure =
           error instanceof LockkeeperException own
               ? own

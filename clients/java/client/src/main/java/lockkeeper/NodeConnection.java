@@ -15,6 +15,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import lockkeeper.v1.AttachRequest;
@@ -46,13 +47,21 @@ final class NodeConnection implements AutoCloseable {
   private record Frame(int type, int call, byte[] payload) {}
 
   final Address address;
+
+  /** Revisions from two connections can be compared only if they have the same number here. */
+  volatile long history;
+
+  private final Consumer<Throwable> onFailure;
   private final Dialer dialer = new Dialer();
   private final Map<Integer, Listener> calls = new ConcurrentHashMap<>();
   private final BlockingQueue<Frame> outgoing = new LinkedBlockingQueue<>();
   private final AtomicInteger lastCall = new AtomicInteger();
   private volatile LockkeeperException failure;
+  private volatile Thread writer;
+  private volatile boolean isClosed;
 
-  NodeConnection(Address address) {
+  NodeConnection(Address address, Consumer<Throwable> onFailure) {
+    this.onFailure = onFailure;
     this.address = address;
   }
 
@@ -63,8 +72,8 @@ final class NodeConnection implements AutoCloseable {
           new DataInputStream(new BufferedInputStream(socket.getInputStream(), MERGED_BYTES));
       var output =
           new DataOutputStream(new BufferedOutputStream(socket.getOutputStream(), MERGED_BYTES));
-      var writer = threads.start("writer", () -> writeFrames(output));
-      threads.start("reader", () -> readFrames(input, writer));
+      writer = threads.startVital("writer", () -> writeFrames(output), onFailure);
+      threads.startVital("reader", () -> readFrames(input), onFailure);
     } catch (IOException error) {
       throw LockkeeperException.unavailable(error.getMessage());
     }
@@ -100,8 +109,15 @@ final class NodeConnection implements AutoCloseable {
 
   /** Returns at once. The reader then ends the calls. */
   @Override
+  @SuppressWarnings("Interruption") // The writer is a thread of this connection.
   public void close() {
+    isClosed = true;
     dialer.close();
+    if (writer != null) writer.interrupt();
+  }
+
+  boolean isClosed() {
+    return isClosed;
   }
 
   @SuppressWarnings("ThreadPriorityCheck") // Only speed depends on the yield.
@@ -136,16 +152,16 @@ final class NodeConnection implements AutoCloseable {
         && next.call() == frame.call();
   }
 
-  @SuppressWarnings("Interruption") // The writer is a thread of this connection.
-  private void readFrames(DataInputStream input, Thread writer) {
+  private void readFrames(DataInputStream input) {
     var reason = "the connection has ended";
     try {
       while (true) readFrame(input);
     } catch (IOException error) {
       if (error.getMessage() != null) reason += ": " + error.getMessage();
+    } catch (RuntimeException | Error error) {
+      onFailure.accept(error);
     } finally {
       close();
-      writer.interrupt();
       failure = LockkeeperException.unavailable(reason);
       for (int call : calls.keySet()) end(call, failure);
     }

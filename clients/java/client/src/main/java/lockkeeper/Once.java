@@ -31,8 +31,16 @@ public final class Once {
   private final long keepMs;
   private final String fingerprint;
   private final long lockDelayMs;
+  private final LocalOptions options;
 
-  Once(Keeper keeper, String key, long keepMs, String fingerprint, long lockDelayMs) {
+  Once(
+      Keeper keeper,
+      String key,
+      long keepMs,
+      String fingerprint,
+      long lockDelayMs,
+      LocalOptions options) {
+    this.options = options;
     this.keeper = keeper;
     this.key =
         Arguments.name(Arguments.line("the key", key, Arguments.NAME_BYTES_MAX - MARK.length()));
@@ -46,7 +54,7 @@ public final class Once {
    * ErrorCode#CONFLICT}.
    */
   public Once withFingerprint(String fingerprint) {
-    return new Once(keeper, key, keepMs, fingerprint, lockDelayMs);
+    return new Once(keeper, key, keepMs, fingerprint, lockDelayMs, options);
   }
 
   /**
@@ -59,7 +67,16 @@ public final class Once {
         key,
         keepMs,
         fingerprint,
-        Arguments.millis("the lock delay", time, 0, Arguments.DELAY_MS_MAX));
+        Arguments.millis("the lock delay", time, 0, Arguments.DELAY_MS_MAX),
+        options);
+  }
+
+  /**
+   * Gives up the key when the work has reported no progress for this long. Its outcome is then
+   * unknown, and other callers no longer wait for it: see {@link Claim#withMaxHold}.
+   */
+  public Once withMaxHold(Duration time) {
+    return new Once(keeper, key, keepMs, fingerprint, lockDelayMs, options.withMaxHold(time));
   }
 
   /** Runs work whose result is a text, or returns the text of an earlier run. */
@@ -100,7 +117,7 @@ public final class Once {
   private Grants.Reply take(AcquireRequest request) throws InterruptedException {
     try {
       return keeper.send(
-          request.toBuilder().setData("(running)").setLockDelayMs(lockDelayMs).build());
+          request.toBuilder().setData("(running)").setLockDelayMs(lockDelayMs).build(), options);
     } catch (LockkeeperException error) {
       if (error.code() != ErrorCode.LIMIT) throw error;
       // A full cluster still has the results of earlier work.
@@ -129,8 +146,11 @@ public final class Once {
         return Optional.empty();
       }
       if (Thread.interrupted()) throw new InterruptedException();
-      held.assertHeld();
-      mark.get().coolDownAtClose(Duration.ofMillis(keepMs));
+      synchronized (held.grant.session) {
+        held.assertHeld();
+        mark.get().coolDownAtClose(Duration.ofMillis(keepMs));
+        held.grant.mark = mark.get().grant;
+      }
       begins = true;
       return mark;
     } finally {

@@ -43,26 +43,34 @@ record Reads(Keeper keeper, String name) {
    */
   void watch(Watcher watcher) throws InterruptedException {
     var request = WatchRequest.newBuilder().setName(name);
-    for (int failures = 1; ; failures++) {
+    var failures = new Failures("the watch of", name, keeper.settings.ttlMs());
+    boolean hasBegun = false;
+    long history = 0;
+    while (true) {
       boolean isInWatcher = false;
-      try (var call = start("Watch", request.build(), WatchResponse.parser(), Waits.FOREVER_MS)) {
-        while (true) {
-          var response = call.next(Waits.FOREVER_MS);
-          failures = 0;
-          isInWatcher = true;
-          watcher.onResponse(response);
-          isInWatcher = false;
-          request.setAfterRevision(response.getRevision());
-          call.resume();
+      try {
+        var connection = connection(Waits.FOREVER_MS);
+        // The revisions of a cluster that was replaced mean nothing to the new one.
+        if (connection.history != history) request.clearAfterRevision();
+        history = connection.history;
+        try (var call = start(connection, "Watch", request.build(), WatchResponse.parser())) {
+          while (true) {
+            var response = call.next(Waits.FOREVER_MS);
+            failures.reset();
+            isInWatcher = true;
+            watcher.onResponse(response);
+            isInWatcher = false;
+            hasBegun = true;
+            request.setAfterRevision(response.getRevision());
+            call.resume();
+          }
         }
       } catch (LockkeeperException error) {
         // A watch ends when its token expires, and continues with the next one.
         boolean mayPass =
-            request.hasAfterRevision()
-                ? Requests.isPassing(error)
-                : error.code() == ErrorCode.UNAVAILABLE;
+            hasBegun ? Requests.isPassing(error) : error.code() == ErrorCode.UNAVAILABLE;
         if (isInWatcher || !mayPass) throw error;
-        Thread.sleep(Waits.pauseMs(failures));
+        failures.pauseAfter(error);
       }
     }
   }
@@ -71,7 +79,8 @@ record Reads(Keeper keeper, String name) {
     List<Participant> all = new ArrayList<>();
     var request = ListClaimsRequest.newBuilder().setName(name).setRole(role).setPageSize(1_000);
     while (true) {
-      try (var call = start("ListClaims", request.build(), ListClaimsResponse.parser(), endMs)) {
+      try (var call =
+          start(connection(endMs), "ListClaims", request.build(), ListClaimsResponse.parser())) {
         var page = call.next(endMs - BootClock.nowMs());
         for (var claim : page.getClaimsList()) {
           all.add(Participant.of(claim));
@@ -82,10 +91,12 @@ record Reads(Keeper keeper, String name) {
     }
   }
 
-  private <T> Call<T> start(String method, MessageLite request, Parser<T> parser, long endMs)
-      throws InterruptedException {
-    var connection =
-        Waits.result(keeper.session().connection(), Math.max(0, endMs - BootClock.nowMs()));
+  private NodeConnection connection(long endMs) throws InterruptedException {
+    return Waits.result(keeper.session().connection(), Math.max(0, endMs - BootClock.nowMs()));
+  }
+
+  private <T> Call<T> start(
+      NodeConnection connection, String method, MessageLite request, Parser<T> parser) {
     return new Call<>(connection, method, request, keeper.settings.authorization().get(), parser);
   }
 }

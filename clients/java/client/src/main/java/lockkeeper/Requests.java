@@ -1,12 +1,14 @@
 package lockkeeper;
 
 import java.util.ArrayDeque;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.CancelRequest;
 import lockkeeper.v1.NumberedReply;
 import lockkeeper.v1.NumberedRequest;
@@ -20,9 +22,28 @@ final class Requests {
     /** Its dependents run in the session's monitor, so they are never code of the application. */
     final CompletableFuture<NumberedReply> reply = new CompletableFuture<>();
 
+    /** These four are set for an acquire. Its cancellation keeps the first. */
+    AcquireRequest acquire;
+
+    CompletableFuture<Grants.Reply> granted;
+    boolean isCampaign;
+    long sinceMs;
+
+    /** This is the message of the last refusal after which the request was repeated, or null. */
+    volatile String lastRefusal;
+
     private NumberedRequest message;
+    private boolean isHeldBack;
     private long repeatAtMs = Waits.FOREVER_MS;
     private int refusals;
+
+    boolean isWaiting() {
+      return granted != null;
+    }
+
+    boolean releases(long token) {
+      return message.hasRelease() && message.getRelease().getToken() == token;
+    }
   }
 
   private final Consumer<NumberedRequest> sender;
@@ -39,7 +60,30 @@ final class Requests {
     this.sender = sender;
   }
 
-  Request submit(NumberedRequest.Builder message) {
+  /** Sends the request when the gate has completed, or at once if that is null. */
+  Request submit(NumberedRequest.Builder message, CompletableFuture<?> gate) {
+    var request = add(message);
+    if (gate == null) {
+      send(request);
+    } else {
+      request.isHeldBack = true;
+      var unused = gate.whenComplete((value, failure) -> sendIfPending(request));
+    }
+    return request;
+  }
+
+  Request submitAt(NumberedRequest.Builder message, long atMs) {
+    var request = add(message);
+    request.isHeldBack = true;
+    request.repeatAtMs = atMs;
+    return request;
+  }
+
+  private void sendIfPending(Request request) {
+    if (!request.reply.isDone()) send(request);
+  }
+
+  private Request add(NumberedRequest.Builder message) {
     var last = free.poll();
     var request = new Request();
     request.message =
@@ -48,7 +92,6 @@ final class Requests {
             .setSeq(last == null ? 1 : last.getSeq() + 1)
             .build();
     pending.put(message.getSlot(), request);
-    send(request);
     return request;
   }
 
@@ -56,6 +99,7 @@ final class Requests {
   void cancel(Request request, LockkeeperException reason) {
     if (!request.reply.completeExceptionally(reason)) return;
     var cancellation = new Request();
+    cancellation.acquire = request.acquire;
     cancellation.message =
         request.message.toBuilder().setCancel(CancelRequest.getDefaultInstance()).build();
     pending.put(request.message.getSlot(), cancellation);
@@ -66,6 +110,10 @@ final class Requests {
     for (var request : List.copyOf(pending.values())) {
       if (request.message.hasAcquire()) cancel(request, reason);
     }
+  }
+
+  Collection<Request> all() {
+    return pending.values();
   }
 
   int size() {
@@ -87,6 +135,7 @@ final class Requests {
       long pauseMs =
           Math.max(reply.getRefusal().getRetryAfterMs(), Waits.pauseMs(request.refusals++));
       request.repeatAtMs = BootClock.nowMs() + pauseMs;
+      request.lastRefusal = refusal.getMessage();
       return;
     }
     // The acquire has the same numbers as its cancellation, and may be answered first.
@@ -108,17 +157,19 @@ final class Requests {
   }
 
   void repeatAll() {
-    pending.values().forEach(this::send);
+    for (var request : pending.values()) {
+      if (!request.isHeldBack) send(request);
+    }
   }
 
   void failAll(LockkeeperException reason) {
-    var failed = List.copyOf(pending.values());
+    for (var request : List.copyOf(pending.values())) request.reply.completeExceptionally(reason);
     pending.clear();
-    for (var request : failed) request.reply.completeExceptionally(reason);
   }
 
   private void send(Request request) {
     request.repeatAtMs = Waits.FOREVER_MS;
+    request.isHeldBack = false;
     sender.accept(request.message);
   }
 }

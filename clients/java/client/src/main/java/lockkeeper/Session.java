@@ -2,13 +2,21 @@ package lockkeeper;
 
 import java.security.SecureRandom;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
 import lockkeeper.v1.AttachResponse;
 import lockkeeper.v1.ClientHello;
 import lockkeeper.v1.CloseSessionRequest;
+import lockkeeper.v1.KeepAliveRequest;
+import lockkeeper.v1.KeepAliveResponse;
 import lockkeeper.v1.NumberedReply;
 import lockkeeper.v1.NumberedRequest;
+import lockkeeper.v1.ReleaseRequest;
+import lockkeeper.v1.ReleaseResponse;
 import lockkeeper.v1.SessionCredentials;
 import lockkeeper.v1.Topology;
 
@@ -17,13 +25,32 @@ import lockkeeper.v1.Topology;
  * application waits or does I/O in that monitor, and no code of the application runs in it.
  */
 final class Session {
+  static {
+    // A class that is first used while the heap is full stays unusable, so these are loaded early.
+    var unused =
+        List.of(
+            LockkeeperException.closed(),
+            NumberedRequest.getDefaultInstance(),
+            NumberedReply.getDefaultInstance(),
+            KeepAliveRequest.getDefaultInstance(),
+            KeepAliveResponse.getDefaultInstance(),
+            ReleaseRequest.getDefaultInstance(),
+            ReleaseResponse.getDefaultInstance());
+  }
+
   final Settings.Chosen settings;
   final Threads threads;
   final Route route;
   final Requests requests = new Requests(this::send);
   final Wakeups wakeups = new Wakeups(this);
   final Grants grants = new Grants(this);
+  final MaxHolds maxHolds = new MaxHolds(this);
   final CompletableFuture<LockkeeperException> ended = new CompletableFuture<>();
+
+  /** These run in the monitor when the session ends, and perhaps more than once. */
+  final Set<Runnable> endListeners = ConcurrentHashMap.newKeySet();
+
+  private final LongWaits longWaits;
   private final Set<NodeConnection> connections = new HashSet<>();
   private final ClientHello.Builder hello;
   private final long openByMs;
@@ -35,11 +62,15 @@ final class Session {
   private volatile Lease lease;
   private int leaderId;
   private int leaderToTry;
+  private volatile Thread renewer;
+  private volatile Throwable failure;
+  private boolean isCleanedUp;
 
   Session(Settings.Chosen settings, Route route, Threads threads) {
     this.settings = settings;
     this.route = route;
     this.threads = threads;
+    longWaits = new LongWaits(this, settings.ttlMs());
     var credentials =
         SessionCredentials.newBuilder().setKey(new SecureRandom().nextLong(1, 1L << 53));
     hello =
@@ -51,23 +82,60 @@ final class Session {
   }
 
   void start() {
-    threads.start("attacher", new Attacher(this, settings, route, threads));
-    threads.start(
-        "renewer",
-        () -> {
-          // A tick is well below the margin of the lease, so a holder is notified in time.
-          long tickMs = Math.max(5, Math.min(100, settings.ttlMs() / 100));
-          while (!Waits.isDoneDespiteInterrupts(ended, tickMs)) tick();
-        });
+    renewer = threads.start("renewer", this::renew);
+    try {
+      threads.startVital("attacher", new Attacher(this, settings, route, threads), this::fail);
+    } catch (Error error) {
+      throw fail(error);
+    }
+  }
+
+  /**
+   * Ends the session after an error that may have left its state half changed, such as a full heap.
+   * This allocates nothing, and leaves the rest to the renewer.
+   */
+  <T extends Throwable> T fail(T error) {
+    if (failure == null) failure = error;
+    LockSupport.unpark(renewer);
+    return error;
+  }
+
+  /** No error ends this before all handles and waits of the session have ended. */
+  private void renew() {
+    // A tick is well below the margin of the lease, so a holder is notified in time.
+    long tickMs = Math.max(5, Math.min(100, settings.ttlMs() / 100));
+    for (long pauseMs = tickMs; ; ) {
+      try {
+        Threads.pause(pauseMs);
+        if (!tick()) return;
+      } catch (RuntimeException | Error error) {
+        if (failure == null) failure = error;
+        pauseMs = Math.min(tickMs, Threads.RETRY_MS);
+      }
+    }
   }
 
   /** Reads the clock, so it is right even just after a freeze. */
   boolean isOver() {
-    return (ended.isDone() || lease == null || lease.isOver(BootClock.nowMs())) && endIfDue();
+    return (ended.isDone() || failure != null || lease == null || lease.isOver(BootClock.nowMs()))
+        && endIfDue();
+  }
+
+  /** Returns false at the limit, and throws if the session has ended without completing this. */
+  boolean await(Future<?> future, long limitMs) throws InterruptedException {
+    for (long leftMs = limitMs; ; leftMs -= Waits.POLL_MS) {
+      if (Waits.isDone(future, Math.min(leftMs, Waits.POLL_MS))) return true;
+      if (leftMs <= Waits.POLL_MS) return false;
+      if (isOver() && !future.isDone()) throw ended.join().forCaller();
+    }
   }
 
   private synchronized boolean endIfDue() {
     if (ended.isDone()) return true;
+    if (failure != null) {
+      end(LockkeeperException.broken(failure));
+      return true;
+    }
     long nowMs = BootClock.nowMs();
     if (isOpen() ? !lease.isOver(nowMs) : nowMs < openByMs) return false;
     var problem =
@@ -80,6 +148,10 @@ final class Session {
 
   synchronized boolean isOpen() {
     return lease != null;
+  }
+
+  synchronized long id() {
+    return hello.getSession().getId();
   }
 
   synchronized boolean isUnsure() {
@@ -109,25 +181,45 @@ final class Session {
   }
 
   synchronized CompletableFuture<NumberedReply> submit(NumberedRequest.Builder request) {
-    return isOver() ? CompletableFuture.failedFuture(ended.join()) : requests.submit(request).reply;
+    if (isOver()) return CompletableFuture.failedFuture(ended.join());
+    return requests.submit(request, null).reply;
   }
 
   synchronized void end(LockkeeperException reason) {
     if (!ended.complete(reason)) return;
+    LockSupport.unpark(renewer);
+    cleanUp();
+  }
+
+  /** The renewer repeats this if it runs out of memory. */
+  private void cleanUp() {
+    var reason = ended.join();
     grants.loseAll(reason.getMessage());
     requests.failAll(reason);
     nextConnection.completeExceptionally(reason);
     connections.forEach(NodeConnection::close);
+    endListeners.forEach(Runnable::run);
     notifyAll();
+    isCleanedUp = true;
   }
 
-  private synchronized void tick() {
-    if (isOver() || !isOpen()) return;
+  /** Returns false when nothing is left to do. */
+  private synchronized boolean tick() {
+    if (isOver()) {
+      if (!isCleanedUp) cleanUp();
+      return !threads.resumeLanes();
+    }
+    threads.resumeLanes();
+    if (!isOpen()) return true;
     long nowMs = BootClock.nowMs();
     current.renewIfDue(lease, nowMs);
+    maxHolds.expireDue(nowMs);
     requests.repeatDue(nowMs);
     if (lease.isUnsure(nowMs)) grants.onUnsure();
     if (!current.isHealthy(nowMs)) notifyAll();
+    longWaits.check(nowMs);
+    grants.reportDropped(nowMs);
+    return true;
   }
 
   private void send(NumberedRequest request) {
@@ -158,7 +250,7 @@ final class Session {
   }
 
   synchronized NodeConnection newConnection(Address address) {
-    var connection = new NodeConnection(address);
+    var connection = new NodeConnection(address, this::fail);
     connections.add(connection);
     if (isOver()) connection.close();
     return connection;
@@ -184,7 +276,10 @@ final class Session {
           .setClusterId(welcome.getClusterId());
     }
     current = next;
-    onTopology(welcome.getTopology());
+    var topology = welcome.getTopology();
+    next.connection.history =
+        topology.hasFoundingId() ? topology.getFoundingId() : hello.getSession().getKey();
+    onTopology(topology);
     requests.repeatAll();
     nextConnection.complete(next.connection);
     nextConnection = new CompletableFuture<>();

@@ -21,6 +21,8 @@ public final class Settings {
           + ProcessHandle.current().pid();
   private Supplier<SSLContext> tls;
   private Supplier<String> token;
+  private boolean isTokenLocal;
+  private boolean isLazy;
 
   /** The suppliers are called for each connection. Without TLS, the first one is null. */
   record Chosen(
@@ -34,9 +36,8 @@ public final class Settings {
   Settings() {
     variable("LOCKKEEPER_TLS").map(Settings::path).ifPresent(this::tls);
     variable("LOCKKEEPER_AUTH_TOKEN").ifPresent(text -> token(() -> text));
-    variable("LOCKKEEPER_AUTH_TOKEN_FILE")
-        .map(Settings::path)
-        .ifPresent(file -> token(() -> Credentials.readText(file)));
+    variable("LOCKKEEPER_AUTH_TOKEN_FILE").map(Settings::path).ifPresent(this::tokenFile);
+    isTokenLocal = token != null;
   }
 
   /** Names some nodes as host:port, separated by commas. The client learns of the others. */
@@ -88,6 +89,34 @@ public final class Settings {
    */
   public Settings token(Supplier<String> token) {
     this.token = Arguments.present("the supplier of tokens", token);
+    isTokenLocal = false;
+    return this;
+  }
+
+  /** Uses neither TLS nor a token, whatever the variables say. */
+  public Settings withoutCredentials() {
+    tls = null;
+    token = null;
+    isTokenLocal = false;
+    return this;
+  }
+
+  /**
+   * Reads a bearer token from this file for each connection and each read, so it can be replaced.
+   */
+  public Settings tokenFile(Path file) {
+    Arguments.present("the file", file);
+    token(() -> Credentials.readText(file));
+    isTokenLocal = true;
+    return this;
+  }
+
+  /**
+   * Lets {@link #connect} return at once, so that a program can start while the cluster is down.
+   * The first use of the keeper then opens the session, or fails.
+   */
+  public Settings lazy(boolean isLazy) {
+    this.isLazy = isLazy;
     return this;
   }
 
@@ -100,7 +129,12 @@ public final class Settings {
     var supplier = token;
     Supplier<String> authorization =
         () -> supplier == null ? "" : Credentials.authorization(supplier.get());
-    return Keeper.open(new Chosen(nodes, ttlMs, connectTimeoutMs, label, tls, authorization));
+    var chosen = new Chosen(nodes, ttlMs, connectTimeoutMs, label, tls, authorization);
+    if (!isLazy) return Keeper.open(chosen);
+    // Bad files fail now. A supplier of the application may need a service that is down, too.
+    if (tls != null) Arguments.present("the context", tls.get());
+    if (isTokenLocal) Arguments.present("the token", authorization.get());
+    return new Keeper(chosen);
   }
 
   static String unquoted(String text) {

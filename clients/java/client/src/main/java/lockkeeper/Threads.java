@@ -1,27 +1,53 @@
 package lockkeeper;
 
-import java.util.Queue;
-import java.util.Set;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 
 /**
  * Owns the threads of one keeper. They are daemons, and belong to no pool that the application
  * could fill.
  */
 final class Threads {
-  private final Set<Thread> started = ConcurrentHashMap.newKeySet();
-  private final Queue<Runnable> listeners = new ConcurrentLinkedQueue<>();
-  private final AtomicInteger unstarted = new AtomicInteger();
+  static final long RETRY_MS = 20;
+
+  /** Calls the logger, which may block. */
+  final Lane reporter = new Lane(this, "reporter");
+
+  /** Asks the cluster for the cause of a report. */
+  final Lane inspector = new Lane(this, "inspector");
+
+  private final Lane notifier = new Lane(this, "notifier");
+
+  /** Code of the application may rename its thread, so the job is kept here. */
+  private final Map<Thread, String> jobs = new ConcurrentHashMap<>();
 
   Thread start(String job, Runnable task) {
-    started.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
+    jobs.keySet().removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
     var thread = new Thread(null, task, "lockkeeper-" + job, 0, false);
     thread.setDaemon(true);
-    started.add(thread);
-    thread.start();
+    jobs.put(thread, job);
+    try {
+      thread.start();
+    } catch (OutOfMemoryError full) {
+      jobs.remove(thread);
+      throw full;
+    }
     return thread;
+  }
+
+  /** Starts a thread that a session cannot do without. The handler must allocate nothing. */
+  Thread startVital(String job, Runnable task, Consumer<Throwable> onFailure) {
+    return start(
+        job,
+        () -> {
+          try {
+            task.run();
+          } catch (RuntimeException | Error error) {
+            onFailure.accept(error);
+          }
+        });
   }
 
   /**
@@ -29,15 +55,28 @@ final class Threads {
    * them all.
    */
   void startListener(Runnable listener) {
-    listeners.add(listener);
-    if (unstarted.getAndIncrement() > 0) return;
-    start(
-        "notifier",
+    notifier.execute(
         () -> {
-          do {
-            start("listener", listeners.remove());
-          } while (unstarted.decrementAndGet() > 0);
+          while (true) {
+            try {
+              start("listener", listener);
+              return;
+            } catch (OutOfMemoryError full) {
+              pause(RETRY_MS);
+            }
+          }
         });
+  }
+
+  /** Returns false if a task still waits for its thread. */
+  boolean resumeLanes() {
+    return notifier.resume() && reporter.resume() && inspector.resume();
+  }
+
+  /** Waits until the time has passed or the thread is unparked. It allocates nothing. */
+  static void pause(long ms) {
+    boolean unused = Thread.interrupted();
+    LockSupport.parkNanos(ms * 1_000_000);
   }
 
   /**
@@ -46,17 +85,26 @@ final class Threads {
    */
   void awaitEnd(String job, long limitMs) {
     long endMs = BootClock.nowMs() + limitMs;
-    boolean wasInterrupted = false;
-    started.remove(Thread.currentThread());
+    jobs.remove(Thread.currentThread());
     while (BootClock.nowMs() < endMs) {
       var running =
-          started.stream()
-              .filter(thread -> thread.isAlive() && thread.getName().endsWith(job))
+          jobs.entrySet().stream()
+              .filter(entry -> job.isEmpty() || entry.getValue().equals(job))
+              .map(Map.Entry::getKey)
+              .filter(Thread::isAlive)
               .findAny();
       if (running.isEmpty()) break;
+      join(running.get(), endMs);
+    }
+  }
+
+  /** Keeps an interrupt for later, and also works while the heap is full. */
+  static void join(Thread thread, long endMs) {
+    boolean wasInterrupted = false;
+    while (thread.isAlive() && BootClock.nowMs() < endMs) {
       try {
-        running.get().join(Math.max(1, endMs - BootClock.nowMs()));
-      } catch (InterruptedException interrupt) {
+        thread.join(Math.max(1, Math.min(Arguments.DAY_MS, endMs - BootClock.nowMs())));
+      } catch (InterruptedException | OutOfMemoryError interrupt) {
         wasInterrupted = true;
       }
     }

@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import lockkeeper.v1.AcquireRequest;
 import lockkeeper.v1.ReleaseRequest;
 
@@ -20,20 +21,38 @@ record Turn(
   /** Returns the result as JSON. */
   String run(Once.Work work, Function<String, String> toJson) {
     String result;
+    held.grant.isWorking = true;
     try {
       result = work.run(held);
     } catch (Throwable error) {
-      throw failed(error);
+      held.grant.isWorking = false;
+      throw recorded(() -> failed(error));
     }
+    held.grant.isWorking = false;
+    return recorded(() -> succeeded(result, toJson));
+  }
+
+  /** If the heap is full, the key must not stay held by work that has ended. */
+  private <T> T recorded(Supplier<T> recording) {
+    try {
+      return recording.get();
+    } catch (Error error) {
+      if (held.isHeld()) held.grant.session.fail(error);
+      throw error;
+    }
+  }
+
+  private String succeeded(String result, Function<String, String> toJson) {
     boolean wasHeld = held.isHeld();
     var json = result == null ? "" : Json.sendable(toJson.apply(result));
     boolean fits =
         json.getBytes(UTF_8).length <= Arguments.DATA_BYTES_MAX
-            && (json.isEmpty() || Json.isPlausible(json));
+            && (json.isEmpty() || Json.isValid(json));
     boolean isStored = finish(fits ? json : Once.DONE);
     if (!wasHeld)
       throw LockkeeperException.afterWork(
-          ErrorCode.LOCK_LOST, "its key was lost meanwhile", result);
+              ErrorCode.LOCK_LOST, "its key was lost meanwhile" + causeOfLoss(), result)
+          .withMaxHoldExceeded(held.grant.hasExceededMaxHold);
     if (!isStored)
       throw LockkeeperException.afterWork(
           ErrorCode.UNAVAILABLE, "its result may not be stored", result);
@@ -41,6 +60,10 @@ record Turn(
       throw LockkeeperException.afterWork(
           ErrorCode.NO_RESULT, "its result is not JSON of at most 16384 bytes", result);
     return json.isEmpty() ? null : json;
+  }
+
+  private String causeOfLoss() {
+    return held.grant.revocation == null ? "" : " (" + held.grant.revocation + ")";
   }
 
   /**
@@ -63,13 +86,14 @@ record Turn(
                 : "the work has failed, and may have had an effect: ")
             + error;
     return new LockkeeperException(
-        ErrorCode.WORK_FAILED, isNotDone ? Outcome.NOT_DONE : Outcome.UNKNOWN, message, error);
+            ErrorCode.WORK_FAILED, isNotDone ? Outcome.NOT_DONE : Outcome.UNKNOWN, message, error)
+        .withMaxHoldExceeded(held.grant.hasExceededMaxHold);
   }
 
   /** Returns whether the text is stored. In an outage, storing goes on without the caller. */
   private boolean finish(String text) {
     var finished = new CompletableFuture<Boolean>();
-    keeper.threads.start(
+    keeper.threads.startVital(
         "store",
         () -> {
           boolean isStored = false;
@@ -82,6 +106,10 @@ record Turn(
             mark.releaseWithCooldown(isStored ? 0 : keepMs);
             finished.complete(isStored);
           }
+        },
+        error -> {
+          held.grant.session.fail(error);
+          finished.complete(false);
         });
     try {
       Waits.isDone(finished, CALLER_WAITS_MS);
@@ -96,23 +124,25 @@ record Turn(
   private boolean store(String text) throws InterruptedException {
     long endMs = BootClock.nowMs() + keepMs + request.getLockDelayMs();
     Set<Long> tokens = new HashSet<>();
-    for (int failures = 0; BootClock.nowMs() < endMs; failures++) {
+    var failures =
+        new Failures("storing the result of", request.getNames(0), keeper.settings.ttlMs());
+    for (boolean isFirst = true; BootClock.nowMs() < endMs; isFirst = false) {
       try {
         var reply =
-            failures == 0
+            isFirst
                 ? new Grants.Reply(held, null)
                 : keeper.send(request.toBuilder().setPriority(255).build());
         if (reply.stored() != null) return tokens.contains(reply.stored().getToken());
         tokens.add(reply.held().token());
-        Waits.result(
-            reply
-                .held()
-                .sendRelease(ReleaseRequest.newBuilder().setResult(text).setResultTtlMs(keepMs)),
-            Waits.FOREVER_MS);
+        var grant = reply.held().grant;
+        var stored =
+            grant.sendRelease(ReleaseRequest.newBuilder().setResult(text).setResultTtlMs(keepMs));
+        grant.session.await(stored, Waits.FOREVER_MS);
+        Waits.resultNow(stored);
         return true;
       } catch (LockkeeperException error) {
         if (error.code() == ErrorCode.CONFLICT || error.code() == ErrorCode.CLOSED) return false;
-        if (failures > 0) Thread.sleep(Waits.pauseMs(failures));
+        if (!isFirst) failures.pauseAfter(error);
       }
     }
     return false;

@@ -13,15 +13,25 @@ import java.util.concurrent.TimeoutException;
 final class Waits {
   static final long FOREVER_MS = Long.MAX_VALUE / 2;
 
+  /** A wake-up can be lost while the heap is full, so a long wait looks at its state this often. */
+  static final long POLL_MS = 2_000;
+
   private Waits() {}
 
   static <T> T result(CompletableFuture<T> future, long limitMs) throws InterruptedException {
     if (!isDone(future, limitMs))
       throw LockkeeperException.unavailable("no reply within " + limitMs + " ms");
+    return resultNow(future);
+  }
+
+  /** The future must be done. */
+  static <T> T resultNow(CompletableFuture<T> future) {
     try {
       return future.join();
     } catch (CompletionException failure) {
-      throw ((LockkeeperException) failure.getCause()).forCaller();
+      throw failure.getCause() instanceof LockkeeperException own
+          ? own.forCaller()
+          : LockkeeperException.broken(failure.getCause());
     }
   }
 

@@ -1,0 +1,210 @@
+package lockkeeper;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.lang.ref.WeakReference;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import lockkeeper.internal.Reports;
+import lockkeeper.v1.AcquireRequest;
+import lockkeeper.v1.AcquireResponse;
+import lockkeeper.v1.ClaimMode;
+import lockkeeper.v1.NumberedReply;
+import lockkeeper.v1.NumberedRequest;
+import lockkeeper.v1.ReleaseRequest;
+
+/**
+ * The state behind one {@link Held}, which the session keeps even if the program drops that. The
+ * session's monitor guards the fields that are not volatile.
+ */
+final class Grant {
+  final Session session;
+  final AcquireRequest request;
+  final AcquireResponse response;
+  final long grantedMs = BootClock.nowMs();
+  final long maxHoldMs;
+  final Listeners lost;
+  final Listeners unsure;
+  final Listeners releaseRequested;
+
+  /** A reentrant claim has several grants with one token. This is the one before, or null. */
+  Grant older;
+
+  /** The mark of {@link Once} ends with the maximum hold of its key. */
+  Grant mark;
+
+  /** These two count for the whole claim, also if only another of its grants has given them. */
+  long lockDelayMs;
+
+  long cooldownMs;
+
+  long cooldownAtCloseMs;
+  long progressMs = grantedMs;
+  CompletableFuture<NumberedReply> released;
+  volatile String releaseNote;
+  volatile boolean isLost;
+
+  /** This is the first time at which any grant of the claim reaches its maximum hold. */
+  volatile long deadlineMs = Waits.FOREVER_MS;
+
+  volatile boolean hasExceededMaxHold;
+
+  /** This is the reason if the claim has ended without a release: by a loss, or with its keeper. */
+  volatile String revocation;
+
+  /** This is set while the client runs work under the claim. */
+  volatile boolean isWorking;
+
+  /** This thread is unparked at a revocation. */
+  volatile Thread supervisor;
+
+  private volatile boolean hasEnded;
+  private boolean isOverrunWatched;
+
+  /** A weak reference has a cost, so it replaces the strong one only after a while. */
+  private Held handle;
+
+  private WeakReference<Held> weakHandle;
+
+  Grant(Session session, AcquireRequest request, AcquireResponse response, long maxHoldMs) {
+    this.session = session;
+    this.request = request;
+    this.response = response;
+    this.maxHoldMs = maxHoldMs;
+    lockDelayMs = request.getLockDelayMs();
+    lost = new Listeners(session.threads);
+    unsure = new Listeners(session.threads);
+    releaseRequested = new Listeners(session.threads);
+  }
+
+  Held newHandle() {
+    handle = new Held(this);
+    return handle;
+  }
+
+  long token() {
+    return response.getToken();
+  }
+
+  String quotedNames() {
+    return String.join(", ", request.getNamesList().stream().map(Json::quote).toList());
+  }
+
+  /** Reads the clock, and takes the monitor only if a time is up. */
+  boolean isHeld() {
+    if (session.isOver() || hasEnded) return false;
+    if (deadlineMs != Waits.FOREVER_MS && BootClock.nowMs() >= deadlineMs)
+      session.maxHolds.expireIfDue(this);
+    return !hasEnded;
+  }
+
+  boolean isRevoked() {
+    synchronized (session) {
+      return !isHeld() && revocation != null;
+    }
+  }
+
+  /** Returns the reply to the release, which may have been sent before. */
+  CompletableFuture<NumberedReply> release(long cooldownMs) {
+    synchronized (session) {
+      if (isHeld()) return sendRelease(ReleaseRequest.newBuilder().setCooldownMs(cooldownMs));
+      return released != null ? released : CompletableFuture.completedFuture(null);
+    }
+  }
+
+  /**
+   * Fails with {@code LOCK_LOST} if the handle has ended, or the cluster no longer has the claim.
+   */
+  CompletableFuture<NumberedReply> sendRelease(ReleaseRequest.Builder release) {
+    synchronized (session) {
+      if (!isHeld()) return CompletableFuture.failedFuture(error(Outcome.NOT_DONE));
+      try {
+        hasEnded = true;
+        boolean mayFallBack =
+            release.getResultTtlMs() > 0 || (release.getCooldownMs() == 0 && cooldownMs > 0);
+        // The cluster ignores the cooldown of each release but the last.
+        release.setCooldownMs(Math.max(release.getCooldownMs(), cooldownMs));
+        cooldownMs = release.getCooldownMs();
+        session.grants.forget(this);
+        released =
+            submit(release).whenComplete((reply, failure) -> onReleased(mayFallBack, failure));
+        return released;
+      } catch (Error error) {
+        throw session.fail(error);
+      }
+    }
+  }
+
+  CompletableFuture<NumberedReply> submit(ReleaseRequest.Builder release) {
+    return session.submit(NumberedRequest.newBuilder().setRelease(release.setToken(token())));
+  }
+
+  void lose(String reason) {
+    isLost = true;
+    revoke(reason);
+  }
+
+  /** The session forgets the grant last, so it repeats this if it has run out of memory. */
+  void revoke(String reason) {
+    if (revocation == null) revocation = reason;
+    hasEnded = true;
+    LockSupport.unpark(supervisor);
+    lost.fire();
+    if (isWorking && !isOverrunWatched) watchOverrun();
+    session.grants.forget(this);
+  }
+
+  /** Returns true once, after the garbage collector has found that nobody can release this. */
+  boolean checkDropped() {
+    if (request.getMode() == ClaimMode.CLAIM_MODE_MEMBER) return false;
+    if (handle != null) weakHandle = new WeakReference<>(handle);
+    handle = null;
+    if (weakHandle == null || !weakHandle.refersTo(null)) return false;
+    weakHandle = null;
+    return true;
+  }
+
+  LockkeeperException error(Outcome outcome) {
+    var message =
+        this + " is no longer held: " + (revocation == null ? "it was released" : revocation);
+    return new LockkeeperException(ErrorCode.LOCK_LOST, outcome, message, null)
+        .withMaxHoldExceeded(hasExceededMaxHold);
+  }
+
+  @Override
+  public String toString() {
+    return String.join(", ", request.getNamesList()) + " with token " + token();
+  }
+
+  private void onReleased(boolean mayFallBack, Throwable failure) {
+    if (!(failure instanceof LockkeeperException refusal)) return;
+    try {
+      if (refusal.code() == ErrorCode.LOCK_LOST) {
+        lose(refusal.getMessage());
+      } else if (mayFallBack) {
+        // The cluster has refused what the release carries, and the claim must not stay without a
+        // handle.
+        released = submit(ReleaseRequest.newBuilder());
+      }
+    } catch (Error error) {
+      throw session.fail(error);
+    }
+  }
+
+  private void watchOverrun() {
+    long revokedMs = BootClock.nowMs();
+    CompletableFuture.delayedExecutor(
+            session.settings.ttlMs(), MILLISECONDS, session.threads.reporter)
+        .execute(
+            () -> {
+              if (!isWorking) return;
+              Reports.warn(
+                  "the work for %s still runs %s after it was lost: %s"
+                      .formatted(
+                          quotedNames(),
+                          Reports.duration(BootClock.nowMs() - revokedMs),
+                          revocation));
+            });
+    isOverrunWatched = true;
+  }
+}

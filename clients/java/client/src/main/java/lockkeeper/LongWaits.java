@@ -1,0 +1,135 @@
+package lockkeeper;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import lockkeeper.internal.Intervals;
+import lockkeeper.internal.Reports;
+import lockkeeper.v1.AcquireRequest;
+import lockkeeper.v1.ClaimMode;
+
+/**
+ * Reports why the claims of a session have waited for longer than its TTL, once for each name and
+ * at growing intervals. The renewer finds them, so an acquire needs no timer.
+ */
+final class LongWaits {
+  private static final String NO_REPLY = "the cluster does not reply: ";
+
+  private static final class Name {
+    final Intervals intervals;
+    volatile boolean isReading;
+    volatile boolean isDenied;
+
+    Name(long ttlMs) {
+      intervals = new Intervals(2 * ttlMs);
+    }
+  }
+
+  private final Session session;
+  private final long ttlMs;
+  private final Map<String, Name> names = new HashMap<>();
+  private long checkMs;
+
+  LongWaits(Session session, long ttlMs) {
+    this.session = session;
+    this.ttlMs = ttlMs;
+  }
+
+  /** Runs in the session's monitor. */
+  void check(long nowMs) {
+    if (nowMs < checkMs) return;
+    checkMs = nowMs + Math.min(1_000, ttlMs / 10);
+    Map<String, Requests.Request> oldest = new HashMap<>();
+    for (var request : session.requests.all()) {
+      if (!request.isWaiting() || nowMs - request.sinceMs < ttlMs) continue;
+      for (var name : request.acquire.getNamesList())
+        oldest.merge(name, request, (one, next) -> one.isCampaign && !next.isCampaign ? next : one);
+    }
+    names.keySet().retainAll(oldest.keySet());
+    Map<String, List<Grant>> own = null;
+    for (var entry : oldest.entrySet()) {
+      var name = names.computeIfAbsent(entry.getKey(), unused -> new Name(ttlMs));
+      if (name.isReading || !name.intervals.takeIfDue(nowMs)) continue;
+      if (own == null) own = grantsByName();
+      var request = entry.getValue();
+      var throughout =
+          own.getOrDefault(entry.getKey(), List.of()).stream()
+              .filter(grant -> grant.grantedMs <= request.sinceMs)
+              .toList();
+      name.isReading = true;
+      session.threads.inspector.execute(() -> report(entry.getKey(), name, request, throughout));
+    }
+  }
+
+  private Map<String, List<Grant>> grantsByName() {
+    Map<String, List<Grant>> byName = new HashMap<>();
+    for (var grant : session.grants.all()) {
+      if (grant.request.getMode() == ClaimMode.CLAIM_MODE_MEMBER) continue;
+      for (var name : grant.request.getNamesList())
+        byName.computeIfAbsent(name, unused -> new ArrayList<>()).add(grant);
+    }
+    return byName;
+  }
+
+  /** The grants are those that this session has had for the whole wait. */
+  private void report(String text, Name name, Requests.Request request, List<Grant> own) {
+    try {
+      if (request.reply.isDone()) return;
+      if (keepOut(own, request.acquire)) {
+        long grantedMs = own.stream().mapToLong(grant -> grant.grantedMs).min().orElseThrow();
+        log(text, request, Obstacles.ownHold(BootClock.nowMs() - grantedMs), true);
+      } else if (!own.isEmpty() || Reports.isInforming()) {
+        inspect(text, name, request, !own.isEmpty());
+      }
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+    } finally {
+      name.isReading = false;
+    }
+  }
+
+  private void inspect(String text, Name name, Requests.Request request, boolean isHolder)
+      throws InterruptedException {
+    try {
+      if (!name.isDenied) {
+        var obstacles = Obstacles.read(session, text, request.acquire);
+        if (request.isCampaign && obstacles.isLedByAnother()) return;
+        var cause = obstacles.describe().orElse(null);
+        if (cause == null && request.lastRefusal != null) cause = NO_REPLY + request.lastRefusal;
+        if (cause != null) log(text, request, cause, isHolder && obstacles.isBehindWriter());
+        return;
+      }
+    } catch (RuntimeException error) {
+      if (!(error instanceof LockkeeperException own)
+          || own.code() != ErrorCode.PERMISSION_DENIED) {
+        log(text, request, NO_REPLY + error.getMessage() + session.route.describeFailures(), false);
+        return;
+      }
+      name.isDenied = true;
+    }
+    // A candidate is most likely a healthy standby.
+    if (!request.isCampaign) log(text, request, "this client may not read the name", false);
+  }
+
+  private static boolean keepOut(List<Grant> own, AcquireRequest wanted) {
+    return switch (wanted.getMode()) {
+      case CLAIM_MODE_SHARED ->
+          own.stream().anyMatch(grant -> grant.request.getMode() != ClaimMode.CLAIM_MODE_SHARED);
+      case CLAIM_MODE_PERMITS ->
+          own.stream().mapToInt(grant -> grant.request.getPermits()).sum() + wanted.getPermits()
+              > wanted.getCapacity();
+      default -> !own.isEmpty();
+    };
+  }
+
+  private static void log(String name, Requests.Request request, String cause, boolean isOwn) {
+    if (request.reply.isDone()) return;
+    var message =
+        "still waiting for %s after %s: %s"
+            .formatted(
+                Json.quote(name), Reports.duration(BootClock.nowMs() - request.sinceMs), cause);
+    if (isOwn) Reports.warn(message);
+    else Reports.inform(message);
+  }
+}

@@ -1,0 +1,55 @@
+package lockkeeper;
+
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import lockkeeper.internal.Intervals;
+import lockkeeper.internal.Reports;
+import lockkeeper.v1.AcquireRequest;
+
+/** Reports the runs of a job that are skipped, unless another host has just taken its turn. */
+final class Skips {
+  private static final int NAMES_MAX = 10_000;
+
+  /** Only the inspector uses these fields. */
+  private static final class Name {
+    Intervals intervals;
+    boolean isDenied;
+  }
+
+  private final Map<String, Name> names = new ConcurrentHashMap<>();
+
+  void onSkipped(Session session, AcquireRequest wanted) {
+    if (!Reports.isInforming()) return;
+    if (names.size() > NAMES_MAX) names.clear();
+    for (var text : wanted.getNamesList()) {
+      var name = names.computeIfAbsent(text, unused -> new Name());
+      session.threads.inspector.execute(() -> inspect(session, text, name, wanted));
+    }
+  }
+
+  private static void inspect(Session session, String text, Name name, AcquireRequest wanted) {
+    long ttlMs = session.settings.ttlMs();
+    if (name.intervals == null) name.intervals = new Intervals(ttlMs);
+    if (name.isDenied || !name.intervals.takeIfDue(BootClock.nowMs())) return;
+    try {
+      var obstacles = Obstacles.read(session, text, wanted);
+      long turnMs = Math.max(ttlMs, wanted.getMinHoldMs());
+      if (obstacles.name().getCooldownLeftMs() > wanted.getMinHoldMs()
+          || obstacles.name().getHoldersList().stream()
+              .anyMatch(holder -> holder.getElapsedMs() > turnMs)) {
+        obstacles
+            .describe()
+            .ifPresent(
+                cause -> Reports.inform("a run of " + Json.quote(text) + " was skipped: " + cause));
+      } else {
+        // The name is healthy, so the next look comes after the shortest interval.
+        name.intervals = new Intervals(ttlMs);
+        name.intervals.takeIfDue(BootClock.nowMs());
+      }
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+    } catch (LockkeeperException error) {
+      name.isDenied = error.code() == ErrorCode.PERMISSION_DENIED;
+    }
+  }
+}

@@ -1,0 +1,62 @@
+package guest;
+
+import static guest.KeeperTest.newName;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import lockkeeper.Claim;
+import lockkeeper.LockkeeperException;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(120)
+class ReportsTest {
+  private final String name = newName();
+
+  @Test
+  void reportsADroppedHandleAndKeepsItsLock() throws Exception {
+    try (var lines = new Lines();
+        var keeper = KeeperTest.connect();
+        var kept = keeper.lock(newName())) {
+      keeper.lock(name);
+      Lines.until(
+          () -> {
+            System.gc();
+            Thread.sleep(300);
+            return !lines.with(name + "\" was dropped while it was held").isEmpty();
+          });
+      assertFalse(keeper.tryLock(name).isPresent());
+      assertEquals(List.of(), lines.with(kept.names().get(0)));
+    }
+  }
+
+  @Test
+  void reportsARunThatIsSkippedForALongCooldownButNotForAnotherHostsTurn() throws Exception {
+    var healthy = Claim.exclusive(newName()).withMinHold(Duration.ofHours(1)).withSkipReports();
+    try (var lines = new Lines();
+        var keeper = KeeperTest.connect()) {
+      keeper.acquire(healthy).close();
+      assertFalse(keeper.tryAcquire(healthy).isPresent());
+      keeper.lock(name).release(Duration.ofHours(12));
+      assertFalse(keeper.tryAcquire(Claim.exclusive(name).withSkipReports()).isPresent());
+      assertTrue(lines.await(name).contains("was skipped: in cooldown for another 11 h"));
+      assertEquals(1, lines.with("was skipped").size());
+    }
+  }
+
+  @Test
+  void warnsOfWorkThatOutlivesItsLock() throws Exception {
+    var claim = Claim.exclusive(name).withMaxHold(Duration.ofMillis(500));
+    try (var lines = new Lines();
+        var keeper = KeeperTest.settings().ttl(Duration.ofSeconds(4)).connect()) {
+      assertThrows(
+          LockkeeperException.class,
+          () -> keeper.withLock(claim, lock -> lines.await(name + "\" still runs")));
+      assertTrue(lines.await("still runs").endsWith("its maximum hold of 500 ms"));
+    }
+  }
+}

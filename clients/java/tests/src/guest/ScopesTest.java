@@ -1,0 +1,114 @@
+package guest;
+
+import static guest.KeeperTest.connect;
+import static guest.KeeperTest.newName;
+import static java.util.concurrent.TimeUnit.MICROSECONDS;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import lockkeeper.Claim;
+import lockkeeper.ErrorCode;
+import lockkeeper.Held;
+import lockkeeper.Keeper;
+import lockkeeper.LockkeeperException;
+import lockkeeper.testing.TestNode;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(120)
+class ScopesTest {
+  private static final Duration MINUTE = Duration.ofMinutes(1);
+
+  private final String name = newName();
+  private final Claim claim = Claim.exclusive(name);
+
+  @Test
+  void releasesAfterWorkThatReturnsOrThrows() throws Exception {
+    try (var keeper = connect()) {
+      assertFalse(keeper.withLock(name, lock -> keeper.tryLock(name)).isPresent());
+      assertThrows(
+          IOException.class,
+          () ->
+              keeper.runWithLock(
+                  name,
+                  lock -> {
+                    throw new IOException();
+                  }));
+      assertTrue(keeper.tryLock(name).isPresent());
+    }
+  }
+
+  @Test
+  void leavesNothingHeldWhenAFutureIsCancelledOrTimesOutAroundItsGrant() throws Exception {
+    try (var keeper = connect()) {
+      var blocker = keeper.acquireAsync(claim).join();
+      assertTrue(keeper.acquireAsync(claim).cancel(false));
+      assertFalse(keeper.tryAcquireAsync(claim, Duration.ofMillis(20)).join().isPresent());
+      assertEquals(Held.State.RELEASED, blocker.releaseAsync().join());
+      for (int k = 0; k < 100; k++) {
+        keeper
+            .acquireAsync(claim)
+            .orTimeout(k * 100L, MICROSECONDS)
+            .thenAccept(Held::close)
+            .exceptionally(timeout -> null)
+            .join();
+      }
+      assertTrue(keeper.tryLock(name, MINUTE).isPresent());
+    }
+  }
+
+  @Test
+  void holdsTheLockUntilAsynchronousWorkHasEndedAlsoIfItsResultIsCancelled() throws Exception {
+    try (var keeper = connect()) {
+      var begun = new CompletableFuture<Held>();
+      var work = new CompletableFuture<String>();
+      var result =
+          keeper.withLockAsync(
+              claim,
+              lock -> {
+                begun.complete(lock);
+                return work;
+              });
+      begun.join();
+      result.cancel(false);
+      var next = keeper.withLockAsync(claim, lock -> CompletableFuture.completedFuture("next"));
+      assertFalse(keeper.tryLock(name).isPresent());
+      assertTrue(begun.join().isHeld());
+      work.complete("first");
+      assertEquals("next", next.join());
+      assertTrue(keeper.tryLock(name).isPresent());
+    }
+  }
+
+  @Test
+  void connectsLazilyAndFailsAtTheFirstUse() throws Exception {
+    var relay = new Relay();
+    relay.close();
+    var settings = Keeper.settings().addresses(relay.address()).lazy(true);
+    settings.connect().close();
+    try (var keeper = settings.connectTimeout(Duration.ofMillis(200)).connect()) {
+      var error = assertThrows(CompletionException.class, keeper.acquireAsync(claim)::join);
+      assertEquals(ErrorCode.UNAVAILABLE, ((LockkeeperException) error.getCause()).code());
+    }
+    settings.tls(Path.of("missing"));
+    assertEquals(
+        ErrorCode.INVALID, assertThrows(LockkeeperException.class, settings::connect).code());
+  }
+
+  @Test
+  void startsARealNodeThatCanTakeALockAway() throws Exception {
+    try (var node = TestNode.start()) {
+      var lock = node.connect().lock("a");
+      node.lose("a");
+      Lines.until(() -> lock.state() == Held.State.LOST);
+      assertThrows(IOException.class, () -> node.lose("a"));
+    }
+  }
+}
