@@ -19,10 +19,10 @@ export function stringIn(value: LuaValue): string | undefined {
   return typeof value === 'string' ? value : typeof value === 'number' ? formatNumber(value) : undefined
 }
 
-/** The format `%.14g` of C. */
+/** The format `%.14g` of C, except that exact whole numbers keep all their digits: a token from the clock has 15. */
 function formatNumber(number: number): string {
   if (Object.is(number, -0)) return '-0'
-  if (Number.isInteger(number) && Math.abs(number) < 10 ** DIGITS) return String(number)
+  if (Number.isInteger(number) && Math.abs(number) <= 2 ** 53) return String(number)
   if (!Number.isFinite(number)) return Number.isNaN(number) ? 'nan' : number > 0 ? 'inf' : '-inf'
   const [mantissa, exponent] = number.toExponential(DIGITS - 1).split('e') as [string, string]
   const power = Number(exponent)

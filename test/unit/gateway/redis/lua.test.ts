@@ -23,6 +23,14 @@ const failsWith = (problem: RegExp) => (error) => {
 const LONG = "local s = 'x' for i = 1, 14 do s = s .. s end "
 
 describe('a Lua script', () => {
+  it('writes whole numbers up to 2 ^ 53 in full, so that a token from the clock stays exact', () => {
+    const ways = ['tostring(n)', "n .. ''", 'table.concat({n})', 'string.sub(n, 1)']
+    for (const way of ways)
+      for (const text of ['226269737779213', '-226269737779213', '9007199254740992'])
+        assert.equal(run(`local n = ${text} return ${way}`), text, way)
+    assert.equal(run('return tostring(2 ^ 54)'), '1.8014398509482e+16')
+  })
+
   for (const [what, source, problem] of [
     ['invalid syntax', 'return\nreturn', /user_script:2:/],
     [

@@ -31,7 +31,7 @@ const RULES: Readonly<Record<string, readonly string[]>> = {
   string:
     String.raw`ARGV[1]; s; ARGV[2]; ARGV[3]; ""; 'a\0\255\n'; [[b)]]; '10'; (<string> .. <string>); (<number> .. '');
     tostring(<number>); tostring(<boolean>); type(<any>); string.sub(<string>, <small>); (<string>):sub(<small>, <small>);
-    string.upper(<string>); s:lower(); table.concat(t, <string>); (redis.call('get', <key>) or 'none'); tostring(2 ^ 53);
+    string.upper(<string>); s:lower(); table.concat(t, <string>); (redis.call('get', <key>) or 'none'); tostring(2 ^ 54);
     redis.call('getrange', <key>, <small>, <small>); tostring(1e-5 * <number>)`.split(/;\s+/),
   boolean:
     `true; false; <number> < <number>; <number> >= <number>; (<any>) == (<any>); <string> ~= <string>; not (<any>);
