@@ -2,7 +2,7 @@ import { LockkeeperError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { toNames } from '../primitives/claim-options.js'
 import type { LockOptions } from '../primitives/locks/lock.js'
-import { InjectKeeper, KEEPER } from './keeper-token.js'
+import { borrowingKeepers, InjectKeeper, KEEPER } from './keeper-token.js'
 import { borrowOrLock } from './locked-call.js'
 
 type LockNames = string | readonly string[]
@@ -10,7 +10,7 @@ type LockNames = string | readonly string[]
 export interface LockDecoratorOptions extends Omit<LockOptions, 'ifAvailable'> {
   /**
    * Uses the lock of the decorated method that has started the call, without proof that this method awaits it. If it does not, both run at
-   * the same time, with one token.
+   * the same time, with one token. By default the module's `borrow` applies.
    */
   readonly borrow?: boolean
 }
@@ -31,7 +31,7 @@ type AsyncMethodDecorator = <Method extends (...args: never[]) => Promise<unknow
  */
 export function Lock(
   names: LockNames | ((...args: never[]) => LockNames),
-  { borrow = false, ...options }: LockDecoratorOptions = {},
+  { borrow, ...options }: LockDecoratorOptions = {},
 ): AsyncMethodDecorator {
   return (prototype, key, descriptor) => {
     const method = descriptor.value!
@@ -49,7 +49,7 @@ export function Lock(
         keeper,
         names: wanted,
         options,
-        borrow,
+        borrow: borrow ?? borrowingKeepers.has(keeper),
         work: () => method.apply(this, args),
       })
     }

@@ -1,14 +1,20 @@
 import type { DynamicModule, FactoryProvider } from '@nestjs/common'
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core'
 import { connect } from '../connect.js'
+import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import type { ConnectOptions } from '../options.js'
-import { KEEPER } from './keeper-token.js'
+import { borrowingKeepers, KEEPER } from './keeper-token.js'
 import { KeeperLifecycle } from './lifecycle.js'
 
 export interface LockkeeperModuleOptions extends ConnectOptions {
   /** `host:port` of some nodes, in a list or separated by commas. */
   readonly addresses: string | readonly string[]
+  /**
+   * The default of `borrow` for every `@Lock`. Event listeners and timers that a locked method starts then run next to it, with its token, so
+   * prefer the option of the method.
+   */
+  readonly borrow?: boolean
 }
 
 export interface LockkeeperModuleAsyncOptions
@@ -19,33 +25,40 @@ export interface LockkeeperModuleAsyncOptions
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class LockkeeperModule {
   static forRoot(options: LockkeeperModuleOptions): DynamicModule {
-    return LockkeeperModule.forRootAsync({ useFactory: () => options })
+    return moduleOf({ useFactory: () => options }, options?.borrow)
   }
 
   /** With options from other providers, such as a `ConfigService`. */
-  static forRootAsync({
-    imports = [],
-    inject = [],
-    useFactory,
-  }: LockkeeperModuleAsyncOptions): DynamicModule {
-    const connectKeeper = async (...injected: unknown[]): Promise<Keeper> => {
-      const { addresses, ...options } = await useFactory(...injected)
-      // An environment variable that is not set gets the error for an empty list.
-      return await connect(addresses ?? [], options)
-    }
-    return {
-      module: LockkeeperModule,
-      global: true,
-      imports: [DiscoveryModule, ...imports],
-      providers: [
-        { provide: KEEPER, inject, useFactory: connectKeeper },
-        {
-          provide: KeeperLifecycle,
-          inject: [KEEPER, DiscoveryService],
-          useFactory: (keeper: Keeper, discovery: DiscoveryService) => new KeeperLifecycle(keeper, discovery),
-        },
-      ],
-      exports: [KEEPER],
-    }
+  static forRootAsync(options: LockkeeperModuleAsyncOptions): DynamicModule {
+    return moduleOf(options)
+  }
+}
+
+/** @param isBorrowing also applies if a test replaces the keeper, so that `useFactory` is never called */
+function moduleOf(
+  { imports = [], inject = [], useFactory }: LockkeeperModuleAsyncOptions,
+  isBorrowing = false,
+): DynamicModule {
+  const connectKeeper = async (...injected: unknown[]): Promise<Keeper> => {
+    const { addresses, borrow = false, ...options } = await useFactory(...injected)
+    if (typeof borrow !== 'boolean') throw new RefusedError('INVALID', 'borrow must be true or false')
+    // An environment variable that is not set gets the error for an empty list.
+    const keeper = await connect(addresses ?? [], options)
+    if (borrow) borrowingKeepers.add(keeper)
+    return keeper
+  }
+  const startLifecycle = (keeper: Keeper, discovery: DiscoveryService): KeeperLifecycle => {
+    if (isBorrowing) borrowingKeepers.add(keeper)
+    return new KeeperLifecycle(keeper, discovery)
+  }
+  return {
+    module: LockkeeperModule,
+    global: true,
+    imports: [DiscoveryModule, ...imports],
+    providers: [
+      { provide: KEEPER, inject, useFactory: connectKeeper },
+      { provide: KeeperLifecycle, inject: [KEEPER, DiscoveryService], useFactory: startLifecycle },
+    ],
+    exports: [KEEPER],
   }
 }

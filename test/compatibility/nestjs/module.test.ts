@@ -55,6 +55,38 @@ describe('@Lock', () => {
     assert.equal(await second.update(1), 'orders/1')
   })
 
+  it('borrows through a callback if the module says so, unless the method refuses', async (t) => {
+    const node = await OneNode.inline()
+    t.after(() => node.stop())
+    @Injectable()
+    class Exempt {
+      @Lock('orders/1', { waitMs: 0, borrow: false })
+      async update(): Promise<void> {}
+    }
+    const unseen = (call) => () => new Promise((resolve, reject) => call().then((it) => resolve(it), reject))
+    for (const borrow of [true, false]) {
+      const module = LockkeeperModule.forRootAsync({
+        useFactory: () => ({ addresses: node.address, borrow }),
+      })
+      const app = await Test.createTestingModule({ imports: [module], providers: [Orders, Exempt] }).compile()
+      await using _ = { [Symbol.asyncDispose]: () => app.close() }
+      const orders = await app.resolve(Orders)
+      const nested = orders.update(
+        1,
+        unseen(() => orders.update(1)),
+      )
+      if (borrow) assert.equal(await nested, 'orders/1')
+      else await assert.rejects(nested, { code: 'TIMEOUT' })
+      await assert.rejects(
+        orders.update(
+          1,
+          unseen(() => app.get(Exempt).update()),
+        ),
+        { code: 'TIMEOUT' },
+      )
+    }
+  })
+
   it('lends its lock to nested calls of any depth, one at a time', async () => {
     await using t = await testCluster()
     const orders = withKeeper(new Orders(), await t.connect())
