@@ -27,6 +27,8 @@ export {
   type SqliteDatabase,
   sqliteGuard,
 } from './sql/drivers.js'
-export { drizzleGuard, knexGuard, type OrmGuardOptions, prismaGuard, typeormGuard } from './sql/orms.js'
+export type { OrmGuardOptions } from './sql/orm-guard.js'
+export { drizzleGuard, knexGuard, prismaGuard } from './sql/orms.js'
 export type { IsolationLevel, SqlDriver } from './sql/sql-driver.js'
 export { SqlGuard, type SqlGuardOptions } from './sql/sql-guard.js'
+export { typeormGuard } from './sql/typeorm.js'

@@ -68,6 +68,31 @@ describe('a guard', { concurrency: true }, () => {
       await assert.rejects(provesFenced(readsEarly, { name: 'early', read: balance }), /an update was lost/)
     })
 
+    it('calls a transaction() of TypeORM that the application has overridden or patched', async () => {
+      const withTenant = (transaction, args) =>
+        transaction(...args.slice(0, -1), async (manager) => {
+          await manager.query("select set_config('app.tenant', 'acme', true)")
+          return await args.at(-1)(manager)
+        })
+      class TenantSource extends DataSource {
+        readonly #inherited = super.transaction.bind(this)
+        override transaction = (...args) => withTenant(this.#inherited, args)
+      }
+      const options = { type: 'postgres', url: await newDatabase(), poolSize: 1 } as const
+      const patched = new DataSource(options)
+      const original = patched.manager.transaction.bind(patched.manager)
+      patched.manager.transaction = (...args) => withTenant(original, args.filter(Boolean))
+      for (const source of [new TenantSource(options), patched]) {
+        await source.initialize()
+        await using _ = { [Symbol.asyncDispose]: () => source.destroy() }
+        const guard = typeormGuard(source, { dialect: 'postgres' })
+        await guard.install()
+        const read = (manager) => manager.query("select current_setting('app.tenant', true) as tenant")
+        assert.deepEqual(await guard.transaction(claim(2), read), [{ tenant: 'acme' }])
+        await assert.rejects(guard.transaction(claim(1), read), { name: 'StaleTokenError' })
+      }
+    })
+
     it('lets the subscribers of TypeORM write before and after the commit', async () => {
       const source = await new DataSource({ type: 'postgres', url: await newDatabase() }).initialize()
       await using _ = { [Symbol.asyncDispose]: () => source.destroy() }
@@ -111,6 +136,10 @@ describe('a guard', { concurrency: true }, () => {
   })
 
   describe('for PgBouncer in transaction mode', { skip: NO_PGBOUNCER }, () => {
-    sqlGuardContract(DatabaseServer.pgbouncer, ['pg'], ['pg', 'Knex', 'Drizzle', 'Prisma', 'TypeORM'])
+    sqlGuardContract(
+      DatabaseServer.pgbouncer,
+      ['pg'],
+      ['pg', 'Knex', 'Drizzle', 'Prisma', 'TypeORM', 'PatchedTypeORM'],
+    )
   })
 })

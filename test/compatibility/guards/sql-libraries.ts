@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import {
   drizzleGuard,
   type FencedClaim,
@@ -27,6 +28,23 @@ export interface SqlLibrary extends AsyncDisposable {
 interface PoolOptions {
   readonly poolSize?: number
   readonly useTextProtocol?: boolean
+}
+
+async function typeorm(
+  url: string,
+  { poolSize = 10 }: PoolOptions = {},
+  patch?: (source) => void,
+): Promise<SqlLibrary> {
+  const { DataSource } = await import('typeorm')
+  const dialect = dialectOf(url)
+  const source = await new DataSource({ type: dialect, url, poolSize }).initialize()
+  patch?.(source)
+  return library(
+    source.manager,
+    (options) => typeormGuard(source, { ...options, dialect }),
+    (on, sql) => on.query(sql),
+    () => source.destroy(),
+  )
 }
 
 function library<Pool, Transaction>(
@@ -140,17 +158,17 @@ export const SQL_LIBRARIES = {
     )
   },
 
-  async TypeORM(url, { poolSize = 10 }: PoolOptions = {}) {
-    const { DataSource } = await import('typeorm')
-    const dialect = dialectOf(url)
-    const source = await new DataSource({ type: dialect, url, poolSize }).initialize()
-    return library(
-      source.manager,
-      (options) => typeormGuard(source, { ...options, dialect }),
-      (on, sql) => on.query(sql),
-      () => source.destroy(),
-    )
-  },
+  TypeORM: (url, options?: PoolOptions) => typeorm(url, options),
+
+  /** The application has replaced `transaction()`, as a library for tenants or retries does. */
+  PatchedTypeORM: (url, options?: PoolOptions) =>
+    typeorm(url, options, (source) => {
+      const original = source.transaction.bind(source)
+      source.transaction = async (...args) => {
+        await nextTurn()
+        return await original(...args)
+      }
+    }),
 } satisfies Record<string, (url: string, options?: PoolOptions) => Promise<SqlLibrary>>
 
 export type SqlLibraryName = keyof typeof SQL_LIBRARIES

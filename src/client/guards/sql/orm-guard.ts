@@ -1,0 +1,54 @@
+/** What the guards for all ORMs have in common. */
+import { RefusedError } from '../../errors.js'
+import type { GatedDriver } from './sql-driver.js'
+import { assertOneOf, SqlGuard, type SqlGuardOptions } from './sql-guard.js'
+import type { StatementGate } from './statement-gate.js'
+
+export interface OrmGuardOptions extends SqlGuardOptions {
+  /** `mysql` includes MariaDB. */
+  readonly dialect: 'postgres' | 'mysql'
+}
+
+/** A connection of a pool of pg or mysql2. */
+export interface PooledConnection {
+  release(): void
+  end(): unknown
+  destroy?(): void
+}
+
+/**
+ * Runs the transaction of an ORM, and then releases its connection. It is reusable only if the server has confirmed the end of the
+ * transaction: while a nested one is still in progress, TypeORM tries to end that one instead.
+ */
+export async function thenRelease(
+  gate: StatementGate,
+  transaction: () => PromiseLike<unknown>,
+  release: (isReusable: boolean) => unknown,
+): Promise<void> {
+  try {
+    await transaction()
+    if (gate.sentEnding !== 'commit')
+      throw new RefusedError(
+        'INVALID',
+        'the library did not commit; await nested transactions inside guard.transaction()',
+      )
+  } finally {
+    gate.allow(undefined)
+    gate.isCommitUnsent = gate.sentEnding !== 'commit'
+    await release(gate.hasEnded && !gate.isDirty)
+  }
+}
+
+/** The server then rolls back, and the pool drops the connection. */
+export function close(connection: PooledConnection): unknown {
+  return connection.destroy === undefined ? connection.end() : connection.destroy()
+}
+
+export function ormGuard<Transaction>(
+  options: OrmGuardOptions,
+  driver: Omit<GatedDriver<Transaction>, 'dialect'>,
+): SqlGuard<Transaction> {
+  assertOneOf('dialect', options?.dialect, ['postgres', 'mysql'])
+  const { dialect, ...rest } = options
+  return new SqlGuard({ ...driver, dialect }, rest)
+}
