@@ -2,6 +2,7 @@ import { random } from '../platform/random.js'
 import { createConnector } from './connector.js'
 import { Keeper } from './keeper.js'
 import { assertKnown } from './known-options.js'
+import { startExitThread } from './lifecycle/exit-thread.js'
 import { warnIfNeverClosed } from './lifecycle/unclosed.js'
 import { CONNECT_OPTIONS, type ConnectOptions, toAddresses, toSettings } from './options.js'
 import type { Ports } from './ports.js'
@@ -30,12 +31,17 @@ export async function connect(
 
 /** The real clocks, network and threads. Throws a `CredentialsError`. */
 export function processPorts(options: Pick<ConnectOptions, 'tls' | 'token' | 'protocol'>): Ports {
+  const { tls, token, protocol } = options
+  // An exiting process can't wait for a function, so it uses the token that this has given last.
+  let newestToken = typeof token === 'function' ? '' : token
+  const noted = typeof token === 'function' ? async () => (newestToken = await token()) : token
   return {
     clock: processClock,
     wallMs: () => Date.now(),
-    connector: createConnector(options.tls, options.token, options.protocol),
+    connector: createConnector(tls, noted, protocol),
     random,
     startBackgroundRenewer: (config, owner) => startBackgroundRenewer(config, owner, options),
+    sendAtExit: (last) => startExitThread({ last, tls, protocol, token: newestToken }),
   }
 }
 

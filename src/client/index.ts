@@ -42,6 +42,7 @@ export type {
   BackgroundRenewerOwner,
   BackgroundRenewerThread,
   Connector,
+  LastRequests,
   Link,
   LinkHandlers,
   Ports,

@@ -3,7 +3,7 @@ import { KeeperClosedError, type LockkeeperError, RefusedError } from './errors.
 import { type KeeperEvent, logEvent } from './events.js'
 import { assertKnown } from './known-options.js'
 import { CloseSignals } from './lifecycle/close-signals.js'
-import { type CloseOptions, waitForWork } from './lifecycle/running-work.js'
+import { type CloseOptions, FREE_AT_EXIT, waitForWork } from './lifecycle/running-work.js'
 import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
 import { type AcquireOutcome, acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
@@ -378,6 +378,12 @@ export class Keeper implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  /** For `releaseOnShutdown`: see `Ports.sendAtExit`. */
+  [FREE_AT_EXIT](): (() => boolean) | undefined {
+    const last = this.#session.lastRequests()
+    return last && this.#ports.sendAtExit?.(last)
   }
 
   async #close(options: CloseOptions | undefined): Promise<void> {

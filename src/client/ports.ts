@@ -4,6 +4,7 @@ import type {
   AttachResponse,
   CheckAccessRequest,
   CheckAccessResponse,
+  ClientHello,
   EndSessionRequest,
   EndSessionResponse,
   GetAccessPolicyRequest,
@@ -22,6 +23,7 @@ import type {
   ListNamesResponse,
   ListSessionsRequest,
   ListSessionsResponse,
+  NumberedRequest,
   SessionCredentials,
   SetAccessPolicyRequest,
   SetAccessPolicyResponse,
@@ -46,6 +48,18 @@ export interface Ports {
   readonly random: () => number
   /** Runs a `BackgroundRenewer` in another thread. */
   startBackgroundRenewer(config: RenewalConfig, owner: BackgroundRenewerOwner): BackgroundRenewerThread
+  /** Begins to send these without the event loop. The result blocks until that has ended, and says whether it has succeeded. */
+  sendAtExit?(last: LastRequests): () => boolean
+}
+
+/** What frees the names of a session whose process is exiting: its releases, and then its closing. */
+export interface LastRequests {
+  /** The node to which the session is attached comes first. */
+  readonly addresses: readonly string[]
+  readonly hello: ClientHello
+  /** They keep their numbers, so those that the cluster has performed have no second effect (P5). */
+  readonly releases: readonly NumberedRequest[]
+  readonly close: NumberedRequest
 }
 
 /** Never called from within `startBackgroundRenewer`. */

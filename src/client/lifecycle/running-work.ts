@@ -2,6 +2,9 @@ import type { Clock } from '../../platform/clock.js'
 import type { HeldClaim } from '../primitives/held.js'
 import { pause } from '../time/pause.js'
 
+/** Names a method of a keeper. It is registered, because the keeper may be of another copy of the client. */
+export const FREE_AT_EXIT: unique symbol = Symbol.for('lockkeeper.freeAtExit')
+
 export interface CloseOptions {
   /** How long the locks are kept for work that still runs after its signal was aborted, in ms. */
   readonly waitMs?: number

@@ -3,17 +3,19 @@ import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
-import type { CloseOptions } from './running-work.js'
+import { type CloseOptions, FREE_AT_EXIT } from './running-work.js'
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const
 /** With the closing itself, this stays below the ten seconds after which Docker kills a process. */
 const WAIT_MS = 5_000
+const NOT_FREED =
+  'lockkeeper: the cluster has not confirmed the release at exit, so the locks of this process may stay held until their TTL ends'
 const keepers = new Map<Keeper, CloseOptions>()
 
 /**
  * Closes the keeper at SIGINT or SIGTERM, so that others get its locks at once and not after the TTL. The signal of each lock is
  * aborted first, and running work has 5 s to end unless `waitMs` is given.
- * The process then ends as it would have, unless the program listens to that signal, too.
+ * The process then ends as it would have, unless the program listens to that signal, too. If it exits during the wait, its names are freed then.
  */
 export function releaseOnShutdown(keeper: Keeper, options: CloseOptions): void
 export function releaseOnShutdown(keeper: Keeper): void
@@ -41,10 +43,39 @@ function forget(keeper: Keeper): void {
 async function shutDown(signal: NodeJS.Signals): Promise<void> {
   const isHandled = process.listenerCount(signal) > 1
   const open = [...keepers]
-  // A second signal does not wait for the work or the cluster.
   for (const [keeper] of open) forget(keeper)
+  const stopWatching = freeIfCutOff(open.map(([keeper]) => keeper))
   await Promise.all(open.map(([keeper, options]) => keeper.close(options)))
-  if (isHandled) return
+  stopWatching()
+  if (!isHandled) endBy(signal)
+}
+
+/** Frees the names of these keepers if the process exits while they are closing. Returns a function that ends this. */
+function freeIfCutOff(closing: readonly Keeper[]): () => void {
+  const free = (): void => {
+    stopWatching()
+    const sending = closing.map((keeper) => keeper[FREE_AT_EXIT]?.())
+    if (sending.filter((wait) => wait?.() === false).length > 0) console.error(NOT_FREED)
+  }
+  // A second signal does not wait for the work.
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (process.listenerCount(signal) > 1) return
+    free()
+    endBy(signal)
+  }
+  const stopWatching = (): void => {
+    process.off('exit', free)
+    for (const signal of SIGNALS) process.off(signal, onSignal)
+  }
+  process.on('exit', free)
+  // The other listeners of the first signal may count who listens, and end the process if they are alone.
+  queueMicrotask(() => {
+    for (const signal of SIGNALS) process.prependListener(signal, onSignal)
+  })
+  return stopWatching
+}
+
+function endBy(signal: NodeJS.Signals): void {
   process.kill(process.pid, signal)
   // The first process of a container ignores signals that it does not handle.
   process.exit(128 + constants.signals[signal])

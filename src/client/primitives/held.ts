@@ -135,6 +135,8 @@ export type HandleClass<H extends HeldClaim> = new (
 /** The place of a handle among those of its session. */
 export interface HandleEntry extends Linked<HandleEntry> {
   readonly held: HeldClaim
+  /** The lock delay of the claim, which a reentrant request does not change. */
+  lockDelayMs: number
 }
 
 /** The handle of a claim. Subclasses add what only some claims can do. */
@@ -143,7 +145,7 @@ export class HeldClaim implements Held {
   protected readonly session: HandleSession
   protected readonly request: ScopedRequest
   /** Not a public field, so that logging a lock does not print all the others. */
-  readonly #entry: HandleEntry = { held: this, previous: undefined, next: undefined }
+  readonly #entry: HandleEntry = { held: this, lockDelayMs: 0, previous: undefined, next: undefined }
   /** Set when this handle has ended, whatever happens to its session afterwards. */
   #end: { readonly state: 'lost' | 'released'; readonly error: LockkeeperError | undefined } | undefined
   #releasing: Promise<ReleaseOutcome> | undefined

@@ -8,7 +8,7 @@ import type {
 import type { OperationResponse } from '../../protocol/operations.js'
 import { ConnectError, RefusedError } from '../errors.js'
 import { AnySignal } from '../lifecycle/any-signal.js'
-import type { Ports } from '../ports.js'
+import type { ReaderPorts } from '../ports.js'
 import { isTransient, toRefusedError } from './refusals.js'
 import type { Route } from './route.js'
 import { SessionStream, type StreamListener } from './stream.js'
@@ -17,7 +17,7 @@ import { SessionStream, type StreamListener } from './stream.js'
 const SILENCE_MS = 1_000
 
 /**
- * A connection to a session that holds one exported lock. No program works under that lock, so there is no lease, and no regular
+ * A connection to a session that holds one exported lock, or whose process is exiting. No program works under its locks, so there is no lease, and no regular
  * renewal. Several processes may use the session, so the caller numbers the requests. All that it does must end within `timeoutMs`.
  */
 export class Escrow implements StreamListener, Disposable {
@@ -40,7 +40,7 @@ export class Escrow implements StreamListener, Disposable {
       }
     | undefined
 
-  constructor(ports: Ports, route: Route, hello: ClientHello, timeoutMs: number, closed: AbortSignal) {
+  constructor(ports: ReaderPorts, route: Route, hello: ClientHello, timeoutMs: number, closed: AbortSignal) {
     const { clock } = ports
     this.#hello = hello
     this.failed = new Promise((_, reject) => {

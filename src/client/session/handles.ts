@@ -1,5 +1,5 @@
 import { LinkedList } from '../../collections/linked-list.js'
-import { type ClaimNotice, NoticeKind } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type AcquireRequest, type ClaimNotice, NoticeKind } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { type LockkeeperError, LockLostError } from '../errors.js'
 import type { HandleEntry, HeldClaim } from '../primitives/held.js'
 import type { LeaseState } from '../renewal/lease.js'
@@ -10,28 +10,33 @@ const LOSSES_MAX = 1_024
 /** The handles of everything that one session holds. Several may share a token. */
 export class Handles {
   readonly #live = new LinkedList<HandleEntry>()
+  /** The claims that have an owner, by token. Only they can be entered again, and they keep the lock delay of the first request. */
+  readonly #owned = new Map<number, { handleCount: number; readonly lockDelayMs: number }>()
   /** The note of each token that was taken by force: a repeated reply may grant what has been lost since. */
   readonly #losses = new Map<number, string>()
 
-  /**
-   * Returns undefined if the claim is held, and the error if it was lost before the grant arrived.
-   *
-   * @param replaces the token that it replaces; 0: none
-   */
-  add(held: HeldClaim, replaces: number): LockLostError | undefined {
+  /** Returns undefined if the claim is held, and the error if it was lost before the grant arrived. */
+  add(
+    held: HeldClaim,
+    { upgradeToken: replaces, owner, lockDelayMs }: AcquireRequest,
+  ): LockLostError | undefined {
+    held.entry.lockDelayMs = owner === '' ? lockDelayMs : this.#enter(held.token, lockDelayMs)
     const loss = this.#lossOf(held)
     if (loss === undefined) this.#live.append(held.entry)
+    else this.#leave(held.token)
     // Afterwards: a listener of the replaced handle may end the session, which must then end the new one.
     if (replaces > 0) this.#endToken(replaces, (base) => base.replaced())
     return loss
   }
 
   delete({ entry }: HeldClaim): void {
-    if (this.#live.has(entry)) this.#live.remove(entry)
+    if (!this.#live.has(entry)) return
+    this.#live.remove(entry)
+    this.#leave(entry.held.token)
   }
 
   hasSeveralOf(token: number): boolean {
-    return [...this.#stillLive(token)].length > 1
+    return (this.#owned.get(token)?.handleCount ?? 0) > 1
   }
 
   stateChanged(state: LeaseState): void {
@@ -57,6 +62,19 @@ export class Handles {
     for (const held of all) this.delete(held)
     for (const held of all) held.end(state, error(held))
     return all
+  }
+
+  /** Returns the lock delay of the claim. */
+  #enter(token: number, lockDelayMs: number): number {
+    const claim = this.#owned.get(token) ?? { handleCount: 0, lockDelayMs }
+    claim.handleCount++
+    this.#owned.set(token, claim)
+    return claim.lockDelayMs
+  }
+
+  #leave(token: number): void {
+    const claim = this.#owned.get(token)
+    if (claim !== undefined && --claim.handleCount === 0) this.#owned.delete(token)
   }
 
   /** The live handles, or only those with `token`. Skips a handle that a listener has released meanwhile. */

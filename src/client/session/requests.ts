@@ -179,6 +179,12 @@ export class SessionRequests {
     return undefined
   }
 
+  /** The releases that have no reply yet, in the order in which they were made. */
+  releases(): NumberedRequest[] {
+    const releases = [...this.#pending].filter(({ operation }) => operation.$case === 'release')
+    return releases.map(({ slot, seq, operation }) => ({ slot, seq, operation }))
+  }
+
   /** Another node is attached, which has received none of these. */
   resend(): void {
     this.#postponed.clear()

@@ -22,7 +22,7 @@ import {
   UnreachableError,
 } from '../errors.js'
 import type { ConnectSettings } from '../options.js'
-import type { Ports, Problem } from '../ports.js'
+import type { LastRequests, Ports, Problem } from '../ports.js'
 import type {
   AcquireHandlers,
   HandleClass,
@@ -36,7 +36,6 @@ import { Heartbeats } from '../renewal/heartbeats.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
 import { withOutcome } from '../work/outcome.js'
-import { Failures } from './failures.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
 import { QueuedReleases } from './queued-releases.js'
@@ -44,9 +43,9 @@ import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
 import { type ReleaseEffects, type ReplyHandlers, releaseOf, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
 import { type AttemptTimeout, SessionStream } from './stream.js'
+import { UnansweredStreams } from './unanswered-streams.js'
 
 const CLOSE_TIMEOUT_MS = 2_000
-const UNANSWERED_MAX = 10
 const KEEP_ALIVE: Operation = { $case: 'keepAlive', value: { session: undefined } }
 const CLOSE: Operation = { $case: 'closeSession', value: { session: undefined } }
 /** Errors of a release which mean that this session does not hold the claim any more. */
@@ -65,6 +64,8 @@ export class ClientSession implements HandleSession {
   readonly keeper: SessionKeeper
   readonly #handles = new Handles()
   readonly #queued = new QueuedReleases()
+  /** The handles whose claims are kept while the keeper waits for their work. */
+  #aborted: HeldClaim[] = []
   #openTimeout: Timer | undefined
   readonly opened: Promise<void>
   #settleOpened: { resolve: () => void; reject: (error: LockkeeperError) => void } | undefined
@@ -75,8 +76,7 @@ export class ClientSession implements HandleSession {
   #openSentMs: number | undefined
   #lease: Lease | undefined
   #renewer: LeaseRenewer | undefined
-  /** Streams that nodes have ended with BUSY since a request was last answered. */
-  #unanswered: Failures | undefined
+  readonly #unanswered = new UnansweredStreams()
   /** For the background renewer, if there is one. */
   #heartbeats: Heartbeats | undefined
   /** Numbers the requests of slot 0, which is the session's own: renewals and its closing. */
@@ -183,7 +183,7 @@ export class ClientSession implements HandleSession {
         const response = { token, permitNumbers: [], storedResult: undefined }
         return new Handle(this, { ...request, names: [request.names[index]!] }, response)
       })
-      onGranted(all.filter((held) => this.#handles.add(held, 0) === undefined))
+      onGranted(all.filter((held) => this.#handles.add(held, request) === undefined))
     }
     const operation = { $case: 'acquireAny', value: request } as const
     assertFits(operation)
@@ -246,7 +246,22 @@ export class ClientSession implements HandleSession {
   /** Ends all waits and handles, and returns the handles. The cluster keeps their claims until they are released, or until `close`. */
   abortAll(closed: KeeperClosedError): HeldClaim[] {
     this.#requests.cancelClaims(closed)
-    return this.#handles.endAll('released', () => closed)
+    this.#aborted = this.#handles.endAll('released', () => closed)
+    return this.#aborted
+  }
+
+  /** For a process that exits while its keeper is closing. Returns undefined if the session is over. */
+  lastRequests(): LastRequests | undefined {
+    if (this.isOver || this.#id === 0) return undefined
+    // Work is cut off, but a session that is closed leaves no lock delay.
+    for (const held of this.#closing === undefined ? this.#aborted : [])
+      if (held.entry.lockDelayMs > 0) void held.releaseWith({ cooldownMs: held.entry.lockDelayMs })
+    return {
+      addresses: [...new Set([this.address ?? this.#route.next(), ...this.#route.seeds])],
+      hello: this.hello(),
+      releases: this.#requests.releases(),
+      close: { slot: 0, seq: ++this.#ownSeq, operation: CLOSE },
+    }
   }
 
   /**
@@ -311,7 +326,11 @@ export class ClientSession implements HandleSession {
 
   onDetached(address: string, problem: Problem): void {
     this.#renewer?.onDetached()
-    if (problem.code === 'BUSY') this.#endedUnanswered(address, problem)
+    const error = problem.code === 'BUSY' && this.#unanswered.add(address, problem, this.clock.nowMs())
+    if (error) {
+      this.#requests.withdrawAcquires(error)
+      this.#requests.failAllButReleases(error)
+    }
     this.keeper.emit({ kind: 'disconnected', address, error: problem })
   }
 
@@ -327,7 +346,7 @@ export class ClientSession implements HandleSession {
       if (this.#end !== undefined) return
     }
     if (replies.every(({ slot }) => slot === 0)) return
-    this.#unanswered = undefined
+    this.#unanswered.clear()
     this.#renewer?.onReplied(this.#requests.isWaiting)
   }
 
@@ -348,20 +367,6 @@ export class ClientSession implements HandleSession {
   onSessionEnded(reason: SessionEndReason): void {
     const isClosed = reason === SessionEndReason.CLOSED
     this.#ended(isClosed ? 'the session was closed' : 'the cluster received no renewal within its TTL')
-  }
-
-  /** To repeat the same requests at one node after the other would never end, and burden all of them. */
-  #endedUnanswered(address: string, problem: Problem): void {
-    this.#unanswered ??= new Failures()
-    this.#unanswered.add(address, problem, this.#ports.clock.nowMs())
-    if (this.#unanswered.count < UNANSWERED_MAX) return
-    const { count, tried } = this.#unanswered
-    this.#unanswered = undefined
-    const ended = `${count} streams in a row were ended before any request was answered: ${describe(tried)}`
-    const remedy = 'Send fewer requests at once, or try again later'
-    const error = new RefusedError('BUSY', `${ended}. ${remedy}`)
-    this.#requests.withdrawAcquires(error)
-    this.#requests.failAllButReleases(error)
   }
 
   // ---- opening, renewal and end
@@ -456,7 +461,7 @@ export class ClientSession implements HandleSession {
   ): void {
     if (response.storedResult !== undefined) return onStoredResult(response.storedResult)
     const held = new Handle(this, request, response)
-    const loss = this.#handles.add(held, request.upgradeToken)
+    const loss = this.#handles.add(held, request)
     if (loss === undefined) onGranted(held)
     else onFailed(loss)
   }

@@ -10,7 +10,7 @@ import type {
   Welcome,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusedError, UnreachableError } from '../errors.js'
-import type { Link, Ports, Problem, RenewalChannel } from '../ports.js'
+import type { Link, Problem, ReaderPorts, RenewalChannel } from '../ports.js'
 import type { WaitingLease } from '../renewal/waiting-leases.js'
 import { backoffMs } from './backoff.js'
 import { HelloQueue, type HelloTurn } from './hello-queue.js'
@@ -89,7 +89,7 @@ const LEADERLESS_MS = 1_000
  * than the one before it, until the stream has lasted ten seconds.
  */
 export class SessionStream {
-  readonly #ports: Ports
+  readonly #ports: ReaderPorts
   readonly #route: Route
   readonly #listener: StreamListener
   readonly #attemptTimeout: AttemptTimeout
@@ -112,7 +112,7 @@ export class SessionStream {
   #identity = ''
   #isStopped = false
 
-  constructor(ports: Ports, route: Route, listener: StreamListener, attemptTimeout: AttemptTimeout) {
+  constructor(ports: ReaderPorts, route: Route, listener: StreamListener, attemptTimeout: AttemptTimeout) {
     this.#ports = ports
     this.#route = route
     this.#listener = listener

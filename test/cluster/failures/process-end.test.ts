@@ -49,6 +49,59 @@ describe('a program that ends', () => {
     })
   })
 
+  for (const [how, handler, signals, code] of [
+    ['its own handler', `process.on('SIGTERM', () => setTimeout(process.exit, 200, 3))`, 1, 3],
+    ['a handler that exits at once', `process.once('SIGTERM', () => process.exit(4))`, 1, 4],
+    ['a second signal', '', 2, null],
+  ] as const)
+    it(`frees its names if ${how} cuts the work off, and keeps lock delays and unknown outcomes`, async () => {
+      await using program = await holding(
+        how,
+        `releaseOnShutdown(keeper, { waitMs: 600_000 }); ${handler}
+        const hang = (start) => new Promise((begun) => start(() => new Promise(begun)))
+        await hang((work) => keeper.withLock('${how}/plain', work))
+        await hang((work) => keeper.once('${how}/strict', work, { ttl: '1h', strict: true, lockDelayMs: 0 }))
+        const first = await keeper.lock('${how}/delayed', { owner: 'a', lockDelayMs: 600_000 })
+        await hang((work) => keeper.withLock('${how}/delayed', { owner: 'a', reentrant: true }, work))
+        await first.release()
+        const queued = await keeper.lock('${how}/queued')
+        process.on('exit', () => queued.release({ cooldownMs: 600_000 }))`,
+      )
+      const other = await served.connect()
+      program.signal('SIGTERM')
+      if (signals === 2) {
+        await program.line(/aborted/)
+        assert.equal((await other.get(how)).holderCount, 1)
+        program.signal('SIGTERM')
+      }
+      assert.deepEqual(await program.ended(), { code, stdout: 'holding\naborted\n', stderr: '' })
+      for (const name of [how, `${how}/plain`]) assert.ok(await other.tryLock(name), name)
+      for (const name of signals === 2 ? ['delayed'] : ['delayed', 'queued']) {
+        const { holderCount, cooldownLeftMs } = await other.get(`${how}/${name}`)
+        assert.ok(holderCount === 0 && cooldownLeftMs > 500_000, name)
+      }
+      const again = other.once(`${how}/strict`, assert.fail, { ttl: '1h', strict: true })
+      await assert.rejects(again, { outcome: 'unknown' })
+    })
+
+  it('says so if it cannot free its names at exit, and still exits', async (t) => {
+    const node = await OneNode.start()
+    t.after(() => node.stop())
+    await using program = script(
+      node.address,
+      `import { connect, releaseOnShutdown } from 'lockkeeper'
+      const keeper = await connect(addresses, { ttlMs: 600_000, connectTimeoutMs: 20_000 })
+      releaseOnShutdown(keeper)
+      process.on('SIGTERM', () => process.exit(5))
+      keeper.withLock('a', () => new Promise(() => console.log('holding')))`,
+    )
+    await program.line(/holding/)
+    await node.stopNode()
+    program.signal('SIGTERM')
+    assert.equal((await program.ended()).code, 5)
+    assert.match(program.stderr, /has not confirmed the release at exit/)
+  })
+
   it('keeps its exit code if it listens to the signal itself', async () => {
     await using program = await holding(
       'own',

@@ -1,0 +1,28 @@
+import { describe, RefusedError } from '../errors.js'
+import type { Problem } from '../ports.js'
+import { Failures } from './failures.js'
+
+const UNANSWERED_MAX = 10
+
+/**
+ * Counts the streams that nodes have ended with BUSY since a request was last answered. To repeat the same requests at one node after the
+ * other would never end, and burden all of them.
+ */
+export class UnansweredStreams {
+  #failures: Failures | undefined
+
+  /** Returns the error for the requests if it is time to give them up. */
+  add(address: string, problem: Problem, nowMs: number): RefusedError | undefined {
+    this.#failures ??= new Failures()
+    this.#failures.add(address, problem, nowMs)
+    const { count, tried } = this.#failures
+    if (count < UNANSWERED_MAX) return undefined
+    this.clear()
+    const ended = `${count} streams in a row were ended before any request was answered: ${describe(tried)}`
+    return new RefusedError('BUSY', `${ended}. Send fewer requests at once, or try again later`)
+  }
+
+  clear(): void {
+    this.#failures = undefined
+  }
+}
