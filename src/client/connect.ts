@@ -54,6 +54,7 @@ export async function connectWith(
   const { signal } = options
   if (signal?.aborted) throw abortErrorOf(signal)
   const keeper = new Keeper(ports, toAddresses(addresses), toSettings(options))
+  if (options.lazy) return keeper
   try {
     await (signal === undefined ? keeper.opened() : unlessAborted(keeper.opened(), signal))
     return keeper

@@ -1,5 +1,6 @@
 import type { RefusalCode } from '../protocol/lockkeeper/v1/lockkeeper.js'
 import { shareClass } from './copies.js'
+import { durationText } from './time/durations.js'
 import { type Outcome, type OutcomeReport, REPORTS_OUTCOME, withOutcome } from './work/outcome.js'
 
 /** The codes of the contract (`RefusalCode` in lockkeeper.proto). */
@@ -116,6 +117,8 @@ export class LockLostError extends LockkeeperError {
   readonly reason: string
   /** If it was taken by force: the note of who took it. */
   readonly note: string | undefined
+  /** If it was lost because of `maxHoldMs`: that limit. */
+  declare readonly maxHoldMs?: number
 
   private constructor(message: string, token: number, reason: string, note?: string) {
     super('LOCK_LOST', message)
@@ -129,10 +132,19 @@ export class LockLostError extends LockkeeperError {
     return new LockLostError(message, claim.token, reason, note)
   }
 
+  /** For a claim that has exceeded its maximum hold. */
+  static overdue(claim: NamesAndToken, maxHoldMs: number): LockLostError {
+    const reason = `it was held for longer than its maximum hold of ${durationText(maxHoldMs)}`
+    return Object.assign(LockLostError.of(claim, reason), { maxHoldMs })
+  }
+
   /** For a wrapper whose work has returned `result`. */
   static afterWork(claim: NamesAndToken, reason: string, result: unknown): LockLostError {
-    const message = `${lockText(claim)} was lost: ${reason}. The work is done: do not repeat it`
-    return withOutcome(new LockLostError(message, claim.token, reason), 'done', result)
+    const { maxHoldMs, reason: cause } = Object(Object(claim).signal?.reason) as Partial<LockLostError>
+    const text = maxHoldMs === undefined ? reason : cause!
+    const message = `${lockText(claim)} was lost: ${text}. The work is done: do not repeat it`
+    const error = Object.assign(new LockLostError(message, claim.token, text), maxHoldMs && { maxHoldMs })
+    return withOutcome(error, 'done', result)
   }
 
   /** For a handle that is used after its release. */

@@ -33,7 +33,7 @@ export {
   UnreachableError,
 } from './errors.js'
 export type { KeeperEvent, KeeperLogger } from './events.js'
-export type { AcquireEvent, Keeper, SessionInfo } from './keeper.js'
+export type { Keeper, SessionInfo } from './keeper.js'
 export { type Liveness, liveness } from './lifecycle/liveness.js'
 export type { CloseOptions } from './lifecycle/running-work.js'
 export { releaseOnShutdown } from './lifecycle/shutdown.js'
@@ -51,7 +51,7 @@ export type {
   Reads,
   RenewalChannel,
 } from './ports.js'
-export type { ClaimOptions, ScopeOptions } from './primitives/claim-options.js'
+export type { ClaimOptions, HoldOptions, ScopeOptions } from './primitives/claim-options.js'
 export type { CampaignOptions, Election, LeaderEvent } from './primitives/elections/election.js'
 export type { LeadOptions } from './primitives/elections/lead.js'
 export type { Candidate, Leadership } from './primitives/elections/leadership.js'
@@ -86,8 +86,16 @@ export type { ClaimList } from './reading/reads.js'
 export type { Subscriber } from './reading/subscribe.js'
 export type { ChangeEvent, StateEvent, WatchEvent, WatchOptions } from './reading/watch.js'
 export type { Heartbeat, RenewalConfig } from './renewal/renewal-config.js'
+export type { TroubleReport } from './reports/report.js'
 export type { Duration } from './time/durations.js'
+export type { AcquireEvent } from './work/acquire-listeners.js'
 export { type CronTaskOptions, cronTask } from './work/cron-task.js'
-export { assertHeld, type CurrentLock, currentLock, runInLockContext } from './work/lock-context.js'
+export {
+  assertHeld,
+  type CurrentLock,
+  currentLock,
+  reportProgress,
+  runInLockContext,
+} from './work/lock-context.js'
 export { type Outcome, type OutcomeReport, outcomeOf } from './work/outcome.js'
 export { type RunLockedOptions, runLocked } from './work/run-locked.js'

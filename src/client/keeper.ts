@@ -6,12 +6,12 @@ import { CloseSignals } from './lifecycle/close-signals.js'
 import { type CloseOptions, FREE_AT_EXIT, waitForWork } from './lifecycle/running-work.js'
 import { assertFunction, type ConnectSettings } from './options.js'
 import type { Ports } from './ports.js'
-import { type AcquireOutcome, acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
+import { acquire, awaitGrant, heldOf, type SendClaim } from './primitives/acquire.js'
 import { Election } from './primitives/elections/election.js'
 import { Barrier } from './primitives/groups/barrier.js'
 import { CountDown } from './primitives/groups/count-down.js'
 import { Group } from './primitives/groups/group.js'
-import { callSafely, type Held } from './primitives/held.js'
+import type { Held } from './primitives/held.js'
 import { adoptLock, exportLock } from './primitives/locks/handoff.js'
 import {
   forceRelease,
@@ -44,10 +44,12 @@ import type { ClaimInfo, NameInfo, NodeInfo } from './reading/info.js'
 import { type ClaimList, Reader } from './reading/reads.js'
 import type { WatchEvent, WatchOptions } from './reading/watch.js'
 import { Watcher } from './reading/watcher.js'
+import { type TroubleReport, WARNING_CODES } from './reports/report.js'
 import type { ClientContext } from './session/context.js'
 import { Escrow } from './session/escrow.js'
 import { Route } from './session/route.js'
 import { ClientSession } from './session/session.js'
+import { type AcquireEvent, AcquireListeners } from './work/acquire-listeners.js'
 
 /** The state of a keeper's session at this moment. */
 export interface SessionInfo extends DeprecatedExpiry {
@@ -64,23 +66,15 @@ export interface SessionInfo extends DeprecatedExpiry {
   readonly address: string | undefined
 }
 
-/** How one request for a lock, a permit or anything else that is held has ended. */
-export interface AcquireEvent {
-  readonly names: readonly string[]
-  readonly waitedMs: number
-  /** Undefined if nothing was granted: it was not available, was refused, or its work had been done before. */
-  readonly held: Held | undefined
-  /** What the caller gets, if it gets an error. */
-  readonly error: unknown
-  /**
-   * Of the claim for which it waited, the `traceparent`; undefined if that has none, the wait was short, or this client has no
-   * `traceParent` either.
-   */
-  readonly blockedBy: string | undefined
-}
-
-/** A wait that takes longer, in ms, is worth a read that finds out for whom. */
-const LONG_WAIT_MS = 100
+const NO_SESSION = {
+  id: 0,
+  state: 'unsure',
+  remainingMs: 0,
+  expiresInMs: 0,
+  isWaiting: false,
+  nodeId: undefined,
+  address: undefined,
+} as const
 
 /**
  * A program's connection to the cluster. It renews one session; when that is lost, so are its locks, and the next `lock()` opens a new
@@ -93,18 +87,24 @@ export class Keeper implements AsyncDisposable {
   readonly #reader: Reader
   readonly #context: ClientContext & CloseSignals
   readonly #eventListeners = new Set<(event: KeeperEvent) => void>()
-  readonly #acquireListeners = new Set<(event: AcquireEvent) => void>()
-  #session: ClientSession
+  readonly #reportListeners = new Set<(report: TroubleReport) => void>()
+  readonly #acquireListeners: AcquireListeners
+  /** With `lazy`, there is none before the first use. */
+  #session: ClientSession | undefined
   #closing: Promise<void> | undefined
 
-  /** Users call `connect()`. Begins to open a session at once: see `opened()`. */
+  /** Users call `connect()`. Unless it is `lazy`, it begins to open a session at once: see `opened()`. */
   constructor(ports: Ports, addresses: readonly string[], settings: ConnectSettings) {
     this.#ports = ports
     this.#settings = settings
     this.#route = new Route(addresses)
     const { connectTimeoutMs, logger } = settings
     if (logger !== undefined) this.onEvent((event) => logEvent(logger, event))
-    const address = () => this.#session.address
+    const address = () => this.#session?.address
+    this.#acquireListeners = new AcquireListeners(
+      ports.clock,
+      settings.traceParent && ((name) => this.#traceParentOf(name)),
+    )
     this.#reader = new Reader(ports, this.#route, connectTimeoutMs, address)
     const signals = new CloseSignals()
     const services: Omit<ClientContext, 'closed' | 'closing'> = {
@@ -117,7 +117,7 @@ export class Keeper implements AsyncDisposable {
         request.traceParent = settings.traceParent?.() ?? ''
         const attempt = () => acquire(this.#currentSession(), Handle, request, waiting)
         const { names } = request
-        return this.#observed(
+        return this.#acquireListeners.observe(
           names,
           waiting.retries === undefined ? attempt() : withRetries(this.#context, names, waiting, attempt),
         )
@@ -127,21 +127,23 @@ export class Keeper implements AsyncDisposable {
         return new Escrow(ports, this.#route, hello, connectTimeoutMs, signals.closed)
       },
       perform: (operation) => this.#currentSession().perform(operation),
+      report: (report) => this.#report(report),
       get: (name) => this.#reader.get(name),
       claims: (name, list) => this.#reader.claims(name, list),
       watch: (name, options) =>
         new Watcher(ports, this.#route, connectTimeoutMs, address, signals.closed).watch(name, options),
     }
     this.#context = Object.assign(signals, services)
-    this.#session = this.#openSession()
+    if (!settings.lazy) this.#session = this.#openSession()
   }
 
   /** Resolves when the session is open. Rejects with a `ConnectError`, or the cluster's refusal. */
-  opened(): Promise<void> {
-    return this.#session.opened
+  async opened(): Promise<void> {
+    await (this.#session ?? this.#currentSession()).opened
   }
 
   get session(): SessionInfo {
+    if (this.#session === undefined) return { ...NO_SESSION, ttlMs: this.#settings.ttlMs }
     const { id, ttlMs, isWaiting, nodeId, address } = this.#session
     const state = this.#session.leaseState()
     const remainingMs = state === 'lost' ? 0 : Math.max(0, this.#session.deadlineInMs)
@@ -185,7 +187,9 @@ export class Keeper implements AsyncDisposable {
     const session = this.#currentSession()
     const send: SendClaim<Lock[]> = (handlers, limit) =>
       session.acquireAny(HeldLock, request, handlers, limit)
-    return heldOf(await this.#observed(request.names, awaitGrant(session, send, request, options)))!
+    return heldOf(
+      await this.#acquireListeners.observe(request.names, awaitGrant(session, send, request, options)),
+    )!
   }
 
   /**
@@ -344,8 +348,8 @@ export class Keeper implements AsyncDisposable {
 
   /** Calls `listener` for each request for something that is held, when it is decided. Returns a function that removes it. */
   onAcquire(listener: (event: AcquireEvent) => void): () => void {
-    this.#acquireListeners.add(listener)
-    return () => this.#acquireListeners.delete(listener)
+    this.#acquireListeners.all.add(listener)
+    return () => this.#acquireListeners.all.delete(listener)
   }
 
   /** Calls `listener` whenever a session is lost (not when it is closed). Returns a function that removes it. */
@@ -359,6 +363,12 @@ export class Keeper implements AsyncDisposable {
   onEvent(listener: (event: KeeperEvent) => void): () => void {
     this.#eventListeners.add(listener)
     return () => this.#eventListeners.delete(listener)
+  }
+
+  /** Calls `listener` when something is stuck: a long wait, or work that outlives its lock. Returns a function that removes it. */
+  onReport(listener: (report: TroubleReport) => void): () => void {
+    this.#reportListeners.add(listener)
+    return () => this.#reportListeners.delete(listener)
   }
 
   /**
@@ -382,7 +392,7 @@ export class Keeper implements AsyncDisposable {
 
   /** For `releaseOnShutdown`: see `Ports.sendAtExit`. */
   [FREE_AT_EXIT](): (() => boolean) | undefined {
-    const last = this.#session.lastRequests()
+    const last = this.#session?.lastRequests()
     return last && this.#ports.sendAtExit?.(last)
   }
 
@@ -391,11 +401,11 @@ export class Keeper implements AsyncDisposable {
     this.#context.onClosing()
     const closed = new KeeperClosedError()
     if (options?.waitMs) {
-      const handles = this.#session.abortAll(closed)
+      const handles = this.#session?.abortAll(closed) ?? []
       this.#context.onClosed(closed)
       await waitForWork(this.#ports.clock, handles, options)
     }
-    const closing = this.#session.close(closed)
+    const closing = this.#session?.close(closed)
     // Afterwards, so that waits end with the session instead of being cancelled one by one.
     this.#context.onClosed(closed)
     await closing
@@ -405,38 +415,8 @@ export class Keeper implements AsyncDisposable {
 
   #currentSession(): ClientSession {
     if (this.#closing !== undefined) throw new KeeperClosedError()
-    if (this.#session.isOver) this.#session = this.#openSession()
+    if (this.#session === undefined || this.#session.isOver) this.#session = this.#openSession()
     return this.#session
-  }
-
-  /** The same promise. The listeners are called before its result is known to the caller. */
-  #observed<H extends Held | Held[]>(
-    names: readonly string[],
-    acquiring: Promise<AcquireOutcome<H>>,
-  ): Promise<AcquireOutcome<H>> {
-    if (this.#acquireListeners.size === 0) return acquiring
-    const { clock } = this.#ports
-    const beganMs = clock.nowMs()
-    let blockedBy: string | undefined
-    const search =
-      this.#settings.traceParent &&
-      clock.after(LONG_WAIT_MS, async () => {
-        blockedBy = await this.#traceParentOf(names[0]!)
-      })
-    const report = (held: Held | undefined, error: unknown): void => {
-      search?.cancel()
-      const event = { names: held?.names ?? names, waitedMs: clock.nowMs() - beganMs, held, error, blockedBy }
-      for (const listener of this.#acquireListeners) callSafely(() => listener(event))
-    }
-    acquiring.then(
-      (outcome) => {
-        const granted: Held | Held[] = outcome.kind === 'held' ? outcome.held : []
-        const [first, ...others] = Array.isArray(granted) ? granted : [granted]
-        for (const held of [first, ...others]) report(held, undefined)
-      },
-      (error: unknown) => report(undefined, error),
-    )
-    return acquiring
   }
 
   /** That of the holder. Never rejects. */
@@ -448,11 +428,21 @@ export class Keeper implements AsyncDisposable {
   #openSession(): ClientSession {
     return new ClientSession(this.#ports, this.#route, this.#settings, {
       emit: (event) => this.#emit(event),
+      get: (name) => this.#reader.get(name),
+      report: (report) => this.#report(report),
       export: (held, request, options) => exportLock(this.#context, held, request, options),
     })
   }
 
   #emit(event: KeeperEvent): void {
     for (const listener of this.#eventListeners) queueMicrotask(() => listener(event))
+  }
+
+  #report(report: TroubleReport): void {
+    const { logger } = this.#settings
+    const code = WARNING_CODES[report.topic]
+    if (logger !== undefined) queueMicrotask(() => logger.warn(`lockkeeper: ${report.message}`))
+    else if (code !== undefined) process.emitWarning(report.message, { code })
+    for (const listener of this.#reportListeners) queueMicrotask(() => listener(report))
   }
 }

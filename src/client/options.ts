@@ -51,8 +51,13 @@ export interface ConnectOptions {
    * `AcquireEvent.blockedBy`. With OpenTelemetry, give the `traceParent` of `lockkeeper/opentelemetry`.
    */
   readonly traceParent?: () => string | undefined
-  /** Gets a line for each `KeeperEvent`. By default nothing is logged. */
+  /** Gets a line for each `KeeperEvent` and `TroubleReport`. Without one, only work that outlives its lock and a wait for oneself are warnings of the process. */
   readonly logger?: KeeperLogger
+  /**
+   * `connect()` resolves at once, and the first call that needs a session opens one, or fails with a `ConnectError`. So a program can start while
+   * the cluster is down.
+   */
+  readonly lazy?: boolean
   /** Stops connecting. Has no effect once connected. */
   readonly signal?: AbortSignal
 }
@@ -68,6 +73,7 @@ export const CONNECT_OPTIONS = {
   maxStallMs: true,
   traceParent: true,
   logger: true,
+  lazy: true,
   signal: true,
 } as const
 
@@ -79,6 +85,7 @@ export interface ConnectSettings {
   readonly maxStallMs: number | undefined
   readonly traceParent: (() => string | undefined) | undefined
   readonly logger: KeeperLogger | undefined
+  readonly lazy: boolean
 }
 
 /** @throws RefusedError `INVALID` for an unknown option, or a number that makes no sense */
@@ -92,7 +99,9 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
     maxStallMs,
     traceParent,
     logger,
+    lazy = false,
   } = options
+  if (typeof lazy !== 'boolean') throw new RefusedError('INVALID', 'lazy must be true or false')
   if (logger !== undefined && (typeof logger?.info !== 'function' || typeof logger.warn !== 'function'))
     throw new RefusedError('INVALID', 'the logger must have the methods info() and warn(), as console does')
   if (maxStallMs !== undefined && toWholeMs('maxStallMs', maxStallMs) < toWholeMs('ttlMs', ttlMs))
@@ -105,6 +114,7 @@ export function toSettings(options: ConnectOptions): ConnectSettings {
     maxStallMs: maxStallMs === undefined ? undefined : toWholeMs('maxStallMs', maxStallMs),
     traceParent,
     logger,
+    lazy,
   }
 }
 
@@ -140,7 +150,7 @@ export function toWholeMs(option: string, duration: Duration): number {
 }
 
 /** How long a name can be in cooldown, be suspended or have a stored result: 31 days. */
-const KEPT_MS_MAX = 31 * 24 * 60 * 60 * 1000
+export const KEPT_MS_MAX = 31 * 24 * 60 * 60 * 1000
 
 /** For a cooldown, a suspension or a stored result. Rounds up. @throws RefusedError `INVALID` unless it is from 1 ms to 31 days */
 export function toKeptMs(option: string, duration: Duration): number {

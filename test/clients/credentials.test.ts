@@ -6,6 +6,7 @@ import { after, before, describe } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SignJWT } from 'jose'
 import { LocalCluster } from '../../src/cli/local-cluster/local-cluster.js'
+import { connect } from '../../src/client/index.js'
 import { ClientDriver, connectOnce, scenario } from './driver.js'
 import { emptyFolder, NO_TOOLS, pathWithCommand, shell } from './tools.js'
 
@@ -27,7 +28,7 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     await cluster.node(1).start()
     await shell(
       `lockkeeper status --wait 1m
-      lockkeeper role set work --allow acquire,read,watch --deny acquire:denied/
+      lockkeeper role set work --allow acquire,read,watch --deny acquire:denied/ --deny read:blind/
       lockkeeper user set worker --role work
       lockkeeper auth enable`,
       { PATH: pathWithCommand(), LOCKKEEPER_ADDRESSES: cluster.addresses, LOCKKEEPER_TLS: cluster.tls },
@@ -65,6 +66,15 @@ describe('with TLS, every client', { skip: NO_TOOLS }, () => {
     const token = await client.call('lock', { name })
     await assert.rejects(client.call('lock', { name: `denied/${name}` }), { kind: 'PERMISSION_DENIED' })
     assert.equal(await client.call('release', { token }), 'released')
+  })
+
+  scenario('reports a long wait for a name that it may not read', async (language, name) => {
+    const env = { LOCKKEEPER_TLS: onlyAuthority, LOCKKEEPER_AUTH_TOKEN: await tokenUntil(Date.now() + 3_600_000) }
+    await using holder = await connect(cluster.addresses, { tls: cluster.tls, ttlMs: 60_000 })
+    await using client = await ClientDriver.connect(language, cluster.addresses, { env, ttlMs: 5_000, reports: true })
+    await holder.lock(`blind/${name}`)
+    void client.call('lock', { name: `blind/${name}` })
+    await client.event(/still waiting for .*: this client may not read the name/)
   })
 
   scenario('keeps its lock, its place and its watch when its token expires', async (language, name) => {

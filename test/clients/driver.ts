@@ -40,13 +40,21 @@ export interface DriverOnce extends DriverWork {
   atMostOnce?: boolean
   strict?: boolean
   lockDelayMs?: number
+  maxHoldMs?: number
   /** How the work fails in the end. `when stopped` throws a plain error after a loss or a cancellation. */
   ends?: 'when stopped' | 'timed out' | 'not done' | 'nested not done'
 }
 
 /** A command that acquires returns the token, and prints the event `lost CAUSE` when the library signals a loss. */
 export interface DriverCommands {
-  connect(c: { addresses: string; ttlMs: number; connectTimeoutMs: number }): unknown
+  /** With `reports`, it prints each line that the library logs as the event `report TEXT`. Otherwise it configures no logging. */
+  connect(c: {
+    addresses: string
+    ttlMs: number
+    connectTimeoutMs: number
+    lazy?: boolean
+    reports?: boolean
+  }): unknown
   close(c: object): unknown
   /** With `afterDone`, the reason is the error of another call, whose work is done. */
   cancel(c: { call: number; afterDone?: boolean }): unknown
@@ -58,7 +66,14 @@ export interface DriverCommands {
     try?: boolean
     waitMs?: number
     minHoldMs?: number
+    lockDelayMs?: number
+    maxHoldMs?: number
+    owner?: string
+    reentrant?: boolean
+    priority?: number
   }): number
+  /** Restarts the maximum hold. */
+  progress(c: { token: number }): unknown
   /** Works under the lock or a permit, so many times in a row, and waits for no release. Returns the tokens. */
   cycle(c: DriverWork & { count: number; try?: boolean; capacity?: number; lockDelayMs?: number }): number[]
   /** Prints `unsure` and `requested NOTE`. */
@@ -68,10 +83,10 @@ export interface DriverCommands {
   lockAny(c: { names: string[]; count: number }): [name: string, token: number][]
   resize(c: { name: string; capacity: number }): unknown
   unsetCapacity(c: { name: string }): unknown
-  permits(c: { name: string; permits: number; capacity: number }): number
-  campaign(c: { name: string; value: string }): number
+  permits(c: { name: string; permits: number; capacity: number; maxHoldMs?: number }): number
+  campaign(c: { name: string; value: string; maxHoldMs?: number; lockDelayMs?: number }): number
   join(c: { name: string; value: string }): number
-  /** Returns the state afterwards. */
+  /** Releases the newest handle of the token that it has not released. Returns the state afterwards. */
   release(c: { token: number }): string
   state(c: { token: number }): string
   permitNumbers(c: { token: number }): readonly number[]
@@ -79,8 +94,8 @@ export interface DriverCommands {
   leader(c: { name: string }): string
   /** Prints `leader VALUE` or `leader none` for each change. */
   observe(c: { name: string }): unknown
-  /** Prints `term begins` and `term ends`. */
-  lead(c: { name: string; value: string }): unknown
+  /** Prints `term begins` and `term ends`. With `pauses`, the work ignores the end of its term until `proceed`. */
+  lead(c: { name: string; value: string; maxHoldMs?: number; pauses?: boolean }): unknown
   once(c: DriverOnce): unknown
   increment(c: DriverWork & { token: number }): unknown
 }
@@ -88,6 +103,8 @@ export interface DriverCommands {
 export interface DriverOptions {
   readonly ttlMs?: number
   readonly connectTimeoutMs?: number
+  readonly lazy?: boolean
+  readonly reports?: boolean
   readonly env?: NodeJS.ProcessEnv
   /** Replaces the usual driver of the language. */
   readonly command?: readonly string[]
@@ -153,15 +170,25 @@ export class ClientDriver implements AsyncDisposable {
     addresses: string,
     options: DriverOptions = {},
   ): Promise<ClientDriver> {
-    const { ttlMs = 60_000, connectTimeoutMs = 30_000, env, command = await commandOf(language) } = options
+    const {
+      ttlMs = 60_000,
+      connectTimeoutMs = 30_000,
+      env,
+      command = await commandOf(language),
+      ...others
+    } = options
     const driver = new ClientDriver(language, command, env)
     try {
-      await driver.call('connect', { addresses, ttlMs, connectTimeoutMs })
+      await driver.call('connect', { addresses, ttlMs, connectTimeoutMs, ...others })
       return driver
     } catch (error) {
       await driver[Symbol.asyncDispose]()
       throw error
     }
+  }
+
+  get stderr(): string {
+    return this.#stderr
   }
 
   get isFull(): boolean {

@@ -10,6 +10,7 @@ import {
   NotDoneError,
   outcomeOf,
   type Permits,
+  reportProgress,
 } from 'lockkeeper'
 import { postgresGuard } from 'lockkeeper/guards'
 import type { Pool } from 'pg'
@@ -29,6 +30,8 @@ const KINDS: Record<string, string> = {
 let keeper: Keeper
 let pool: Pool | undefined
 const locks = new Map<number, Held>()
+/** The outer handles of reentrant locks, by token. */
+const outer = new Map<number, Held[]>()
 const calls = new Map<number, AbortController>()
 const proceed = new AbortController()
 
@@ -36,6 +39,8 @@ const send = (message: object): void => console.log(JSON.stringify(message))
 
 function keep(held: Held | null): number {
   if (held === null) throw new LockTimeoutError([], 0)
+  const known = locks.get(held.token)
+  if (known !== undefined) outer.set(held.token, [...(outer.get(held.token) ?? []), known])
   locks.set(held.token, held)
   held.signal.onabort = () => held.state === 'lost' && send({ event: `lost ${held.signal.reason}` })
   return held.token
@@ -69,17 +74,18 @@ async function increment(c: DriverWork, held: Held): Promise<void> {
   })
 }
 
-async function serve({ signal }: Held): Promise<void> {
+async function serve({ signal }: Held, pauses: boolean): Promise<void> {
   send({ event: 'term begins' })
-  await once(signal, 'abort')
+  await once(pauses && !proceed.signal.aborted ? proceed.signal : signal, 'abort')
   send({ event: 'term ends' })
 }
 
 const commands: {
   [Op in keyof DriverCommands]: (c: Parameters<DriverCommands[Op]>[0], signal: AbortSignal) => unknown
 } = {
-  async connect({ addresses, ...options }) {
-    keeper = await connect(addresses, options)
+  async connect({ addresses, reports, ...options }) {
+    const log = (line: string): void => send({ event: `report ${line}` })
+    keeper = await connect(addresses, { ...options, ...(reports && { logger: { info: log, warn: log } }) })
   },
   close: () => keeper.close(),
   cancel: ({ call, afterDone }) => calls.get(call)!.abort(afterDone && new NoResultError('other', 'done')),
@@ -118,11 +124,16 @@ const commands: {
     (await keeper.tryLockAny(names, { count, signal })).map((lock) => [lock.name, keep(lock)]),
   resize: ({ name, capacity }) => keeper.resize(name, capacity),
   unsetCapacity: ({ name }) => keeper.unsetCapacity(name),
-  permits: ({ name, capacity, permits }) =>
-    keeper.semaphore(name, { capacity }).acquire({ permits }).then(keep),
-  campaign: ({ name, value }) => keeper.election(name).campaign(value).then(keep),
+  permits: ({ name, capacity, ...options }) =>
+    keeper.semaphore(name, { capacity }).acquire(options).then(keep),
+  campaign: ({ name, value, ...options }) => keeper.election(name).campaign(value, options).then(keep),
   join: ({ name, value }) => keeper.group(name).join(value).then(keep),
-  release: ({ token }) => locks.get(token)!.release(),
+  progress: ({ token }) => reportProgress(locks.get(token)!),
+  release({ token }) {
+    const held = locks.get(token)!
+    locks.set(token, outer.get(token)?.pop() ?? held)
+    return held.release()
+  },
   state: ({ token }) => locks.get(token)!.state,
   permitNumbers: ({ token }) => (locks.get(token) as Permits).permitNumbers,
   members: async ({ name }) => (await keeper.group(name).members()).map(({ data }) => data),
@@ -131,8 +142,12 @@ const commands: {
     for await (const { leader } of keeper.election(name).observe())
       send({ event: `leader ${leader?.value ?? 'none'}` })
   },
-  lead: ({ name, value }, signal) => keeper.election(name).lead(serve, { value, signal }),
-  once({ result, fingerprint = '', atMostOnce = false, strict = false, lockDelayMs, ...c }, signal) {
+  lead: ({ name, pauses = false, ...options }, signal) =>
+    keeper.election(name).lead((term) => serve(term, pauses), { ...options, signal }),
+  once(
+    { result, fingerprint = '', atMostOnce = false, strict = false, lockDelayMs, maxHoldMs, ...c },
+    signal,
+  ) {
     const run = async (held: Held) => {
       keep(held)
       await (c.url === undefined ? work(c) : increment(c, held))
@@ -146,6 +161,7 @@ const commands: {
       strict,
       signal,
       ...(lockDelayMs && { lockDelayMs }),
+      ...(maxHoldMs && { maxHoldMs }),
     })
   },
   increment: (c) => increment(c, locks.get(c.token)!),

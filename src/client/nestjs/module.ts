@@ -1,9 +1,10 @@
-import type { DynamicModule, FactoryProvider } from '@nestjs/common'
+import { type DynamicModule, type FactoryProvider, Logger } from '@nestjs/common'
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core'
 import { connect } from '../connect.js'
 import { RefusedError } from '../errors.js'
 import type { Keeper } from '../keeper.js'
 import type { ConnectOptions } from '../options.js'
+import { type TroubleReport, WARNING_CODES } from '../reports/report.js'
 import { borrowingKeepers, KEEPER } from './keeper-token.js'
 import { KeeperLifecycle } from './lifecycle.js'
 
@@ -21,7 +22,7 @@ export interface LockkeeperModuleAsyncOptions
   extends Pick<DynamicModule, 'imports'>,
     Pick<FactoryProvider<LockkeeperModuleOptions>, 'inject' | 'useFactory'> {}
 
-/** Import it once, in the root module. It connects while the application starts, which fails as `connect()` does. */
+/** Import it once, in the root module. It connects while the application starts, which fails as `connect()` does, unless it is `lazy`. */
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class LockkeeperModule {
   static forRoot(options: LockkeeperModuleOptions): DynamicModule {
@@ -45,6 +46,7 @@ function moduleOf(
     // An environment variable that is not set gets the error for an empty list.
     const keeper = await connect(addresses ?? [], options)
     if (borrow) borrowingKeepers.add(keeper)
+    if (options.logger === undefined) keeper.onReport(logReport)
     return keeper
   }
   const startLifecycle = (keeper: Keeper, discovery: DiscoveryService): KeeperLifecycle => {
@@ -61,4 +63,9 @@ function moduleOf(
     ],
     exports: [KEEPER],
   }
+}
+
+/** The other topics are warnings of the process. */
+function logReport({ topic, message }: TroubleReport): void {
+  if (WARNING_CODES[topic] === undefined) new Logger('Lockkeeper').warn(message)
 }

@@ -1,6 +1,6 @@
 import { type AcquireRequest, ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import { RefusedError } from '../errors.js'
-import { toWholeMs } from '../options.js'
+import { toKeptMs, toWholeMs } from '../options.js'
 import { assertFits } from '../session/outbox.js'
 import type { WaitOptions } from './wait-options.js'
 
@@ -19,8 +19,17 @@ export interface ClaimOptions extends WaitOptions {
   readonly priority?: number
 }
 
+/** Options of everything that keeps others out while it is held. */
+export interface HoldOptions {
+  /**
+   * The claim is lost when it has been held for this long, in ms, or for this long since the last `reportProgress()`. Its names are free after
+   * `lostMarginMs` and its lock delay. By default there is no limit.
+   */
+  readonly maxHoldMs?: number
+}
+
 /** Options of locks and permits. */
-export interface ScopeOptions {
+export interface ScopeOptions extends HoldOptions {
   /**
    * With `false`, `withLock()` and `await using` end when the release is queued, and report only a loss that is known by then. The keeper
    * repeats the release until it is answered, and `close()` finishes it. `release()` always waits. `true` by default.
@@ -28,8 +37,13 @@ export interface ScopeOptions {
   readonly waitForRelease?: boolean
 }
 
-/** A request, with the option that only its handle reads. */
-export type ScopedRequest = AcquireRequest & { waitForRelease?: boolean }
+/** A request, with what only this client reads. */
+export type ScopedRequest = AcquireRequest & {
+  waitForRelease?: boolean
+  maxHoldMs?: number
+  /** Another claim may hold the name for this long, in ms, before the wait is worth a report: a leader for ever, and a run for its period. */
+  usualHoldMs?: number
+}
 
 /** Without `data`, which a campaign takes as its value. */
 export const CLAIM_OPTIONS = {
@@ -102,6 +116,7 @@ export function toAcquireRequest(
     traceParent: '',
   }
   if (!waitForRelease) request.waitForRelease = false
+  if (options.maxHoldMs !== undefined) request.maxHoldMs = toKeptMs('maxHoldMs', options.maxHoldMs)
   for (const name of request.names) assertText('a name', name)
   assertText('a label', label)
   assertText('data', data)

@@ -1,10 +1,11 @@
 import { getEventListeners } from 'node:events'
 import type { Linked } from '../../collections/linked-list.js'
-import type { Clock } from '../../platform/clock.js'
-import type {
-  AcquireRequest,
-  AcquireResponse,
-  StoredResult,
+import type { Clock, Timer } from '../../platform/clock.js'
+import {
+  type AcquireRequest,
+  type AcquireResponse,
+  ClaimMode,
+  type StoredResult,
 } from '../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { Operation } from '../../protocol/operations.js'
 import {
@@ -12,13 +13,16 @@ import {
   type DeprecatedReleaseOptions,
   toCurrentReleaseOptions,
 } from '../deprecated/fields.js'
-import { type LockkeeperError, LockLostError } from '../errors.js'
+import { type LockkeeperError, LockLostError, quote } from '../errors.js'
 import type { KeeperEvent } from '../events.js'
 import { assertKnown } from '../known-options.js'
 import { toWholeMs } from '../options.js'
+import type { NameInfo } from '../reading/info.js'
 import type { LeaseState } from '../renewal/lease.js'
+import { roughly, type TroubleReport, troubleReport } from '../reports/report.js'
 import { type OnLimit, type ReleaseEffects, UNNUMBERED } from '../session/requests.js'
 import { assertText, type ScopedRequest } from './claim-options.js'
+import { HoldLimit } from './hold-limit.js'
 import type { ExportedLock, ExportOptions } from './locks/exported-lock.js'
 
 /**
@@ -86,11 +90,15 @@ export interface AcquireHandlers<H> {
 export interface SessionKeeper {
   /** The listeners are called later, so they can't interfere with what the session does next. */
   emit(event: KeeperEvent): void
+  report(report: TroubleReport): void
+  get(name: string): Promise<NameInfo>
   export(held: HeldClaim, request: AcquireRequest, options: ExportOptions): Promise<ExportedLock>
 }
 
 /** The session that a handle depends on. */
 export interface HandleSession {
+  readonly id: number
+  readonly ttlMs: number
   readonly clock: Clock
   readonly keeper: SessionKeeper
   /** Why the cluster does not reply, if there is a sign of an outage. */
@@ -115,6 +123,8 @@ export interface HandleSession {
   release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome>
   /** Releases it for a caller that does not wait. Returns false, and does nothing, if the caller has to wait. */
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean
+  /** Ends every handle of this claim as lost, and frees its names after the margin and the lock delay. */
+  endOverdue(held: HeldClaim, owner: string, maxHoldMs: number): void
   /** Resolves with the number of claims concerned. Rejects with a `RefusedError`, or when the session is lost. */
   perform(operation: Operation): Promise<number>
 }
@@ -137,7 +147,11 @@ export interface HandleEntry extends Linked<HandleEntry> {
   readonly held: HeldClaim
   /** The lock delay of the claim, which a reentrant request does not change. */
   lockDelayMs: number
+  grantedMs: number
 }
+
+/** Names the method of a handle that restarts its maximum hold. It is registered, because the handle may be of another copy of the client. */
+export const REPORT_PROGRESS: unique symbol = Symbol.for('lockkeeper.reportProgress')
 
 /** The handle of a claim. Subclasses add what only some claims can do. */
 export class HeldClaim implements Held {
@@ -145,7 +159,13 @@ export class HeldClaim implements Held {
   protected readonly session: HandleSession
   protected readonly request: ScopedRequest
   /** Not a public field, so that logging a lock does not print all the others. */
-  readonly #entry: HandleEntry = { held: this, lockDelayMs: 0, previous: undefined, next: undefined }
+  readonly #entry: HandleEntry = {
+    held: this,
+    lockDelayMs: 0,
+    grantedMs: 0,
+    previous: undefined,
+    next: undefined,
+  }
   /** Set when this handle has ended, whatever happens to its session afterwards. */
   #end: { readonly state: 'lost' | 'released'; readonly error: LockkeeperError | undefined } | undefined
   #releasing: Promise<ReleaseOutcome> | undefined
@@ -157,6 +177,9 @@ export class HeldClaim implements Held {
   #onUnused: (() => void) | undefined
   /** The program has asked for the state after the loss, or had a listener for it. */
   #isLossKnown = false
+  #limit: HoldLimit | undefined
+  /** Reports work that has not ended a TTL after its signal was aborted. */
+  #workWatch: Timer | undefined
 
   constructor(session: HandleSession, request: AcquireRequest, { token }: AcquireResponse) {
     this.session = session
@@ -179,6 +202,7 @@ export class HeldClaim implements Held {
   }
 
   get #state(): LockState {
+    this.checkLimit()
     if (this.#end !== undefined) return this.#end.state
     // The session may find out only now that it is lost; it then ends this handle before it returns.
     const leaseState = this.session.leaseState()
@@ -186,7 +210,9 @@ export class HeldClaim implements Held {
   }
 
   get remainingMs(): number {
-    return this.isHeld ? Math.max(0, this.session.deadlineInMs) : 0
+    return this.isHeld
+      ? Math.max(0, Math.min(this.session.deadlineInMs, this.#limit?.remainingMs ?? Number.POSITIVE_INFINITY))
+      : 0
   }
 
   get expiresInMs(): number {
@@ -287,7 +313,50 @@ export class HeldClaim implements Held {
   }
 
   endWork(): void {
-    if (--this.#works === 0) this.#onUnused?.()
+    if (--this.#works > 0) return
+    this.#workWatch?.cancel()
+    this.#onUnused?.()
+  }
+
+  /** The work was asked to end for this reason. It is reported if it still runs after a TTL. */
+  protected watchWork(reason: string): void {
+    if (this.#works === 0 || this.#workWatch !== undefined || this.#end?.error?.code === 'CLOSED') return
+    const { clock, ttlMs, keeper } = this.session
+    this.#workWatch = clock.after(ttlMs, () => {
+      const [topic, effect] = this.isHeld
+        ? (['stillStopping', 'It keeps others out until it ends'] as const)
+        : (['outlivedLock', 'Another holder may be at work'] as const)
+      const message = `the work for ${quote(this.names)} still runs ${roughly(ttlMs)} after ${reason}. ${effect}; stop the work at its signal`
+      keeper.report(troubleReport(topic, this.names, message))
+      // It may still lose the claim that it has kept.
+      if (this.isHeld) this.#workWatch = undefined
+    })
+  }
+
+  /** See `reportProgress()`. */
+  [REPORT_PROGRESS](): void {
+    this.#limit?.restart()
+  }
+
+  /** For the session: the handle is held from now on. */
+  startLimit(): void {
+    const { maxHoldMs, owner } = this.request
+    if (maxHoldMs === undefined) return
+    this.#limit = new HoldLimit(this.session.clock, maxHoldMs, () => {
+      if (this.#end === undefined && !this.isReleasing) this.session.endOverdue(this, owner, maxHoldMs)
+    })
+  }
+
+  checkLimit(): void {
+    this.#limit?.check()
+  }
+
+  get isReleasing(): boolean {
+    return this.#releasing !== undefined
+  }
+
+  get isMember(): boolean {
+    return this.request.mode === ClaimMode.MEMBER
   }
 
   /** True if its keeper is closing and has aborted it, but keeps the claim for its work. It can still be released with effects. */
@@ -318,7 +387,10 @@ export class HeldClaim implements Held {
   releaseWith(effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
     this.#onUnused?.()
     if (this.#releasing !== undefined) return this.#releasing
-    if (this.state === 'lost') return Promise.resolve('lost')
+    if (this.state === 'lost') {
+      this.#workWatch?.cancel()
+      return Promise.resolve('lost')
+    }
     const outcome = this.session.release(this, effects, onOverdue)
     this.#releasing = outcome
     if (effects === undefined) this.end('released', undefined)
@@ -327,6 +399,7 @@ export class HeldClaim implements Held {
         () => this.end('released', undefined),
         () => {
           this.#releasing = undefined
+          this.checkLimit()
         },
       )
     return outcome
@@ -357,6 +430,11 @@ export class HeldClaim implements Held {
   end(state: 'lost' | 'released', error: LockkeeperError | undefined): void {
     if (this.#end !== undefined) return
     this.#end = { state, error }
+    this.#limit?.cancel()
+    // A keeper that is closed has a warning of its own, and must not keep its process running.
+    if (error?.code === 'CLOSED') this.#workWatch?.cancel()
+    if (state === 'lost' && error instanceof LockLostError && !this.isMember)
+      this.watchWork(`its lock was lost: ${error.reason}`)
     if (state === 'lost')
       this.#isLossKnown ||= Boolean(
         this.#stateListeners?.size ||

@@ -7,6 +7,7 @@ import { backoffMs } from '../session/backoff.js'
 import { Failures } from '../session/failures.js'
 import type { Route } from '../session/route.js'
 import { pause } from '../time/pause.js'
+import { CALL_TIMEOUT_MS } from './any-node.js'
 import { eventsIn, type WatchEvent, type WatchOptions } from './watch.js'
 
 const RETRY_FIRST_MS = 20
@@ -55,14 +56,27 @@ export class Watcher {
     const failures = new Failures()
     let revision = options.afterRevision
     let hasBegun = false
+    let foundingId: number | undefined
+    /** The revision is of a cluster that has been replaced. */
+    let isReplaced = false
     for (;;) {
       over.throwIfAborted()
       const address = failures.count === 0 ? this.#first() : this.#route.next(failures.last)
       try {
-        for await (const response of this.#responses(address, name, revision, over)) {
+        const current = await this.#foundingIdAt(address, hasBegun, foundingId)
+        over.throwIfAborted()
+        isReplaced ||= current !== undefined && foundingId !== undefined && current !== foundingId
+        foundingId = current ?? foundingId
+        for await (const response of this.#responses(
+          address,
+          name,
+          isReplaced ? undefined : revision,
+          over,
+        )) {
           failures.clear()
           hasBegun = true
-          yield* eventsIn(response, revision)
+          yield* eventsIn(response, isReplaced ? Number.NaN : revision)
+          isReplaced = false
           revision = response.revision
         }
         over.throwIfAborted()
@@ -79,6 +93,22 @@ export class Watcher {
       if (failures.count > 0)
         await pause(clock, backoffMs(failures.count - 1, RETRY_FIRST_MS, RETRY_MAX_MS, random), over)
     }
+  }
+
+  /**
+   * Revisions begin again in a cluster that is created again, and its nodes accept those of the old one. So a watch that continues asks which
+   * cluster the node belongs to. At its beginning, it takes what the session knows.
+   */
+  async #foundingIdAt(
+    address: string,
+    hasBegun: boolean,
+    known: number | undefined,
+  ): Promise<number | undefined> {
+    const { foundingId, members } = this.#route.topology
+    if (known === undefined && (foundingId !== undefined || members.length > 0)) return foundingId
+    if (!hasBegun && known !== undefined) return known
+    this.#route.trying(address)
+    return (await this.#ports.connector.call(address, 'getStatus', {}, CALL_TIMEOUT_MS)).topology?.foundingId
   }
 
   #first(): string {

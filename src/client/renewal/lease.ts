@@ -17,7 +17,7 @@ export type LeaseState = 'held' | 'unsure' | 'lost'
  */
 export class Lease {
   readonly ttlMs: number
-  readonly #marginMs: number
+  readonly marginMs: number
   /** When the newest acknowledged renewal was sent, in whole µs: a number that is read and written in one piece. */
   #sentUs: number
   /** Replaces `#sentUs` once another thread needs it. Such memory is slow to allocate, and to collect. */
@@ -31,7 +31,7 @@ export class Lease {
   constructor(sentMs: number, ttlMs: number, marginMs: number | undefined, memory?: SharedArrayBuffer) {
     this.ttlMs = ttlMs
     const leastMs = 1 + ttlMs * 0.001
-    this.#marginMs = Math.min(Math.max(leastMs, marginMs ?? Math.max(50, ttlMs * 0.05)), ttlMs / 3)
+    this.marginMs = Math.min(Math.max(leastMs, marginMs ?? Math.max(50, ttlMs * 0.05)), ttlMs / 3)
     this.#sentUs = toUs(sentMs)
     if (memory !== undefined) this.#share(memory)
   }
@@ -70,7 +70,7 @@ export class Lease {
   }
 
   get deadlineMs(): number {
-    return this.#sentMs + this.ttlMs - this.#marginMs
+    return this.#sentMs + this.ttlMs - this.marginMs
   }
 
   /**

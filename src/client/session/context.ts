@@ -7,6 +7,7 @@ import type { WaitOptions } from '../primitives/wait-options.js'
 import type { ClaimInfo, NameInfo } from '../reading/info.js'
 import type { ClaimList } from '../reading/reads.js'
 import type { WatchEvent, WatchOptions } from '../reading/watch.js'
+import type { TroubleReport } from '../reports/report.js'
 import type { Escrow } from './escrow.js'
 
 /** What a keeper offers to the primitives that are built on it. */
@@ -33,6 +34,7 @@ export interface ClientContext {
   perform(operation: Operation): Promise<number>
   /** Opens or resumes an escrow session. @throws KeeperClosedError */
   escrow(hello: ClientHello): Escrow
+  report(report: TroubleReport): void
   get(name: string): Promise<NameInfo>
   claims(name: string, list: ClaimList): AsyncGenerator<ClaimInfo, void, undefined>
   watch(name: string, options: WatchOptions): AsyncGenerator<WatchEvent, void, undefined>

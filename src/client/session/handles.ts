@@ -7,26 +7,39 @@ import type { LeaseState } from '../renewal/lease.js'
 /** Losses that are remembered: as many as there may be late replies. */
 const LOSSES_MAX = 1_024
 
+interface ClaimLoss {
+  readonly errorOf: (held: HeldClaim) => LockLostError
+  /** Releases one hold, if the cluster still counts the claim as held. */
+  readonly free?: () => void
+}
+
 /** The handles of everything that one session holds. Several may share a token. */
 export class Handles {
   readonly #live = new LinkedList<HandleEntry>()
   /** The claims that have an owner, by token. Only they can be entered again, and they keep the lock delay of the first request. */
   readonly #owned = new Map<number, { handleCount: number; readonly lockDelayMs: number }>()
-  /** The note of each token that was taken by force: a repeated reply may grant what has been lost since. */
-  readonly #losses = new Map<number, string>()
+  /** How each token was lost, other than with the session: a repeated reply may grant what has been lost since. */
+  readonly #losses = new Map<number, ClaimLoss>()
 
   /** Returns undefined if the claim is held, and the error if it was lost before the grant arrived. */
   add(
     held: HeldClaim,
     { upgradeToken: replaces, owner, lockDelayMs }: AcquireRequest,
+    nowMs: number,
   ): LockLostError | undefined {
     held.entry.lockDelayMs = owner === '' ? lockDelayMs : this.#enter(held.token, lockDelayMs)
-    const loss = this.#lossOf(held)
-    if (loss === undefined) this.#live.append(held.entry)
-    else this.#leave(held.token)
+    held.entry.grantedMs = nowMs
+    const loss = this.#losses.get(held.token)
+    if (loss === undefined) {
+      this.#live.append(held.entry)
+      held.startLimit()
+    } else {
+      this.#leave(held.token)
+      loss.free?.()
+    }
     // Afterwards: a listener of the replaced handle may end the session, which must then end the new one.
     if (replaces > 0) this.#endToken(replaces, (base) => base.replaced())
-    return loss
+    return loss?.errorOf(held)
   }
 
   delete({ entry }: HeldClaim): void {
@@ -47,13 +60,40 @@ export class Handles {
     for (const { kind, token, note } of notices) {
       if (kind === NoticeKind.RELEASE_REQUESTED) this.#releaseRequested(token, note)
       if (kind !== NoticeKind.LOST) continue
-      this.#remember(token, note)
+      const reason = note === '' ? 'it was taken by force' : `it was taken by force: ${note}`
+      const errorOf = (held: HeldClaim): LockLostError => LockLostError.of(held, reason, note)
+      this.#remember(token, { errorOf })
       this.#endToken(token, (held) => {
-        const error = this.#lossOf(held)!
+        const error = errorOf(held)
         held.end('lost', error)
         onForced(error)
       })
     }
+  }
+
+  /** This client gives up the claim of this handle. */
+  lose(held: HeldClaim, loss: Required<ClaimLoss>): void {
+    const all = this.hasSeveralOf(held.token) ? [...this.#stillLive(held.token)] : [held]
+    this.#remember(held.token, loss)
+    // The listeners come last, because they may close the session.
+    for (const each of all) {
+      this.delete(each)
+      if (!each.isReleasing) loss.free()
+    }
+    for (const each of all) each.end('lost', loss.errorOf(each))
+  }
+
+  checkLimits(): void {
+    for (const held of this.#stillLive()) held.checkLimit()
+  }
+
+  /** When each of these names was first granted, of those that are held other than as a member. */
+  grantTimes(names: Pick<ReadonlySet<string>, 'has'>): Map<string, number> {
+    const times = new Map<string, number>()
+    for (const held of this.#stillLive())
+      for (const name of held.isMember ? [] : held.names)
+        if (names.has(name) && !times.has(name)) times.set(name, held.entry.grantedMs)
+    return times
   }
 
   /** The session is over. Returns the handles. */
@@ -96,15 +136,8 @@ export class Handles {
     for (const held of this.#stillLive(token)) held.releaseRequested(note)
   }
 
-  #lossOf(held: HeldClaim): LockLostError | undefined {
-    const note = this.#losses.get(held.token)
-    if (note === undefined) return undefined
-    const reason = note === '' ? 'it was taken by force' : `it was taken by force: ${note}`
-    return LockLostError.of(held, reason, note)
-  }
-
-  #remember(token: number, note: string): void {
-    this.#losses.set(token, note)
+  #remember(token: number, loss: ClaimLoss): void {
+    this.#losses.set(token, loss)
     const [oldest] = this.#losses.keys()
     if (this.#losses.size > LOSSES_MAX) this.#losses.delete(oldest!)
   }

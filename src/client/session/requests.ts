@@ -1,6 +1,7 @@
 import { type Linked, LinkedList } from '../../collections/linked-list.js'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type {
+  AcquireRequest,
   NumberedReply,
   NumberedRequest,
   ReleaseRequest,
@@ -36,6 +37,15 @@ export interface ReplyHandlers {
 /** Gets the refusal if the nodes that were tried last could not serve the request. */
 export type OnLimit = (refusal: RefusedError | undefined) => void
 
+/** An acquire that has no result yet. */
+export interface QueuedClaim {
+  readonly claim: AcquireRequest
+  readonly sinceMs: number
+  /** Why no node has taken it into a queue, if none has. */
+  readonly refusal: RefusedError | undefined
+  isWaiting(): boolean
+}
+
 /** A request in progress, until all its replies have arrived. */
 export interface Pending extends Linked<Pending> {
   readonly slot: number
@@ -50,6 +60,10 @@ export interface Pending extends Linked<Pending> {
   refusal: RefusedError | undefined
   /** When it was last sent after a refusal. */
   sentMs: number
+  /** When an acquire was made; otherwise 0. */
+  readonly sinceMs: number
+  /** Called when it is no longer in progress. */
+  onRemoved: (() => void)[] | undefined
   isHeldBack: boolean
   isSent: boolean
   isAnswered: boolean
@@ -135,6 +149,8 @@ export class SessionRequests {
       onLimit,
       refusal: undefined,
       sentMs: 0,
+      sinceMs: operation.$case === 'acquire' ? this.#clock.nowMs() : 0,
+      onRemoved: undefined,
       isHeldBack: after !== undefined,
       isSent: false,
       isAnswered: false,
@@ -177,6 +193,31 @@ export class SessionRequests {
     if (isTransient(refusal)) this.#postpone(pending, refusal)
     else this.#refuse(pending, refusal)
     return undefined
+  }
+
+  /** Resolves when none of these requests is in progress any more. Returns undefined if none is now. */
+  answered(isWanted: (operation: Operation) => boolean): Promise<unknown> | undefined {
+    const wanted = [...this.#pending].filter(({ operation }) => isWanted(operation))
+    const removal = (pending: Pending): Promise<void> =>
+      new Promise((resolve) => {
+        pending.onRemoved = [...(pending.onRemoved ?? []), resolve]
+      })
+    return wanted.length === 0 ? undefined : Promise.all(wanted.map(removal))
+  }
+
+  /** The acquires for which a caller waits, the oldest first. */
+  *queuedClaims(): Generator<QueuedClaim, void> {
+    for (const pending of this.#pending) {
+      const { operation, sinceMs } = pending
+      const isWaiting = (): boolean => pending.handlers !== undefined && this.#pending.has(pending)
+      if (operation.$case === 'acquire' && isWaiting())
+        yield {
+          claim: operation.value,
+          sinceMs,
+          isWaiting,
+          refusal: this.#postponed.has(pending) ? pending.refusal : undefined,
+        }
+    }
   }
 
   /** The releases that have no reply yet, in the order in which they were made. */
@@ -282,6 +323,7 @@ export class SessionRequests {
     this.#pending.remove(pending)
     this.#bySlot[pending.slot] = undefined
     this.#postponed.delete(pending)
+    if (pending.onRemoved !== undefined) for (const action of pending.onRemoved) action()
   }
 
   #postpone(pending: Pending, refusal: RefusedError): void {

@@ -35,21 +35,20 @@ import type {
 import { Heartbeats } from '../renewal/heartbeats.js'
 import { Lease, type LeaseState } from '../renewal/lease.js'
 import { LeaseRenewer } from '../renewal/lease-renewer.js'
+import { LongWaits } from '../reports/long-waits.js'
 import { withOutcome } from '../work/outcome.js'
+import { SessionClosing } from './closing.js'
 import { Handles } from './handles.js'
 import { assertFits } from './outbox.js'
-import { QueuedReleases } from './queued-releases.js'
 import { isSessionOver, isTransient, toRefusedError } from './refusals.js'
-import { type ReleaseEffects, type ReplyHandlers, releaseOf, SessionRequests } from './requests.js'
+import { SessionReleases } from './releases.js'
+import { type ReleaseEffects, type ReplyHandlers, SessionRequests } from './requests.js'
 import type { Route } from './route.js'
-import { type AttemptTimeout, SessionStream } from './stream.js'
+import { attemptTimeout, SessionStream } from './stream.js'
 import { UnansweredStreams } from './unanswered-streams.js'
 
-const CLOSE_TIMEOUT_MS = 2_000
 const KEEP_ALIVE: Operation = { $case: 'keepAlive', value: { session: undefined } }
 const CLOSE: Operation = { $case: 'closeSession', value: { session: undefined } }
-/** Errors of a release which mean that this session does not hold the claim any more. */
-const GONE: ReadonlySet<string> = new Set(['NOT_HELD', 'SESSION_LOST', 'CLOSED'])
 
 /**
  * One session with the cluster, from its opening to its end: it holds the locks. It is renewed as long as it is open, at any node that can
@@ -63,7 +62,8 @@ export class ClientSession implements HandleSession {
   readonly #requests: SessionRequests
   readonly keeper: SessionKeeper
   readonly #handles = new Handles()
-  readonly #queued = new QueuedReleases()
+  readonly #releases: SessionReleases
+  readonly #longWaits: LongWaits
   /** The handles whose claims are kept while the keeper waits for their work. */
   #aborted: HeldClaim[] = []
   #openTimeout: Timer | undefined
@@ -84,20 +84,25 @@ export class ClientSession implements HandleSession {
   #end: LockkeeperError | undefined
   /** The cluster has confirmed that it was closed. */
   #isClosed = false
-  #closing:
-    | { readonly error: KeeperClosedError; readonly promise: Promise<void>; readonly resolve: () => void }
-    | undefined
+  #closing: SessionClosing | undefined
 
   constructor(ports: Ports, route: Route, settings: ConnectSettings, keeper: SessionKeeper) {
     this.#ports = ports
     this.#route = route
     this.#settings = settings
     this.keeper = keeper
-    this.#stream = new SessionStream(ports, route, this, attemptTimeout(settings))
+    this.#stream = new SessionStream(
+      ports,
+      route,
+      this,
+      attemptTimeout(settings.ttlMs, settings.connectTimeoutMs),
+    )
     this.#requests = new SessionRequests(ports.clock, ports.random, {
       send: (request) => this.#send(request),
       findNode: () => this.#stream.findNode(),
     })
+    this.#releases = new SessionReleases(this, this.#handles, this.#requests)
+    this.#longWaits = new LongWaits(this, this.#handles, () => this.#requests.queuedClaims())
     this.opened = new Promise((resolve, reject) => {
       this.#settleOpened = { resolve, reject }
     })
@@ -183,7 +188,7 @@ export class ClientSession implements HandleSession {
         const response = { token, permitNumbers: [], storedResult: undefined }
         return new Handle(this, { ...request, names: [request.names[index]!] }, response)
       })
-      onGranted(all.filter((held) => this.#handles.add(held, request) === undefined))
+      onGranted(all.filter((held) => this.#handles.add(held, request, this.clock.nowMs()) === undefined))
     }
     const operation = { $case: 'acquireAny', value: request } as const
     assertFits(operation)
@@ -191,7 +196,7 @@ export class ClientSession implements HandleSession {
   }
 
   #submitClaim(operation: Operation, claim: AcquireRequest, handlers: ReplyHandlers, limit?: Limit) {
-    const after = this.#queued.aheadOf(claim)
+    const after = this.#releases.queued.aheadOf(claim)
     const pending = this.#requests.submit(operation, handlers, limit?.atMs, limit?.onLimit, after)
     return () => this.#requests.cancel(pending)
   }
@@ -199,35 +204,15 @@ export class ClientSession implements HandleSession {
   /** After `close` it waits for the same confirmation: otherwise the cluster may still hold the claim. */
   release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
     if (this.#end !== undefined) return Promise.resolve(this.#isClosed ? 'released' : 'lost')
-    if (effects === undefined) this.#handles.delete(held)
-    const outcome = new Promise<ReleaseOutcome>((resolve, reject) => {
-      const over = (outcome: ReleaseOutcome): void => {
-        this.#handles.delete(held)
-        resolve(outcome)
-      }
-      const onFailed = (error: LockkeeperError): void => {
-        if (GONE.has(error.code)) over('lost')
-        else reject(error)
-      }
-      const operation = releaseOf(held.token, effects)
-      assertFits(operation)
-      const limitMs = onOverdue && this.clock.nowMs() + this.connectTimeoutMs
-      this.#requests.submit(operation, { onResult: () => over('released'), onFailed }, limitMs, onOverdue)
-    })
-    // A caller that does not wait for the release must not be ended by an unhandled rejection.
-    outcome.catch(() => undefined)
-    return outcome
+    return this.#releases.release(held, effects, onOverdue)
   }
 
   queueRelease(held: HeldClaim, claim: AcquireRequest): boolean {
-    // The release of an outer hold must not pass that of an inner one, because it may carry a cooldown.
-    if (this.#queued.isFull || (claim.reentrant && this.#handles.hasSeveralOf(held.token))) return false
-    const report = (outcome: ReleaseOutcome): void => {
-      if (outcome === 'released' || this.#end !== undefined) return
-      this.keeper.emit({ kind: 'forced', error: LockLostError.of(held, 'it was taken by force', '') })
-    }
-    this.#queued.add(claim, held.releaseWith().then(report))
-    return true
+    return this.#releases.queue(held, claim)
+  }
+
+  endOverdue(held: HeldClaim, owner: string, maxHoldMs: number): void {
+    if (!this.isOver) this.#releases.endOverdue(held, owner, maxHoldMs, this.#lease!.marginMs)
   }
 
   perform(operation: Operation): Promise<number> {
@@ -238,13 +223,14 @@ export class ClientSession implements HandleSession {
       // Only a final refusal proves that the cluster has not performed it.
       const onFailed = (error: LockkeeperError): void =>
         reject(error instanceof RefusedError && !isTransient(error) ? error : withOutcome(error, 'unknown'))
-      const after = operation.$case === 'resize' ? this.#queued.aheadOf() : undefined
+      const after = operation.$case === 'resize' ? this.#releases.queued.aheadOf() : undefined
       this.#requests.submit(operation, { onResult, onFailed }, undefined, undefined, after)
     })
   }
 
   /** Ends all waits and handles, and returns the handles. The cluster keeps their claims until they are released, or until `close`. */
   abortAll(closed: KeeperClosedError): HeldClaim[] {
+    this.#handles.checkLimits()
     this.#requests.cancelClaims(closed)
     this.#aborted = this.#handles.endAll('released', () => closed)
     return this.#aborted
@@ -252,7 +238,7 @@ export class ClientSession implements HandleSession {
 
   /** For a process that exits while its keeper is closing. Returns undefined if the session is over. */
   lastRequests(): LastRequests | undefined {
-    if (this.isOver || this.#id === 0) return undefined
+    if (this.isOver || this.#id === 0 || this.#releases.overdue.isUncertain) return undefined
     // Work is cut off, but a session that is closed leaves no lock delay.
     for (const held of this.#closing === undefined ? this.#aborted : [])
       if (held.entry.lockDelayMs > 0) void held.releaseWith({ cooldownMs: held.entry.lockDelayMs })
@@ -269,32 +255,24 @@ export class ClientSession implements HandleSession {
    * expires after its TTL. Never rejects.
    */
   close(closed: KeeperClosedError): Promise<void> {
-    if (this.#closing !== undefined) return this.#closing.promise
+    this.#handles.checkLimits()
+    if (this.#closing !== undefined) return this.#closing.ended
     if (this.isOver) return Promise.resolve()
     this.#handles.endAll('released', () => closed)
+    const { overdue } = this.#releases
+    const { isUncertain } = overdue
     this.#requests.failAllButReleases(closed)
-    if (this.#id !== 0) return this.#sendClose(closed)
-    this.#finish(closed, closed)
-    return Promise.resolve()
-  }
-
-  #sendClose(closed: KeeperClosedError): Promise<void> {
-    this.#stopRenewing()
-    let resolve = (): void => undefined
-    const promise = new Promise<void>((settle) => {
-      resolve = settle
-    })
-    const timer = this.#ports.clock.after(CLOSE_TIMEOUT_MS, () => this.#finish(closed, closed))
-    this.#closing = {
-      error: closed,
-      promise,
-      resolve: () => {
-        timer.cancel()
-        resolve()
-      },
+    if (this.#id === 0) {
+      this.#finish(closed, closed)
+      return Promise.resolve()
     }
-    this.#sendOwn(CLOSE)
-    return promise
+    this.#stopRenewing()
+    this.#closing = new SessionClosing(this.clock, closed, {
+      send: () => this.#sendOwn(CLOSE),
+      onTimeout: () => this.#finish(closed, closed),
+    })
+    if (!isUncertain) this.#closing.sendAfter([overdue.freed, this.#requests.answered(leavesCooldown)])
+    return this.#closing.ended
   }
 
   // ---- called by the stream
@@ -320,7 +298,7 @@ export class ClientSession implements HandleSession {
     else this.#renewer?.onAttached(helloSentMs, this.#stream.renewalChannel)
     if (this.#id === 0 || this.#end !== undefined) return
     this.#requests.resend()
-    if (this.#closing !== undefined) this.#sendOwn(CLOSE)
+    if (this.#closing !== undefined) this.#closing.resend()
     else if (!isNew) this.keeper.emit({ kind: 'moved', address: this.address!, nodeId: welcome.nodeId })
   }
 
@@ -386,7 +364,10 @@ export class ClientSession implements HandleSession {
     this.#lease = lease
     this.#renewer = new LeaseRenewer(this.#ports.clock, session, lease, {
       sendRenewal: () => this.#sendOwn(KEEP_ALIVE),
-      onRenewed: () => this.#stream.stay(),
+      onRenewed: () => {
+        this.#stream.stay()
+        this.#longWaits.check()
+      },
       onLate: (lateMs) => this.keeper.emit({ kind: 'lateRenewal', lateMs: Math.round(lateMs) }),
       onSilence: () => this.#stream.findNode(true),
       onChange: (state) => this.#leaseChanged(state),
@@ -461,7 +442,7 @@ export class ClientSession implements HandleSession {
   ): void {
     if (response.storedResult !== undefined) return onStoredResult(response.storedResult)
     const held = new Handle(this, request, response)
-    const loss = this.#handles.add(held, request)
+    const loss = this.#handles.add(held, request, this.clock.nowMs())
     if (loss === undefined) onGranted(held)
     else onFailed(loss)
   }
@@ -499,12 +480,11 @@ export class ClientSession implements HandleSession {
     this.#stopRenewing()
     this.#requests.finish(requestError)
     this.#settleOpened?.reject(end)
-    this.#closing?.resolve()
+    this.#releases.overdue.stop()
+    this.#closing?.end()
   }
 }
 
-/** Several nodes can be tried before the session expires. */
-function attemptTimeout({ ttlMs, connectTimeoutMs }: ConnectSettings): AttemptTimeout {
-  const firstMs = Math.min(2_000, Math.max(200, ttlMs / 5), connectTimeoutMs / 2)
-  return { firstMs, maxMs: Math.max(firstMs, ttlMs / 2) }
+function leavesCooldown({ $case, value }: Operation): boolean {
+  return $case === 'release' && value.cooldownMs > 0
 }

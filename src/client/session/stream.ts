@@ -72,6 +72,12 @@ export interface AttemptTimeout {
   readonly maxMs: number
 }
 
+/** Several nodes can be tried before the session expires. */
+export function attemptTimeout(ttlMs: number, connectTimeoutMs: number): AttemptTimeout {
+  const firstMs = Math.min(2_000, Math.max(200, ttlMs / 5), connectTimeoutMs / 2)
+  return { firstMs, maxMs: Math.max(firstMs, ttlMs / 2) }
+}
+
 /** After a stream that lasted this long, the next attempt need not wait for earlier failures. */
 const STEADY_MS = 1_000
 const RETRY_FIRST_MS = 20

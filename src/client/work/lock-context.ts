@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { shareValue } from '../copies.js'
 import { LockkeeperError, quote } from '../errors.js'
-import { type Held, HeldClaim } from '../primitives/held.js'
+import { type Held, HeldClaim, REPORT_PROGRESS } from '../primitives/held.js'
 
 /** What work needs of the lock that protects it. Every handle has this. */
 export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'assertHeld'>
@@ -9,7 +9,12 @@ export type CurrentLock = Pick<Held, 'name' | 'names' | 'token' | 'signal' | 'as
 /** A plain object for the lock, which can be spread and destructured, and cannot release it. */
 export function toCurrentLock(lock: CurrentLock, signal = lock.signal): CurrentLock {
   const { name, names, token } = lock
-  return { name, names, token, signal, assertHeld: () => lock.assertHeld() }
+  const progress = { [REPORT_PROGRESS]: () => restartLimit(lock) }
+  return { name, names, token, signal, assertHeld: () => lock.assertHeld(), ...progress }
+}
+
+function restartLimit(lock: CurrentLock & { [REPORT_PROGRESS]?(): void }): void {
+  lock[REPORT_PROGRESS]?.()
 }
 
 interface LockScope {
@@ -66,4 +71,14 @@ export function assertHeld(name?: string): CurrentLock {
   lock.assertHeld()
   if (name === undefined) for (const scope of storage.getStore()!) if (!scope.isOver) scope.lock.assertHeld()
   return lock
+}
+
+/**
+ * Restarts the maximum hold (`maxHoldMs`) of this lock, or of all locks that the caller runs under. So work that makes progress keeps its
+ * lock, and work that stalls loses it. Throws as `assertHeld()` does.
+ */
+export function reportProgress(lock?: CurrentLock): void {
+  if (lock === undefined) assertHeld()
+  else lock.assertHeld()
+  for (const each of lock === undefined ? enclosingLocks() : [lock]) restartLimit(each)
 }

@@ -4,6 +4,7 @@ import { describe, it } from 'node:test'
 import { Controller, Get, Injectable, type Provider, Scope } from '@nestjs/common'
 import { ExpressAdapter } from '@nestjs/platform-express'
 import { Test } from '@nestjs/testing'
+import { freeAddresses } from '../../../src/cli/local-cluster/free-ports.js'
 import { assertHeld, type CurrentLock, LockLostError } from '../../../src/client/index.js'
 import {
   Elected,
@@ -53,6 +54,14 @@ describe('@Lock', () => {
       /declined/,
     )
     assert.equal(await second.update(1), 'orders/1')
+  })
+
+  it('starts without a cluster if the module is lazy, and runs no locked method', async () => {
+    const [addresses] = await freeAddresses(1)
+    const imports = [LockkeeperModule.forRoot({ addresses, lazy: true, connectTimeoutMs: 200 })]
+    const app = await (await Test.createTestingModule({ imports, providers: [Orders] }).compile()).init()
+    await assert.rejects((await app.resolve(Orders)).update(1, assert.fail), { code: 'NOT_CONNECTED' })
+    await app.close()
   })
 
   it('borrows through a callback if the module says so, unless the method refuses', async (t) => {

@@ -8,6 +8,7 @@ import { Served } from './served.js'
 const PAGES = [
   'use/typescript',
   'use/times',
+  'use/hangs',
   'use/lost-locks',
   'use/once',
   'use/leaders',
@@ -22,6 +23,7 @@ const PAGES = [
 const PROGRAMS: Readonly<Record<string, { prints: RegExp; isService?: true }>> = {
   'order.mjs': { prints: /^shipped with token \d+$/ },
   'long-job.mjs': { prints: /^still mine$/ },
+  'export.mjs': { prints: /^exported$/ },
   'loss.mjs': { prints: /^the lock was lost, but the invoice was sent$/ },
   'charge.mjs': { prints: /^r-17$/ },
   'render.mjs': { prints: /^working with permit 0$/ },
@@ -56,6 +58,7 @@ describe('the JavaScript of the pages on the client', () => {
         `const keeper = await (await import('lockkeeper')).connect(addresses)
         ${blocks.join('\n')}
         if (typeof handler === 'function') await handler({ orderId: 1 }).then(() => shared.close())
+        if (typeof task === 'object') await task.destroy()
         await keeper.close()`,
       )
       const { code, stderr } = await program.ended()

@@ -4,11 +4,11 @@ import { type Subscriber, subscribe } from '../../reading/subscribe.js'
 import type { ChangeEvent, WatchOptions } from '../../reading/watch.js'
 import type { ClientContext } from '../../session/context.js'
 import { heldOf } from '../acquire.js'
-import { CLAIM_OPTIONS, type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { CLAIM_OPTIONS, type ClaimOptions, type HoldOptions, toAcquireRequest } from '../claim-options.js'
 import { type LeadOptions, lead } from './lead.js'
 import { type Candidate, HeldLeadership, type Leadership } from './leadership.js'
 
-export interface CampaignOptions extends Omit<ClaimOptions, 'data'> {
+export interface CampaignOptions extends Omit<ClaimOptions, 'data'>, HoldOptions {
   /** If this leader is lost, nobody leads for this long, in ms: time for its work in progress to end. */
   readonly lockDelayMs?: number
 }
@@ -41,9 +41,10 @@ export class Election {
   campaign(value: string, options?: CampaignOptions & { readonly ifAvailable?: false }): Promise<Leadership>
   campaign(value: string, options?: CampaignOptions): Promise<Leadership | null>
   async campaign(value: string, options: CampaignOptions = {}): Promise<Leadership | null> {
-    assertKnown(options, { ...CLAIM_OPTIONS, lockDelayMs: true })
+    assertKnown(options, { ...CLAIM_OPTIONS, lockDelayMs: true, maxHoldMs: true })
     const { lockDelayMs = 0 } = options
     const request = toAcquireRequest(this.name, { ...options, data: value }, { lockDelayMs })
+    request.usualHoldMs = Number.POSITIVE_INFINITY
     return heldOf(await this.#context.acquire(HeldLeadership, request, options))
   }
 

@@ -1,18 +1,19 @@
-import { LockLostError } from '../../errors.js'
+import { LockLostError, quote } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { AnySignal } from '../../lifecycle/any-signal.js'
 import { assertFunction } from '../../options.js'
+import { troubleReport } from '../../reports/report.js'
 import type { ClientContext } from '../../session/context.js'
 import { pause, untilAborted } from '../../time/pause.js'
 import { runInLockContext } from '../../work/lock-context.js'
 import { thrownByWork, withOutcome } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
-import { type ClaimOptions, toAcquireRequest } from '../claim-options.js'
+import { type ClaimOptions, type HoldOptions, toAcquireRequest } from '../claim-options.js'
 import { callSafely, releaseQuietly } from '../held.js'
 import { isAbort, isOutage, repeat } from '../repeat.js'
 import { HeldLeadership, type Leadership } from './leadership.js'
 
-export interface LeadOptions extends Pick<ClaimOptions, 'label' | 'priority'> {
+export interface LeadOptions extends Pick<ClaimOptions, 'label' | 'priority'>, HoldOptions {
   /** What others see while this program leads, such as its address. */
   readonly value?: string
   /** If this leader is lost, nobody leads for this long, in ms: time for its work in progress to end. */
@@ -35,7 +36,9 @@ class LeaderTerm extends HeldLeadership {
     return this.#signal
   }
 
-  abort(reason: unknown): void {
+  /** @param how completes "the work still runs after …" */
+  abort(reason: unknown, how: string): void {
+    this.watchWork(how)
     this.#ending.abort(reason)
   }
 }
@@ -53,21 +56,33 @@ export async function lead(
     label: true,
     priority: true,
     lockDelayMs: true,
+    maxHoldMs: true,
     signal: true,
     onError: true,
   })
   const { value = '', lockDelayMs = 0, onError } = options
   if (onError !== undefined) assertFunction('onError', onError, 'console.error')
   const request = toAcquireRequest(name, { ...options, data: value }, { lockDelayMs })
+  request.usualHoldMs = Number.POSITIVE_INFINITY
   using over = new AnySignal(options.signal, context.closed)
   const { signal } = over
   const report = (error: unknown): void => callSafely(() => onError?.(error))
   let nextTermMs = Number.NEGATIVE_INFINITY
+  let failures = 0
+  const reportFailure = (error: unknown): never => {
+    // One failure is the end of a session, which has its own event.
+    if (!signal.aborted && ++failures > 1 && Number.isInteger(Math.log2(failures))) {
+      const message = `the campaign for ${quote([name])} keeps failing: ${Object(error).message}`
+      context.report(troubleReport('failingCampaign', [name], message))
+    }
+    throw error
+  }
 
   const campaign = async (): Promise<void> => {
     const earlyMs = nextTermMs - context.clock.nowMs()
     if (earlyMs > 0) await pause(context.clock, earlyMs, signal)
-    const term = heldOf(await context.acquire(LeaderTerm, request, { signal }))!
+    const term = heldOf(await context.acquire(LeaderTerm, request, { signal }).catch(reportFailure))!
+    failures = 0
     nextTermMs = context.clock.nowMs() + TERM_MS_MIN
     await serve(term, work, signal, report)
   }
@@ -84,11 +99,11 @@ async function serve(
   stopping: AbortSignal,
   report: (error: unknown) => void,
 ): Promise<void> {
-  const stop = (): void => term.abort(stopping.reason)
+  const stop = (): void => term.abort(stopping.reason, 'its campaign was stopped')
   stopping.addEventListener('abort', stop)
   term.onStateChange((state) => {
     if (state === 'lost') report(withOutcome(term.signal.reason, 'unknown'))
-    if (state === 'released') term.abort(LockLostError.released(term))
+    if (state === 'released') term.abort(LockLostError.released(term), 'this program has given up its term')
   })
   try {
     if (stopping.aborted || term.signal.aborted) return
@@ -98,7 +113,7 @@ async function serve(
     if (isAbort(error, term.signal)) return
     if (term.state === 'lost') return report(thrownByWork(error))
     // Stops what the work has started, before another candidate leads.
-    term.abort(error)
+    term.abort(error, 'it has failed')
     throw thrownByWork(error)
   } finally {
     stopping.removeEventListener('abort', stop)

@@ -1,7 +1,8 @@
-import { LockTimeoutError, RefusedError } from '../../errors.js'
+import { LockTimeoutError, quote, RefusedError } from '../../errors.js'
 import { AnySignal } from '../../lifecycle/any-signal.js'
 import { toWholeMs } from '../../options.js'
 import type { WatchEvent } from '../../reading/watch.js'
+import { atGrowingIntervals, roughly, troubleReport } from '../../reports/report.js'
 import type { ClientContext } from '../../session/context.js'
 import type { WaitOptions } from '../wait-options.js'
 
@@ -23,9 +24,28 @@ export async function untilArrived(
   const limitMs = waitMs === undefined ? undefined : toWholeMs('waitMs', waitMs)
   const timer = limitMs === undefined ? undefined : context.clock.after(limitMs, () => late.abort())
   using over = new AnySignal(late.signal, signal)
+  let memberCount: number | undefined
+  let outage: Error | undefined
+  using _reports = atGrowingIntervals(context.clock, context.ttlMs, (waitedMs) => {
+    const cause =
+      outage === undefined && memberCount !== undefined
+        ? `${memberCount} of ${count} members have arrived`
+        : `the cluster does not reply: ${outage?.message ?? 'the watch has not begun'}`
+    outage = undefined
+    context.report(
+      troubleReport(
+        'longWait',
+        [name],
+        `still waiting for ${quote([name])} after ${roughly(waitedMs)}: ${cause}`,
+      ),
+    )
+  })
+  const onOutage = (error: Error): void => {
+    outage = error
+  }
   try {
-    let memberCount: number | undefined
-    for await (const event of context.watch(name, { signal: over.signal })) {
+    for await (const event of context.watch(name, { signal: over.signal, onOutage })) {
+      outage = undefined
       const isFirst = memberCount === undefined
       memberCount = event.kind === 'state' ? event.state.memberCount : memberCount! + difference(event)
       if (isFirst) await onWatching()

@@ -4,7 +4,10 @@ import { toCount } from '../claim-options.js'
 import { type LockOptions, toLockRequest } from './lock.js'
 
 export interface LockAnyOptions
-  extends Pick<LockOptions, 'label' | 'owner' | 'lockDelayMs' | 'minHoldMs' | 'signal' | 'waitForRelease'> {
+  extends Pick<
+    LockOptions,
+    'label' | 'owner' | 'lockDelayMs' | 'minHoldMs' | 'signal' | 'waitForRelease' | 'maxHoldMs'
+  > {
   /** The most locks to take, up to 128; 1 by default. */
   readonly count?: number
 }
@@ -22,6 +25,7 @@ export function toAnyRequest(
     minHoldMs: true,
     signal: true,
     waitForRelease: true,
+    maxHoldMs: true,
   })
   const { count = 1, ...others } = options
   return { ...toLockRequest(names, { ...others, ifAvailable: true }), count: toCount('count', count) }

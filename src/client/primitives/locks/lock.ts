@@ -36,6 +36,7 @@ export const LOCK_OPTIONS = {
   lockDelayMs: true,
   minHoldMs: true,
   waitForRelease: true,
+  maxHoldMs: true,
 } as const
 
 /** A lock that was granted to this program. */
@@ -80,6 +81,7 @@ export class HeldLock extends HeldClaim implements Lock {
     const { data, owner, priority, lockDelayMs, minHoldMs, waitForRelease = true } = this.request
     const kind = { upgradeToken: this.token, lockDelayMs, minHoldMs }
     const request = toAcquireRequest(this.names, { ...options, data, owner, priority, waitForRelease }, kind)
+    if (this.request.maxHoldMs !== undefined) request.maxHoldMs = this.request.maxHoldMs
     const onCancelled = (): void => void this.release()
     return heldOf(await acquire(this.session, HeldLock, request, options, onCancelled))!
   }

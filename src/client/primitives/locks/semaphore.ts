@@ -20,7 +20,13 @@ export interface PermitOptions extends ClaimOptions, ScopeOptions {
   readonly permits?: number
 }
 
-const PERMIT_OPTIONS = { ...CLAIM_OPTIONS, data: true, permits: true, waitForRelease: true } as const
+const PERMIT_OPTIONS = {
+  ...CLAIM_OPTIONS,
+  data: true,
+  permits: true,
+  waitForRelease: true,
+  maxHoldMs: true,
+} as const
 
 /** Permits that were granted to this program. */
 export interface Permits extends Held, DeprecatedPermits {

@@ -6,7 +6,7 @@ import type { ClientContext } from '../../session/context.js'
 import type { Duration } from '../../time/durations.js'
 import { runInLockContext } from '../../work/lock-context.js'
 import { mayHaveTakenEffect, thrownByWork, withOutcome } from '../../work/outcome.js'
-import { toAcquireRequest } from '../claim-options.js'
+import { type HoldOptions, toAcquireRequest } from '../claim-options.js'
 import type { Held } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
 import type { Jsonified } from './jsonified.js'
@@ -15,7 +15,7 @@ import { acceptDeclaration } from './not-done.js'
 import { decodeResult, encodeResult, MARKERS } from './stored-result.js'
 import { OnceTurn } from './turn.js'
 
-export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'> {
+export interface OnceOptions extends Pick<WaitOptions, 'waitMs' | 'signal'>, HoldOptions {
   /** How long the result is stored for later callers; up to 31 days. */
   readonly ttl: Duration
   /**
@@ -51,6 +51,7 @@ export const ONCE_OPTIONS = {
   lockDelayMs: true,
   atMostOnce: true,
   strict: true,
+  maxHoldMs: true,
 } as const
 
 /** How long a caller waits for its result to be stored, in ms. The keeper keeps trying afterwards. */
@@ -76,6 +77,7 @@ export async function once<T>(
   key: string,
   work: (claim: Held) => T | Promise<T>,
   options: OnceOptions,
+  usualHoldMs?: number,
 ): Promise<Jsonified<T>> {
   assertKnown(options, { ...ONCE_OPTIONS, fingerprint: true })
   assertFunction('work', work, 'async (claim) => …')
@@ -84,6 +86,7 @@ export async function once<T>(
   const { fingerprint = '', lockDelayMs = context.ttlMs, signal, strict } = options
   const atMostOnce = Boolean(options.atMostOnce || strict)
   const request = toAcquireRequest(key, options, { mode: ClaimMode.ONCE, fingerprint, lockDelayMs })
+  if (usualHoldMs !== undefined) request.usualHoldMs = usualHoldMs
   const turn = new OnceTurn(context, request, ttlMs)
   const held = await turn.take(atMostOnce, options)
   if (typeof held === 'string') return decodeResult<T>(key, held)

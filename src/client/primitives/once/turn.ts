@@ -1,8 +1,7 @@
-import type { AcquireRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.js'
 import type { ClientContext } from '../../session/context.js'
 import { abortErrorOf } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
-import { toAcquireRequest } from '../claim-options.js'
+import { type ScopedRequest, toAcquireRequest } from '../claim-options.js'
 import { HeldClaim, releaseQuietly } from '../held.js'
 import type { WaitOptions } from '../wait-options.js'
 import { storeResult, takeTurn } from './once-claim.js'
@@ -22,12 +21,12 @@ export class OnceTurn {
   readonly #context: ClientContext
   readonly #key: string
   readonly #ttlMs: number
-  #request: AcquireRequest
+  #request: ScopedRequest
   #running: HeldClaim | null = null
   /** True if the key has the marker `(unknown)`, and an operator has let the work run again. */
   #isRerun = false
 
-  constructor(context: ClientContext, request: AcquireRequest, ttlMs: number) {
+  constructor(context: ClientContext, request: ScopedRequest, ttlMs: number) {
     this.#context = context
     this.#key = request.names[0]!
     this.#request = request
@@ -55,6 +54,12 @@ export class OnceTurn {
       if (isMarked && (!marker || (await lookUp(context, first, waiting))?.token === marker.token)) {
         held.assertHeld()
         if (waiting.signal?.aborted) throw abortErrorOf(waiting.signal)
+        // The work may hang for ever, and the mark must not wait for it.
+        if (first.maxHoldMs !== undefined)
+          held.signal.addEventListener(
+            'abort',
+            () => held.signal.reason.maxHoldMs !== undefined && this.#leaveMark(),
+          )
         return held
       }
     } catch (error) {

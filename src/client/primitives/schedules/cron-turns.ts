@@ -108,7 +108,13 @@ export class CronTurns {
     }
     let endedMs: unknown
     try {
-      endedMs = await once(context, this.#keyOf(dueMs), () => this.#runOrSkip(dueMs, nowMs), options)
+      endedMs = await once(
+        context,
+        this.#keyOf(dueMs),
+        () => this.#runOrSkip(dueMs, nowMs),
+        options,
+        this.#keptMs(dueMs),
+      )
     } catch (error) {
       if (error instanceof StillDue) {
         if (error.problem === undefined) return false

@@ -1,7 +1,7 @@
 import { RefusedError } from '../../errors.js'
 import { assertKnown } from '../../known-options.js'
 import { AnySignal } from '../../lifecycle/any-signal.js'
-import { toKeptMs, toWholeMs } from '../../options.js'
+import { KEPT_MS_MAX, toKeptMs, toWholeMs } from '../../options.js'
 import type { ClientContext } from '../../session/context.js'
 import type { Duration } from '../../time/durations.js'
 import type { CurrentLock } from '../../work/lock-context.js'
@@ -81,6 +81,7 @@ export class Schedule implements AsyncDisposable {
     const job = new ScheduledJob(context, name, {
       request,
       atMostMs,
+      periodMs: () => periodMsOf(times, context.wallMs()),
       whenLate,
       work,
       report,
@@ -101,6 +102,10 @@ export class Schedule implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop()
   }
+}
+
+function periodMsOf(times: number | CronTimes, wallMs: number): number {
+  return typeof times === 'number' ? times : Math.min(times.after(wallMs) - wallMs, KEPT_MS_MAX)
 }
 
 /** The period in ms, or the times of day. */

@@ -2,8 +2,9 @@ import type { AcquireRequest } from '../../../protocol/lockkeeper/v1/lockkeeper.
 import { LockLostError, RefusedError, ScheduleMissedError, ScheduleOverrunError } from '../../errors.js'
 import { AnySignal } from '../../lifecycle/any-signal.js'
 import type { NameInfo } from '../../reading/info.js'
+import { atGrowingIntervals, roughly, troubleReport } from '../../reports/report.js'
 import type { ClientContext } from '../../session/context.js'
-import { pause } from '../../time/pause.js'
+import { pause, untilAborted } from '../../time/pause.js'
 import { type CurrentLock, runInLockContext, toCurrentLock } from '../../work/lock-context.js'
 import { mayHaveTakenEffect, outcomeOf, thrownByWork, withOutcome } from '../../work/outcome.js'
 import { heldOf } from '../acquire.js'
@@ -13,6 +14,8 @@ import { isAbort } from '../repeat.js'
 export interface JobSettings {
   readonly request: AcquireRequest
   readonly atMostMs: number | undefined
+  /** The time from a run that starts now until the next one. */
+  readonly periodMs: () => number
   readonly whenLate: 'skip' | 'queue'
   readonly work: (run: CurrentLock) => unknown
   /** Never throws. */
@@ -43,7 +46,9 @@ export class ScheduledJob {
 
   /** Waits in the queue of the name. Reports a suspension, and a cooldown that is too long to come from this schedule. */
   async wait(periodMs: number): Promise<HeldClaim> {
-    const { request, over } = this.settings
+    const { over } = this.settings
+    const usualHoldMs = Math.max(this.settings.periodMs(), this.settings.request.minHoldMs)
+    const request = { ...this.settings.request, usualHoldMs }
     const decided = new AbortController()
     using waiting = new AnySignal(over, decided.signal)
     void this.#reportObstacles(periodMs, waiting.signal)
@@ -77,6 +82,7 @@ export class ScheduledJob {
     held.beginWork()
     const working = this.#work(held, AbortSignal.any([held.signal, overrun.signal]))
     this.working = working
+    void this.#reportSkippedRuns(working, overrun.signal)
     const end = await this.#atMost(working, overrun)
     const isLossReported = held.signal.aborted
     if (await this.release(held, cooldownMs())) return { end, isCutShort: false }
@@ -130,6 +136,28 @@ export class ScheduledJob {
         resolve(end)
       })
     })
+  }
+
+  /**
+   * A host has one run at a time, so a run that hangs stops its schedule there. That is an error after `atMost`, and otherwise only a report,
+   * because a run may then take any time. This ends with the run, or with the schedule. Never rejects.
+   */
+  async #reportSkippedRuns(working: Promise<unknown>, overrun: AbortSignal): Promise<void> {
+    const { context, name, settings } = this
+    const ended = new AbortController()
+    void working.then(() => ended.abort())
+    using running = new AnySignal(ended.signal, settings.over)
+    const firstMs = Math.max(settings.periodMs(), settings.atMostMs ?? 0) + context.ttlMs
+    using _reports = atGrowingIntervals(context.clock, firstMs, (tookMs) => {
+      const cause = `the run before it still runs here after ${roughly(tookMs)}`
+      const remedy = overrun.aborted
+        ? 'stop the work at its signal, or restart this process'
+        : 'give atMost if it hangs'
+      const error = new ScheduleMissedError(name, undefined, `${cause}; ${remedy}`)
+      if (overrun.aborted) settings.report(error)
+      context.report(troubleReport('skippedRun', [name], error.message))
+    })
+    await untilAborted(running.signal)
   }
 
   /** Reports each obstacle once. Never rejects. */

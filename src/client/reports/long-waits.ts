@@ -1,0 +1,126 @@
+import { ClaimMode } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { plainText, quote, RefusedError } from '../errors.js'
+import type { ScopedRequest } from '../primitives/claim-options.js'
+import type { HandleSession } from '../primitives/held.js'
+import type { NameInfo } from '../reading/info.js'
+import type { Handles } from '../session/handles.js'
+import type { QueuedClaim } from '../session/requests.js'
+import { obstacleOf } from './obstacle.js'
+import { nextIntervalMs, roughly, troubleReport } from './report.js'
+
+const UNREADABLE = 'this client may not read the name'
+const OWN_HOLD = 'held by this same program'
+
+/** The reports on one name, for as long as a claim has waited for it for more than a TTL. */
+interface ReportedName {
+  dueMs: number
+  intervalMs: number
+  /** True once a wait for oneself has been reported. */
+  hasWarned: boolean
+  mayRead: boolean
+}
+
+/**
+ * Says why the claims of a session have waited for longer than its TTL. The session calls `check` after each renewal, so a wait costs no
+ * timer. While renewals fail, the events `unsure` and `lost` report that instead.
+ */
+export class LongWaits {
+  readonly #session: HandleSession
+  readonly #handles: Handles
+  readonly #waits: () => Iterable<QueuedClaim>
+  #names = new Map<string, ReportedName>()
+  #isReading = false
+
+  /** @param waits lists the claims that still wait, the oldest first */
+  constructor(session: HandleSession, handles: Handles, waits: () => Iterable<QueuedClaim>) {
+    this.#session = session
+    this.#handles = handles
+    this.#waits = waits
+  }
+
+  check(): void {
+    if (this.#isReading) return
+    const { clock, ttlMs } = this.#session
+    const nowMs = clock.nowMs()
+    const names = new Map<string, ReportedName>()
+    const due = new Map<string, QueuedClaim>()
+    for (const wait of this.#waits()) {
+      if (nowMs - wait.sinceMs < ttlMs) break
+      for (const name of wait.claim.names) {
+        if (names.has(name)) continue
+        const reported = this.#names.get(name) ?? {
+          dueMs: nowMs,
+          intervalMs: ttlMs,
+          mayRead: true,
+          hasWarned: false,
+        }
+        names.set(name, reported)
+        if (reported.dueMs > nowMs) continue
+        reported.intervalMs = nextIntervalMs(reported.intervalMs)
+        reported.dueMs = nowMs + reported.intervalMs
+        due.set(name, wait)
+      }
+    }
+    this.#names = names
+    if (due.size > 0) void this.#reportAll(due)
+  }
+
+  /** Reads one name at a time, so that many waits cause no burst. Each read ends within `connectTimeoutMs`. */
+  async #reportAll(due: ReadonlyMap<string, QueuedClaim>): Promise<void> {
+    this.#isReading = true
+    const ownHolds = this.#handles.grantTimes(due)
+    for (const [name, wait] of due) {
+      if (!wait.isWaiting()) continue
+      const state = wait.refusal === undefined ? await this.#read(name) : noReply(wait.refusal)
+      if (wait.isWaiting()) this.#report(name, wait, state, ownHolds.get(name))
+    }
+    this.#isReading = false
+  }
+
+  /** Resolves with why the state is not known, if it is not. */
+  async #read(name: string): Promise<NameInfo | string> {
+    const reported = this.#names.get(name)!
+    try {
+      return reported.mayRead ? await this.#session.keeper.get(name) : UNREADABLE
+    } catch (error) {
+      reported.mayRead = !(error instanceof RefusedError && error.code === 'PERMISSION_DENIED')
+      return reported.mayRead ? noReply(error) : UNREADABLE
+    }
+  }
+
+  /** @param ownGrantMs when this session was granted its oldest hold of the name */
+  #report(
+    name: string,
+    wait: QueuedClaim,
+    state: NameInfo | string,
+    ownGrantMs = Number.POSITIVE_INFINITY,
+  ): void {
+    const { clock, id, keeper } = this.#session
+    const claim: ScopedRequest = wait.claim
+    const isUsual = claim.usualHoldMs !== undefined
+    const isKnown = typeof state !== 'string'
+    const obstacle = isKnown ? obstacleOf(state, claim, id) : state
+    if (obstacle === undefined || (isUsual && obstacle === UNREADABLE)) return
+    // Tasks that share a semaphore take turns, and an upgrade does not wait for its own hold.
+    const mayWaitForOwn =
+      claim.mode === ClaimMode.PERMITS ? isKnown && state.holderCount === 1 : claim.upgradeToken === 0
+    const isSelfWait = !isUsual && mayWaitForOwn && ownGrantMs <= wait.sinceMs
+    const nowMs = clock.nowMs()
+    const isToAdd = isSelfWait && !obstacle.startsWith(OWN_HOLD)
+    const cause = isToAdd ? `${OWN_HOLD} for ${roughly(nowMs - ownGrantMs)}, and ${obstacle}` : obstacle
+    const reported = this.#names.get(name)!
+    const topic = isSelfWait && !reported.hasWarned ? 'selfWait' : 'longWait'
+    reported.hasWarned ||= isSelfWait
+    keeper.report(
+      troubleReport(
+        topic,
+        [name],
+        `still waiting for ${quote([name])} after ${roughly(nowMs - wait.sinceMs)}: ${cause}`,
+      ),
+    )
+  }
+}
+
+function noReply(error: unknown): string {
+  return `the cluster does not reply: ${plainText(error instanceof Error ? error.message : String(error))}`
+}

@@ -1,0 +1,60 @@
+import type { Clock, Timer } from '../../platform/clock.js'
+import { durationText } from '../time/durations.js'
+
+/** Something keeps a name from being granted, or work from running or ending (P13). */
+export interface TroubleReport {
+  /** More topics may be added. */
+  readonly topic:
+    | 'longWait'
+    | 'selfWait'
+    | 'outlivedLock'
+    | 'stillStopping'
+    | 'maxHold'
+    | 'failingCampaign'
+    | 'skippedRun'
+  readonly names: readonly string[]
+  readonly message: string
+}
+
+/** Without a logger, these topics are warnings of the process, with these codes. */
+export const WARNING_CODES: { readonly [Topic in TroubleReport['topic']]?: string } = {
+  selfWait: 'LOCKKEEPER_WAITS_FOR_ITSELF',
+  outlivedLock: 'LOCKKEEPER_WORK_OUTLIVES_LOCK',
+}
+
+const INTERVAL_MS_MAX = 60 * 60_000
+
+export function troubleReport(
+  topic: TroubleReport['topic'],
+  names: readonly string[],
+  message: string,
+): TroubleReport {
+  return { topic, names, message }
+}
+
+/** The interval between two reports of the same trouble doubles, up to an hour. */
+export function nextIntervalMs(intervalMs: number): number {
+  return Math.max(intervalMs, Math.min(2 * intervalMs, INTERVAL_MS_MAX))
+}
+
+/** Calls `action` after `firstMs`, and then at growing intervals, until the result is disposed of. */
+export function atGrowingIntervals(
+  clock: Clock,
+  firstMs: number,
+  action: (elapsedMs: number) => void,
+): Disposable {
+  const beganMs = clock.nowMs()
+  const arm = (intervalMs: number): Timer =>
+    clock.after(intervalMs, () => {
+      timer = arm(nextIntervalMs(intervalMs))
+      action(clock.nowMs() - beganMs)
+    })
+  let timer = arm(firstMs)
+  return { [Symbol.dispose]: () => timer.cancel() }
+}
+
+/** Rounds a duration for a message: '350ms', '14s', '20m', '5h'. */
+export function roughly(ms: number): string {
+  const unitMs = [3_600_000, 60_000, 1_000].find((size) => ms >= 2 * size) ?? 1
+  return durationText(Math.round(ms / unitMs) * unitMs)
+}

@@ -1,0 +1,79 @@
+import type { AcquireRequest } from '../../protocol/lockkeeper/v1/lockkeeper.js'
+import { type LockkeeperError, LockLostError } from '../errors.js'
+import { KEPT_MS_MAX } from '../options.js'
+import type { HandleSession, HeldClaim, ReleaseOutcome } from '../primitives/held.js'
+import { troubleReport } from '../reports/report.js'
+import type { Handles } from './handles.js'
+import { assertFits } from './outbox.js'
+import { OverdueClaims } from './overdue-claims.js'
+import { QueuedReleases } from './queued-releases.js'
+import { type ReleaseEffects, releaseOf, type SessionRequests } from './requests.js'
+
+/** Errors of a release which mean that this session does not hold the claim any more. */
+const GONE: ReadonlySet<string> = new Set(['NOT_HELD', 'SESSION_LOST', 'CLOSED'])
+
+/** The three ways in which an open session gives up a claim: its program waits for that, has gone on, or has held it for too long. */
+export class SessionReleases {
+  readonly queued = new QueuedReleases()
+  readonly overdue: OverdueClaims
+  readonly #session: HandleSession
+  readonly #handles: Handles
+  readonly #requests: SessionRequests
+
+  constructor(session: HandleSession, handles: Handles, requests: SessionRequests) {
+    this.#session = session
+    this.#handles = handles
+    this.#requests = requests
+    this.overdue = new OverdueClaims(session.clock, requests)
+  }
+
+  /** See `HandleSession.release`. */
+  release(held: HeldClaim, effects?: ReleaseEffects, onOverdue?: () => void): Promise<ReleaseOutcome> {
+    const { clock, connectTimeoutMs } = this.#session
+    if (effects === undefined) this.#handles.delete(held)
+    const outcome = new Promise<ReleaseOutcome>((resolve, reject) => {
+      const over = (outcome: ReleaseOutcome): void => {
+        this.#handles.delete(held)
+        resolve(outcome)
+      }
+      const onFailed = (error: LockkeeperError): void => {
+        if (GONE.has(error.code)) over('lost')
+        else reject(error)
+      }
+      const operation = releaseOf(held.token, effects)
+      assertFits(operation)
+      const limitMs = onOverdue && clock.nowMs() + connectTimeoutMs
+      this.#requests.submit(operation, { onResult: () => over('released'), onFailed }, limitMs, onOverdue)
+    })
+    // A caller that does not wait for the release must not be ended by an unhandled rejection.
+    outcome.catch(() => undefined)
+    return outcome
+  }
+
+  /** See `HandleSession.queueRelease`. */
+  queue(held: HeldClaim, claim: AcquireRequest): boolean {
+    // The release of an outer hold must not pass that of an inner one, because it may carry a cooldown.
+    if (this.queued.isFull || (claim.reentrant && this.#handles.hasSeveralOf(held.token))) return false
+    const report = (outcome: ReleaseOutcome): void => {
+      if (outcome === 'released' || this.#session.leaseState() === 'lost') return
+      this.#session.keeper.emit({
+        kind: 'forced',
+        error: LockLostError.of(held, 'it was taken by force', ''),
+      })
+    }
+    this.queued.add(claim, held.releaseWith().then(report))
+    return true
+  }
+
+  /** See `HandleSession.endOverdue`. The cooldown begins after the handles are lost, so their work has the margin to stop (P6). */
+  endOverdue(held: HeldClaim, owner: string, maxHoldMs: number, marginMs: number): void {
+    const cooldownMs = Math.min(Math.ceil(marginMs) + held.entry.lockDelayMs, KEPT_MS_MAX)
+    this.#session.keeper.report(
+      troubleReport('maxHold', held.names, LockLostError.overdue(held, maxHoldMs).message),
+    )
+    this.#handles.lose(held, {
+      errorOf: (each) => LockLostError.overdue(each, maxHoldMs),
+      free: () => this.overdue.free(held.token, owner, held.names, cooldownMs),
+    })
+  }
+}

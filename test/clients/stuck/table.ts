@@ -1,0 +1,256 @@
+/**
+ * P13 as a table: a row for each way to be stuck, and for healthy states that look like one. The rows follow the code: the grant rule
+ * (suspension, cooldown, holders, the queue), and then `once`, `lead`, barriers and schedules. Each observer has a test file that reads its column.
+ */
+import type { Keeper } from '../../../src/client/index.js'
+import type { ClientDriver } from '../driver.js'
+
+export interface Scene {
+  readonly name: string
+  /** A program in TypeScript, with the label `other`. */
+  readonly other: Keeper
+  /** The affected program. */
+  readonly client: ClientDriver
+}
+
+export interface StuckRow {
+  readonly title: string
+  /** Resolves when the situation exists, or will exist without further calls. */
+  arrange(scene: Scene): Promise<unknown>
+  /** Matches a line that the affected program logs about the name. A healthy row has none. */
+  readonly report?: RegExp
+  /** The program prints that line even if it has no logger. */
+  readonly isAlwaysPrinted?: boolean
+}
+
+/** Only the TypeScript client has these primitives. */
+export interface TypeScriptRow extends Omit<StuckRow, 'arrange'> {
+  arrange(name: string, keeper: Keeper, other: Keeper): Promise<unknown>
+}
+
+const HOUR_MS = 3_600_000
+const hang = (): Promise<never> => new Promise(() => undefined)
+const ignore = (): void => undefined
+
+/** Starts work that hangs, and resolves when it has begun. */
+function hung(start: (work: () => Promise<never>) => unknown): Promise<unknown> {
+  return new Promise((begun) => void Promise.resolve(start(() => new Promise(begun))).catch(ignore))
+}
+
+async function queued(keeper: Keeper, name: string): Promise<void> {
+  for await (const _ of keeper.watch(name)) if ((await keeper.get(name)).waiterCount > 0) return
+}
+
+async function granted(keeper: Keeper, name: string): Promise<void> {
+  for await (const _ of keeper.watch(name)) if ((await keeper.get(name)).holderCount > 0) return
+}
+
+const HELD = /still waiting for .* after .*: held by other \(session \d+\) for /
+
+export const ROWS: readonly StuckRow[] = [
+  {
+    title: 'a holder hangs',
+    async arrange({ name, other, client }) {
+      await other.lock(name)
+      void client.call('lock', { name })
+    },
+    report: HELD,
+  },
+  {
+    title: 'readers keep a writer out',
+    async arrange({ name, other, client }) {
+      for (const _ of [1, 2, 3]) await other.lock(name, { mode: 'shared' })
+      void client.call('lock', { name })
+    },
+    report: /held by other .* and 2 others/,
+  },
+  {
+    title: 'a reader waits behind a writer',
+    async arrange({ name, other, client }) {
+      await other.lock(name, { mode: 'shared' })
+      other.lock(name).catch(ignore)
+      await queued(other, name)
+      void client.call('lock', { name, shared: true })
+    },
+    report: /queued behind other \(session \d+\)/,
+  },
+  {
+    title: 'all permits are taken',
+    async arrange({ name, other, client }) {
+      await other.semaphore(name, { capacity: 2 }).acquire({ permits: 2 })
+      void client.call('permits', { name, permits: 1, capacity: 2 })
+    },
+    report: HELD,
+  },
+  {
+    title: 'one of several names is held',
+    async arrange({ name, other, client }) {
+      await other.lock(name)
+      void client.call('lock', { name: `${name}/free`, also: [name] })
+    },
+    report: HELD,
+  },
+  {
+    title: 'the first waiter waits for another name',
+    async arrange({ name, other, client }) {
+      await other.lock(`${name}/taken`)
+      other.lock([name, `${name}/taken`]).catch(ignore)
+      await queued(other, name)
+      void client.call('lock', { name })
+    },
+    report: /queued behind other \(session \d+\)/,
+  },
+  {
+    title: 'the name is in cooldown',
+    async arrange({ name, other, client }) {
+      await (await other.lock(name)).release({ cooldownMs: HOUR_MS })
+      void client.call('lock', { name })
+    },
+    report: /in cooldown for another /,
+  },
+  {
+    title: 'the name is suspended',
+    async arrange({ name, other, client }) {
+      await other.suspend(name, { note: 'migration' })
+      void client.call('lock', { name })
+    },
+    report: /: suspended.*migration/,
+  },
+  {
+    title: 'a program waits for its own lock',
+    async arrange({ name, client }) {
+      await client.call('lock', { name })
+      void client.call('lock', { name })
+    },
+    report: /held by this same program for /,
+    isAlwaysPrinted: true,
+  },
+  {
+    title: 'a nested read waits behind a writer',
+    async arrange({ name, other, client }) {
+      await client.call('lock', { name, shared: true })
+      other.lock(name).catch(ignore)
+      await queued(other, name)
+      void client.call('lock', { name, shared: true })
+    },
+    report: /held by this same program for /,
+    isAlwaysPrinted: true,
+  },
+  {
+    title: 'the work of once hangs in another program',
+    async arrange({ name, other, client }) {
+      await hung((work) => other.once(name, work, { ttl: '1h', strict: true }))
+      void client.call('once', { name, strict: true })
+    },
+    report: HELD,
+  },
+  {
+    title: 'the work of once outlives its claim',
+    async arrange({ name, other, client }) {
+      void client.call('once', { name, strict: true, pauses: true })
+      await granted(other, `${name}#running`)
+      await client.event(/^working$/)
+      await other.forceRelease(name)
+    },
+    report: /the work for .* still runs .* after .*force/,
+    isAlwaysPrinted: true,
+  },
+  {
+    title: 'a deposed leader works on',
+    async arrange({ name, other, client }) {
+      void client.call('lead', { name, value: 'a', pauses: true })
+      await client.event(/^term begins$/)
+      await other.forceRelease(name)
+    },
+    report: /the work for .* still runs .* after .*force/,
+    isAlwaysPrinted: true,
+  },
+  {
+    title: 'nobody leads during a lock delay',
+    async arrange({ name, other, client }) {
+      await other.election(name).campaign('a', { lockDelayMs: HOUR_MS })
+      await other.forceRelease(name)
+      void client.call('campaign', { name, value: 'b' })
+    },
+    report: /in cooldown for another /,
+  },
+  {
+    title: 'a hold reaches its limit',
+    arrange: ({ name, client }) => client.call('lock', { name, maxHoldMs: 100 }),
+    report: /it was held for longer than its maximum hold of /,
+  },
+  {
+    title: 'healthy: a standby',
+    async arrange({ name, other, client }) {
+      await other.election(name).campaign('a')
+      void client.call('campaign', { name, value: 'b' })
+    },
+  },
+  { title: 'healthy: a member of a group', arrange: ({ name, client }) => client.call('join', { name, value: 'a' }) },
+  { title: 'healthy: a long leadership', arrange: ({ name, client }) => client.call('campaign', { name, value: 'a' }) },
+  {
+    title: 'healthy: short contention',
+    async arrange({ name, other, client }) {
+      const first = await other.lock(name)
+      const waiting = client.call('lock', { name })
+      await queued(other, name)
+      await first.release()
+      await client.call('release', { token: await waiting })
+    },
+  },
+]
+
+export const TYPESCRIPT_ROWS: readonly TypeScriptRow[] = [
+  {
+    title: 'a barrier lacks members',
+    arrange: async (name, keeper) => void keeper.barrier(name, 3).enter().catch(ignore),
+    report: /still waiting for .*: 1 of 3 members have arrived/,
+  },
+  {
+    title: 'a count-down lacks arrivals',
+    arrange: async (name, keeper) => void keeper.countDown(name, 2).wait().catch(ignore),
+    report: /0 of 2 members have arrived/,
+  },
+  {
+    title: 'an upgrade waits for another reader',
+    async arrange(name, keeper, other) {
+      const own = await keeper.lock(name, { mode: 'shared' })
+      await other.lock(name, { mode: 'shared' })
+      own.upgrade().catch(ignore)
+    },
+    report: HELD,
+  },
+  {
+    title: 'a scheduled run hangs beyond atMost',
+    arrange: (name, keeper) => hung((work) => keeper.schedule(name, { every: '1s', atMost: '1s', onError: ignore }, work)),
+    report: /the run before it still runs here .* stop the work at its signal/,
+  },
+  {
+    title: 'a scheduled run hangs without atMost',
+    arrange: (name, keeper) => hung((work) => keeper.schedule(name, { every: '1s', onError: ignore }, work)),
+    report: /the run before it still runs here .* give atMost/,
+  },
+  ...[{ every: '1s' } as const, { cron: '* * * * * *' }].map((times) => ({
+    title: `a run with ${Object.keys(times)} hangs on another host`,
+    async arrange(name: string, keeper: Keeper, other: Keeper) {
+      await hung((work) => other.schedule(name, { ...times, onError: ignore }, work))
+      keeper.schedule(name, { ...times, whenLate: 'queue', onError: ignore }, ignore)
+    },
+    report: HELD,
+  })),
+  {
+    title: 'a leader does not stop when its campaign is stopped',
+    async arrange(name, keeper) {
+      const stopping = new AbortController()
+      await hung((work) => keeper.election(name).lead(work, { signal: stopping.signal }))
+      stopping.abort()
+    },
+    report: /still runs .* after its campaign was stopped/,
+  },
+  ...[{ every: '1m' } as const, { cron: '* * * * *' }].map((times) => ({
+    title: `healthy: a job with ${Object.keys(times)} that another host has run`,
+    async arrange(name: string, keeper: Keeper, other: Keeper) {
+      for (const host of [other, keeper]) host.schedule(name, { ...times, onError: ignore }, ignore)
+    },
+  })),
+]
