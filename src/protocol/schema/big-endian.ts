@@ -15,8 +15,10 @@ export function writeUnsigned(bytes: Uint8Array, value: number, at: number, leng
   return at + length
 }
 
-/** Returns NaN if the bytes end before the number does. */
+/** Throws a `RangeError` if the bytes end before the number does. */
 export function readUnsigned(bytes: Uint8Array, at: number, length: number): number {
+  if (at < 0 || at + length > bytes.length)
+    throw new RangeError(`${bytes.length} bytes have no number of ${length} bytes at offset ${at}`)
   let value = 0
   for (let k = at; k < at + length; k++) value = value * 256 + bytes[k]!
   return value

@@ -44,6 +44,7 @@ export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | 
         break
       case TEXT:
       case BYTES:
+        if (at + size > bytes.length) return CUT_OFF
         if (
           bomTextType !== undefined &&
           KIND[first] === TEXT &&
@@ -52,7 +53,6 @@ export function shapeProblem(bytes: Uint8Array, bomTextType?: number): string | 
         )
           return 'a text begins with a byte order mark'
         at += size
-        if (at > bytes.length) return CUT_OFF
         break
       default:
         return `a value of kind 0x${first.toString(16)}`

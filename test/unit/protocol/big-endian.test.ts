@@ -17,4 +17,5 @@ it('refuses a number or an offset that does not fit', () => {
   for (const value of [-1, 2 ** 32, Number.NaN, Number.POSITIVE_INFINITY])
     assert.throws(() => writeUnsigned(Buffer.alloc(4), value, 0, 4), RangeError)
   for (const at of [-1, 1]) assert.throws(() => writeUnsigned(Buffer.alloc(4), 1, at, 4), RangeError)
+  for (const at of [-1, 1]) assert.throws(() => readUnsigned(Buffer.alloc(4), at, 4), RangeError)
 })
