@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { DEFAULT_ACQUIRE_OPTIONS } from '../../../src/machine/commands/generated.js'
+import { Machine } from '../../../src/machine/machine.js'
 import {
   acquire,
   cancel,
@@ -10,6 +12,7 @@ import {
   outcome,
   queued,
   release,
+  SHARED,
 } from './commands.js'
 
 const LIVE = [1, 2, 3].map((session) => keepAlive(session))
@@ -24,6 +27,25 @@ describe('claims on one name', () => {
     assert.deepEqual(machine.do(acquire(1, { seq: 2 })), granted(3, 3))
     machine.apply({ at: 11_000, commands: [] })
     assert.equal(machine.claims.nextToken, 4)
+  })
+
+  it('keep the order of their tokens when a checkpoint is loaded, although they arrived in another', () => {
+    const machine = machineWith(3)
+    machine.do(acquire(1))
+    machine.do(acquire(2, { mode: SHARED }))
+    machine.do(acquire(3, { mode: SHARED, options: { ...DEFAULT_ACQUIRE_OPTIONS, priority: 1 } }))
+    machine.do(release(1, 1))
+    const restored = Machine.restore(
+      [machine.beginCheckpoint(), ...machine.dirtyRecords.take(Infinity)].map(({ key, fields }) => [
+        key,
+        structuredClone(fields),
+      ]),
+    )
+    for (const each of [machine, restored])
+      assert.deepEqual(
+        each.name('door')?.holders.map(({ id }) => id),
+        [3, 2],
+      )
   })
 
   it('are granted in the order of the log (fault 43)', () => {

@@ -20,6 +20,16 @@ function sentTo(to: number, { send }: Output): Message[] {
 }
 
 describe('a leader', () => {
+  it('sends no heartbeat to a follower that gets entries in the same step', () => {
+    const node = leaderOne()
+    node.step([received(2, accepted(1)), received(3, accepted(1))])
+    const sent = sentTo(2, node.step([propose(7), ...ticks(5)]))
+    assert.deepEqual(
+      sent.map((message) => message.kind === 'append_entries' && message.entries),
+      [[entry(2, 1, 7)]],
+    )
+  })
+
   it('puts all proposals of a step into one write and one append', () => {
     const node = leaderOne()
     node.step([received(2, accepted(1)), received(3, accepted(1))])
