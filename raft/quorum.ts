@@ -9,6 +9,7 @@ export function majorityOf(voters: number): number {
  * contact the tick since which the leader has had no majority (§6.2). There must be at least one value.
  */
 export function quorumValueOf(values: readonly number[]): number {
+  // This runs several times for each commit. With so few voters, counting is cheaper than sorting a copy.
   const majority = majorityOf(values.length)
   let greatest = Number.NEGATIVE_INFINITY
   for (const value of values) {

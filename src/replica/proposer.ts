@@ -41,6 +41,10 @@ export class Proposer {
   readonly #parts: ProposerParts
   readonly #inbox = new Inbox()
   #clusterClock: ClusterClock | undefined
+  /**
+   * Caches what was read from the machine, until an entry is applied or this node stops leading. A snapshot also replaces the machine, but a
+   * leader never installs one.
+   */
   #needs: MachineNeeds | undefined
   /** The batches of each entry that Raft has ignored, oldest first. */
   #ignored: (readonly ProposalBatch[])[] = []

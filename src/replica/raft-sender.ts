@@ -78,12 +78,13 @@ export class RaftSender {
   }
 
   #flushWhenDue(delayMs: number): void {
-    const dueMs = this.#dueMs
     this.#timer = this.#clock.after(delayMs, () => {
       this.#timer = undefined
       if (this.#held.size === 0) return
-      if (this.#dueMs === dueMs) this.flush()
-      else this.#flushWhenDue(Math.max(0, this.#dueMs - this.#clock.nowMs()))
+      const leftMs = this.#dueMs - this.#clock.nowMs()
+      // Timers count whole milliseconds, so one may fire a fraction early.
+      if (leftMs < 1) this.flush()
+      else this.#flushWhenDue(leftMs)
     })
   }
 
