@@ -51,6 +51,11 @@ export function siteSuite(folder: string): void {
         assert.fail(`${answer} is not at ${results.join(', ')}`)
       })
 
+    it('does not lead from the word "lock" to the metrics', () => {
+      for (const [question, results] of found)
+        assert.doesNotMatch(results[0]!, /reference\/metrics/, question)
+    })
+
     for (const [link, name] of [
       ['TypeScript API', /withLock.*lockkeeper\/guards/s],
       ['Python API', /try_lock.*The fencing token, which is greater/s],

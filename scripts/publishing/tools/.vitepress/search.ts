@@ -16,6 +16,8 @@ export const miniSearch: DefaultTheme.LocalSearchOptions['miniSearch'] = {
   },
   searchOptions: {
     fuzzy: 0.1,
+    // As a prefix, "lock" would match the name of every metric.
+    prefix: (term) => !'lockkeeper_'.startsWith(term),
     // Most readers use Lockkeeper, and do not change it.
     boostDocument: (id) => (/\/docs\/(use|operate|reference)\//.test(id) ? 1 : 0.3),
   },
