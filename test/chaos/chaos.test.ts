@@ -19,7 +19,7 @@ describe('Porcupine', {
 }, () => {
   let holds: RecordedHold[]
 
-  it('accepts what six libraries see of a cluster with every kind of fault', async (t) => {
+  it('accepts what seven libraries see of a cluster with every kind of fault', async (t) => {
     const output = await shell(
       `scripts/shipped-node dist/test/chaos/main.js ${effort('--seed 1', '--nodes 5 --minutes 2')}`,
       {},

@@ -10,7 +10,7 @@ import { PRODUCT_BUGS } from './planted-bugs.js'
 
 const program = new Command('npm run chaos --')
   .description(
-    'Runs the packed release with faults and six client libraries, and lets Porcupine judge what they saw.',
+    'Runs the packed release with faults and seven client libraries, and lets Porcupine judge what they saw.',
   )
   .option('--minutes <n>', 'how long faults are caused', wholeNumber(1, 180), 1)
   .addOption(new Option('--nodes <n>', 'the size of the cluster').choices(['3', '5']).default('3'))

@@ -24,7 +24,7 @@ export interface LockOptions extends ClaimOptions, ScopeOptions {
   readonly minHoldMs?: number
 }
 
-/** For calls that define what happens if the lock is taken. */
+/** These are the options of calls that define for themselves what happens if the lock is taken. */
 export type WaitingLockOptions = Omit<LockOptions, 'ifAvailable'>
 
 export const LOCK_OPTIONS = {
