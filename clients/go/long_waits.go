@@ -146,6 +146,7 @@ func (s *session) reportWait(name string, wait *longWait, older []*handle, state
 	case self != "":
 		reports.always(head + self)
 	case isStandby:
+	case r.isCandidate && s.id == 0: // Lead opens one session after another, and spaces its own reports.
 	case r.refusal != nil && (r.isPostponed || now()-r.refusedAt < 2*s.tickInterval()):
 		reports.add(slog.LevelWarn, fmt.Sprintf("%sthe cluster does not reply: %v", head, r.refusal))
 	case wait.isDenied && r.isCandidate: // It is probably a standby.

@@ -91,6 +91,8 @@ class LongWaits:
             report_always(head + cause)
         elif request.is_candidate and state.holders and state.holders[0].session_id != session:
             pass  # It is a healthy standby.
+        elif request.is_candidate and not self._session.is_open:
+            pass  # `lead` opens one session after another, and spaces its own reports.
         elif request.refusal and (request.is_postponed or now() - request.refused_at < _REFUSAL_AGE_MAX):
             report(f"{head}the cluster does not reply: {request.refusal}")
         elif self._waits[name].is_denied:
