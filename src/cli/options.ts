@@ -13,6 +13,8 @@ import { duration, nodeNumber, validLabel, wholeNumber } from './parsers.js'
 export const DEFAULT_ADDRESSES: readonly string[] = ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103']
 /** With less, there is no time to stop the command when the lock is lost. */
 const TTL_MS_MIN = 1_000
+/** A timer cannot run for longer. */
+const MAX_HOLD_MS_MAX = 24 * 24 * 60 * 60 * 1000
 
 function addresses(text: string): string[] {
   const all = plainAddresses(text)
@@ -103,6 +105,7 @@ export function logLevelOption(level: LogLevel): Option {
 /** How long to wait for a lock, and how it is held. */
 export interface HoldFlags extends JobFlags {
   readonly label?: string
+  readonly maxHold?: number
 }
 
 export function waitOption(): Option {
@@ -125,6 +128,23 @@ export function leaveRunningOption(): Option {
 export function killAfterOption(): Option {
   const description = 'kill the command and its workers this long after a signal to stop (default: no limit)'
   return new Option('--kill-after <duration>', description).argParser(duration(1, LIMITS.waitMsMax))
+}
+
+export function maxHoldOption(): Option {
+  const description = 'end the job and free the name after this time without a report of progress (default: no limit)'
+  return new Option('--max-hold <duration>', description).argParser(duration(1, MAX_HOLD_MS_MAX))
+}
+
+export function priorityOption(): Option {
+  return new Option('--priority <n>', 'from 0 to 255; the highest is granted first')
+    .argParser(wholeNumber(0, LIMITS.priorityMax))
+    .default(0)
+}
+
+export function lockDelayOption(): Option {
+  return new Option('--lock-delay <duration>', 'if the lock is lost, grant it to nobody for this long')
+    .argParser(duration(0, LIMITS.nameAttributeMsMax))
+    .default(0, '0s')
 }
 
 export function signalAllOption(): Option {

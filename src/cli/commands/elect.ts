@@ -8,6 +8,9 @@ import {
   labelOption,
   leaveRunningOption,
   signalAllOption,
+  maxHoldOption,
+  lockDelayOption,
+  priorityOption,
   ttlOption,
   waitOption,
 } from '../options.js'
@@ -34,6 +37,8 @@ ${exitCodesOfRunning({
 
 interface ElectFlags extends HoldFlags {
   readonly wait?: number
+  readonly priority: number
+  readonly lockDelay: number
 }
 
 export function addElect(program: Command): void {
@@ -48,6 +53,9 @@ export function addElect(program: Command): void {
     .argument('<value>', 'what others see of the leader, such as its address', validData)
     .argument('[command...]', 'command to run, with its arguments')
     .addOption(waitOption())
+    .addOption(priorityOption())
+    .addOption(lockDelayOption())
+    .addOption(maxHoldOption())
     .addOption(ttlOption())
     .addOption(labelOption())
     .addOption(leaveRunningOption())
@@ -56,7 +64,7 @@ export function addElect(program: Command): void {
     .addOption(connectOption())
     .addHelpText('after', HELP)
     .action(async (name: string, value: string, command: string[], options: ElectFlags, self: Command) => {
-      const { wait: waitMs, label = command[0] ?? '' } = options
+      const { wait: waitMs, priority, lockDelay: lockDelayMs, maxHold: maxHoldMs, label = command[0] ?? '' } = options
       const request = {
         ...options,
         addresses: addressesOf(self),
@@ -67,10 +75,10 @@ export function addElect(program: Command): void {
       process.exitCode = await withSession(request, async (session) => {
         const election = session.keeper.election(name)
         const leadership = await acquire(session, [name], (waiting) =>
-          election.campaign(value, { ...waiting, label, ifAvailable: false }),
+          election.campaign(value, { ...waiting, label, priority, lockDelayMs, ifAvailable: false }),
         )
         if (command.length === 0) printEscaped(`elected leader of "${name}" with token ${leadership.token}`)
-        return await runAndRelease(leadership, command, session)
+        return await runAndRelease(leadership, command, session, { maxHoldMs, lockDelayMs })
       })
     })
 }

@@ -3,7 +3,9 @@ import { quote } from '../../client/errors.js'
 import type { Held, Permits } from '../../client/index.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { runAndRelease } from '../jobs/held-command.js'
+import { environmentOfJob } from '../jobs/environment.js'
+import { type LossKind, runAndRelease } from '../jobs/held-command.js'
+import { hookTimeoutOption, runHook, shellLine } from '../jobs/hooks.js'
 import { heldTogether, type JobLocks } from '../jobs/job-locks.js'
 import {
   addressesOf,
@@ -13,6 +15,9 @@ import {
   labelOption,
   leaveRunningOption,
   signalAllOption,
+  maxHoldOption,
+  lockDelayOption,
+  priorityOption,
   ttlOption,
   waitOption,
 } from '../options.js'
@@ -40,6 +45,7 @@ Environment of the command:
   LOCKKEEPER_NAMES           all names, one per line
   LOCKKEEPER_TOKENS          the token of each name, one per line
   LOCKKEEPER_PERMIT_NUMBERS  numbers of the permits, separated by spaces
+  LOCKKEEPER_PID             with --max-hold: send it SIGURG to report progress
 
 Pass the token to the resource that the lock protects, and let the resource
 refuse every token that is smaller than the greatest it has seen.
@@ -57,8 +63,8 @@ from it, if the lock was taken by force (--steal, force-release), or after the
 machine was suspended.
 
 Work that the command hands to Docker, systemd or ssh cannot be stopped. Run
-lockkeeper inside the container, in the unit or on the other host, or pass the
-token on. See docs/use/scripts.md.
+lockkeeper inside the container, in the unit or on the other host, stop the work
+in --on-lost, or pass the token on. See docs/use/scripts.md.
 
 When the command ends by itself, what it has left in its process group gets two
 more seconds under the lock, and is then ended and named. Daemons that have left
@@ -83,6 +89,8 @@ interface LockFlags extends HoldFlags {
   readonly steal?: boolean
   readonly minHold: number
   readonly lockDelay: number
+  readonly onLost?: string
+  readonly hookTimeout: number
 }
 
 export function addLock(program: Command): void {
@@ -116,12 +124,7 @@ export function addLock(program: Command): void {
       'with --of: permits to acquire (default: 1)',
       wholeNumber(1, LIMITS.permitsPerClaimMax),
     )
-    .option(
-      '--priority <n>',
-      'from 0 to 255; the highest is granted first',
-      wholeNumber(0, LIMITS.priorityMax),
-      0,
-    )
+    .addOption(priorityOption())
     .addOption(new Option('--steal', 'take the lock from its holder').conflicts('shared'))
     .addOption(
       new Option(
@@ -131,11 +134,10 @@ export function addLock(program: Command): void {
         .argParser(duration(0, LIMITS.nameAttributeMsMax))
         .default(0, '0s'),
     )
-    .addOption(
-      new Option('--lock-delay <duration>', 'if the lock is lost, grant it to nobody for this long')
-        .argParser(duration(0, LIMITS.nameAttributeMsMax))
-        .default(0, '0s'),
-    )
+    .addOption(lockDelayOption())
+    .option('--on-lost <line>', 'shell line to run if the lock is lost while it is held', shellLine)
+    .addOption(hookTimeoutOption())
+    .addOption(maxHoldOption())
     .addOption(ttlOption())
     .addOption(labelOption())
     .addOption(leaveRunningOption())
@@ -167,7 +169,12 @@ async function lockAndRun(name: string, command: string[], options: LockFlags, s
   process.exitCode = await withSession(request, async (session) => {
     const take = options.or === undefined ? acquireLock : acquireFree
     const held = await take(session, names, { ...options, label: options.label ?? command[0]! })
-    return await runAndRelease(held, command, session)
+    const { maxHold: maxHoldMs, lockDelay: lockDelayMs, onLost, hookTimeout: timeoutMs } = options
+    const onLoss = async (kind: LossKind): Promise<void> => {
+      const env = { ...environmentOfJob(held), LOCKKEEPER_REASON: kind }
+      if (onLost !== undefined) await runHook('--on-lost', onLost, { env, timeoutMs })
+    }
+    return await runAndRelease(held, command, session, { maxHoldMs, lockDelayMs, onLoss })
   })
 }
 

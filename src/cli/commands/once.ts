@@ -5,7 +5,9 @@ import { type Held, LockLostError, NoResultError, NotDoneError, RefusedError } f
 import { toJson } from '../../client/primitives/once/stored-result.js'
 import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
-import { runWhileHeld } from '../jobs/held-command.js'
+import { releaseAfterLoss, runWhileHeld } from '../jobs/held-command.js'
+import { HoldLimit } from '../jobs/hold-limit.js'
+import { isLoss } from '../jobs/state.js'
 import { OutputCopy } from '../jobs/output.js'
 import {
   addressesOf,
@@ -15,6 +17,7 @@ import {
   labelOption,
   leaveRunningOption,
   signalAllOption,
+  maxHoldOption,
   ttlOption,
   waitOption,
 } from '../options.js'
@@ -93,6 +96,7 @@ export function addOnce(program: Command): void {
         .implies({ strict: true }),
     )
     .addOption(waitOption())
+    .addOption(maxHoldOption())
     .addOption(ttlOption())
     .addOption(labelOption())
     .addOption(leaveRunningOption())
@@ -128,6 +132,7 @@ class CommandFailed extends Error {
   constructor(
     readonly exitCode: number,
     readonly wasStopped: boolean,
+    readonly wasLost: boolean,
   ) {
     super(`exit code ${exitCode}`)
     // With `atMostOnce`, `once()` does not repeat work whose error has this name.
@@ -147,11 +152,15 @@ async function runOnce(
   let hasRun = false
   const work = async (held: Held): Promise<StoredOutput> => {
     hasRun = true
+    using limit = new HoldLimit(flags.maxHold)
     try {
-      return await resultOf(held, command, session, output)
+      return await resultOf(held, command, session, { limit, output })
     } catch (error) {
+      // The lock delay of `once` is the TTL.
+      if (!atMostOnce && error instanceof CommandFailed && error.wasLost)
+        await releaseAfterLoss(held, session, session.ttlMs)
       // Closing releases the key, and waits less for an unavailable cluster. With `atMostOnce` it would leave the outcome unknown.
-      if (!atMostOnce) await session.keeper.close()
+      if (!atMostOnce) await session.close()
       throw didNothing(error, notDoneCode)
         ? new NotDoneError('the command did nothing', { cause: error })
         : error
@@ -195,11 +204,11 @@ async function resultOf(
   held: Held,
   command: readonly string[],
   session: CliSession,
-  output: OutputCopy,
+  controls: { readonly limit: HoldLimit; readonly output: OutputCopy },
 ): Promise<StoredOutput> {
-  const { code, how } = await runWhileHeld(held, command, session, output)
-  if (code !== 0) throw new CommandFailed(code, how === 'lost' || session.signals.hasReceived)
-  return toStored(output.kept)
+  const { code, how } = await runWhileHeld(held, command, session, controls)
+  if (code !== 0) throw new CommandFailed(code, isLoss(how) || session.signals.hasReceived, isLoss(how))
+  return toStored(controls.output.kept)
 }
 
 function toStored(bytes: Buffer): StoredOutput {

@@ -5,13 +5,20 @@ import { environmentOfProcess } from './process-table.js'
 /** In variables with this prefix, scripts/publishing/launcher saves what it and its shell change. */
 const SAVED = 'LOCKKEEPER_SAVED_'
 
-/** The environment that the user has given us, and the variables that describe the lock. */
-export function environmentOfJob(held: JobLocks): NodeJS.ProcessEnv {
+/** The environment that the user has given us. */
+export function environmentOfUser(): NodeJS.ProcessEnv {
   return {
     ...(savedEnvironment() ?? ownEnvironment()),
     // Our options set these, and they also apply to a `lockkeeper` within the job.
     LOCKKEEPER_TLS: process.env.LOCKKEEPER_TLS,
     LOCKKEEPER_AUTH_TOKEN_FILE: process.env.LOCKKEEPER_AUTH_TOKEN_FILE,
+  }
+}
+
+/** Adds the variables that describe the lock. */
+export function environmentOfJob(held: JobLocks): NodeJS.ProcessEnv {
+  return {
+    ...environmentOfUser(),
     LOCKKEEPER_NAME: held.name,
     LOCKKEEPER_NAMES: held.names.join('\n'),
     LOCKKEEPER_TOKEN: String(held.token),

@@ -1,21 +1,34 @@
+import { setTimeout } from 'node:timers/promises'
 import { quote } from '../../client/errors.js'
 import { LockkeeperError, LockLostError } from '../../client/index.js'
 import { messageOf } from '../errors.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { SHELL_HINT } from '../job-options.js'
 import { formatDuration } from '../printing/durations.js'
-import { errorText, printError } from '../printing/print.js'
+import { printError } from '../printing/print.js'
 import type { CliSession } from '../running/session.js'
-import { onTerminalStop } from '../running/signals.js'
+import { aborted, onTerminalStop } from '../running/signals.js'
+import { HoldLimit } from './hold-limit.js'
 import type { JobLocks } from './job-locks.js'
 import { LINGER_MS } from './lifecycle.js'
-import { type OutputCopy, writeInBackground } from './output.js'
-import { type JobEnding, runJob } from './run-job.js'
-import type { JobState } from './state.js'
+import { printInBackground } from './messages.js'
+import { type JobControls, type JobEnding, type JobWrapper, runJob } from './run-job.js'
+import { isLoss, type JobState } from './state.js'
 
+/** A keeper that closes waits as long for the cluster. */
+export const RELEASE_MS = 2_000
 const CRASH_SIGNALS = ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGSEGV']
 const NOT_STOPPED =
   'Ctrl-Z is ignored, because the lock could not be renewed. Press Ctrl-C to end the command'
+
+export type LossKind = 'lost' | 'overdue'
+
+interface HoldTerms {
+  readonly maxHoldMs?: number | undefined
+  readonly lockDelayMs?: number
+  /** It is called at most once, while the job is being ended. The names are freed only when it has resolved. */
+  readonly onLoss?: ((kind: LossKind) => Promise<unknown>) | undefined
+}
 
 /**
  * Runs a command while `held` is held, or without a command waits for a signal; then releases it. Resolves with the exit
@@ -25,45 +38,57 @@ export async function runAndRelease(
   held: JobLocks,
   command: readonly string[],
   session: CliSession,
+  { maxHoldMs, lockDelayMs = 0, onLoss }: HoldTerms = {},
 ): Promise<number> {
-  const code =
+  using limit = new HoldLimit(maxHoldMs)
+  let cleaning: Promise<unknown> | undefined
+  const cleanUp = (kind: LossKind): void => {
+    cleaning ??= onLoss?.(kind)
+  }
+  const running =
     command.length === 0
-      ? await holdUntilSignal(held, session)
-      : (await runWhileHeld(held, command, session)).code
-  if (code !== EXIT.lost) await release(held, session)
+      ? holdUntilSignal(held, session, limit)
+      : runWhileHeld(held, command, session, { limit }, cleanUp)
+  const { code, how } = await running.finally(() => cleaning)
+  if (isLoss(how)) await releaseAfterLoss(held, session, lockDelayMs)
+  else await release(held, session)
   return code
 }
 
-/** Stops the command if `held` is lost. */
+/** Stops the command if `held` is lost, or its limit is reached. `onLoss` learns that at once, and may be called repeatedly. */
 export async function runWhileHeld(
   held: JobLocks,
   command: readonly string[],
-  session: CliSession,
-  output?: OutputCopy,
+  wrapper: JobWrapper,
+  controls: JobControls,
+  onLoss?: (kind: LossKind) => void,
 ): Promise<JobEnding> {
-  const allowTerminalStop = onTerminalStop(() => printWhileHeld(NOT_STOPPED))
+  const allowTerminalStop = onTerminalStop(() => printInBackground(NOT_STOPPED))
   printReleaseRequests(held)
   let hasNamedWorkers = false
   let hasNamedMissed = false
-  const onState = ({ awaited, missed = [] }: JobState): void => {
+  const onState = ({ how, awaited, missed = [] }: JobState): void => {
+    if (isLoss(how)) onLoss?.(how)
     if (missed.length > 0 && !hasNamedMissed) {
       hasNamedMissed = true
-      printWhileHeld(
+      printInBackground(
         `keeping the lock while the command stops. The signal has not reached ${missed.join(', ')}. Another signal goes there too`,
       )
     }
     if (awaited === undefined || hasNamedWorkers) return
     hasNamedWorkers = true
-    printWhileHeld(
+    printInBackground(
       `the command has ended; keeping the lock while waiting for ${awaited.join(', ')}. Another signal kills what is left`,
     )
   }
   try {
-    const ending = await runJob(held, command, session, { output, onState })
-    report(ending, held)
+    const ending = await runJob(held, command, wrapper, controls, onState)
+    if (isLoss(ending.how)) onLoss?.(ending.how)
+    report(ending, held, controls.limit)
     explainNotFound(ending.code, command)
     return ending
   } catch (error) {
+    if (error instanceof LockLostError) onLoss?.('lost')
     if (error instanceof CliError) explainNotFound(error.exitCode, command)
     throw error
   } finally {
@@ -71,23 +96,21 @@ export async function runWhileHeld(
   }
 }
 
-function printWhileHeld(message: string): void {
-  writeInBackground(process.stderr.fd, Buffer.from(errorText(message))).catch(() => {})
-}
-
-function report({ how, code, signal, cutOff, survivors, spared = [] }: JobEnding, held: JobLocks): void {
+function report({ how, code, signal, cutOff, survivors, spared = [] }: JobEnding, held: JobLocks, limit: HoldLimit): void {
   // The user's shell would report a crash, but it sees only our exit code.
   const hasCrashed = how === 'killed' || CRASH_SIGNALS.includes(signal ?? '')
   if (hasCrashed && process.stderr.isTTY) printError(`the command was ended by ${signal}`)
   const ended = cutOff.filter((each) => !survivors.includes(each)).join(', ')
+  const stopped = survivors.length === 0 ? '; the command was stopped' : ''
   const messages = {
-    lost: `${lossText(held)}${survivors.length === 0 ? '; the command was stopped' : ''}`,
+    lost: lossText(held, 'lost', limit) + stopped,
+    overdue: lossText(held, 'overdue', limit) + stopped,
     exited: `ended what still ran ${formatDuration(LINGER_MS)} after the command: ${ended}. Wait for it in the command, or add --leave-running`,
     stepKilled: `the exit code ${code} stands for a signal, so the rest of the job was ended: ${ended}`,
     stopped: `killed what had not stopped yet: ${ended}`,
     killed: `the command was killed, so the rest of the job was ended: ${ended}`,
   }
-  if (how === 'lost' || ended !== '') printError(messages[how])
+  if (isLoss(how) || ended !== '') printError(messages[how])
   if (survivors.length > 0)
     printError(`could not stop ${survivors.join(', ')}. That goes on without the lock, so stop it yourself`)
   if (spared.length > 0)
@@ -101,28 +124,49 @@ function explainNotFound(code: number, [program = '']: readonly string[]): void 
     printError(`the command is not given to a shell; ${SHELL_HINT}`)
 }
 
-async function holdUntilSignal(held: JobLocks, { signals }: CliSession): Promise<number> {
+async function holdUntilSignal(
+  held: JobLocks,
+  { signals }: CliSession,
+  limit: HoldLimit,
+): Promise<Pick<JobEnding, 'code' | 'how'>> {
   printReleaseRequests(held)
-  const signalled = new Promise<number>((resolve) => signals.to(() => resolve(0)))
-  const lost = new Promise<number>((resolve) => {
-    held.signal.addEventListener('abort', () => resolve(EXIT.lost), { once: true })
-  })
-  const code = held.signal.aborted ? EXIT.lost : await Promise.race([signalled, lost])
-  if (code === EXIT.lost) printError(lossText(held))
-  return code
+  const how = await Promise.race([
+    aborted(held.signal).then(() => 'lost' as const),
+    aborted(limit.signal).then(() => 'overdue' as const),
+    new Promise<'stopped'>((resolve) => signals.to(() => resolve('stopped'))),
+  ])
+  if (how === 'stopped') return { how, code: 0 }
+  printError(lossText(held, how, limit))
+  return { how, code: EXIT.lost }
 }
 
 /** The command is not stopped: the user decides whether to release the lock. */
-function printReleaseRequests(held: JobLocks): void {
+export function printReleaseRequests(held: JobLocks): void {
   held.onReleaseRequested((note) => {
-    printWhileHeld(`asked to release ${quote(held.names)}${note === '' ? '' : `: ${note}`}`)
+    printInBackground(`asked to release ${quote(held.names)}${note === '' ? '' : `: ${note}`}`)
   })
 }
 
-function lossText({ names, signal }: JobLocks): string {
+export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: HoldLimit): string {
   // The supervisor may notice the deadline before the client does.
-  const error: unknown = signal.reason ?? 'it was not renewed in time'
+  const error: unknown = kind === 'overdue' ? limit.reason : (signal.reason ?? 'it was not renewed in time')
   return `the lock on ${quote(names)} was lost: ${error instanceof LockLostError ? error.reason : messageOf(error)}`
+}
+
+/**
+ * The cluster may still count the names as held, and it starts no lock delay at a release or a close. So the release carries the delay
+ * as a cooldown. If that is not confirmed, the session must expire.
+ */
+export async function releaseAfterLoss(held: JobLocks, session: CliSession, cooldownMs: number): Promise<void> {
+  if (cooldownMs === 0) return
+  const releasing = held.release({ cooldownMs }).catch(() => undefined)
+  if ((await Promise.race([releasing, setTimeout(RELEASE_MS)])) !== undefined) return
+  session.abandon()
+  printError(unconfirmedText(held.names, session.ttlMs + cooldownMs))
+}
+
+export function unconfirmedText(names: readonly string[], lockedMs: number): string {
+  return `no node confirmed the release of ${quote(names)}: it may stay locked for ${formatDuration(lockedMs)}`
 }
 
 /**
@@ -134,8 +178,5 @@ async function release(held: JobLocks, { keeper, ttlMs }: CliSession): Promise<v
     if (!(error instanceof LockkeeperError)) throw error
   })
   const [outcome] = await Promise.all([releasing, keeper.close()])
-  if (outcome === 'released') return
-  printError(
-    `no node confirmed the release of ${quote(held.names)}: it may stay locked for ${formatDuration(ttlMs)}`,
-  )
+  if (outcome !== 'released') printError(unconfirmedText(held.names, ttlMs))
 }

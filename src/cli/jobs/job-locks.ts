@@ -24,8 +24,8 @@ export function heldTogether(locks: readonly Held[]): JobLocks {
       for (const lock of locks) lock.assertHeld()
     },
     onReleaseRequested: (listener) => locks.map((lock) => lock.onReleaseRequested(listener)),
-    async release() {
-      const outcomes = await Promise.all(locks.map((lock) => lock.release()))
+    async release(options) {
+      const outcomes = await Promise.all(locks.map((lock) => lock.release(options)))
       return outcomes.includes('lost') ? 'lost' : 'released'
     },
   }

@@ -3,6 +3,7 @@
  *
  *     running ── the main process ends by itself ───▶ lingering ── two seconds ──▶ terminating
  *     running ── it ends after a request to stop ───▶ draining ── a further signal, or the user's limit ──▶ killing
+ *     running or draining ── the maximum hold ──────▶ terminating
  *     any phase ── the lock is lost ────────────────▶ terminating ── the grace period ──▶ killing
  *
  * Each phase after `running` leads to `ended` as soon as no process is left.
@@ -21,6 +22,8 @@ const DUPLICATE_MS = 100
 const QUIET_MS = 500
 /** Processes that a request to stop has missed are named after this time. */
 const MISSED_MS = 3_000
+/** A job that its wrapper dismisses has this long to stop, unless the user has set a limit. */
+const DISMISSED_MS = 10_000
 /** A process that outlives SIGKILL for this long belongs to another user, or hangs in the kernel. */
 const KILL_MS = 2_000
 const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGTERM']
@@ -60,6 +63,12 @@ class JobStep {
         break
       case 'renewed':
         state.lostAtMs = event.lostAtMs
+        break
+      case 'limited':
+        state.overdueAtMs = event.overdueAtMs
+        break
+      case 'dismissed':
+        this.#dismiss()
         break
       case 'signal':
         this.#onSignal(event.signal)
@@ -128,6 +137,15 @@ class JobStep {
     state.interruptedAtMs ??= nowMs
   }
 
+  #dismiss(): void {
+    const { state, nowMs } = this
+    state.dismissedUntilMs ??= nowMs + DISMISSED_MS
+    if (state.phase !== 'running' || state.stop !== undefined) return
+    this.#send(state.signalsAll ? this.#reachable : this.#group, 'SIGTERM')
+    state.stop = { signal: 'SIGTERM', atMs: nowMs }
+    delete state.lastSignal
+  }
+
   #isRepeated(firstAtMs: number | undefined): boolean {
     return firstAtMs !== undefined && this.nowMs - firstAtMs >= QUIET_MS
   }
@@ -137,6 +155,7 @@ class JobStep {
     const { lastSignal: last } = state
     const hasReacted =
       last !== undefined && (this.nowMs - last.atMs < REACTION_MS || code === exitCodeOfSignal(last.signal))
+    state.wasSignalled = hasReacted
     if (state.stop !== undefined || hasReacted || (signal !== null && endsJobs(signal))) this.#drain()
     else if (signal === 'SIGKILL') {
       // Nobody has asked for this end, so nobody would send a further signal.
@@ -152,7 +171,13 @@ class JobStep {
   #onTick(): void {
     const { state, nowMs } = this
     if (nowMs >= state.lostAtMs) this.#lose()
-    const limitMs = (state.stop?.atMs ?? Infinity) + (state.killAfterMs ?? Infinity)
+    const isAtWork = state.phase === 'running' || state.phase === 'draining'
+    if (isAtWork && state.leader !== undefined && nowMs >= (state.overdueAtMs ?? Infinity)) {
+      state.how = 'overdue'
+      this.#terminate(state.graceMs)
+    }
+    const { stop, killAfterMs, dismissedUntilMs = Infinity } = state
+    const limitMs = killAfterMs === undefined ? dismissedUntilMs : (stop?.atMs ?? Infinity) + killAfterMs
     if (nowMs >= limitMs && state.phase !== 'killing') this.#cutShort()
     if (state.phase === 'running') return this.#noteMissed()
     if (this.#remaining.length === 0) this.#end()

@@ -1,13 +1,15 @@
 import { setTimeout } from 'node:timers/promises'
 import { hostMs, systemClock, type Timer } from '../../platform/clock.js'
 import { EXIT } from '../exit-codes.js'
-import type { CliSession } from '../running/session.js'
+import { aborted, type SignalForwarder } from '../running/signals.js'
 import { environmentOfJob } from './environment.js'
+import type { HoldLimit } from './hold-limit.js'
 import type { JobLocks } from './job-locks.js'
 import type { OutputCopy } from './output.js'
 import { startJob } from './start.js'
-import type { JobState } from './state.js'
+import { isLoss, type JobState } from './state.js'
 import type { JobSupervisor } from './supervisor.js'
+import type { Supervisors } from './supervisors.js'
 
 const POLL_MS = 100
 /** How long to wait for the exit of a main process that could not be stopped. */
@@ -15,33 +17,48 @@ const EXIT_MS = 1_000
 /** These are forwarded too, but do not ask a job to stop. */
 const OTHER_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH'] as const
 
-export interface JobEnding extends Pick<JobState, 'how' | 'cutOff' | 'survivors' | 'spared'> {
+export interface JobEnding extends Pick<JobState, 'how' | 'cutOff' | 'survivors' | 'spared' | 'wasSignalled'> {
   readonly code: number
   /** The signal that has ended the main process. */
   readonly signal: NodeJS.Signals | null
+}
+
+/** What a job needs of its wrapper. */
+export interface JobWrapper {
+  readonly signals: Pick<SignalForwarder, 'to' | 'interrupted'>
+  readonly supervisors: Supervisors
+}
+
+export interface JobControls {
+  readonly limit: HoldLimit
+  readonly output?: OutputCopy
+  /** When it is aborted, the job is asked to stop, and is killed if it does not. */
+  readonly dismissal?: AbortSignal
 }
 
 /** The wrapper's part: it starts the job, and reports what happens to the supervisor until the job has ended. */
 export async function runJob(
   held: JobLocks,
   command: readonly string[],
-  { signals, supervisors }: CliSession,
-  { output, onState }: { output: OutputCopy | undefined; onState(state: JobState): void },
+  { signals, supervisors }: JobWrapper,
+  { limit, output, dismissal }: JobControls,
+  onState: (state: JobState) => void,
 ): Promise<JobEnding> {
   const early: NodeJS.Signals[] = signals.interrupted.aborted ? ['SIGTERM'] : []
   let forward = (signal: NodeJS.Signals): void => void early.push(signal)
   signals.to((signal) => forward(signal))
-  // These listeners stay, so that a late signal does not prevent the release.
-  for (const signal of OTHER_SIGNALS) process.on(signal, () => forward(signal))
+  sendOtherSignalsTo((signal) => forward(signal))
   const supervisor = await supervisors.take()
   const ended = new Promise<JobState>((resolve) => {
     supervisor.follow((state) => (state.phase === 'ended' ? resolve(state) : onState(state)))
   })
   const renewals = reportRenewals(held, supervisor)
+  limit.onMoved = () => supervisor.notify({ type: 'limited', overdueAtMs: limit.atMs })
+  if (limit.atMs < Infinity) limit.onMoved()
   try {
     const { leader, exited } = await startJob({
       command,
-      env: { ...environmentOfJob(held), [supervisor.mark]: '1' },
+      env: { ...environmentOfJob(held), ...limit.variables, [supervisor.mark]: '1' },
       output,
       assertHeld: () => held.assertHeld(),
       onTerminalSignal: (signal) => supervisor.notify({ type: 'terminal', signal }),
@@ -49,6 +66,7 @@ export async function runJob(
     supervisor.notify({ type: 'started', leader })
     forward = (signal) => supervisor.notify({ type: 'signal', signal })
     for (const signal of early) forward(signal)
+    if (dismissal !== undefined) void aborted(dismissal).then(() => supervisor.notify({ type: 'dismissed' }))
     void exited.then((exit) => {
       if (held.remainingMs === 0) supervisor.notify({ type: 'lost' })
       supervisor.notify({ type: 'exited', ...exit })
@@ -60,12 +78,21 @@ export async function runJob(
     return {
       ...state,
       signal: exit?.signal ?? null,
-      code: state.how === 'lost' ? EXIT.lost : (exit?.code ?? EXIT.fatal),
+      code: isLoss(state.how) ? EXIT.lost : (exit?.code ?? EXIT.fatal),
     }
   } finally {
     renewals.cancel()
     supervisor.dismiss()
   }
+}
+
+let onOtherSignal: ((signal: NodeJS.Signals) => void) | undefined
+
+/** The listeners stay after the job, so that a late signal does not prevent the release. */
+function sendOtherSignalsTo(forward: (signal: NodeJS.Signals) => void): void {
+  if (onOtherSignal === undefined)
+    for (const signal of OTHER_SIGNALS) process.on(signal, () => onOtherSignal?.(signal))
+  onOtherSignal = forward
 }
 
 /** Reports each new deadline of the lock, and its loss. Near the deadline it looks more often, so that a late renewal still counts. */

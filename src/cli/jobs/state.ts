@@ -49,6 +49,10 @@ export interface JobExit {
 export type JobEvent =
   | { readonly type: 'started'; readonly leader: JobLeader }
   | { readonly type: 'renewed'; readonly lostAtMs: number }
+  /** The maximum hold ends at this time. */
+  | { readonly type: 'limited'; readonly overdueAtMs: number }
+  /** The wrapper wants to give the lock up. Nobody would send a further signal, so the job gets a limited time. */
+  | { readonly type: 'dismissed' }
   /** The wrapper has received a signal. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
   /** The job's group has received a signal directly, as from Ctrl-C. */
@@ -71,8 +75,13 @@ export interface JobState extends JobPlan {
   untilMs: number
   /** Without another renewal, the lock counts as lost at this time. */
   lostAtMs: number
+  overdueAtMs?: number
+  /** The job is killed at this time, unless the user has set a limit. */
+  dismissedUntilMs?: number
+  /** The command has ended in response to a signal that the wrapper has seen. */
+  wasSignalled?: boolean
   /** `stepKilled` means that the exit code was 137 or 143, as a script returns it when a signal has ended one of its steps. */
-  how: 'exited' | 'stepKilled' | 'stopped' | 'killed' | 'lost'
+  how: 'exited' | 'stepKilled' | 'stopped' | 'killed' | 'overdue' | 'lost'
   leader?: JobLeader
   hasExited?: true
   isAbandoned?: true
@@ -93,6 +102,11 @@ export interface JobState extends JobPlan {
   survivors: string[]
   /** The processes that are left alone, and of which the user is warned. */
   spared?: string[]
+}
+
+/** Returns true if the job was ended because it may no longer use the lock. */
+export function isLoss(how: JobState['how']): how is 'lost' | 'overdue' {
+  return how === 'lost' || how === 'overdue'
 }
 
 export function initialJobState(plan: JobPlan, lostAtMs: number): JobState {

@@ -2,6 +2,7 @@ import { hostname, userInfo } from 'node:os'
 import { connect, type Keeper } from '../../client/index.js'
 import { systemClock } from '../../platform/clock.js'
 import { lostMarginMs } from '../jobs/margin.js'
+import { flushMessages } from '../jobs/messages.js'
 import { type JobFlags, Supervisors } from '../jobs/supervisors.js'
 import { SignalForwarder } from './signals.js'
 
@@ -23,6 +24,10 @@ export interface CliSession {
   readonly signals: SignalForwarder
   /** Options for each wait: for the rest of the time, and until a signal. */
   readonly waiting: { readonly waitMs?: number; readonly signal: AbortSignal }
+  /** Closes the session, unless it was abandoned. */
+  close(): Promise<void>
+  /** Leaves the session to expire, so that its lock delays apply. */
+  abandon(): void
 }
 
 /** Without a wait limit, or with one of 0, which only concerns the queue. */
@@ -37,27 +42,39 @@ export async function withSession<T>(
   request: SessionRequest,
   use: (session: CliSession) => Promise<T>,
 ): Promise<T> {
-  const { addresses, command, ttl: ttlMs, waitMs, target } = request
+  const { command, ttl: ttlMs, waitMs, target } = request
   using supervisors = new Supervisors(request)
   const signals = new SignalForwarder(target)
   const { interrupted: signal } = signals
+  let keeper: Keeper | undefined
+  let isAbandoned = false
+  const close = async (): Promise<void> => (isAbandoned ? undefined : await keeper?.close())
+  const abandon = (): void => {
+    isAbandoned = true
+  }
   try {
     if (command.length > 0) supervisors.prepare()
     const beganMs = systemClock.nowMs()
-    const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
-    const label = sessionLabel()
-    const options = { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal }
-    await using keeper = await connect(addresses, options)
+    keeper = await openKeeper(request, signal)
     const tookMs = Math.round(systemClock.nowMs() - beganMs)
     const leftMs = waitMs === undefined || tookMs < CONNECT_MS_USUAL ? waitMs : Math.max(0, waitMs - tookMs)
     const waiting = leftMs === undefined ? { signal } : { signal, waitMs: leftMs }
-    return await use({ keeper, ttlMs, supervisors, signals, waiting })
+    return await use({ keeper, ttlMs, supervisors, signals, waiting, close, abandon })
   } catch (error) {
     signal.throwIfAborted()
     throw error
   } finally {
+    await close()
     signals.close()
+    await flushMessages()
   }
+}
+
+/** Rejects as `connect` does. */
+export function openKeeper({ addresses, ttl: ttlMs, waitMs }: SessionRequest, signal: AbortSignal): Promise<Keeper> {
+  const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
+  const label = sessionLabel()
+  return connect(addresses, { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal })
 }
 
 export function sessionLabel(): string {

@@ -147,6 +147,28 @@ const STORIES: Record<
     '1 abandoned',
     '1 SIGTERM group, 3 SIGKILL group, 3 SIGKILL nested, 4 lost',
   ],
+  'ends everything at the maximum hold, which progress moves': [
+    'daemon',
+    '1 limited 5, 4 limited 9',
+    '9 SIGTERM group, 9 SIGTERM daemon, 11 SIGKILL group, 11 SIGKILL daemon, 12 overdue',
+  ],
+  'ends a draining job at the maximum hold': [
+    'worker',
+    '1 limited 9, 1 signal SIGTERM, 1 exit 143',
+    '1 SIGTERM group, 11 SIGKILL group, 12 overdue',
+  ],
+  'keeps the result of a command that has ended before the maximum hold': [
+    'worker',
+    '1 limited 2, 1 exit 0, 3 ends worker',
+    '3 exited',
+  ],
+  'kills a dismissed job that does not stop': ['', '1 dismissed', '1 SIGTERM group, 11 SIGKILL group, 12 stopped'],
+  'gives a dismissed job the time of --kill-after': [
+    '',
+    '1 dismissed, 20 exit 0',
+    '1 SIGTERM group, 20 stopped',
+    { killAfterMs: 30_000 },
+  ],
   'follows renewals': ['', '50 renewed 80', '80 SIGTERM group, 82 SIGKILL group, 83 lost'],
   'shortens the grace period after a pause': [
     '',
@@ -194,6 +216,7 @@ function play(names: string, events: string, plan: Partial<JobPlan> = {}): strin
     if (type === 'exit') handle({ type: 'exited', code: Number(value), signal } as JobEvent)
     else if (type === 'pause') second = Number(value)
     else if (type === 'renewed') handle({ type, lostAtMs: Number(value) * 1_000 })
+    else if (type === 'limited') handle({ type, overdueAtMs: Number(value) * 1_000 })
     else if (type !== 'ends') handle({ type, signal: value } as JobEvent)
   }
   handle({ type: 'started', leader: { pid: 10 } })
