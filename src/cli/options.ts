@@ -131,7 +131,8 @@ export function killAfterOption(): Option {
 }
 
 export function maxHoldOption(): Option {
-  const description = 'end the job and free the name after this time without a report of progress (default: no limit)'
+  const description =
+    'end the job and free the name after this time without a report of progress (default: no limit)'
   return new Option('--max-hold <duration>', description).argParser(duration(1, MAX_HOLD_MS_MAX))
 }
 

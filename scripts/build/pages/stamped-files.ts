@@ -23,6 +23,7 @@ const COPIES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   },
   'cluster-configs/helm/values.yaml': { version: /(?<=repository: lockkeeper\n {2}tag: ).*/g },
   'cluster-configs/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
+  'cluster-configs/sidecar/kubernetes.yaml': { version: /(?<=image: lockkeeper:).*/g },
   'docs/operate/kubernetes-changes.md': { version: /(?<=image\.tag=)[\w.-]+/g },
   'docs/use/java.md': POM,
 }

@@ -3,14 +3,13 @@ import { runAndRelease } from '../jobs/held-command.js'
 import {
   addressesOf,
   connectOption,
-  type HoldFlags,
   killAfterOption,
   labelOption,
   leaveRunningOption,
-  signalAllOption,
-  maxHoldOption,
   lockDelayOption,
+  maxHoldOption,
   priorityOption,
+  signalAllOption,
   ttlOption,
   waitOption,
 } from '../options.js'
@@ -19,30 +18,32 @@ import { exitCodesOfRunning } from '../printing/help.js'
 import { printEscaped } from '../printing/print.js'
 import { acquire } from '../running/acquire.js'
 import { withSession } from '../running/session.js'
+import { addSidecarOptions, assertEffective, type ElectFlags, isSidecar } from '../sidecar/options.js'
 
 const HELP = `
 Examples:
   lockkeeper elect shard-7 10.0.0.4:8080 -- ./serve-shard
   lockkeeper elect scheduler "$(hostname)" --wait 30s -- ./schedule
+  lockkeeper elect web host-a --forever --http 10.0.0.4:8008
+  lockkeeper elect db host-a --forever --on-elected ./up --on-lost ./down
   lockkeeper watch shard-7                see the leader, and each change
 
 When the command exits, the candidate that has waited longest becomes leader. If
 leadership is lost, the command is stopped. Its environment, and how signals are
 forwarded: see "lockkeeper help lock".
 
+As a sidecar, it elects a leader for a program that knows nothing of it. /leader
+answers 200 only while this candidate leads, and otherwise 503. Hooks run one at
+a time, with LOCKKEEPER_NAME, LOCKKEEPER_VALUE and LOCKKEEPER_TOKEN. --on-lost
+also gets LOCKKEEPER_REASON. See docs/use/sidecar.md.
+
 ${exitCodesOfRunning({
-  74: 'leadership was lost, and the command was stopped',
+  74: 'leadership was lost, or ended by a failed check or --on-elected',
   75: 'not elected in time; nothing was started',
 })}`
 
-interface ElectFlags extends HoldFlags {
-  readonly wait?: number
-  readonly priority: number
-  readonly lockDelay: number
-}
-
 export function addElect(program: Command): void {
-  program
+  const elect = program
     .command('elect')
     .summary('run a command while elected as leader')
     .description(
@@ -61,24 +62,43 @@ export function addElect(program: Command): void {
     .addOption(leaveRunningOption())
     .addOption(killAfterOption())
     .addOption(signalAllOption())
-    .addOption(connectOption())
-    .addHelpText('after', HELP)
-    .action(async (name: string, value: string, command: string[], options: ElectFlags, self: Command) => {
-      const { wait: waitMs, priority, lockDelay: lockDelayMs, maxHold: maxHoldMs, label = command[0] ?? '' } = options
-      const request = {
-        ...options,
-        addresses: addressesOf(self),
-        command,
-        waitMs,
-        target: `the election "${name}"`,
-      }
-      process.exitCode = await withSession(request, async (session) => {
-        const election = session.keeper.election(name)
-        const leadership = await acquire(session, [name], (waiting) =>
-          election.campaign(value, { ...waiting, label, priority, lockDelayMs, ifAvailable: false }),
-        )
-        if (command.length === 0) printEscaped(`elected leader of "${name}" with token ${leadership.token}`)
-        return await runAndRelease(leadership, command, session, { maxHoldMs, lockDelayMs })
-      })
-    })
+  addSidecarOptions(elect)
+  elect.addOption(connectOption()).addHelpText('after', HELP).action(electAndRun)
+}
+
+async function electAndRun(
+  name: string,
+  value: string,
+  command: string[],
+  options: ElectFlags,
+  self: Command,
+): Promise<void> {
+  assertEffective(self)
+  const {
+    wait: waitMs,
+    priority,
+    lockDelay: lockDelayMs,
+    maxHold: maxHoldMs,
+    label = command[0] ?? '',
+  } = options
+  const request = {
+    ...options,
+    addresses: addressesOf(self),
+    command,
+    waitMs,
+    target: `the election "${name}"`,
+  }
+  if (isSidecar(options)) {
+    const { runSidecar } = await import('../sidecar/sidecar.js')
+    process.exitCode = await runSidecar({ ...request, name, value, label })
+    return
+  }
+  process.exitCode = await withSession(request, async (session) => {
+    const election = session.keeper.election(name)
+    const leadership = await acquire(session, [name], (waiting) =>
+      election.campaign(value, { ...waiting, label, priority, lockDelayMs, ifAvailable: false }),
+    )
+    if (command.length === 0) printEscaped(`elected leader of "${name}" with token ${leadership.token}`)
+    return await runAndRelease(leadership, command, session, { maxHoldMs, lockDelayMs })
+  })
 }

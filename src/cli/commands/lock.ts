@@ -14,10 +14,10 @@ import {
   killAfterOption,
   labelOption,
   leaveRunningOption,
-  signalAllOption,
-  maxHoldOption,
   lockDelayOption,
+  maxHoldOption,
   priorityOption,
+  signalAllOption,
   ttlOption,
   waitOption,
 } from '../options.js'

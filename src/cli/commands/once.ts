@@ -7,8 +7,8 @@ import { LIMITS } from '../../machine/commands/limits.js'
 import { CliError, EXIT } from '../exit-codes.js'
 import { releaseAfterLoss, runWhileHeld } from '../jobs/held-command.js'
 import { HoldLimit } from '../jobs/hold-limit.js'
-import { isLoss } from '../jobs/state.js'
 import { OutputCopy } from '../jobs/output.js'
+import { isLoss } from '../jobs/state.js'
 import {
   addressesOf,
   connectOption,
@@ -16,8 +16,8 @@ import {
   killAfterOption,
   labelOption,
   leaveRunningOption,
-  signalAllOption,
   maxHoldOption,
+  signalAllOption,
   ttlOption,
   waitOption,
 } from '../options.js'

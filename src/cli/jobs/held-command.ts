@@ -96,7 +96,11 @@ export async function runWhileHeld(
   }
 }
 
-function report({ how, code, signal, cutOff, survivors, spared = [] }: JobEnding, held: JobLocks, limit: HoldLimit): void {
+function report(
+  { how, code, signal, cutOff, survivors, spared = [] }: JobEnding,
+  held: JobLocks,
+  limit: HoldLimit,
+): void {
   // The user's shell would report a crash, but it sees only our exit code.
   const hasCrashed = how === 'killed' || CRASH_SIGNALS.includes(signal ?? '')
   if (hasCrashed && process.stderr.isTTY) printError(`the command was ended by ${signal}`)
@@ -157,7 +161,11 @@ export function lossText({ names, signal }: JobLocks, kind: LossKind, limit: Hol
  * The cluster may still count the names as held, and it starts no lock delay at a release or a close. So the release carries the delay
  * as a cooldown. If that is not confirmed, the session must expire.
  */
-export async function releaseAfterLoss(held: JobLocks, session: CliSession, cooldownMs: number): Promise<void> {
+export async function releaseAfterLoss(
+  held: JobLocks,
+  session: CliSession,
+  cooldownMs: number,
+): Promise<void> {
   if (cooldownMs === 0) return
   const releasing = held.release({ cooldownMs }).catch(() => undefined)
   if ((await Promise.race([releasing, setTimeout(RELEASE_MS)])) !== undefined) return

@@ -17,7 +17,8 @@ const EXIT_MS = 1_000
 /** These are forwarded too, but do not ask a job to stop. */
 const OTHER_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH'] as const
 
-export interface JobEnding extends Pick<JobState, 'how' | 'cutOff' | 'survivors' | 'spared' | 'wasSignalled'> {
+export interface JobEnding
+  extends Pick<JobState, 'how' | 'cutOff' | 'survivors' | 'spared' | 'wasSignalled'> {
   readonly code: number
   /** The signal that has ended the main process. */
   readonly signal: NodeJS.Signals | null

@@ -7,7 +7,7 @@ import type { CliSession } from './session.js'
 
 /** Waits for what `request` acquires. After a timeout, the error says what blocks the names. */
 export async function acquire<T>(
-  { keeper, waiting }: CliSession,
+  { keeper, waiting }: Pick<CliSession, 'keeper' | 'waiting'>,
   names: readonly string[],
   request: (waiting: CliSession['waiting']) => Promise<T>,
 ): Promise<T> {

@@ -71,7 +71,10 @@ export async function withSession<T>(
 }
 
 /** Rejects as `connect` does. */
-export function openKeeper({ addresses, ttl: ttlMs, waitMs }: SessionRequest, signal: AbortSignal): Promise<Keeper> {
+export function openKeeper(
+  { addresses, ttl: ttlMs, waitMs }: SessionRequest,
+  signal: AbortSignal,
+): Promise<Keeper> {
   const connectTimeoutMs = Math.max(CONNECT_MS_MIN, waitMs || CONNECT_MS)
   const label = sessionLabel()
   return connect(addresses, { ttlMs, lostMarginMs: lostMarginMs(ttlMs), label, connectTimeoutMs, signal })

@@ -65,7 +65,8 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
   })
 
   it('keeps its permit while it reports progress', async () => {
-    const script = 'for k in $(seq 20); do kill -s URG $LOCKKEEPER_PID; sleep 0.2; done; echo worked; sleep 100'
+    const script =
+      'for k in $(seq 20); do kill -s URG $LOCKKEEPER_PID; sleep 0.2; done; echo worked; sleep 100'
     const { code, stdout } = await runCli(job('lock batch --of 2 --max-hold 3s', script))
     assert.deepEqual([code, stdout, (await keeper.get('batch')).holders], [74, 'worked\n', []])
   })
@@ -83,14 +84,22 @@ describe('a job with a maximum hold or a hook', { skip: needsLinux('/proc'), con
   })
 
   soakTest('runs its hook after a loss, but not after a refusal or its own end', async () => {
-    const hooked = (wrapper: string, script: string) => job(wrapper, script, '--on-lost', 'echo "hook $LOCKKEEPER_REASON"')
+    const hooked = (wrapper: string, script: string) =>
+      job(wrapper, script, '--on-lost', 'echo "hook $LOCKKEEPER_REASON"')
     await using cli = new Cli(hooked('lock forced', 'echo works; sleep 100'))
     await cli.line(/works/)
-    const others = [await runCli(hooked('lock forced --wait 0', ':')), await runCli(hooked('lock own', 'exit 74'))]
+    const others = [
+      await runCli(hooked('lock forced --wait 0', ':')),
+      await runCli(hooked('lock own', 'exit 74')),
+    ]
     await keeper.forceRelease('forced')
     assert.deepEqual(
       [...others, await cli.ended()].map(({ code, stdout }) => [code, stdout]),
-      [[75, ''], [74, ''], [74, 'works\nhook lost\n']],
+      [
+        [75, ''],
+        [74, ''],
+        [74, 'works\nhook lost\n'],
+      ],
     )
   })
 })

@@ -1,40 +1,7 @@
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
-import { run } from '../../packaging/installing.js'
-import { eventually } from '../../support/harness/eventually.js'
-import { Program } from '../../support/harness/program.js'
-import { needs, needsNamespaces } from '../../support/needs.js'
 import { blocksOf } from '../../support/pages.js'
-
-const SYSTEMD = '/lib/systemd/systemd'
-const SOON_MS = 60_000
-const CGROUPS = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified'].find((path) =>
-  existsSync(`${path}/cgroup.controllers`),
-)
-
-/**
- * Starts systemd as PID 1 of a machine that has no units, and a root, a network and a cgroup of its own. Of this machine it sees
- * /usr and the files of the release, and can change neither.
- */
-const BOOT = `
-set -eu
-mount -t tmpfs -o mode=755 root "$ROOT" && cd "$ROOT"
-mkdir -p usr opt release etc/systemd/system proc sys dev run tmp var/tmp var/lib var/log
-ln -s usr/bin usr/sbin usr/lib usr/lib64 .
-mount --bind -o ro /usr usr && mount --bind -o ro "$RELEASE" release
-mount -t tmpfs -o mode=755 bin usr/local/bin
-mount -t proc proc proc && mount --bind -o ro proc/sys proc/sys
-mount -t sysfs -o ro sys sys && mount -t cgroup2 cgroup sys/fs/cgroup
-mount -t tmpfs -o mode=755 dev dev && cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty dev
-ln -s pts/ptmx dev/ptmx
-printf 'root:x:0:0::/:/bin/sh\\nlockkeeper:x:900:900::/:/bin/false\\n' >etc/passwd
-printf 'root:x:0:\\nlockkeeper:x:900:\\n' >etc/group
-for name in default sysinit basic; do printf '[Unit]\\nDefaultDependencies=no\\nAllowIsolate=yes\\n' >etc/systemd/system/$name.target; done
-pivot_root . tmp && umount -l /tmp && mount --make-rshared /
-exec env -i container=test SYSTEMD_UNIT_PATH=/etc/systemd/system SYSTEMD_GENERATOR_PATH=/none ${SYSTEMD}`
+import { needsSystemd, SystemdMachine } from './systemd-machine.js'
 
 /** "Setting up" of docs/operate/install.md with the archive, and a watchdog that is quicker. */
 const SET_UP = `
@@ -50,55 +17,22 @@ mkdir lockkeeper@.service.d
 printf '[Service]\\nWatchdogSec=15\\nStandardOutput=append:/var/log/node-%%i\\n' >lockkeeper@.service.d/test.conf
 systemctl daemon-reload`
 
-const skip =
-  needs(SYSTEMD, 'nsenter') || needsNamespaces() || (CGROUPS === undefined && 'needs cgroups of version 2')
-
 /** `release` is the directory with the files of a release. */
 export function systemdSuite(release: string): void {
-  describe('three nodes with TLS under systemd', { skip }, () => {
-    let root: string
-    let cgroup: string
-    let machine: Program
+  describe('three nodes with TLS under systemd', { skip: needsSystemd }, () => {
+    let machine: SystemdMachine
 
-    function shell(script: string): Promise<string> {
-      const env = { PATH: '/usr/local/bin:/usr/bin', LOCKKEEPER_TLS: '/etc/certs/clients/admin' }
-      return run(['nsenter', '--target', String(machine.childPid), '-m', '-p', '-n', 'sh', '-ec', script], {
-        env,
-      })
-    }
+    const shell = (script: string): Promise<string> =>
+      machine.shell(script, { LOCKKEEPER_TLS: '/etc/certs/clients/admin' })
     const property = async (node: number, name: string): Promise<string> =>
       (await shell(`systemctl show --value --property ${name} lockkeeper@${node}`)).trim()
 
     before(async () => {
-      root = mkdtempSync(join(tmpdir(), 'lockkeeper-systemd-'))
-      const [, own = ''] = /^0::(.*)/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))!
-      cgroup = mkdtempSync(join(CGROUPS!, own, 'lockkeeper-'))
-      const unshare = 'unshare --mount --pid --net --uts --ipc --cgroup --kill-child'
-      machine = new Program(
-        'sh',
-        ['-ec', `echo $$ >"$0/cgroup.procs"; exec ${unshare} sh -c "$1"`, cgroup, BOOT],
-        {
-          env: { ROOT: root, RELEASE: release },
-        },
-      )
-      await eventually('systemd runs', SOON_MS, () => {
-        assert.equal(machine.stderr, '')
-        // Until then, the root is that of this machine.
-        const isUp = ['release/SHA256SUMS', 'run/systemd/private'].every((path) =>
-          existsSync(`/proc/${machine.childPid}/root/${path}`),
-        )
-        return isUp || undefined
-      })
+      machine = new SystemdMachine(release)
+      await machine.booted('SHA256SUMS')
       await shell(SET_UP)
     })
-    after(async () => {
-      await machine[Symbol.asyncDispose]()
-      const isEmpty = () =>
-        readFileSync(`${cgroup}/cgroup.events`, 'utf8').includes('populated 0') || undefined
-      await eventually('all its processes have ended', SOON_MS, isEmpty)
-      await run(['find', cgroup, '-type', 'd', '-delete'])
-      rmSync(root, { recursive: true })
-    })
+    after(() => machine[Symbol.asyncDispose]())
 
     it('have a unit that is valid', async () => {
       const verify = 'SYSTEMD_UNIT_PATH=/etc/systemd/system systemd-analyze verify lockkeeper@1.service 2>&1'

@@ -162,7 +162,11 @@ const STORIES: Record<
     '1 limited 2, 1 exit 0, 3 ends worker',
     '3 exited',
   ],
-  'kills a dismissed job that does not stop': ['', '1 dismissed', '1 SIGTERM group, 11 SIGKILL group, 12 stopped'],
+  'kills a dismissed job that does not stop': [
+    '',
+    '1 dismissed',
+    '1 SIGTERM group, 11 SIGKILL group, 12 stopped',
+  ],
   'gives a dismissed job the time of --kill-after': [
     '',
     '1 dismissed, 20 exit 0',

@@ -1,0 +1,144 @@
+import { setTimeout } from 'node:timers/promises'
+import { type Keeper, type Leadership, LockkeeperError } from '../../client/index.js'
+import { isOutage } from '../../client/primitives/repeat.js'
+import { systemClock } from '../../platform/clock.js'
+import { messageOf } from '../errors.js'
+import { RELEASE_MS, unconfirmedText } from '../jobs/held-command.js'
+import { printInBackground } from '../jobs/messages.js'
+import { acquire } from '../running/acquire.js'
+import { openKeeper, type SessionRequest } from '../running/session.js'
+import type { ElectFlags } from './options.js'
+
+/** A failed connection has taken its time, and the sidecar should be back as soon as the cluster is. */
+const OUTAGE_PAUSE_MS = 250
+const REFUSAL_PAUSE_MS = 5_000
+/** The interval between two reports of a failing campaign doubles from the first value up to the second. */
+const REPORT_MS = [10_000, 3_600_000] as const
+/** If the first reply of the cluster is one of these, the command line is wrong. */
+const MISTAKES: readonly string[] = ['INVALID', 'CONFLICT', 'UNAUTHENTICATED', 'PERMISSION_DENIED']
+
+export interface ElectRequest extends ElectFlags, SessionRequest {
+  readonly name: string
+  readonly value: string
+  readonly label: string
+}
+
+/** The sidecar's side of the cluster. It connects when it is first needed. */
+export class Campaigner {
+  readonly #request: ElectRequest
+  readonly #closed = new AbortController()
+  readonly #waitsUntilMs: number
+  #keeper: Promise<Keeper> | undefined
+  #hasStood = false
+  #release: { readonly done: Promise<boolean>; readonly cooldownMs: number } | undefined
+  #observed: { readonly token: number; readonly value: string } | undefined
+  #ownToken = 0
+
+  constructor(request: ElectRequest) {
+    this.#request = request
+    this.#waitsUntilMs = systemClock.nowMs() + (request.wait ?? Infinity)
+  }
+
+  /** The value of the leader, if that is another candidate and `observe` has seen it. */
+  get otherLeader(): string | undefined {
+    return (this.#observed?.token ?? 0) > this.#ownToken ? this.#observed?.value : undefined
+  }
+
+  /** What is left of `--wait`. */
+  get waitMs(): number {
+    return Math.max(0, Math.round(this.#waitsUntilMs - systemClock.nowMs()))
+  }
+
+  /** Rejects when the signal is aborted, or the campaign cannot go on. */
+  async campaign(signal: AbortSignal): Promise<Leadership> {
+    let reportAtMs = 0
+    let intervalMs: number = REPORT_MS[0]
+    for (;;) {
+      try {
+        const leadership = await this.#campaignOnce(signal)
+        this.#hasStood = true
+        this.#ownToken = leadership.token
+        // This process may have been frozen since the grant.
+        leadership.assertHeld()
+        return leadership
+      } catch (error) {
+        if (signal.aborted || !this.#survives(error)) throw error
+        if (systemClock.nowMs() >= reportAtMs) {
+          printInBackground(`the campaign for "${this.#request.name}" keeps failing: ${messageOf(error)}`)
+          reportAtMs = systemClock.nowMs() + intervalMs
+          intervalMs = Math.min(intervalMs * 2, REPORT_MS[1])
+        }
+        await setTimeout(isOutage(error) ? OUTAGE_PAUSE_MS : REFUSAL_PAUSE_MS, undefined, { signal })
+      }
+    }
+  }
+
+  /** Nobody waits for a release, except `close`. It ends at the latest when the session is lost. */
+  release(leadership: Leadership, cooldownMs: number): void {
+    const done = leadership
+      .release({ cooldownMs })
+      // A full cluster refuses a cooldown, so the name is held for that time instead.
+      .catch(() => setTimeout(cooldownMs).then(() => leadership.release()))
+      .then(
+        () => true,
+        () => false,
+      )
+    this.#release = { done, cooldownMs }
+  }
+
+  /** Follows the leader until `close`, or until the cluster says that this client may not. */
+  async observe(): Promise<void> {
+    while (!this.#closed.signal.aborted) {
+      const outage = new AbortController()
+      try {
+        const election = (await this.#connected()).election(this.#request.name)
+        for await (const { leader } of election.observe({
+          signal: outage.signal,
+          onOutage: () => outage.abort(),
+        }))
+          this.#observed = leader
+      } catch (error) {
+        this.#observed = undefined
+        if (error instanceof LockkeeperError && error.code === 'PERMISSION_DENIED')
+          return printInBackground(`/leader cannot name other leaders: ${error.message}`)
+        await setTimeout(outage.signal.aborted || isOutage(error) ? OUTAGE_PAUSE_MS : REFUSAL_PAUSE_MS)
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort()
+    const { done = true, cooldownMs = 0 } = this.#release ?? {}
+    if (await Promise.race([done, setTimeout(RELEASE_MS, false)]))
+      await this.#keeper?.then(
+        (keeper) => keeper.close(),
+        () => undefined,
+      )
+    // A close would start no lock delay, so the session is left to expire.
+    else printInBackground(unconfirmedText([this.#request.name], this.#request.ttl + cooldownMs))
+  }
+
+  async #campaignOnce(signal: AbortSignal): Promise<Leadership> {
+    const { name, value, label, priority, lockDelay: lockDelayMs, wait } = this.#request
+    const keeper = await this.#connected()
+    const waiting = wait === undefined ? { signal } : { signal, waitMs: this.waitMs }
+    return await acquire({ keeper, waiting }, [name], () =>
+      keeper.election(name).campaign(value, { ...waiting, label, priority, lockDelayMs, ifAvailable: false }),
+    )
+  }
+
+  #survives(error: unknown): boolean {
+    if (!this.#request.forever) return false
+    if (!(error instanceof LockkeeperError)) return this.#hasStood
+    if (error.code === 'SESSION_LOST') this.#hasStood = true
+    return this.#hasStood || !MISTAKES.includes(error.code)
+  }
+
+  #connected(): Promise<Keeper> {
+    this.#keeper ??= openKeeper(this.#request, this.#closed.signal).catch((error: unknown) => {
+      this.#keeper = undefined
+      throw error
+    })
+    return this.#keeper
+  }
+}

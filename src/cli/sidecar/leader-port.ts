@@ -1,0 +1,82 @@
+import { createServer, type IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import { systemClock } from '../../platform/clock.js'
+import type { AcceptedConnection, ConnectionLimits } from '../../platform/net/accepted-connection.js'
+import { Listener } from '../../platform/net/listener.js'
+import { printInBackground } from '../jobs/messages.js'
+
+const LIMITS: ConnectionLimits = {
+  connectionsMax: 256,
+  connectionsPerAddressMax: 256,
+  bufferedBytesMax: 4 * 1024 * 1024,
+  bufferedBytesPerConnectionMax: 256 * 1024,
+  silentMsMax: 10_000,
+  idleMsMax: 30_000,
+  writeMsMax: 30_000,
+}
+/** HAProxy checks with OPTIONS by default. */
+const METHODS = ['GET', 'HEAD', 'OPTIONS']
+const WARNING_PAUSE_MS = 60_000
+
+/** The body of /leader. */
+export interface LeaderStatus {
+  readonly name: string
+  readonly isLeader: boolean
+  /** A standby has none, so that its program cannot write with the token of another. */
+  readonly token: number | null
+  /** The value of the leader, if it is known. */
+  readonly leader: string | null
+}
+
+/** Serves until the result is closed. Rejects with a `ListenError`. */
+export async function serveLeader(address: string, status: () => LeaderStatus): Promise<Listener> {
+  const connections = new WeakMap<Socket, AcceptedConnection>()
+  // It never listens: connections are passed to it.
+  const server = createServer({ requireHostHeader: false }, (request, response) => {
+    const [code, type, body] = replyTo(request, status)
+    const connection = connections.get(request.socket)!
+    // The idle time of the connection begins now.
+    connection.retain()
+    connection.release()
+    response.writeHead(code, {
+      'content-type': type,
+      'content-length': Buffer.byteLength(body),
+      'cache-control': 'no-store',
+      'x-content-type-options': 'nosniff',
+      allow: METHODS.join(', '),
+    })
+    response.end(body)
+    connection.onBuffered(body.length)
+  })
+  let quietUntilMs = 0
+  const warn = (fields: object, text: string): void => {
+    if (systemClock.nowMs() < quietUntilMs) return
+    quietUntilMs = systemClock.nowMs() + WARNING_PAUSE_MS
+    printInBackground(`${text}: ${JSON.stringify(fields)}`)
+  }
+  const listener = new Listener({
+    listensFor: '--http',
+    limits: LIMITS,
+    tls: undefined,
+    clock: systemClock,
+    logger: { info: warn, warn, error: warn },
+    onConnection: (connection) => {
+      connections.set(connection.socket, connection)
+      server.emit('connection', connection.socket)
+    },
+  })
+  await listener.listen(address)
+  return listener
+}
+
+function replyTo(
+  { method = '', url = '' }: IncomingMessage,
+  status: () => LeaderStatus,
+): [code: number, type: string, body: string] {
+  const [path] = url.split('?', 1)
+  if (!METHODS.includes(method)) return [405, 'text/plain', 'only GET is allowed here\n']
+  if (path === '/healthz') return [200, 'text/plain', 'ok\n']
+  if (path !== '/leader') return [404, 'text/plain', 'this port has /leader and /healthz\n']
+  const body = status()
+  return [body.isLeader ? 200 : 503, 'application/json', `${JSON.stringify(body)}\n`]
+}
