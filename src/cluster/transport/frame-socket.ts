@@ -27,8 +27,8 @@ export interface SocketObserver {
 const EMPTY = Buffer.alloc(0)
 
 /**
- * One end of a TCP or TLS connection between nodes. Both ends send pings, so a time without any complete frame means that the other
- * end is frozen or cut off. TCP alone would take minutes to notice.
+ * One end of a TCP or TLS connection between nodes. Both ends send pings, so silence means that the other end is frozen or cut off. TCP
+ * alone would take minutes to notice. After the hello any byte counts, because a frame can take long on a slow link, and pongs wait behind it.
  */
 export class FrameSocket {
   /** May be replaced at any time, also between two frames of one read. */
@@ -41,8 +41,10 @@ export class FrameSocket {
   #isOpen = true
   /** Counted, and not measured: if this process was frozen, frames may wait in the socket. */
   #silentPings = 0
-  /** Of the pings whose pongs are awaited, oldest first. */
-  readonly #pingedAtMs: number[] = []
+  #openPings = 0
+  /** When the newest ping was sent. */
+  #pingedAtMs = 0
+  #isGreeted = false
   #unsentPongs = 0
 
   constructor(socket: Socket, clock: Clock, handlers: FrameHandlers, observer?: SocketObserver) {
@@ -63,6 +65,7 @@ export class FrameSocket {
   /** At first, frames may be no larger than a hello: the other end may be anybody. */
   allowFrames(bytesMax: number): void {
     this.#reader.bytesMax = bytesMax
+    this.#isGreeted = true
   }
 
   /** `onWritten`: the operating system has accepted the frame, or the connection has ended. */
@@ -107,6 +110,7 @@ export class FrameSocket {
 
   #read(piece: Buffer): void {
     if (!this.#isOpen) return
+    if (this.#isGreeted) this.#silentPings = 0
     const bytesBefore = this.#reader.bufferedBytes
     try {
       this.#reader.read(piece, this.#receive)
@@ -130,10 +134,9 @@ export class FrameSocket {
   #ping(): void {
     if (this.#silentPings++ === SILENT_PINGS_MAX)
       return this.#end(`nothing was received for ${SILENT_PINGS_MAX * PING_MS} ms`)
-    if (this.#pingedAtMs.length === OPEN_PINGS_MAX)
-      return this.#end(`no reply to a ping within ${OPEN_PINGS_MAX * PING_MS} ms`)
     this.#timer = this.#clock.after(PING_MS, () => this.#ping())
-    this.#pingedAtMs.push(this.#clock.nowMs())
+    this.#openPings++
+    this.#pingedAtMs = this.#clock.nowMs()
     this.#write(FRAME_TYPE.ping, EMPTY)
   }
 
@@ -143,10 +146,9 @@ export class FrameSocket {
   }
 
   #onPong(): void {
-    const pingedAtMs = this.#pingedAtMs.shift()
-    if (pingedAtMs === undefined) throw new FrameError('a pong without a ping')
+    if (this.#openPings === 0) throw new FrameError('a pong without a ping')
     // Pings that have waited together are one measurement.
-    if (this.#pingedAtMs.length === 0) this.handlers.onRoundTrip?.(this.#clock.nowMs() - pingedAtMs)
+    if (--this.#openPings === 0) this.handlers.onRoundTrip?.(this.#clock.nowMs() - this.#pingedAtMs)
   }
 }
 

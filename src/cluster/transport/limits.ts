@@ -12,9 +12,9 @@ export const ANSWER_BYTES_MAX = 4 * 1024
 
 /** Between two pings. */
 export const PING_MS = 2_500
-/** A connection on which no complete frame arrives for this many pings is closed. */
+/** A connection on which nothing arrives for this many pings is closed. */
 export const SILENT_PINGS_MAX = 3
-/** Pings without a pong. On a slow link, they wait behind megabytes of data. */
+/** Pongs that the operating system has not accepted yet. On a slow link, they wait behind a frame. */
 export const OPEN_PINGS_MAX = 24
 /** For the other end to read why its connection is closed. */
 export const LINGER_MS = 1_000

@@ -105,17 +105,21 @@ describe('the peer port', { timeout: 20_000 }, () => {
     assert.equal(station.transport.figures!.bufferedBytes, 0)
   })
 
-  it('keeps sending pings to a peer whose pongs wait behind its data, but not forever', async () => {
+  it('keeps sending pings to a peer whose frame arrives byte by byte, until that stops', async () => {
     const { clock, station, socket, closed } = await open()
     socket.write(withHeader(FRAME_TYPE.data, HELLO))
     await once(socket, 'data')
-    for (let k = 0; k < OPEN_PINGS_MAX; k++) {
+    const frame = withHeader(FRAME_TYPE.data, encodeItems(Array.from({ length: 20 }, (_, k) => commit(k))))
+    for (let k = 0; k < 2 * OPEN_PINGS_MAX; k++) {
       const [[received]] = await Promise.all([once(socket, 'data'), clock.pass(PING_MS)])
       assert.deepEqual(received, PING)
-      socket.write(withHeader(FRAME_TYPE.data, encodeItems([commit(k)])))
-      await station.until(() => station.items.length > k)
+      await new Promise((written) => socket.setNoDelay().write(frame.subarray(k, k + 1), written))
+      // The node reads it when this process polls its sockets next.
+      for (const _ of [1, 2]) await new Promise(setImmediate)
     }
-    await clock.pass(PING_MS)
+    socket.write(frame.subarray(2 * OPEN_PINGS_MAX))
+    await station.until(() => station.items.length === 20)
+    await clock.pass((SILENT_PINGS_MAX + 1) * PING_MS)
     await closed
   })
 
